@@ -397,10 +397,10 @@ RENAMED = {
     },
     "bench.engines.explore.system": {"System": "SmallSystem"},
     "bench.engines.simulate.calm": {
-        "COMMON": "SHARED_DEPTHS",
         "Due": "DirectEvent",
-        "FEW": "FEW_EVENTS",
         "KEPT": "bench.engines.simulate.wiring:ENGINE_SLOTS",
+        "run_until": "Calm.run_until",
+        "send": "bench.engines.simulate.post:send",
         "wire": "bench.engines.simulate.wiring:wire",
     },
     "bench.engines.simulate.endless": {"MANY": "NO_ACCIDENT", "MOST": "MOST_MESSAGES"},

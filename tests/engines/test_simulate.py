@@ -6,6 +6,7 @@ import random
 import subprocess
 import sys
 from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from hashlib import blake2b
 from math import sqrt
@@ -21,7 +22,9 @@ from bench.engines.engine import Job, Planned
 from bench.engines.processes.pool import Processes
 from bench.engines.simulate.calm import Calm
 from bench.engines.simulate.engine import SimulateEngine
+from bench.engines.simulate.simulation import Simulation
 from bench.engines.simulate.simulator import Simulate, make_simulation
+from bench.trial.choices import shuffle_ids
 from bench.trial.faults import Fault, parse_fault, parse_joined
 from bench.trial.latency import choose_delta, make_sampler
 from bench.trial.row import Trial, make_row, may_fail
@@ -122,22 +125,26 @@ def test_a_calm_election_comes_out_the_same_whether_anybody_watches_or_not(algor
     assert calm > 20
 
 
-@pytest.mark.parametrize(("horizon", "crowd", "stop"), [(1e9, 50, "quiescent"), (0.0123, 50, "horizon")])
-def test_what_waits_in_slices_comes_out_the_same(
-    monkeypatch: pytest.MonkeyPatch, horizon: float, crowd: int, stop: str
-) -> None:
-    monkeypatch.setattr(
-        "bench.engines.simulate.calm.SHARED_DEPTHS", 1000
-    )  # a ring of 1200 reaches depths beyond the shared objects
+@pytest.mark.parametrize(("horizon", "stop"), [(1e9, "quiescent"), (0.0123, "horizon"), (0.0004, "horizon")])
+def test_what_waits_in_slices_comes_out_the_same(horizon: float, stop: str) -> None:
     for algorithm, n in (("chang_roberts", 1200), ("franklin", 300), ("bully", 60), ("zookeeper_fle", 20)):
         ids = random.Random(3).sample(range(1, 10 * n), n)
         scenario = Scenario(algorithm=algorithm, ids=tuple(ids), seed=3, delta=0.001, horizon=horizon)
-        rows = []
-        for least in (crowd, n + 1):
-            monkeypatch.setattr("bench.engines.simulate.calm.CROWD", least)
-            rows.append(make_row(Simulate().run(scenario), scenario, "", 0, 0, "simulate"))
+        rows = [
+            make_row(kind(scenario).run(), scenario, "", 0, 0, "simulate") for kind in (make_simulation, Simulation)
+        ]
         assert rows[0] == rows[1]
         assert rows[0][0].stop == stop or n < 100
+
+
+def test_threads_simulate_at_the_same_time() -> None:
+    def elect(seed: int) -> object:
+        scenario = Scenario(algorithm="chang_roberts", ids=shuffle_ids(2000, seed), seed=seed, delta=0.001, horizon=10)
+        return make_row(Simulate().run(scenario), scenario, "", 0, 0, "simulate")
+
+    with ThreadPoolExecutor(2) as threads:
+        together = list(threads.map(elect, range(4)))
+    assert together == list(map(elect, range(4)))
 
 
 def test_another_seed_gives_another_trace() -> None:

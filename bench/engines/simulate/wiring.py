@@ -3,18 +3,19 @@
 from collections.abc import Callable
 
 from algorithms.model import NEXT, PREVIOUS, Message, Node, Port
-from bench.engines.simulate.calm import send
+from bench.engines.simulate.post import send
 from bench.trial.errors import make_node
 from bench.trial.making import node_maker
 from bench.trial.scenario import Scenario
 
 # The engine's attributes of a node
 ENGINE_SLOTS = (
-    "_after",  # its next neighbour on a ring
+    "_after",  # its next neighbour on a ring in one direction; otherwise None
     "_arrival",  # when the last message in flight from the one before it arrives, if there is any
-    "_depth",  # its causal depth
+    "_depth",  # the causal depth of its next message
     "_entered",  # the election that it was last seen in
     "_position",
+    "_post",  # carries its messages
     "_sent",  # how many messages it sent
 )
 

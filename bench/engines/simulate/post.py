@@ -1,0 +1,117 @@
+"""Post: carries the messages of a calm election, which leave as nodes send them.
+
+Elsewhere a node records its effects, and the engine carries them out afterwards, because the node
+may die between two sends or be observed. Neither happens in `Calm`, so `send` can do the work
+itself, without a record, a list and a second pass over it. `wiring` makes it a method of the nodes.
+
+At a million nodes most time is spent waiting for memory. So the engine keeps its data about a node
+on the node itself, and an event refers to the node directly.
+"""
+
+from itertools import count
+from math import floor
+from typing import Any
+
+from algorithms.model import NEXT, PREVIOUS, Message, Port
+from bench.engines.simulate.slices import Slices
+from bench.engines.simulate.world import World, encode
+
+# An event, as `Slices` compares it
+DirectEvent = tuple[
+    int,  # its time
+    int,  # its order among the events of that time
+    Any,  # its target; None if that is dead
+    Any,  # the target's port for the message; the name of a timer
+    int,  # the causal depth of the message
+    Message | None,  # None if it is a timer
+    Any,  # the tally of the message
+]
+
+
+class Post:
+    """All that nodes need to send messages."""
+
+    # A `World` has too many attributes for Python to read them fast, so some are copied here
+    __slots__ = {
+        "arrivals": "those of the world",
+        "bound": "that of the world",
+        "delay": "that of the world",
+        "drawn": "that of the world",
+        "max_hop": "the longest time (ns) that a message took",
+        "msg": "the message that the node handles, or that it sent last",
+        "n": "the number of nodes",
+        "nodes": "those of the world",
+        "now": "the time of the event that is handled",
+        "orders": "numbers the messages",
+        "slices": "the events to come",
+        "tally": "that of `msg`",
+        "uniform": "the random numbers of the network",
+        "world": "of the nodes",
+    }
+    slices: Slices
+
+    def __init__(self, world: World) -> None:
+        self.world = world
+        self.arrivals = world.arrivals
+        self.bound = world.bound
+        self.delay = world.delay
+        self.drawn = world.drawn
+        self.n = world.scenario.n
+        self.nodes = world.nodes
+        self.uniform = world.network.random
+        self.orders = count()
+        self.now = 0
+        self.max_hop = 0
+        self.msg: Message | None = None
+        self.tally: Any = None
+
+
+# Each message passes through this function, so it calls none of ours
+def send(self: Any, port: Port, msg: Message) -> None:
+    """Do the same as `Node.send`, at once."""
+    post = self._post
+    # A message that is passed on keeps its tally: encoding it again takes a tenth longer
+    if msg is not post.msg:
+        post.msg = msg
+        kind = type(msg)
+        post.tally = post.world.tallies[kind, len(encode(msg))]
+        if kind is post.drawn:
+            post.world.note_draw(self._position, msg)
+
+    uniform = post.uniform
+    hop = floor(uniform() * post.bound) + 1 if post.bound else post.delay()
+    time = post.now + hop
+
+    # Messages on a link do not overtake one another
+    peer = self._after
+    if peer is not None:
+        if port != NEXT:
+            raise KeyError(port)
+        back = PREVIOUS
+        last = peer._arrival
+        if last is not None and time < last:
+            time = last
+        peer._arrival = time
+    else:
+        there, back = self.links[port]
+        peer = post.nodes[there]
+        link = self._position * post.n + there
+        if time < post.arrivals[link]:
+            time = post.arrivals[link]
+        post.arrivals[link] = time
+
+    # A message that waits for another one takes no longer than that, so only its own hop matters
+    if hop > post.max_hop:
+        post.max_hop = hop
+    tally = post.tally
+    tally[0] += 1
+    self._sent += 1
+
+    # The same as `slices.add`
+    event = (time, next(post.orders), peer, back, self._depth, msg, tally)
+    slices = post.slices
+    if time < slices.edge:
+        put = slices.put
+        put(slices.soon, event)
+    else:
+        slices.later[time // slices.width].append(event)
