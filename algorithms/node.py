@@ -232,7 +232,7 @@ class Node:
     # -- events ------------------------------------------------------------------------------------
 
     def init(self) -> None:
-        """Set the initial state."""
+        """Set the initial state. Effects from here wait for the node's first event."""
 
     def on_start(self) -> None:
         """Start by itself: the node is an initiator."""

@@ -140,8 +140,9 @@ class Reelection(Node):
             circle = [position for position in range(len(self.ids)) if position not in down]
             inner.circle = tuple(self.ids[position] for position in circle)
             inner.place = circle.index(self.position)
-        # What it does, this node does
-        inner.effects = self.effects
+        # What it does, this node does. What it did in `init` waits for its first event: `settle`
+        if not inner.effects:
+            inner.effects = self.effects
         return inner
 
     def open(self, number: int, down: Set[Position]) -> None:
@@ -150,11 +151,15 @@ class Reelection(Node):
         self.on_start()
 
     def settle(self) -> None:
-        """Follow the leader that the algorithm elected, if it is news."""
-        if self.inner is None or self.inner.leader is None:
+        """The algorithm has handled an event: follow the leader that it elected, if it is news."""
+        inner = self.inner
+        if inner is None:
             return
-        if self.inner.leader != self.leader:
-            self.follow(self.inner.leader)
+        if inner.effects is not self.effects:
+            self.effects += inner.effects
+            inner.effects = self.effects
+        if inner.leader is not None and inner.leader != self.leader:
+            self.follow(inner.leader)
 
     def follow(self, leader: Id) -> None:
         """Have a leader."""

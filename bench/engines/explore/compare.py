@@ -22,7 +22,7 @@ from bench.programs.node import ProgramNode
 UNCHANGING = (int, str, bytes, type(None))  # equal values of these types do the same
 # Attributes that only an engine uses
 ENGINE_ATTRIBUTES: dict[type, set[str]] = {
-    Node: {"effects", "links"},
+    Node: {"links"},
     Reelection: {"world"},
     ProgramNode: {"seat"},
 }

@@ -12,7 +12,7 @@ from itertools import count
 from math import floor
 from typing import Any
 
-from algorithms.model import NEXT, PREVIOUS, Message, Port
+from algorithms.model import NEXT, PREVIOUS, Message, Node, Port
 from bench.engines.simulate.slices import Slices
 from bench.engines.simulate.world import World, encode
 
@@ -69,7 +69,12 @@ class Post:
 # Each message passes through this function, so it calls none of ours
 def send(self: Any, port: Port, msg: Message) -> None:
     """Do the same as `Node.send`, at once."""
-    post = self._post
+    try:
+        post = self._post
+    except AttributeError:  # it is still in `init`
+        Node.send(self, port, msg)
+        return
+
     # A message that is passed on keeps its tally: encoding it again takes a tenth longer
     if msg is not post.msg:
         post.msg = msg

@@ -16,12 +16,15 @@ from bench.trial.scenario import Scenario
 def make_simulation(scenario: Scenario, observer: Observer | None = None) -> Simulation:
     """The simulation of a trial.
 
-    It uses the fast loop of `Calm` if nothing fails and there is no observer.
+    It uses the fast loop of `Calm` if nothing fails, there is no observer, and no node acts before
+    its first event.
     """
     if scenario.steady and observer is None:
         wired = wire(scenario)
         if wired is not None:
-            return Calm(scenario, wired)
+            calm = Calm(scenario, wired)
+            if not calm.acted_at_birth:
+                return calm
     return Simulation(scenario, observer)
 
 
