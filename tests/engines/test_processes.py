@@ -24,6 +24,8 @@ from bench.engines.processes.memory import Memory
 from bench.engines.processes.pool import Processes
 from bench.engines.processes.records import (
     BODY_BYTES,
+    ELECT,
+    ELECT_RECORD,
     RECEIVE,
     RECEIVE_RECORD,
     RECORD,
@@ -130,6 +132,11 @@ def test_what_a_record_of_a_message_tells_is_where_any_record_has_it() -> None:
     assert sent == Record(SEND, 1, 3, kind=4, sequence=7, depth=8, number=9, value=10, check=11, body=sent.body, time=2)
     assert sent.body[:3] == b"abc"
     assert received == Record(RECEIVE, 1, kind=4, sequence=7, number=9, body=bytes(BODY_BYTES), time=2)
+
+
+def test_what_a_record_of_an_election_tells_is_where_any_record_has_it() -> None:
+    (elected,) = read_records(ELECT_RECORD.pack(ELECT, 3, 4, 5, 6, 7))
+    assert elected == Record(ELECT, sequence=3, number=4, value=5, check=6, body=bytes(BODY_BYTES), time=7)
 
 
 def test_everybody_broadcasting_at_once_does_not_deadlock(engine: Processes) -> None:

@@ -38,8 +38,8 @@ class Journal:
     def log(self, record: Record) -> None:
         """Append a record, or count it as lost if the log is full.
 
-        Sends and receives write their records themselves, in the same way: a call would take 3 % of
-        a hop.
+        Sends, receives and elections write their records themselves, in the same way: a call would
+        take 3 % of a hop, and making a `Record` a tenth.
         """
         at = self.log_next
         if at < self.log_end:

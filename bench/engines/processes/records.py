@@ -34,6 +34,8 @@ RECORD = struct.Struct(f"<BxHI3xB8xIIIqq{BODY_BYTES}sq")
 SEND_RECORD = struct.Struct(f"<BxHI{wire.HEADER.size + BODY_BYTES}sq")
 # what, peer, kind, sequence, number, time
 RECEIVE_RECORD = struct.Struct(f"<BxH7xB8xI4xI{16 + BODY_BYTES}xq")
+# what, sequence, number, value, check, time
+ELECT_RECORD = struct.Struct(f"<B19xI4xIqq{BODY_BYTES}xq")
 
 
 class Record(NamedTuple):
