@@ -15,7 +15,7 @@ from tempfile import TemporaryDirectory
 
 from bench.engines.processes import speed
 from bench.engines.processes.calibrate import BURST, HOP_ALGORITHM, make_calm_scenario, observe
-from bench.engines.processes.peers import ask_command, compile_c
+from bench.engines.processes.peers import ask_command, ask_python, compile_c
 from bench.engines.processes.pool import Processes
 from bench.engines.processes.speed import (
     FORKS_TITLE,
@@ -46,6 +46,14 @@ def logging_on_and_off() -> Sides:
         on.open(RING_SIZE)
         off.open(RING_SIZE, logging=False)
         yield lambda: observe(on, burst).wall, lambda: observe(off, burst).wall
+
+
+def bare_and_naive_hop() -> Sides:
+    """A hop between processes of Python that only read and write bytes, and between those that pickle objects."""
+    yield (
+        lambda: ask_python("circulate_bytes", RING_SIZE, 15)[0],
+        lambda: ask_python("circulate_naively", RING_SIZE, 15)[0],
+    )
 
 
 def simulations(n: int, other_n: int, other: str = "simulate") -> Sides:
@@ -84,8 +92,12 @@ def memory_and_limit() -> Sides:
 
 MESSAGE = "simulator, a message, Chang-Roberts, n = {}"
 PROGRAM = "simulator, an election by a program in C, n = {}"
+NAIVE = speed.SPEED_ROWS["naive"]
 ROWS = speed.SPEED_ROWS | {
-    "naive": speed.SPEED_ROWS["naive"]._replace(bound=1.5),  # see SHORT_OF
+    "naive": NAIVE._replace(bound=1.5),  # see SHORT_OF
+    "bare hop": SpeedRow(
+        "one hop of Python that only reads and writes", NAIVE.against, bare_and_naive_hop, 21, "µs", 2, faster=True
+    ),
     "logging": SpeedRow(f"logging on, all ask all, n = {RING_SIZE}", "logging off", logging_on_and_off, 63, "ms", 1.15),
     "start 1000": SpeedRow(START_TITLE.format("1,000"), FORKS_TITLE, partial(start_and_forks, 1000), 5, "s", 1.6),
     "simulator": SpeedRow(

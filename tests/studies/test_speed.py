@@ -40,6 +40,7 @@ def test_a_missing_compiler_is_named_in_the_table(tmp_path: Path, monkeypatch: p
 def test_bare_forks_and_a_naive_ring_run() -> None:
     assert 0 < peers.ask_python("fork_bare", 8)[0] < 5
     assert 0 < peers.ask_python("circulate_naively", 8, 20)[0] < 0.1
+    assert 0 < peers.ask_python("circulate_bytes", 8, 20)[0] < 0.1
 
 
 def test_simpy_holds_the_same_election() -> None:

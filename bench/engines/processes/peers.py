@@ -14,6 +14,8 @@ import signal
 import subprocess
 import sys
 import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from multiprocessing import Pipe
 from multiprocessing.connection import Connection
@@ -24,6 +26,7 @@ from typing import Any, NoReturn
 from bench.engines.processes import launcher  # noqa: F401
 
 TIMEOUT = 600  # seconds after which a measurement is given up
+FRAME_BYTES = 48  # of a frame of the suite: a header of 40, and a message with an id
 PIPES = Path(__file__).with_name("pipes.c")
 
 
@@ -89,7 +92,7 @@ def wait_for_input(reader: Connection) -> NoReturn:
         os._exit(1)
 
 
-# -- a ring with `multiprocessing`, as one writes it without the suite -----------------------------
+# -- rings with `multiprocessing`, as one writes them without the suite ----------------------------
 
 
 @dataclass(frozen=True)
@@ -100,42 +103,69 @@ class NaiveMessage:
 
 
 def relay(before: "Connection[Any, Any]", after: "Connection[Any, Any]") -> None:
-    """A node: forward every object until None arrives."""
-    while (msg := before.recv()) is not None:
-        after.send(msg)
-    after.send(None)
+    """A node: forward every object, until it is ended."""
+    while True:
+        after.send(before.recv())
 
 
-def circulate_naively(n: int, rounds: int) -> float:
-    """Send one object round a ring of n processes, of which this one is the first.
+def relay_bytes(before: "Connection[Any, Any]", after: "Connection[Any, Any]") -> None:
+    """A node that does nothing but read and write, until it is ended."""
+    reader = before.fileno()
+    writer = after.fileno()
+    while True:
+        os.write(writer, os.read(reader, FRAME_BYTES))
 
-    Returns seconds a hop, after a warm-up.
-    """
+
+@contextmanager
+def open_ring(n: int, node: Callable[..., None]) -> Iterator[tuple[Any, Any]]:
+    """Start a ring of n processes, of which this one is the first; yields its reader and writer."""
     context = multiprocessing.get_context("fork")
     pipes = [context.Pipe(duplex=False) for _ in range(n)]
-    nodes = []
+    processes = []
     for position in range(1, n):
         reader, _ = pipes[position]
         _, writer = pipes[(position + 1) % n]
-        nodes.append(context.Process(target=relay, args=(reader, writer), daemon=True))
-    for node in nodes:
-        node.start()
+        processes.append(context.Process(target=node, args=(reader, writer), daemon=True))
+    for process in processes:
+        process.start()
     own_reader, _ = pipes[0]
     _, to_next = pipes[1 % n]
+    yield own_reader, to_next
+    for process in processes:
+        process.kill()
+        process.join()
 
-    def time_rounds(times: int) -> float:
-        began = time.monotonic()
-        for _ in range(times):
-            to_next.send(NaiveMessage(n))
-            own_reader.recv()
-        return time.monotonic() - began
 
-    time_rounds(rounds // 10 + 1)  # a warm-up
-    took = time_rounds(rounds)
-    to_next.send(None)
-    for node in nodes:
-        node.join()
-    return took / rounds / n
+def time_rounds(go_round: Callable[[], None], rounds: int) -> float:
+    """Seconds a round, after a warm-up."""
+    for _ in range(rounds // 10 + 1):
+        go_round()
+    began = time.monotonic()
+    for _ in range(rounds):
+        go_round()
+    return (time.monotonic() - began) / rounds
+
+
+def circulate_naively(n: int, rounds: int) -> float:
+    """Send one object round a ring of n processes; returns seconds a hop."""
+    with open_ring(n, relay) as (reader, writer):
+
+        def go_round() -> None:
+            writer.send(NaiveMessage(n))
+            reader.recv()
+
+        return time_rounds(go_round, rounds) / n
+
+
+def circulate_bytes(n: int, rounds: int) -> float:
+    """The same with bytes that no node looks at: the least that a hop costs in Python."""
+    with open_ring(n, relay_bytes) as (reader, writer):
+
+        def go_round() -> None:
+            os.write(writer.fileno(), bytes(FRAME_BYTES))
+            os.read(reader.fileno(), FRAME_BYTES)
+
+        return time_rounds(go_round, rounds) / n
 
 
 if __name__ == "__main__":
