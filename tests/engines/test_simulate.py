@@ -137,6 +137,14 @@ def test_what_waits_in_slices_comes_out_the_same(horizon: float, stop: str) -> N
         assert rows[0][0].stop == stop or n < 100
 
 
+@pytest.mark.parametrize("name", ["Raises", "RaisesLate"])
+def test_a_trial_ends_when_a_node_raises_in_both_loops(name: str) -> None:
+    scenario = Scenario(algorithm=f"tests.nodes:{name}", ids=(1, 2, 3), seed=3, delta=0.001, horizon=10)
+    calm, plain = (kind(scenario).run() for kind in (make_simulation, Simulation))
+    assert calm.stop == plain.stop == "error"
+    assert calm.end == plain.end > 0
+
+
 def test_threads_simulate_at_the_same_time() -> None:
     def elect(seed: int) -> object:
         scenario = Scenario(algorithm="chang_roberts", ids=shuffle_ids(2000, seed), seed=seed, delta=0.001, horizon=10)

@@ -232,6 +232,7 @@ class Loop(World):
                 raise  # it may come from the observer, which needs the original exception
             if heap and heap[0] is event:
                 heappop(heap)
+            at = now
             what = name_event(source, event[4], event[7])
             raise make_exception(self.scenario, target, what, error) from error
         finally:
