@@ -113,9 +113,11 @@ ROWS = speed.SPEED_ROWS | {
 ROWS |= BEFORE_ROWS
 # What was wanted where the goal in the table is only what holds, and why there is no more
 SHORT_OF = {
-    "naive": "3 times was wanted. Three quarters of a hop are spent in Python's interpreter.",
+    "naive": "3 times was wanted. The row about Python that only reads and writes shows how much of a hop is fixed. "
+    "The rest decodes a message, calls its handler, and writes three records and the counts, which must survive a SIGKILL. "
+    "No step of that stands out, because a process that wakes finds little of its memory in a cache.",
     "simulator": "15 times was wanted. A loop for this election alone, which counts nothing, reaches 15 to 22. "
-    "With Python 3.13 both are faster, and the ratio is 9.",
+    "The simulator also keeps each link in order, calls the handlers of any algorithm, and counts bytes, depths and leaders.",
 }
 WARMTH = """Warm C pipes pass on one message without a pause, so the processor's caches still hold what each process needs.
 Before a cold round every process works on memory of its own, as nodes do in an election, and must fetch its data again."""

@@ -11,6 +11,7 @@ a process is slow it takes 90 µs, and 24 µs on another. These were tried there
     Debian's Python 3.11, not one compiled here  9 % less
     Python 3.12 or 3.13                          as long
     reading 4 KiB at once instead of 64          as long
+    reading into a buffer that stays             3 % less
 """
 
 import os
