@@ -117,7 +117,7 @@ SHORT_OF = {
     "The rest decodes a message, calls its handler, and writes three records and the counts, which must survive a SIGKILL. "
     "No step of that stands out, because a process that wakes finds little of its memory in a cache.",
     "simulator": "15 times was wanted. A loop for this election alone, which counts nothing, reaches 15 to 22. "
-    "The simulator also keeps each link in order, calls the handlers of any algorithm, and counts bytes, depths and leaders.",
+    "The simulator also keeps each link in order, runs any algorithm, and counts bytes, depths and leaders.",
 }
 WARMTH = """Warm C pipes pass on one message without a pause, so the processor's caches still hold what each process needs.
 Before a cold round every process works on memory of its own, as nodes do in an election, and must fetch its data again."""

@@ -132,13 +132,7 @@ class _Search:
         """Take every step from every state, unless something ends the search."""
         found = self.found
         while self.path and found.exhausted:
-            visit = self.path[-1]
-            for move in visit.moves:
-                self.take(move, visit)
-                if self.path[-1] is not visit or not found.exhausted:
-                    break
-            else:
-                self.go_back()
+            self.take_steps(self.path[-1])
         if not found.exhausted:
             return found
 
@@ -158,35 +152,51 @@ class _Search:
             before = self.path[-1]
             before.longest = max(before.longest, left.longest + left.cost)
 
-    def take(self, move: Move, visit: _Visit) -> None:
-        """Take a step from the last state of the path, unless the search stops there."""
+    # Nearly all steps lead to a state that is known. A call for each took an eighth of the time
+    def take_steps(self, visit: _Visit) -> None:
+        """Take steps from the last state of the path, until one leads on or ends the search.
+
+        If none is left, go back.
+        """
         system = self.system
-        change = system.find_change(visit.state, move)
-        if change.is_last:
-            system.leave_out(change)
-            return
-        after = system.apply(visit.state, move, change)
-        cost = 1 + system.dropped  # which the next step changes
-        self.found.steps += 1
-        fault = ""
-        if change.wins or change.response.error:
-            fault = system.find_fault(visit.state, move, after)
-        length = self.lengths.get(after)
-        if length == UNDER_WAY:
-            self.returns = True
-            if system.reduce:
-                fault = fault or RETURNS
+        state = visit.state
+        lengths = self.lengths
+        found = self.found
+        stations = system.stations
+        is_long = len(self.path) > self.patience
+        for move in visit.moves:
+            known = stations[state[move.position]].changes
+            change = known.get(move) or system.find_change(state, move)
+            if change.is_last:
+                system.leave_out(change)
+                continue
+            after = system.apply(state, move, change)
+            cost = 1 + system.dropped  # which the next step changes
+            found.steps += 1
+            length = lengths.get(after)
+            if length == UNDER_WAY:
+                self.returns = True
+            may_be_wrong = change.is_rare or (length == UNDER_WAY and system.reduce)
+            if may_be_wrong and self.ends_search(state, move, after):
+                return
+            if (is_long or system.flooded) and not self.may_end(move, after):
+                return
+            is_long = False
+            if length is None:
+                self.enter(after, move, cost)
+                return
+            if length + cost > visit.longest:
+                visit.longest = length + cost
+        self.go_back()
+
+    def ends_search(self, state: SystemState, move: Move, after: SystemState) -> bool:
+        """End the search if something is wrong with a step; returns whether it is."""
+        fault = self.system.find_fault(state, move, after)
+        if self.system.reduce and self.lengths.get(after) == UNDER_WAY:
+            fault = fault or RETURNS
         if fault:
             end_search(self.found, fault, (*self.way, move))
-            return
-
-        is_long = system.flooded or len(self.path) > self.patience
-        if is_long and not self.may_end(move, after):
-            return
-        if length is None:
-            self.enter(after, move, cost)
-        elif length + cost > visit.longest:
-            visit.longest = length + cost
+        return bool(fault)
 
     def may_end(self, move: Move, after: SystemState) -> bool:
         """Whether to go on with a long execution, since it may still end.

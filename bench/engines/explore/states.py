@@ -177,6 +177,8 @@ class Change(msgspec.Struct):
     only_takes: bool = False
     leaves: bool = False  # whether it leaves its election for a later one
     wins: tuple[Winner, ...] = ()  # the elections in which it becomes the leader
+    # Whether it does more than most steps, which only handle an event, send messages or crash
+    is_rare: bool = False
 
 
 class Station(msgspec.Struct):

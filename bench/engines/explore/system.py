@@ -186,7 +186,7 @@ class SmallSystem(Transitions):
             if enough:
                 return enough
 
-        moves = list[Move]()
+        moves: list[Move] = []
         for station in live:
             moves += self.moves_at(state, station, deadly)
         has_others = self.timed or self.recoveries or self.early_timers
@@ -275,7 +275,7 @@ class SmallSystem(Transitions):
                 moves = self.with_crashes(state, moves)
             if not self.free:  # or each time it draws other numbers
                 station.moves[faults] = moves
-        if not self.late:
+        if not self.late or not self.locals[station.local].timers:
             return moves
         if self.early or not self.has_mail(state):
             return moves + self.list_late_timers(state, station, deadly)
@@ -494,7 +494,7 @@ class SmallSystem(Transitions):
 
         Of several, it is the node with the fewest steps.
         """
-        choices = list[list[Move]]()
+        choices: list[list[Move]] = []
         for station in live:
             if self.is_reachable(station, live):
                 continue

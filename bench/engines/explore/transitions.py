@@ -116,7 +116,7 @@ class Transitions(Responses):
     def list_live(self, state: Sequence[int]) -> list[Station]:
         """Those that are alive."""
         # Each state is asked for them, and to list all stations first took longer than this
-        found = list[Station]()
+        found: list[Station] = []
         for number in state[: self.n]:
             station = self.stations[number]
             if station.local > DEAD:
@@ -159,31 +159,18 @@ class Transitions(Responses):
         change = self.find_change(state, move)
         return self.apply(state, move, change)
 
-    # Each branch is something that a move may do, in this order
-    def apply(  # noqa: C901
-        self,
-        state: SystemState,
-        move: Move,
-        change: Change,
-    ) -> SystemState:
+    def apply(self, state: SystemState, move: Move, change: Change) -> SystemState:
         """The state after a move, once it is known what the move changes."""
         position = move.position
         self.dropped = 0
-        if change.response.error:
-            return state
-
-        after = list(state)
+        after = [*state]
         after[position] = change.station
-        if move.lost or move.idle:
-            return self.skip(state, after, move, change)
-        if move.again:
-            after[DUPLICATES] += 1
-        if move.early:
-            after[EARLY] += 1
-        if change.wins and self.lasts:
-            self.add_winners(after, change.wins)
-        if move.recovers:
-            self.announce_return(after, position)
+        if change.is_rare:
+            if change.response.error:
+                return state
+            if move.lost or move.idle:
+                return self.skip(state, after, move, change)
+            self.apply_rare(after, move, change)
         for target, letter in change.sends:
             after[target] = self.put(after[target], letter)
         if change.crashes:
@@ -193,6 +180,17 @@ class Transitions(Responses):
         if self.reduce and self.forgets and not self.recoveries:
             self.forget_past(state, after, change)
         return tuple(after)
+
+    def apply_rare(self, after: list[int], move: Move, change: Change) -> None:
+        """Note what few steps do, before their messages leave."""
+        if move.again:
+            after[DUPLICATES] += 1
+        if move.early:
+            after[EARLY] += 1
+        if change.wins and self.lasts:
+            self.add_winners(after, change.wins)
+        if move.recovers:
+            self.announce_return(after, move.position)
 
     def skip(
         self,
@@ -214,6 +212,8 @@ class Transitions(Responses):
         change = station.changes.get(move)
         if change is None:
             change = self.work_out(station, move)
+            is_unusual = move.lost or move.idle or move.again or move.early or move.recovers
+            change.is_rare = is_unusual or bool(change.wins or change.response.error)
             station.changes[move] = change
         return change
 
@@ -330,11 +330,18 @@ class Transitions(Responses):
         """Forget the winners of elections that every node has left for a later one."""
         if not after[DECIDED]:
             return
-        live = self.list_live(after)
-        keys = [self.locals[station.local].key for station in live]
-        first = min(keys, default=(0, ()))
         known = self.decided.things[after[DECIDED]]
-        recent = list[Winner]()
+        (oldest, _), _ = known[0]
+        keys = []
+        for number in after[: self.n]:
+            local = self.stations[number].local
+            if local > DEAD:
+                key = self.locals[local].key
+                if key <= oldest:
+                    return  # as most of the time
+                keys.append(key)
+        first = min(keys, default=(0, ()))
+        recent: list[Winner] = []
         for winner in known:
             (key, _), _ = winner
             if key >= first:
