@@ -35,7 +35,7 @@ SETTINGS = {  # and limits of other programs; each page links or names where the
             ("1 s", "4 to 9 s", "1 to 2 s", "0.4 to 1.4 s", "5 s", "30 s", "15 s", "6 minutes"), "time-outs"
         ),
         **dict.fromkeys(("2 ms", "150 ms", "10 ms", "50 ms"), "how often this suite looks"),
-        **dict.fromkeys(("1.6 MB", "24 s", "11 s", "27 s", "0.8 GB"), "of `make scale`, on two cores"),
+        **dict.fromkeys(("1.6 MB", "24 s", "11 s", "33 s", "0.9 GB"), "of `make scale`, on two cores"),
     },
 }
 

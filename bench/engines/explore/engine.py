@@ -152,7 +152,8 @@ class _Search:
             before = self.path[-1]
             before.longest = max(before.longest, left.longest + left.cost)
 
-    # Nearly all steps lead to a state that is known. A call for each took an eighth of the time
+    # Nearly all steps lead to a state that is known. With a call for each, and without
+    # `is_rare`, a search of Raft took a fifth longer [measured]
     def take_steps(self, visit: _Visit) -> None:
         """Take steps from the last state of the path, until one leads on or ends the search.
 
@@ -181,7 +182,7 @@ class _Search:
                 return
             if (is_long or system.flooded) and not self.may_end(move, after):
                 return
-            is_long = False
+            is_long = False  # `may_end` has given it more patience
             if length is None:
                 self.enter(after, move, cost)
                 return

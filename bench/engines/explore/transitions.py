@@ -332,13 +332,13 @@ class Transitions(Responses):
             return
         known = self.decided.things[after[DECIDED]]
         (oldest, _), _ = known[0]
-        keys = []
+        keys: list[Key] = []
         for number in after[: self.n]:
             local = self.stations[number].local
             if local > DEAD:
                 key = self.locals[local].key
                 if key <= oldest:
-                    return  # as most of the time
+                    return  # there is nothing to forget
                 keys.append(key)
         first = min(keys, default=(0, ()))
         recent: list[Winner] = []
