@@ -179,7 +179,7 @@ def find_locals(system: SmallSystem, state: SystemState) -> list[int]:
 def watch(system: SmallSystem) -> tuple[Found, set[object], set[object]]:
     """Search a system; also returns the states that nodes were in, and those of all nodes at the end of each execution."""
     ends, seen = list[SystemState](), set[int]()
-    judge, begin, find = system.judge_end, system.forget_inferences, system.find_change
+    judge, begin, apply = system.judge_end, system.forget_inferences, system.apply
 
     def collect(state: SystemState) -> str:
         ends.append(state)
@@ -190,12 +190,11 @@ def watch(system: SmallSystem) -> tuple[Found, set[object], set[object]]:
         seen.clear()
         begin()
 
-    def note(state: SystemState, move: Move) -> Change:
-        change = find(state, move)
+    def note(state: SystemState, move: Move, change: Change) -> SystemState:
         seen.add(change.response.local)
-        return change
+        return apply(state, move, change)
 
-    system.judge_end, system.forget_inferences, system.find_change = collect, forget, note  # type: ignore[method-assign]
+    system.judge_end, system.forget_inferences, system.apply = collect, forget, note  # type: ignore[method-assign]
     found = search(system, LIMIT)
     forms = [None, *(frozen for frozen, *_ in system.forms.things[1:])]
     nodes = {forms[number] for number in seen.union(find_locals(system, system.initial))}
