@@ -115,8 +115,8 @@ def test_every_command_of_a_page_ends_as_it_says(newcomer: Newcomer, page: str) 
     given = {"PATH": f"{clone}/.venv/bin{os.pathsep}{newcomer.path}", "GITHUB_STEP_SUMMARY": "summary.md"}
     text = (clone / "bench" / "docs" / f"{page}.md").read_text()
     copy_linked_files(text, clone)
-    if page == "try":  # as its workflow does
-        newcomer.type("pip install -q redis", clone, **given)
+    if page == "try":  # as the page says
+        newcomer.type("pip install -q redis pytest", clone, **given)
     for command, code in find_commands(text, clone):
         is_long = code == 0 and re.match("election-bench (run|try) ", command)
         newcomer.type(shorten(command) if is_long else command, clone, code, **given)
