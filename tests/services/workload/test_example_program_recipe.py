@@ -212,20 +212,21 @@ def test_a_paused_standby_does_not_delay_the_next_leader(folder: Path) -> None:
 
 @pytest.mark.costly
 def test_standbys_make_no_server_of_etcd_write_to_its_disk(folder: Path) -> None:
-    def count(url: str) -> float:
-        with urlopen(f"{url}/metrics") as answer:
+    requests, writes = "grpc_server_handled_total", "etcd_disk_wal_fsync_duration_seconds_count"
+
+    def count(metric: str) -> float:
+        with urlopen(f"{environment['ETCD_URL']}/metrics") as answer:
             lines = answer.read().decode().splitlines()
-        (count,) = [line.split()[1] for line in lines if line.startswith("etcd_disk_wal_fsync_duration_seconds_count")]
-        return float(count)
+        return sum(float(line.split()[-1]) for line in lines if line.startswith(metric))
 
     with serve("etcd-leader", folder) as (_, environment, command), ExitStack() as stack:
         await_line(stack.enter_context(start(command, environment)), "became leader")
+        asked, written = count(requests), count(writes)
         for _ in range(2):
             stack.enter_context(start(command, environment))
-        time.sleep(2)
-        before = count(environment["ETCD_URL"])
-        time.sleep(2)
-        assert count(environment["ETCD_URL"]) - before < 5  # each attempt is more than one
+        wait_until(lambda: count(requests) > asked + 30, "the requests of the standbys")
+        assert written > 0
+        assert count(writes) - written < 5  # each attempt is more than one
 
 
 @pytest.mark.costly

@@ -1,6 +1,7 @@
 """Who leads, as seen from outside."""
 
 import socket
+import struct
 import time
 from threading import Thread
 
@@ -88,12 +89,21 @@ def test_a_copy_that_does_not_act_after_it_woke_does_not_lead() -> None:
     assert sight.current_leaders() == set()
 
 
+def stamps_on_arrival(receiver: socket.socket) -> bool:
+    """Tell whether the kernel has begun to stamp datagrams when they arrive, and not when they are read."""
+    receiver.sendto(b"", receiver.getsockname())
+    arrived = time.time_ns()
+    _, [(_, _, stamp)], _, _ = receiver.recvmsg(1, 64)
+    seconds, nanoseconds = struct.unpack("ll", stamp)
+    return seconds * 10**9 + nanoseconds <= arrived
+
+
 def test_an_act_has_the_time_at_which_it_came_however_late_it_is_read() -> None:
     sight = LeaderDetector()
     with socket.socket(type=socket.SOCK_DGRAM) as here, socket.socket(type=socket.SOCK_DGRAM) as there:
         here.bind(("127.0.0.1", 0))
         here.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMPNS, 1)
-        time.sleep(0.5)  # the kernel begins a little later
+        assert wait_until(lambda: stamps_on_arrival(here), 30)
         there.sendto(b"7", here.getsockname())
         sent = time.monotonic_ns()
         time.sleep(0.1)
