@@ -17,9 +17,10 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: "3.11"
-      - run: sudo .ci/install-programs golang-go
+      - run: sudo .ci/install-programs ceph-mon golang-go openvswitch-switch
       # The real API server and kube-scheduler
-      - run: $CONDA/bin/conda create --yes --prefix "$RUNNER_TEMP/kubernetes" --override-channels --channel conda-forge kubernetes-server
+      - run: |
+          "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/kubernetes" --override-channels --channel conda-forge kubernetes-server
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0 # lets replicas have network namespaces
       - run: make setup-all PYTHON=python
       # Some tests need root, and with --complete a skipped test fails

@@ -98,12 +98,15 @@ ON_NETWORKS = ("keepalived",)
 
 
 @pytest.mark.parametrize(
-    "name", [pytest.param(it, marks=pytest.mark.costly if it == "etcd" else pytest.mark.slow) for it in SYSTEMS]
+    "name",
+    [
+        pytest.param(it, marks=pytest.mark.costly if it == "etcd" else pytest.mark.slow)
+        for it in SYSTEMS
+        if it not in ON_NETWORKS  # these need a network for each server
+    ],
 )
 def test_each_server_starts_again_with_the_data_that_it_has(name: str) -> None:
     need_system(name)
-    if name in ON_NETWORKS:
-        pytest.skip("it elects between machines")
     assert run(RETURN, name) == "all are back\n"
 
 
