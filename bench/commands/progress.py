@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from bench._support.plural import pluralize
 from bench.engines.base.interface import Planned, Settings
 from bench.runs.plan.duration_estimate import Estimate, read_pace
 from bench.runs.plan.time_budget import MIN_TRIALS, TimeBudget
@@ -32,7 +33,7 @@ def format_duration(seconds: float) -> str:
 
 def describe_plan(trials: int, seconds: float, budget: TimeBudget | None = None) -> str:
     """Describe the size and the expected duration of a run in one line."""
-    plan = f"{trials:,} trials, about {format_duration(seconds)}"
+    plan = f"{pluralize(trials, 'trial')}, about {format_duration(seconds)}"
     if budget is None:
         return plan
     given = format_duration(budget.given)
@@ -128,7 +129,7 @@ class Progress:
             plan = describe_plan(len(missing), self.estimate.remaining_seconds(0), self.budget)
             click.echo(plan, err=True)
         elif self.bar is None:
-            click.echo(f"{self.finished:,} trials, {self.left}", err=True)
+            click.echo(f"{pluralize(self.finished, 'trial')}, {self.left}", err=True)
         self.show()
 
     def measure_pace(self) -> None:

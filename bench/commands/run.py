@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, TextIO
 import click
 import msgspec
 
+from bench._support.plural import pluralize
 from bench._support.shell_commands import format_command
 from bench.commands.progress import Progress
 from bench.engines.base.interface import Planned, Settings
@@ -141,7 +142,7 @@ def run_and_show(  # noqa: PLR0913
     path, results = write_report(run, report, read=report or needs_table)
     progress.close()
 
-    click.echo(f"{progress.finished} trials after {taken:.1f} s", err=True)
+    click.echo(f"{pluralize(progress.finished, 'trial')} after {taken:.1f} s", err=True)
     print_warnings(run, settings, verdict.notices)
     if not as_json:
         show_summary(run.folder, path, results, report)
@@ -232,7 +233,7 @@ def report_early_stop(
         reason = f"the harness failed: {end}"
         code = 3
     else:
-        reason = f"interrupted with {len(run.done)} trials kept"
+        reason = f"interrupted with {pluralize(len(run.done), 'trial')} kept"
         code = 130
     click.echo(f"election-bench: {reason}; resume with: {resume}", err=True)
     return code

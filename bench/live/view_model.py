@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 import msgspec
 
 from algorithms.model import Id, Model, Position
+from bench._support.plural import pluralize
 from bench.trace.format_names_and_units import format_time
 from bench.trace.playback_schema import message_label
 from bench.trial.events import FAULT_EVENTS, Event
@@ -235,8 +236,7 @@ class LiveViewModel:
             elif not self.classes:  # a real system, whose messages cannot be seen
                 said.append(f"{leader} leads now.")
             else:
-                plural = "" if self.messages == 1 else "s"
-                said.append(f"{self.messages:,} message{plural} to elect {leader}.")
+                said.append(f"{pluralize(self.messages, 'message')} to elect {leader}.")
         return " ".join(said)
 
     def show(self) -> LiveView:

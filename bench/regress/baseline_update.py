@@ -5,6 +5,7 @@ from pathlib import Path
 
 import click
 
+from bench._support.plural import pluralize
 from bench._support.verdict import Outcome, Verdict
 from bench.regress.baseline import REASON_SUFFIX, Baseline, Entry, algorithm_label, write_baseline
 from bench.regress.exact_cases import CaseResult
@@ -28,12 +29,13 @@ def update_baseline(
     broken = sum(bool(result.wrong) for result in results)
     if broken:
         hint = "correct the algorithm or its claims first"
-        reason = f"{path}: not rewritten, because {broken} cases are broken; {hint}"
+        reason = f"{path}: not rewritten, because of {pluralize(broken, 'broken case')}; {hint}"
         return Verdict(Outcome.FAIL, reason)
     worse = find_worse(results)
     if worse and not because:
         hint = "if that is right, say why: --update --because 'each node now ...'"
-        reason = f"{path}: not rewritten, because {len(worse)} counts got worse; {hint}"
+        grown = pluralize(len(worse), "count")
+        reason = f"{path}: not rewritten, because {grown} got worse; {hint}"
         return Verdict(Outcome.FAIL, reason)
 
     counts = measure_entries(labels, results)
@@ -45,9 +47,9 @@ def update_baseline(
     for value in unsampled_values(labels, counts):
         click.echo(f"not gated: {value}, with which not every election ends with a leader")
     if is_new:
-        return Verdict(Outcome.PASS, f"{path}: written, {len(counts)} cases")
+        return Verdict(Outcome.PASS, f"{path}: written, {pluralize(len(counts), 'case')}")
     moved = sum(stored.entries.get(case) != entry for case, entry in counts.items())
-    summary = f"{path}: rewritten, {moved} cases moved, {len(worse)} worse"
+    summary = f"{path}: rewritten, {pluralize(moved, 'case')} moved, {len(worse)} worse"
     dropped = sorted(stored.entries.keys() - entries.keys())
     if dropped:
         summary += f", {len(dropped)} dropped, such as {dropped[0]!r}"

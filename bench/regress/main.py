@@ -13,6 +13,7 @@ from typing import TextIO
 
 import click
 
+from bench._support.plural import pluralize
 from bench._support.text_files import check_writable
 from bench._support.verdict import Outcome, Verdict
 from bench.engines.base.parse_run_options import read_algorithms
@@ -214,15 +215,16 @@ def print_summary(
     """Print how the results compare with the baseline, and return the verdict."""
     outcome = Outcome.FAIL if any(result.fails for result in results) else Outcome.PASS
     broken = sum(bool(result.wrong) for result in results)
+    total = pluralize(len(results), "case")
     if not path.exists():
         hint = f"there is no baseline {path} to compare with; --update writes one"
-        return Verdict(outcome, f"{len(results)} cases: {broken} broken; {hint}")
+        return Verdict(outcome, f"{total}: {broken} broken; {hint}")
     print_baseline_gaps(path, stored, labels, results)
     grown = [result for result in results if result.has_grown]
     for name, result in worst_by_algorithm(grown).items():
         print_source_changes(name, path, result)
     compared = sum(result.name in stored.entries for result in results)
-    cases = f"{len(results)} cases, {compared} of them in {path}"
+    cases = f"{total}, {compared} of them in {path}"
     return Verdict(outcome, f"{cases}: {broken} broken, {len(grown)} worse")
 
 

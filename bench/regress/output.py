@@ -8,6 +8,7 @@ import msgspec
 
 from bench._support.ci_output import JUnitCase, append_markdown, write_junit
 from bench._support.escaping import escape_markdown, quote_markdown
+from bench._support.plural import pluralize
 from bench._support.shell_commands import format_command
 from bench._support.text_files import escape_controls
 from bench._support.text_tables import as_markdown, make_table
@@ -108,10 +109,11 @@ def show_outcome(results: Sequence[CaseResult], names: Iterable[str], verbose: b
     for name in names:
         cases = [result for result in results if result.algorithm == name]
         failing = sum(result.fails for result in cases)
+        total = pluralize(len(cases), "case")
         if failing:
-            click.echo(f"FAIL {name}: {len(cases)} cases, {failing} fail; -v lists them")
+            click.echo(f"FAIL {name}: {total}, {failing} failing; -v lists them")
         else:
-            click.echo(f"ok   {name}: {len(cases)} cases")
+            click.echo(f"ok   {name}: {total}")
 
 
 def print_baseline_gaps(
@@ -130,11 +132,13 @@ def print_baseline_gaps(
         )
         click.echo(f"{path} has only totals of {', '.join(old)}, from an earlier version: {lacks}")
     elif new:
-        click.echo(f"{len(new)} cases are not in {path} yet; --update puts them there")
+        cases = pluralize(len(new), "case is", "cases are")
+        click.echo(f"{cases} not in {path} yet; --update adds what is missing")
     lower = [result for result in results if result.move and not result.fails]
     if lower:
-        risk = "would hide a regression; --update lowers them"
-        click.echo(f"{len(lower)} cases are higher in {path} than they are now, and {risk}")
+        cases = pluralize(len(lower), "case is", "cases are")
+        risk = "would hide a regression; --update lowers the baseline"
+        click.echo(f"{cases} higher in {path} than now, and {risk}")
 
 
 def print_source_changes(name: str, path: Path, worst: CaseResult) -> None:

@@ -9,6 +9,7 @@ import jinja2
 
 from algorithms import ALGORITHMS
 from bench._support.atomic_write import make_folder, replace_file
+from bench._support.plural import pluralize
 from bench._support.shell_commands import format_invocation
 from bench.report.data.aggregates import MIN_INTERVAL_TRIALS
 from bench.report.data.load import load_results
@@ -106,7 +107,7 @@ def _describe_run(results: Results) -> str:
     places = [ENGINE_LABELS[engine] for engine in engines]
     if not results.systems.trials.empty:
         places.append("of real systems")
-    what = f"{len(results.trials):,} elections {' and '.join(places)}"
+    what = f"{pluralize(len(results.trials), 'election')} {' and '.join(places)}"
     day = str(results.manifest.get("created", ""))[:10]
     return f"{what} · {day}" if day else what
 

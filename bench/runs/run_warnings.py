@@ -3,6 +3,7 @@
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 
+from bench._support.plural import pluralize
 from bench.engines.base.interface import Planned
 from bench.engines.simulate.nontermination import diagnose_nontermination
 from bench.trial.execution_record import StopReason
@@ -60,13 +61,14 @@ def describe_failure(row: Row) -> str:
     if not isinstance(row, Trial):
         return row.verdict
     if row.stop == StopReason.HORIZON:
-        progress = f"{row.messages:,} messages in {row.epochs:,} election(s)"
+        progress = f"{pluralize(row.messages, 'message')} in {pluralize(row.epochs, 'election')}"
         return f"it does not end: {progress} when the trial was stopped"
     if row.verdict == "split":
         return "nothing more happens, and not all have the same live leader"
     if row.verdict == "no_leader":
         return "nothing more happens, and no live node leads"
-    return f"{row.in_flight} messages are still in flight, and {row.unaccounted} unaccounted for"
+    messages = pluralize(row.in_flight, "message is", "messages are")
+    return f"{messages} still in flight, and {row.unaccounted} unaccounted for"
 
 
 class RunWarnings:

@@ -13,6 +13,7 @@ import msgspec
 
 import bench.services as services
 from bench._support.host.info import machine, machine_fingerprints
+from bench._support.plural import pluralize
 from bench.engines.base.interface import Settings
 from bench.errors import BadInputError, __version__
 from bench.runs.choose_cpu_costs import find_costs
@@ -138,7 +139,8 @@ def describe_source_changes(manifest: Mapping[str, Any], algorithm: str) -> Iter
     for earlier in manifest.get("earlier", []):
         mixed = find_changed(earlier["sources"], {algorithm: before[algorithm]})
         if mixed:
-            yield f"{', '.join(mixed)} changed after {earlier['trials']} trials of this run"
+            trials = pluralize(earlier["trials"], "trial")
+            yield f"{', '.join(mixed)} changed after {trials} of this run"
 
 
 # -- the machine ---------------------------------------------------------------------------------

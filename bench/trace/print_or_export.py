@@ -6,6 +6,7 @@ import click
 
 from bench._support.atomic_write import replace_file
 from bench._support.fast_imports import load_matplotlib
+from bench._support.plural import pluralize
 from bench.errors import BadInputError
 from bench.trace.exports import format_perfetto, format_shiviz
 from bench.trace.narration import describe_events
@@ -34,7 +35,7 @@ def format_trace(log: Log) -> str:
     if log.leader is None:
         end = log.verdict.replace("_", " ")
     what = f"{log.label or scenario.algorithm}, n={scenario.n}, {scenario.fault}, {log.engine}"
-    counts = f"{log.messages} messages, {log.violations} violations"
+    counts = f"{pluralize(log.messages, 'message')}, {pluralize(log.violations, 'violation')}"
     lines = [f"{what}, seed {scenario.seed}: {end}, {counts}"]
     if hidden := len(log.heartbeats):
         lines.append(f"{hidden} heartbeats are not shown")

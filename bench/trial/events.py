@@ -19,6 +19,7 @@ from typing import Any
 import msgspec
 
 from algorithms.model import Id, Message, Position
+from bench._support.plural import pluralize
 from bench.trial.execution_record import Execution, classify, name_kinds
 from bench.trial.faults import FAULTS
 from bench.trial.loader.labels import declared_labels
@@ -136,9 +137,9 @@ class Log(msgspec.Struct, kw_only=True):
         if self.leader:
             words = [f"elected {self.leader}"]
         if self.classes:  # messages of real systems cannot be seen
-            words.append(f"{self.messages:,} messages")
+            words.append(pluralize(self.messages, "message"))
         if self.violations:
-            words.append(f"{self.violations} violations")
+            words.append(pluralize(self.violations, "violation"))
         if self.left_out:
             words.append(f"{self.left_out:,} later events not shown")
         return ", ".join(words)

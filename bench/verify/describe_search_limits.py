@@ -4,6 +4,7 @@ import random
 from collections.abc import Iterable, Iterator, Sequence
 
 from algorithms.model import Node, Periodic
+from bench._support.plural import pluralize
 from bench.trial.loader.external.node import ProgramNode
 from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.explorer.model.random_choices import MAX_SEEDED_DRAWS
@@ -28,13 +29,11 @@ def describe_varied(system: StateSpace) -> str:
         words.append("any nodes start")
     words += describe_draws(system)
     if crashes:
-        words.append(
-            f"up to {format_count(crashes, 'crash', 'crashes')}, between and inside events"
-        )
+        words.append(f"up to {pluralize(crashes, 'crash', 'crashes')}, between and inside events")
     else:
         words.append("no crash")
     if recoveries:
-        words.append(f"up to {format_count(recoveries, 'recovery', 'recoveries')}, at any step")
+        words.append(f"up to {pluralize(recoveries, 'recovery', 'recoveries')}, at any step")
     words += describe_links(system)
     if crashes:
         words.append("re-election included")
@@ -42,7 +41,7 @@ def describe_varied(system: StateSpace) -> str:
             words.append("but not its replies to outdated messages")
     words += describe_timers(system)
     if system.rules.epochs:
-        words.append(f"at most {format_count(system.rules.epochs, 'election', 'elections')}")
+        words.append(f"at most {pluralize(system.rules.epochs, 'election')}")
     if system.rules.has_heartbeats and system.rules.late:
         words.append("heartbeats left out")
     if system.transitions.reduce:
@@ -53,7 +52,7 @@ def describe_varied(system: StateSpace) -> str:
 def describe_draws(system: StateSpace) -> Iterator[str]:
     """Describe which random draws were choices of the search."""
     if system.randomness.drawn and system.rules.draws:
-        draws = format_count(system.rules.draws, "random draw", "random draws")
+        draws = pluralize(system.rules.draws, "random draw")
         yield f"up to {draws} of each node"
     if system.randomness.draws_truncated:
         limit = system.rules.draws + MAX_SEEDED_DRAWS
@@ -63,9 +62,9 @@ def describe_draws(system: StateSpace) -> Iterator[str]:
 def describe_links(system: StateSpace) -> Iterator[str]:
     """Describe the link faults that were explored."""
     if system.rules.losses:
-        yield f"up to {format_count(system.rules.losses, 'message', 'messages')} lost"
+        yield f"up to {pluralize(system.rules.losses, 'message')} lost"
     if system.rules.duplicates:
-        yield f"up to {format_count(system.rules.duplicates, 'message', 'messages')} duplicated"
+        yield f"up to {pluralize(system.rules.duplicates, 'message')} duplicated"
 
 
 def describe_timers(system: StateSpace) -> Iterator[str]:
@@ -79,14 +78,9 @@ def describe_timers(system: StateSpace) -> Iterator[str]:
     if not system.early and not system.rules.timed:
         yield "timers only when nothing is in flight"
         if system.rules.early_timers:
-            yield f"but for {format_count(system.rules.early_timers, 'early one', 'early ones')}"
+            yield f"but for {pluralize(system.rules.early_timers, 'early one')}"
         if not system.rules.late:
             yield "in the order in which they are due"
-
-
-def format_count(number: int, one: str, many: str) -> str:
-    """Format a count with its noun, such as "1 crash" or "2 crashes"."""
-    return f"{number} {one if number == 1 else many}"
 
 
 # -- what was not --------------------------------------------------------------------------------

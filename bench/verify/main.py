@@ -14,6 +14,7 @@ import click
 import msgspec
 
 from algorithms.model import Id
+from bench._support.plural import pluralize
 from bench._support.verdict import Outcome, Verdict
 from bench.errors import BadInputError, reading
 from bench.regress.verdict_output import conclude
@@ -304,7 +305,7 @@ def walk_randomly(
         write(fold(f"{head}: {reason}"))
         report_coverage(options, "covered: a sample of", system, write)
         return Finding(Outcome.PASS, reason)
-    found = f"seed {seed}, execution {number}, shrunk to {len(walk.steps)} steps"
+    found = f"seed {seed}, execution {number}, shrunk to {pluralize(len(walk.steps), 'step')}"
     violation = Violation(Variation("", options), system, walk)
     return report_counterexample(violation, write, f" ({found})")
 

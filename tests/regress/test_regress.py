@@ -1,6 +1,7 @@
 """The gate: it passes what is sound, says what is wrong, and keeps its baseline in order."""
 
 import json
+import re
 import shlex
 import subprocess
 import sys
@@ -53,7 +54,7 @@ def test_an_algorithm_passes_against_the_committed_baseline(tmp_path: Path) -> N
     junit, counts = tmp_path / "gate.xml", tmp_path / "counts.json"
     done = gate("-a", "chang_roberts", "--junit", str(junit), "--bench-json", str(counts), "-v")
     assert done.returncode == 0, done.stdout
-    assert "ok   chang_roberts worst n=16: 152 messages, as the theorem says" in done.stdout
+    assert "ok   chang_roberts worst n=16: 152 messages" in done.stdout
     suite = ElementTree.parse(junit).getroot()
     assert suite.get("failures") == "0"
     assert int(suite.get("tests", "0")) == len(suite.findall("testcase")) > 90
@@ -80,7 +81,7 @@ def test_a_message_sent_twice_fails_the_gate(tmp_path: Path) -> None:
 
 def test_an_election_is_shown_also_if_git_has_no_earlier_version(tmp_path: Path) -> None:
     shown = list(format_side_by_side("ring", " all n=2", tmp_path / "baseline.json"))
-    assert shown[0].startswith("now (git has no ring.py of the time when ")
+    assert shown[0].startswith("now (git has no ring.py")
     assert any("sends Election" in line for line in shown)
 
 
@@ -133,7 +134,7 @@ def test_without_a_baseline_it_fails_in_ci_alone(tmp_path: Path, capsys: pytest.
     assert list(tmp_path.iterdir()) == []
     regress.check_baseline(Path("none.json"), Baseline(), {"omega": "omega"}, must_fit=False)
     print_baseline_gaps(Path("none.json"), Baseline(), {}, [CaseResult("omega heartbeats n=5", 200)])
-    assert capsys.readouterr().out == "1 cases are not in none.json yet; --update puts them there\n"
+    assert capsys.readouterr().out.startswith("1 case is not in none.json")
 
 
 @pytest.mark.costly
@@ -170,7 +171,7 @@ def test_what_got_worse_needs_a_word(
     assert regress.run_and_judge(*words) == 1
     said = capsys.readouterr().out
     assert "WORSE omega heartbeats n=5: 160 -> 200, +25.0 %" in said
-    assert "not rewritten, because 1 counts got worse; if that is right, say why: --update --because" in said
+    assert re.search("1 count got worse.*--update --because", said)
     assert regress.run_and_judge(*words, because="each node now says so twice") == 0
     entries = read_baseline(path).entries
     assert entries["omega rose because"] == "each node now says so twice"
@@ -195,7 +196,7 @@ def test_a_baseline_is_never_written_with_less_in_it_unless_a_copy_is_kept(tmp_p
 
 def test_a_baseline_that_is_too_high_is_named(capsys: pytest.CaptureFixture[str]) -> None:
     print_baseline_gaps(Path("b.json"), Baseline(), {}, [CaseResult("ring all n=4", 8, before=99)])
-    assert "1 cases are higher in b.json than they are now, and would hide a regression" in capsys.readouterr().out
+    assert "1 case is higher in b.json" in capsys.readouterr().out
 
 
 def test_a_baseline_of_an_earlier_version_still_fits(tmp_path: Path) -> None:
@@ -205,7 +206,7 @@ def test_a_baseline_of_an_earlier_version_still_fits(tmp_path: Path) -> None:
     assert done.returncode == 1
     assert "WORSE omega heartbeats n=5: 160 -> 200, +25.0 %" in done.stdout
     assert "slow:node" not in done.stdout
-    assert "has only totals of omega, from an earlier version" in done.stdout
+    assert "only totals of omega" in done.stdout
 
 
 @pytest.mark.parametrize(

@@ -23,6 +23,7 @@ from typing import Any, ClassVar
 import pandas as pd
 
 from algorithms import ALGORITHMS
+from bench._support.plural import pluralize
 from bench.report.data.aggregates import count_trials, summarise_cells, summarise_systems
 from bench.report.data.grouping import (
     CELL_COLUMNS,
@@ -207,10 +208,10 @@ class Results:
             reasons = [f"{count:,} {reason}" for reason, count in counts.items()]
             share = f"{len(void):,} of {len(self.trials):,} trials"
             parts.append(f"{share} are left out: {'; '.join(reasons)}")
-        away = self.trials["away"].sum()
+        away = int(self.trials["away"].sum())
         if away:
             why = "ran on another host than most"
-            parts.append(f"{away:,} trials {why}, and their times are left out")
+            parts.append(f"{pluralize(away, 'trial')} {why}, and their times are left out")
         return ". ".join(parts)
 
     # -- subsets

@@ -20,6 +20,7 @@ from typing import Any, Literal, NamedTuple
 import numpy as np
 import pandas as pd
 
+from bench._support.plural import pluralize
 from bench._support.shell_commands import format_command
 from bench.errors import BadInputError
 from bench.report.data.grouping import (
@@ -339,7 +340,7 @@ def _find_interrupted(results: Results) -> list[str]:
     if results.manifest.get("finished", True) or results.manifest.get("skipped"):
         return []
     command = format_command("run", "--resume", "-o", results.folder)
-    trials = f"{len(results.trials)} trials"
+    trials = pluralize(len(results.trials), "trial")
     return [f"{results.folder.name} was interrupted after {trials}; {command} finishes it"]
 
 

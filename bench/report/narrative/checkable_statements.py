@@ -9,6 +9,7 @@ from typing import Literal, NamedTuple
 
 import msgspec
 
+from bench._support.plural import pluralize
 from bench.report.data.grouping import ElectionKind, Variant
 from bench.report.data.ranking import TOO_FEW
 from bench.trace.format_names_and_units import (
@@ -308,7 +309,7 @@ class NoSplitBrain(Claim, frozen=True):
     @property
     def words(self) -> str:
         sizes = " or ".join(map(str, self.sizes))
-        trials = f"{self.trials:,} {'trial' if self.trials == 1 else 'trials'}, n = {sizes}"
+        trials = f"{pluralize(self.trials, 'trial')}, n = {sizes}"
         faults = ", ".join(self.faults)
         return f"No split brain was observed under {faults} ({trials})"
 
@@ -379,8 +380,7 @@ class Advice(Claim, frozen=True):
         if self.late:
             acts = f"{self.late:,} operations of stale leaders"
             return f"{text}, and a fencing token stops all {acts}"
-        faults = "faults" if self.faults > 1 else "fault"
-        others = f"{self.faults} other {faults}"
+        others = pluralize(self.faults, "other fault")
         return f"{text}, and no operation of a stale leader under {others}"
 
 

@@ -3,6 +3,7 @@
 import pandas as pd
 
 from algorithms import ALGORITHMS
+from bench._support.plural import pluralize
 from bench._support.stats import fit_line
 from bench.report.data.aggregates import P99_TRIALS, PHASES
 from bench.report.data.grouping import pick
@@ -46,12 +47,6 @@ def headline_faults(results: Results) -> list[str]:
 
 
 # -- words ---------------------------------------------------------------------------------------
-
-
-def _format_trials(count: int) -> str:
-    if count == 1:
-        return f"{count:,} trial"
-    return f"{count:,} trials"
 
 
 def _format_place(results: Results, fault: str, n: int = 0) -> str:
@@ -291,14 +286,14 @@ def describe_violations(results: Results) -> str:
         culprit = _format_culprit(results, broken)
         error = f"violated a safety or liveness property, which is a bug {culprit}"
         cells = _format_broken_cells(results, broken)
-        return f"{_format_trials(len(broken))} {error}: {cells}"
+        return f"{pluralize(len(broken), 'trial')} {error}: {cells}"
     had_two_leaders = trials["violations"] > 0
     is_wrong = (trials["verdict"] != "elected") | had_two_leaders
     failed = (is_wrong & ~trials["invalid"]).sum()
     if not failed:
         return "No property was violated: no trial failed"
     outside = "all outside their algorithms' fault model"
-    return f"No property was violated: {_format_trials(failed)} failed, {outside}"
+    return f"No property was violated: {pluralize(failed, 'trial')} failed, {outside}"
 
 
 def _format_culprit(results: Results, broken: pd.DataFrame) -> str:

@@ -16,6 +16,7 @@ from typing import NamedTuple
 import numpy as np
 import pandas as pd
 
+from bench._support.plural import pluralize
 from bench._support.shell_commands import format_invocation
 from bench._support.stats import fit_line
 from bench.report.data.grouping import pick
@@ -371,8 +372,7 @@ def _simple(results: Results) -> Tests:
         return
     mine = counts["randomized"]
     fewest = counts.drop("randomized").min()
-    plural = "s" if mine > 1 else ""
-    text = f"{mine} kind{plural} of message"
+    text = f"{pluralize(mine, 'kind')} of message"
     yield f"{text}; the fewest of the others have {fewest}", mine <= fewest
 
 

@@ -6,6 +6,7 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
+from bench._support.plural import pluralize
 from bench.report.data.aggregates import NEARLY_ALL
 from bench.report.data.grouping import CELL_COLUMNS, needs_quorum
 from bench.report.data.results import Results
@@ -118,7 +119,7 @@ def _describe_time(cell: dict[Any, Any]) -> MatrixCell:
         text=format_time(time),
         heat=_heat(time),
         more="as long as the fault" if fills_fault else "",
-        detail=f"{fault_label(cell['fault'])}: {span} in {cell['finished']:,} trials",
+        detail=f"{fault_label(cell['fault'])}: {span} in {pluralize(cell['finished'], 'trial')}",
         time=time,
     )
 

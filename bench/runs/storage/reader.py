@@ -6,6 +6,7 @@ from typing import Annotated, Any, NotRequired, Required, TypedDict
 
 import msgspec
 
+from bench._support.plural import pluralize
 from bench._support.shell_commands import format_command
 from bench._support.text_files import check_nesting, explain_json, to_utf8
 from bench.engines.base.interface import Settings
@@ -148,7 +149,8 @@ def read_rows(folder: Path) -> list[Trial | SystemTrial]:
     # One may be damage to a digit, which stays in the same run
     if twice > 1 or (twice == 1 and len(runs) > 1):
         see = format_command("report", "RUN", "RUN")
-        reason = f"{twice} rows have the number of another trial, as if tables had been joined"
+        repeated = pluralize(twice, "row has", "rows have")
+        reason = f"{repeated} the number of another trial, as if tables had been joined"
         raise BadInputError(f"cannot read {str(path)!r}: {reason}; name the runs instead: {see}")
     return [row for row in rows if row is numbered[row.trial]]
 

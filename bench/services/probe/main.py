@@ -17,6 +17,7 @@ from typing import Any, TextIO
 import click
 import msgspec
 
+from bench._support.plural import pluralize
 from bench._support.text_files import check_writable, escape_controls
 from bench._support.verdict import Outcome, Verdict
 from bench.errors import BadInputError, HarnessError
@@ -177,9 +178,9 @@ class ProbeReport(msgspec.Struct, frozen=True):
         tested = sum(bool(result.judged) for result in self.points)
         where = []
         if self.faults:
-            where.append(f"in {format_count(len(self.faults), 'fault')}")
+            where.append(f"in {pluralize(len(self.faults), 'fault')}")
         if self.points:
-            where.append(f"at {tested} of {format_count(len(self.points), 'injection point')}")
+            where.append(f"at {tested} of {pluralize(len(self.points), 'injection point')}")
         findings = [finding for finding, _ in self.judged]
         limits = self.trial.limits
         what = "no split brain"
@@ -191,9 +192,9 @@ class ProbeReport(msgspec.Struct, frozen=True):
         if stale >= limits.resolution:
             reason += f", longest stale leader {stale:.1f} s"
         if flukes := find_suspects(self.points):
-            reason += f"; {format_count(len(flukes), 'failure')} did not reproduce"
+            reason += f"; {pluralize(len(flukes), 'failure')} did not reproduce"
         if exits := [end for finding, _ in self.faults for end in finding.unconfirmed_exits]:
-            reason += f"; {format_count(len(exits), 'unexpected exit')} did not reproduce"
+            reason += f"; {pluralize(len(exits), 'unexpected exit')} did not reproduce"
         return reason
 
     @property
@@ -247,11 +248,6 @@ def describe_outcome(finding: Finding, verdict: Judgement) -> dict[str, Any]:
         "split_brain_s": round(finding.overlap, 3),
         "stale_leader_s": round(stale.duration, 3) if stale else None,
     }
-
-
-def format_count(count: int, noun: str) -> str:
-    """Format a number with its noun."""
-    return f"{count} {noun}" if count == 1 else f"{count} {noun}s"
 
 
 def format_reason(findings: Sequence[tuple[str, str]]) -> str:
@@ -338,7 +334,7 @@ def format_estimate(trial: ProbeSettings) -> str:
     parts = []
     if faults:
         duration = format_duration(estimate_seconds(faults, failover))
-        parts.append(f"{duration} for {format_count(len(faults), 'fault')}")
+        parts.append(f"{duration} for {pluralize(len(faults), 'fault')}")
     if trial.at is not None:
         parts.append(f"{format_duration(10 * failover + 10)} for one injection point")
     elif REQUEST_FAULTS in trial.faults:
@@ -434,7 +430,7 @@ def run_request_faults(
         if isinstance(found, SkippedFault):
             return [], found.reason
         if isinstance(found, int):
-            click.echo(f"at {format_count(found, 'injection point')} (requests to the backend):")
+            click.echo(f"at {pluralize(found, 'injection point')} (requests to the backend):")
         else:
             results = found
     for finding, _ in summarize_points(results):

@@ -15,6 +15,7 @@ from typing import TextIO
 import msgspec
 
 from algorithms.model import Node
+from bench._support.plural import pluralize
 from bench._support.verdict import Outcome, Verdict
 from bench.engines.processes.node_pool import Processes
 from bench.regress.oracle.checked_simulation import CheckedSimulator, NonconformingError
@@ -38,7 +39,6 @@ from bench.verify.conformance.schedule_checks import (
     check_parity,
 )
 from bench.verify.conformance.static_checks import check_declaration, check_imports, check_knowledge
-from bench.verify.describe_search_limits import format_count
 from bench.verify.purity import check_determinism, check_pickling, check_purity
 
 CheckFunction = Callable[[str, Runner], None]
@@ -135,7 +135,7 @@ def run_conformance(algorithm: str, engine_name: str, as_json: TextIO | None = N
 def report_failures(failures: Mapping[str, str | None], noun: str, as_json: TextIO | None) -> int:
     """Print the verdict on some checks or files, each with its failure; return the exit code."""
     failed = [name for name, failure in failures.items() if failure]
-    total = format_count(len(failures), noun, f"{noun}s")
+    total = pluralize(len(failures), noun)
     verdict = Verdict(Outcome.PASS, f"{total} passed")
     if failed:
         verdict = Verdict(Outcome.FAIL, f"{len(failed)} of {total} failed: {', '.join(failed)}")

@@ -191,12 +191,14 @@ def is_move(text: str, case: Case) -> bool:
 def doubt_algorithms(gate: Gate, lines: list[str]) -> Iterator[tuple[str, str]]:
     """Doubts about the lines that each count the cases of one algorithm."""
     for line in lines:
-        if found := re.fullmatch(r"(FAIL|ok  ) (\w+): (\d+) cases(?:, (\d+) wrong)?(?:; .*)?", line):
+        if found := re.fullmatch(r"(FAIL|ok  ) (\w+): (\d+) cases?(?:, (\d+) failing)?(?:; .*)?", line):
             _, algorithm, total, wrong = found.groups()
             mine = [case for case in gate.cases if case.algorithm == algorithm]
             failing = [case for case in mine if case.fails]
             if (int(total), int(wrong or 0)) != (len(mine), len(failing)):
                 yield "an algorithm has other cases", line
+        elif re.match(r"(FAIL|ok  ) \w+: \d", line):
+            yield "the number of cases cannot be read", line
 
 
 def doubt_totals(gate: Gate, lines: list[str]) -> Iterator[tuple[str, str]]:
@@ -204,9 +206,9 @@ def doubt_totals(gate: Gate, lines: list[str]) -> Iterator[tuple[str, str]]:
     counts = {
         r": (\d+) broken": sum(case.is_wrong for case in gate.cases),
         r"broken, (\d+) worse": sum(case.has_grown for case in gate.cases),
-        r"^(?:PASS|FAIL|INCONCLUSIVE): (\d+) cases[:,]": len(gate.cases),
-        r"^(\d+) cases are not in": sum(case.before is None for case in gate.cases),
-        r"^(\d+) cases are higher in": sum(case.is_lower for case in gate.cases),
+        r"^(?:PASS|FAIL|INCONCLUSIVE): (\d+) cases?[:,]": len(gate.cases),
+        r"^(\d+) (?:case is|cases are) not in": sum(case.before is None for case in gate.cases),
+        r"^(\d+) (?:case is|cases are) higher in": sum(case.is_lower for case in gate.cases),
     }
     text = "\n".join(lines)
     for pattern, count in counts.items():
