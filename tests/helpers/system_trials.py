@@ -6,6 +6,8 @@ from pathlib import Path
 
 import psutil
 
+from bench.services.model import wait_until
+
 QUICK = ("etcd-lease", "redis-lock")
 
 
@@ -19,10 +21,21 @@ def remains(session: int, folder: Path) -> list[str]:
                 found.append(str(process))
         except (ProcessLookupError, psutil.Error):
             pass
-    return found + [str(folder)] * folder.exists() + list_orphaned_memory()
+    return found + [str(folder)] * folder.exists() + list_leaked_memory()
 
 
-def list_orphaned_memory(name: str = "PostgreSQL") -> list[str]:
+def list_leaked_memory(name: str = "PostgreSQL", timeout: float = 30) -> list[str]:
+    """Shared memory that stays orphaned. That of another test's server is so while it is created or removed."""
+    suspects = set(list_orphaned_memory(name))
+
+    def find_leaks() -> list[str]:
+        return [it for it in list_orphaned_memory(name) if it in suspects] if suspects else []
+
+    wait_until(lambda: not find_leaks(), timeout)
+    return find_leaks()
+
+
+def list_orphaned_memory(name: str) -> list[str]:
     """Shared memory that servers have left behind: no process has it any more."""
     mapped = set()
     for maps in Path("/proc").glob("[0-9]*/maps"):

@@ -18,7 +18,7 @@ from bench.services.infra.process_groups import wait_until
 from bench.trial.fault_plan import Action, Crash, Cut, Injection, Leader, Leave, Pause, Plan, Recover, SameNode, end_of
 from tests import ROOT
 from tests.helpers.needs import need_networks, need_system
-from tests.helpers.system_trials import QUICK, list_orphaned_memory, remains
+from tests.helpers.system_trials import QUICK, list_leaked_memory, remains
 
 SERVICE = (Crash(Leader()), Recover(SameNode()))
 
@@ -45,7 +45,7 @@ def test_memory_that_nobody_has_is_noticed() -> None:
     made = subprocess.run(["ipcmk", "--shmem", "56"], capture_output=True, text=True, check=True)
     number = made.stdout.split()[-1]
     try:
-        assert list_orphaned_memory("planted") == [str(file), f"segment {number}"]
+        assert {str(file), f"segment {number}"} <= set(list_leaked_memory("planted", timeout=0.1))
     finally:
         file.unlink()
         subprocess.run(["ipcrm", "--shmem-id", number], check=True)
