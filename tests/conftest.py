@@ -46,11 +46,7 @@ OWN = tuple(
 
 
 # Why a test may be skipped where everything is installed, as in CI: each line begins a reason
-MAY_BE_SKIPPED = (
-    "Python reads annotations at once until 3.13",
-    "the address stays with the machine, as the next test shows",
-    "pdflatex is not installed",  # it needs more room than all else that CI installs
-)
+MAY_BE_SKIPPED = ("Python reads annotations at once until 3.13",)
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

@@ -17,7 +17,7 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: "3.11"
-      - run: sudo .ci/install-programs ceph-mon golang-go openvswitch-switch
+      - run: sudo .ci/install-programs ceph-mon golang-go openvswitch-switch texlive-latex-recommended
       # The real API server and kube-scheduler
       - run: |
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/kubernetes" --override-channels --channel conda-forge kubernetes-server

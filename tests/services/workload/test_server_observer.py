@@ -57,19 +57,20 @@ def strike(lane: TrialWorker, action: Action, ends: bool = False) -> TrialResult
 
 
 def test_a_killed_leader_is_replaced(lane: TrialWorker) -> None:
-    if lane.name == "keepalived":
-        pytest.skip("the address stays with the machine, as the next test shows")
     measures = strike(lane, Crash(Leader())).measures
-    assert measures.leaderless_s > 0 == measures.overlap_s
+    assert measures.leaderless_s > 0
+    if lane.name == "keepalived":
+        return  # it has no quorum: both backups may announce the address, and the client may follow either
+    assert measures.overlap_s == 0
     if measures.outage_s is not None:
         assert abs(measures.outage_s - measures.leaderless_s) < 2
 
 
 @pytest.mark.slow
-def test_two_machines_have_a_virtual_address_after_its_keepalived_was_killed() -> None:
+def test_two_machines_have_a_virtual_address_after_both_processes_of_keepalived_were_killed() -> None:
     need_system("keepalived")
     need_networks()
-    lane = TrialWorker("keepalived", {"advert": 0.2}, 2)
+    lane = TrialWorker("keepalived", {"advert": 0.2, "kills": "both"}, 2)
     try:
         for _ in range(2):  # the first trial leaves no address behind
             lane.submit(TrialRequest(n=2, plan=Plan((Injection("crash", Crash(Leader())),)), settle_time=4, horizon=25))
