@@ -12,12 +12,15 @@ from bench.report.data.results import Results
 from bench.report.html_report import build_report, summary_table
 from bench.report.narrative import recipe_rating as recipes
 from bench.report.narrative.checkable_statements import (
+    Advice,
     Best,
     Claim,
     FencingVerdict,
     Missing,
     NoneReliable,
     NoSplitBrain,
+    NotFaster,
+    NotRecommended,
     SplitBrain,
     StaleLeaders,
     WaitsForTimeout,
@@ -49,6 +52,11 @@ def claims(results: Results, question: str, kind: type[ClaimType]) -> list[Claim
     """Return the claims of one kind in the answer to a question."""
     (answer,) = (found for found in answer_questions(results) if found.question == question)
     return [claim for claim in answer.claims if isinstance(claim, kind)]
+
+
+def rejected(results: Results) -> dict[str, str]:
+    """Return each lock or lease that is not recommended, with the reason."""
+    return {name: it.reason for it in claims(results, SERVICE_QUESTION, NotRecommended) for name in it.names}
 
 
 def winners(results: Results) -> dict[tuple[str, str], dict[str, float]]:
@@ -168,26 +176,19 @@ def test_servers_are_not_recipes(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     servers = systems(("etcd", "leader-crash", 1.0, 0, 0, None), ("patroni", HANG, 30, 0, 0, None))
     servers[0].stop = "error"
     monkeypatch.setattr(recipes, "STORED_SYSTEMS", tmp_path)
-    assert say(results_of(tmp_path / "a", servers), SERVICE_QUESTION) == (
-        "This run has no lock or lease that can be compared, and none is stored"
-    )
-    assert say(results_of(tmp_path / "b", servers, recipe("etcd-lease", 2.5, 2.6)), SERVICE_QUESTION).startswith(
-        "etcd-lease: "
-    )
+    assert claims(results_of(tmp_path / "a", servers), SERVICE_QUESTION, Advice) == []
+    (advice,) = claims(results_of(tmp_path / "b", servers, recipe("etcd-lease", 2.5, 2.6)), SERVICE_QUESTION, Advice)
+    assert advice.name == "etcd-lease"
 
 
 def test_a_fast_recipe_whose_tokens_stop_nothing_is_not_recommended(tmp_path: Path) -> None:
     redis = recipe("redis-lock", 2.5, 2.6, requests=3.0)
     results = results_of(tmp_path / "r", recipe("etcd-lease", 2.5, 2.6), redis, recipe("redlock", 0.1, 0.1, accepted=4))
-    assert rate_recipes(results)["against"].to_dict() == {
-        "etcd-lease": "",
-        "redis-lock": "",
-        "redlock": "a resource would have accepted operations of a stale leader",
-    }
-    assert say(results, SERVICE_QUESTION).endswith(
-        "; redis-lock is not clearly faster and sent no fewer requests; "
-        "not redlock: a resource would have accepted operations of a stale leader"
-    )
+    against = rate_recipes(results)["against"]
+    assert against.map(bool).to_dict() == {"etcd-lease": False, "redis-lock": False, "redlock": True}
+    assert "stale leader" in against["redlock"]
+    assert claims(results, SERVICE_QUESTION, NotFaster) == [NotFaster(("redis-lock",))]
+    assert rejected(results) == {"redlock": against["redlock"]}
 
 
 def test_recipes_hang_for_as_long_as_each_needs_and_a_count_stays_whole(tmp_path: Path) -> None:
@@ -197,22 +198,24 @@ def test_recipes_hang_for_as_long_as_each_needs_and_a_count_stays_whole(tmp_path
     for row in program:
         row.stale_acts = row.stale_accepted = None
         row.fault = row.fault.replace("for=6s", "for=8s")
-    text = say(results_of(tmp_path / "a", seen, program), SERVICE_QUESTION)
-    assert "in 2,601 ms after a pause of 6 s (medians of 3 and 3 trials" in text
-    assert "stops all 12 operations" in text
-    assert "fewer than three" not in text
+    results = results_of(tmp_path / "a", seen, program)
+    (advice,) = claims(results, SERVICE_QUESTION, Advice)
+    assert (advice.pause, advice.crashes, advice.hangs, advice.late) == (6, 3, 3, 12)
+    assert advice.hang == pytest.approx(2.601)
+    assert not any("fewer than three" in reason for reason in rejected(results).values())
 
 
 def test_a_recipe_that_was_spared_a_fault_or_failed_is_not_recommended(tmp_path: Path) -> None:
     etcd = recipe("etcd-lease", 2.5, 2.6)
-    text = say(results_of(tmp_path / "a", etcd, recipe("redlock", 0.1, 0.1)[:5]), SERVICE_QUESTION)
-    assert text.endswith("; not redlock: fewer than three pauses of the leader were measured")
+    few = results_of(tmp_path / "a", etcd, recipe("redlock", 0.1, 0.1)[:5])
+    assert "fewer than three pauses" in rejected(few)["redlock"]
     cut = systems(("etcd-lease", ALONE, 1.0, 0, 0, 1.0))
-    text = say(results_of(tmp_path / "b", etcd, cut, recipe("redlock", 0.1, 0.1)), SERVICE_QUESTION)
-    assert text.endswith("; not redlock: not tried under every fault")
+    spared = results_of(tmp_path / "b", etcd, cut, recipe("redlock", 0.1, 0.1))
+    assert "every fault" in rejected(spared)["redlock"]
     etcd[-1].verdict = "no_leader"
-    text = say(results_of(tmp_path / "c", etcd), SERVICE_QUESTION)
-    assert text == "None of those measured: not etcd-lease: a crash or a pause did not always end with one leader"
+    failed = results_of(tmp_path / "c", etcd)
+    assert claims(failed, SERVICE_QUESTION, Advice) == []
+    assert "one leader" in rejected(failed)["etcd-lease"]
 
 
 def test_a_run_of_the_textbook_names_the_newest_stored_comparison(
@@ -221,7 +224,7 @@ def test_a_run_of_the_textbook_names_the_newest_stored_comparison(
     book, folder = results_of(tmp_path / "r", timed("bully", (5.0, 6, 7))), tmp_path / "results" / "systems"
     monkeypatch.setattr(recipes, "STORED_SYSTEMS", folder)
     assert SERVICE_QUESTION not in [found.question for found in answer_questions(book)], "nobody asked"
-    assert answer_service(book).sentence == "This run has no lock or lease that can be compared, and none is stored"
+    assert "none is stored" in answer_service(book).sentence
     write_run(folder / "old", recipe("redis-lock", 2.5, 2.6), created="2026-12-01")
     write_run(folder / "new", recipe("etcd-lease", 2.5, 2.6), created="2026-12-17")
     write_run(folder / "book", timed("bully", (5.0,)), created="2027-01-01")

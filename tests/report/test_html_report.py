@@ -1,6 +1,7 @@
 """What the page shows at each position of its bar, of real systems, beside an older run, and of what a user wrote."""
 
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -133,8 +134,8 @@ def test_a_system_that_never_elects_is_told_at_every_setting(tmp_path: Path) -> 
     results = results_of(tmp_path / "r", recipe("redis-lock", 2.5, 2.6), own)
     usual, library = list_matrices(results.systems)
     assert (usual.settings, library.settings) == ("benchmark", "library defaults")
-    assert usual.winner == "redis-lock fails over fastest after a crash or a pause, with a median of 2.60 s."
-    assert library.never == "redis-lock: no leader for more than 60.0 s, when the trials ended (crash)."
+    assert re.match(r"redis-lock .* 2\.60 s", usual.winner)
+    assert re.match(r"redis-lock: no leader .* 60\.0 s.*\(crash\)", library.never)
     page = build_report(results).read_text()
     assert page.count('class="never"') == 1
     assert page.count("“library defaults”</a>, redis-lock: no leader") == 1

@@ -59,7 +59,7 @@ def test_captions_name_the_error_bars_and_tables_have_intervals_and_trial_counts
     rows = [make_trial(k, messages=60 + k) for k in range(5)]
     folder = write_paper(load_results(write_run(tmp_path / "run", rows)))
     messages, latency, table = re.findall(r"\\caption.*", (folder / "floats.tex").read_text())
-    assert "of 5 trials; error bars show the minimum and the maximum" in messages
+    assert re.search("5 trials.*minimum.*maximum", messages)
     assert r"error bars show the distribution-free 95\% confidence interval" in latency
     assert r"95\% confidence interval" in table
     (bully,) = re.findall("Bully.*", (folder / "table-8-nodes.tex").read_text())

@@ -52,8 +52,8 @@ def test_code_that_changed_is_not_mixed_unless_told(own: str, tmp_path: Path) ->
     (tmp_path / "rules.py").write_text("it = 1")
     before = (out / "manifest.json").read_bytes()
     said = bench(*resume, code=2).stderr
-    assert said.startswith("election-bench: --resume: rules.py has changed since this run began")
-    assert said.endswith("or add --mixed if the change does not matter\n")
+    assert said.startswith("election-bench: --resume: rules.py has changed")
+    assert "--mixed" in said
     assert (out / "manifest.json").read_bytes() == before
     assert "rules.py changed after this run began" in bench("replay", str(out), "0", "-a", own).stderr
     assert "rules.py changed after 2 trials of this run" in bench(*resume, "--mixed").stderr

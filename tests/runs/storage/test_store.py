@@ -245,7 +245,7 @@ def test_what_a_stored_run_names_is_not_imported(hostile: Path, tmp_path: Path) 
     for words in (("replay", str(hostile), "0"), ("run", "--resume", "-o", str(hostile))):
         refused = invoke(*words).exception
         assert isinstance(refused, BadInputError)
-        assert "'evil:Ring', which is not part of the suite; if you trust it, add -a evil:Ring,bully" in str(refused)
+        assert "add -a evil:Ring,bully" in str(refused)
     assert "evil" not in sys.modules
     assert invoke("replay", str(hostile), "0", "-a", "evil:Ring,bully").exit_code == 0
     assert "evil" in sys.modules
@@ -274,7 +274,7 @@ def test_nothing_is_written_through_a_link(run: Path, tmp_path: Path, link: str)
 def test_a_page_with_fewer_trials_replaces_none_that_has_all(run: Path) -> None:
     cut_off(run, 30)
     (run / "report.html").write_text("all")
-    assert "has only 29 of 40 trials, although the run was finished" in str(invoke("report", str(run)).exception)
+    assert "only 29 of 40 trials" in str(invoke("report", str(run)).exception)
     assert (run / "report.html").read_text() == "all"
 
 

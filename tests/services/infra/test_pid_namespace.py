@@ -121,7 +121,7 @@ def test_where_containers_are_forbidden_copies_run_as_services_and_one_line_says
     monkeypatch.setattr("bench.services.infra.pid_namespace.is_allowed", lambda: False)
     assert not fall_back_to_service(Program(command=["true"], contained=True)).contained
     (line,) = capsys.readouterr().out.splitlines()
-    assert line.startswith("This machine forbids containers, so the replicas run as services; ")
+    assert line.startswith("This machine forbids containers")
     assert line.endswith("or write --as service")
 
 

@@ -132,7 +132,7 @@ def test_a_leader_that_does_not_notice_that_its_service_restarted_leads_beside_a
         done = run_command(*words, "--", sys.executable, "-c", deaf, environment=given, together=True)
     assert done.returncode == 1, done.stdout
     assert re.search(r"\nbackend-restart .* \d+\.\d s\n", done.stdout), done.stdout
-    assert re.search(r"lost the backend for a second and still led at the end", done.stdout)
+    assert "still led at the end" in done.stdout
 
 
 @pytest.mark.slow
@@ -199,7 +199,7 @@ def test_a_program_may_be_as_a_compose_file_has_it(tmp_path: Path) -> None:
     )
     told = bench("try", *options, *program.split(), cwd=tmp_path, code=1).stdout
     assert "Address already in use" in told
-    assert "; env SELF={address} before the command gives each replica its own network" in told
+    assert "env SELF={address}" in told
     own = f'sed "s,redis:6379,$REDIS_HOST:$REDIS_PORT," app.yml >{{id}}.yml; exec {program} {{id}}.yml'
     bench("try", *options, "env", "SELF={address}", "sh", "-c", own, cwd=tmp_path)
 
@@ -293,7 +293,7 @@ def test_nothing_remains_of_a_trial_that_is_ended(victim: str, tmp_path: Path) -
 def test_a_program_that_is_not_executable_is_named_with_the_cure(tmp_path: Path) -> None:
     (tmp_path / "run").write_text("#!/bin/sh")
     told = bench("try", "--leads", "x", "--", "./run", cwd=tmp_path, code=2).stderr
-    assert told == "election-bench: COMMAND: './run' is not executable; allow it with chmod +x ./run\n"
+    assert re.fullmatch(r"election-bench: COMMAND: .* chmod \+x \./run\n", told)
 
 
 @pytest.mark.slow

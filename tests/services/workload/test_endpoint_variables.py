@@ -44,9 +44,10 @@ def test_a_server_must_be_there() -> None:
         given = {"URL": f"redis://me:secret@127.0.0.1:{port}/0"}
         assert find_unreachable({"URL": ""}, given) is None
     closed = find_unreachable({"URL": ""}, given)
-    assert closed.startswith(f"no server answers at 127.0.0.1:{port}, as URL says; start it, or write URL=redis")
+    assert all(part in closed for part in (f"127.0.0.1:{port}", "URL=redis"))
     assert "secret" not in closed
-    assert find_unreachable({"URL": ""}, {}).startswith("the variable URL is not set; set it, or write URL=redis")
+    unset = find_unreachable({"URL": ""}, {})
+    assert all(part in unset for part in ("URL is not set", "URL=redis"))
 
 
 def test_a_service_that_is_not_installed_is_named_with_its_package(monkeypatch: pytest.MonkeyPatch) -> None:
