@@ -21,6 +21,7 @@ from bench._support.host.children import reset_sigchld
 UNSTARTED = "cannot be started"
 PR_SET_PDEATHSIG = 1
 PR_SET_CHILD_SUBREAPER = 36
+SYS_PIDFD_OPEN = 434
 TAIL = 4096  # bytes of standard error that are kept
 
 
@@ -88,7 +89,7 @@ def read_until_end(program: subprocess.Popen[bytes], lifeline: int, errors: int)
     """
     tail = b""
     poll = select.poll()
-    for descriptor in (os.pidfd_open(program.pid), lifeline, errors):
+    for descriptor in (open_pidfd(program.pid), lifeline, errors):
         poll.register(descriptor, select.POLLIN)
     while {descriptor for descriptor, _ in poll.poll()} == {errors}:
         said = os.read(errors, TAIL)
@@ -96,6 +97,17 @@ def read_until_end(program: subprocess.Popen[bytes], lifeline: int, errors: int)
         if not said:
             poll.unregister(errors)
     return tail
+
+
+def open_pidfd(pid: int) -> int:
+    """Return a descriptor that becomes readable when a process exits.
+
+    Pythons that were built for old kernels, such as conda's, lack `os.pidfd_open`.
+    """
+    descriptor: int = ctypes.CDLL(None, use_errno=True).syscall(SYS_PIDFD_OPEN, pid, 0)
+    if descriptor < 0:
+        raise OSError(ctypes.get_errno(), "pidfd_open failed")
+    return descriptor
 
 
 def describe_exit(code: int | None) -> str:
