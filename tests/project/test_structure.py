@@ -173,7 +173,7 @@ def directory_imports(sources: dict[str, str]) -> dict[str, set[str]]:
         own = module.split(".")
         for imported in set().union(*(reader.read(part, module) for part in tree.body)) & sources.keys():
             other = imported.split(".")
-            shared = len(os.path.commonprefix([own, other]))  # noqa: RUF071 (lists of names)
+            shared = len(Path(os.path.commonpath([Path(*own), Path(*other)])).parts)
             if shared < min(len(own), len(other)):
                 graph.setdefault(".".join(own[: shared + 1]), set()).add(".".join(other[: shared + 1]))
     return graph

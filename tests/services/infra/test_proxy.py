@@ -8,9 +8,6 @@ import pytest
 
 from bench.services.infra.proxy import BLACKHOLED, Proxy
 
-# Python 3.15 warns of the threads that run the tests. The child needs nothing that they may have locked
-pytestmark = pytest.mark.filterwarnings("ignore:.*multi-threaded:DeprecationWarning")
-
 
 @pytest.fixture
 def service() -> Iterator[socket.socket]:
