@@ -211,7 +211,7 @@ class Results:
         away = int(self.trials["away"].sum())
         if away:
             why = "ran on another host than most"
-            parts.append(f"{pluralize(away, 'trial')} {why}, and their times are left out")
+            parts.append(f"{pluralize(away, 'trial')} {why}, and times from there are left out")
         return ". ".join(parts)
 
     # -- subsets
