@@ -34,7 +34,9 @@ def test_delta_is_at_least_twice_the_burst_and_50_ms_in_few_steps(burster: Proce
         assert calibration.delta_s == round_up(2 * calibration.burst_s)
     steps = {0: 50, 50: 50, 51: 75, 75: 75, 76: 100, 101: 150, 151: 200, 201: 300, 700: 800}
     assert {ms: round(round_up(ms / 1e3) * 1e3) for ms in steps} == steps
-    assert measured[64].burst_s > 2 * measured[4].burst_s  # 256 times as many messages
+    # A calibration takes its slowest burst, which one stall decides
+    fastest = min(measure_hop_bound.time_burst(burster, 4) for _ in range(30))
+    assert measured[64].burst_s > 2 * fastest  # 256 times as many messages
 
 
 def test_delta_of_many_nodes_follows_from_a_burst_of_fewer(burster: Processes, monkeypatch: pytest.MonkeyPatch) -> None:

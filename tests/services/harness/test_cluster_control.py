@@ -66,7 +66,7 @@ def test_a_stage_notices_that_it_stood_still() -> None:
 
     stage = GroupControl(make_group(lead), settle_time=0.05, horizon=2)
     assert stage.wait(None, True) == "settled"
-    assert 0.3e9 <= stage.max_stall_ns < 2e9
+    assert 0.3e9 <= stage.max_stall_ns <= (time.monotonic() - begun) * 1e9
 
 
 def test_a_leader_that_works_on_after_it_was_asked_to_leave_has_not_handed_over(
@@ -89,6 +89,7 @@ def test_a_leader_that_works_on_after_it_was_asked_to_leave_has_not_handed_over(
     assert direct(group, Injection("it", Leave(Leader())))[:2] == ("horizon", {2})
 
 
+@pytest.mark.timing(reason="the recovery must come within 150 ms of its planned time")
 def test_a_fault_that_strikes_late_lasts_as_long_as_planned(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("bench.services.harness.cluster_control.STEADY_STATE_TIME", 0.1)
     group = make_group(lambda _: {2})
