@@ -224,7 +224,7 @@ def print_summary(
     for name, result in worst_by_algorithm(grown).items():
         print_source_changes(name, path, result)
     compared = sum(result.name in stored.entries for result in results)
-    cases = f"{total}, {compared} of them in {path}"
+    cases = f"{total}, {compared:,} of them in {path}"
     return Verdict(outcome, f"{cases}: {broken} broken, {len(grown)} worse")
 
 
