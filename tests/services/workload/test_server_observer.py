@@ -60,7 +60,7 @@ def test_a_killed_leader_is_replaced(lane: TrialWorker) -> None:
     measures = strike(lane, Crash(Leader())).measures
     assert measures.leaderless_s > 0
     if lane.name == "keepalived":
-        return  # it has no quorum: both backups may announce the address, and the client may follow either
+        return  # it has no quorum, so both backups may take the address for a moment
     assert measures.overlap_s == 0
     if measures.outage_s is not None:
         assert abs(measures.outage_s - measures.leaderless_s) < 2
