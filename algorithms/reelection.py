@@ -16,6 +16,10 @@ nothing to the excluded nodes.
   notifies that node, too.
 * A leader notifies every node that it trusts again, and once elected those that its key excludes
   and that are back by then, no matter how it learned that it won.
+* With heartbeats, a node that trusts another again while its election is unfinished opens the next
+  one, unless that ends or is replaced within `REPEAT_TIMEOUT`: a partition may have healed, and
+  one-shot algorithms do not retransmit what it lost. A perfect detector suspects nobody across a
+  partition, so its trust is no such sign.
 * A node never follows a leader that it suspects: it opens the next election instead.
 * After a crash a node has only the number of its last key, enters no key up to that number, and
   waits to hear who leads; if no leader notifies it within `NOTICE_TIMEOUT`, it opens an election.
@@ -26,9 +30,9 @@ Safe, because no node enters a key twice: the frames of one key are one executio
 on a fixed set of nodes, some of which stop, so a key has at most one leader. Live, because once
 every live node suspects exactly the crashed ones, each new key excludes exactly those and has a
 live initiator, and no node has a reason to open another: the theorem of the algorithm applies. That
-takes reliable channels, since one-shot algorithms do not retransmit, and a detector that notices
-every crash, even of a node that is back at once. A restart may be noticed at any time: if the
-leader notices it within 7 delta, its notice comes before `NOTICE_TIMEOUT`, and no election is
+takes a detector that notices every crash, even of a node that is back at once, and channels that
+lose messages only in partitions that the detector notices. A restart may be noticed at any time: if
+the leader notices it within 7 delta, its notice comes before `NOTICE_TIMEOUT`, and no election is
 wasted.
 """
 
@@ -53,6 +57,10 @@ class Saved(Message, frozen=True):
 
 
 NOTICE_TIMEOUT = 8  # in delta
+# After a partition, the nodes trust one another in turn. If each trust opened an election at once,
+# 16 nodes on a busy machine ran hundreds of them, and never settled
+REPEAT_TIMEOUT = 4
+REPEAT = "~repeat"  # the name of that timer, which runs beside those of the algorithm
 
 
 class Reelection(Node):
@@ -71,6 +79,7 @@ class Reelection(Node):
 
     messages = (Newer,)
     record = Saved
+    has_heartbeats = False  # whether its failure detector has them; the engine sets it
 
     # It needs what an engine knows of the node and the algorithm may not see
     def __init__(  # noqa: PLR0913
@@ -113,7 +122,7 @@ class Reelection(Node):
         if self.inner is not None:
             for name in sorted(self.inner.armed):
                 self.inner.cancel_timer(name)
-        self.cancel_timer("notice")
+        self.cancel_timer("notice", REPEAT)
         number, down = key
         self.key = key
         self.epoch = number
@@ -164,6 +173,7 @@ class Reelection(Node):
     def follow(self, leader: Id) -> None:
         """Record the leader. A new leader notifies excluded nodes that have recovered."""
         self.leader = leader
+        self.cancel_timer(REPEAT)
         if leader != self.own_id:
             return
         # Nodes that the key excludes and that have since recovered do not know of this election
@@ -194,6 +204,8 @@ class Reelection(Node):
     def on_trust(self, port: Port) -> None:
         if self.leader == self.own_id:
             self.notify(port)
+        elif self.has_heartbeats and self.inner is not None and self.leader is None:
+            self.set_timer(REPEAT, REPEAT_TIMEOUT)
 
     def on_recover(self, record: Message | None) -> None:
         number = record.number if isinstance(record, Saved) else 1
@@ -212,7 +224,7 @@ class Reelection(Node):
 
     def on_timeout(self, name: str) -> None:
         # The algorithm may have a timer called "notice", too, but never at the same time
-        if self.inner is not None:
+        if self.inner is not None and name != REPEAT:
             self.inner.fire(name)
             self.settle()
         else:

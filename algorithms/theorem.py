@@ -28,11 +28,13 @@ class Pulse(msgspec.Struct, frozen=True):
             nothing changes for so long.
         messages: exact count of `Periodic` messages in each period once the election is settled.
             Without it, only a baseline limits them.
+        shortest: the shortest that a node waits for one, which reports show; None if unknown.
     """
 
     period: Callable[[Mapping[str, Any]], float]
     timeout: Callable[[Mapping[str, Any]], float]
     messages: Callable[["Arrangement"], int] = _leader_heartbeats
+    shortest: Callable[[Mapping[str, Any]], float] | None = None
 
     @property
     def claims_messages(self) -> bool:

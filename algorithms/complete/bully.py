@@ -5,7 +5,8 @@ A node that suspects the leader sends `Election` to every node with a higher id.
 is alive answers `Ok` and runs an election of its own. A node that receives no answer within T is
 the strongest one alive: it announces itself as `Coordinator`. A node that was answered but receives
 no `Coordinator` within T2 assumes that the stronger node died meanwhile, and starts again in the
-next epoch. The strongest configured node does not wait: it has no stronger node to ask.
+next epoch. The strongest configured node does not wait: it has no stronger node to ask. With
+`suspects=skip`, neither does the strongest live one, because no node asks those that it suspects.
 
 Model        complete graph · synchronous (a bound delta on a hop is known) · reliable channels ·
              any number of crashes, with recovery, if the leader notices each restart within T + T2
@@ -19,7 +20,8 @@ Messages     Election(epoch)             "are you there? I am electing"  O(log n
 Complexity   best n - 1 (the strongest starts), mean (n^2 - 1)/3 + n - 1 over a uniform initiator,
              worst n^2 - 1 (the weakest starts, or all); with only the leader dead n, n(2n - 1)/6 +
              n - 1 and n(n - 1)
-             time 2 delta if the strongest configured node lives, else T + 2 delta
+             time 2 delta if the strongest configured node lives, else T + 2 delta. Skipping
+             suspects saves T, and one request of each candidate for each stronger node that crashed
 Beyond the model   an `Ok` that takes longer than T: the weaker node announces itself, the stronger
              one bullies it back, and meanwhile there are two leaders; a partition: one leader on
              each side, as there is no quorum; a paused leader: it still leads when it wakes up; a
@@ -62,9 +64,12 @@ def _messages(arrangement: Arrangement) -> dict[str, int]:
     winner = max(arrangement.live_ids)
     lowest = min(arrangement.initiator_ids)
     candidates = [id for id in arrangement.live_ids if id >= lowest]
+    addressed = set(ids)
+    if arrangement.parameters["suspects"] == "skip":  # not those that were down from the start
+        addressed -= {ids[position] for position in arrangement.crashed}
     asked = 0
     for candidate in candidates:
-        asked += sum(id > candidate for id in ids)
+        asked += sum(id > candidate for id in addressed)
     notified = arrangement.n - 1
     if arrangement.parameters["coordinator"] == "lower":
         notified = sum(id < winner for id in ids)
@@ -90,6 +95,9 @@ class Bully(Node):
     coordinator: str = choice("all", "lower", meaning="which nodes receive the announcement")
     victory: str = choice(
         "immediate", "wait", meaning="whether the strongest configured node waits T like the others"
+    )
+    suspects: str = choice(
+        "ask", "skip", meaning="whether a candidate asks, and waits for, nodes that it suspects"
     )
     answer_timeout: float = number(2, 2, "T, in delta: how long to wait for an Ok")
     coordinator_timeout: float = number(
@@ -132,6 +140,8 @@ class Bully(Node):
         self.started = True
         self.cancel_timer("coordinator")
         higher = [port for port in self.ports if port > self.id]
+        if self.suspects == "skip":
+            higher = [port for port in higher if port not in self.suspected]
         for port in higher:
             self.send(port, Election(self.epoch))
         if not higher and self.victory == "immediate":

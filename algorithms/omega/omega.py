@@ -41,6 +41,7 @@ _PULSE = Pulse(
     period=lambda it: it["period"],
     timeout=lambda it: it["period"] + it["timeout"],
     messages=_heartbeats,
+    shortest=lambda it: it["timeout"],
 )
 
 

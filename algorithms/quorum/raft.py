@@ -118,6 +118,7 @@ _PULSE = Pulse(
     period=lambda it: it.get("heartbeat") or it["timeout"] / 2,
     timeout=lambda it: it["timeout"] + it["spread"],
     messages=_heartbeats,
+    shortest=lambda it: it["timeout"],
 )
 
 

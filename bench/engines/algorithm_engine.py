@@ -23,6 +23,7 @@ from bench.engines.base.parse_run_options import (
     read_topology,
 )
 from bench.engines.base.validate_grid import check_settings, exclusion_reason
+from bench.engines.message_delays import count_message_delays
 from bench.engines.trial_cost_estimate import estimate_cost
 from bench.errors import BadInputError, reading
 from bench.trial.events import MAX_EVENTS, Event, Log, make_log
@@ -98,7 +99,8 @@ class AlgorithmEngine(Engine):
         startable = {name: it for name, it in node_classes.items() if it.model.start != "all"}
         settings = Settings(
             **read_common(options, timed_plans, profile),
-            **pick_options(options, ("ids", "dead", "detector", "delta", "within_model")),
+            **pick_options(options, ("ids", "dead", "detector", "delta")),
+            **pick_options(options, ("within_model", "even_phases")),
             topology=read_topology(options, node_classes),
             initiators=read_initiators(options, startable),
             latency=options.get("latency", "") if self.takes_latency else "",
@@ -173,6 +175,7 @@ class AlgorithmEngine(Engine):
         """Return the row of a trial, its counts by kind, and its log if that is kept."""
         scenario = planned.scenario
         row, kinds = make_row(execution, scenario, job.run, planned.trial, planned.rep, self.name)
+        row.message_delays = count_message_delays(scenario, row)
         log = None
         if should_keep_events(row, job):
             log = make_log(events, execution, row, scenario)

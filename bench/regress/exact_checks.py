@@ -10,9 +10,11 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from itertools import product
 from statistics import fmean, stdev
+from typing import Any
 
 import msgspec
 
+from algorithms import ALGORITHMS
 from algorithms.model import Bounds, Periodic
 from bench.regress.exact_cases import (
     CASE_SIZES,
@@ -49,7 +51,9 @@ BOUND_SIZES = (5, 12)  # nodes, for heartbeats and bounds
 # Late enough that all nodes agree on a new leader first, also on real processes
 RECOVERY_FAULT = Fault("crash-recover", {"after": "500ms"})
 RECOVERY_DELTA = 0.02  # seconds
-RECOVERY_SEEDS = 15
+# Links are as fast as pipes, so that all nodes notice the crash in the same heartbeat period
+DETECTION: dict[str, Any] = {"detector": "heartbeat", "delta": 0.05, "latency": "uniform:10us:1ms"}
+PARITY_SEEDS = 15
 
 CASE_DESCRIPTIONS = {  # by the word in the case name
     "all": "all nodes start",
@@ -74,6 +78,7 @@ def check_cases(algorithm: str) -> Iterator[tuple[CaseResult, Scenario | None]]:
             else:
                 yield result, None
     yield from check_recovery(algorithm)
+    yield from check_detection(algorithm)
     checks = [check_heartbeats, check_bounds]
     if has_election:
         checks.append(check_mean)
@@ -99,25 +104,44 @@ def check_case(name: str, scenario: Scenario) -> CaseResult:
 
 
 def check_recovery(algorithm: str) -> Iterator[tuple[CaseResult, Scenario | None]]:
-    """Count the messages when the leader crashes and recovers.
+    """Count the messages when the leader crashes and recovers."""
+    scenario = make_case_scenario(algorithm, 4, faults=(RECOVERY_FAULT,), delta=RECOVERY_DELTA)
+    return check_parity(" return", scenario, "the leader crashes and comes back")
 
-    If the count does not depend on the schedule, real processes must send as many as simulated
-    nodes.
+
+def check_detection(algorithm: str) -> Iterator[tuple[CaseResult, Scenario | None]]:
+    """Count the messages when heartbeats detect a crash of the leader.
+
+    This checks the engines rather than the algorithm, so it is left out for users' algorithms.
     """
-    model = find_algorithm(algorithm).model
+    if algorithm not in ALGORITHMS:
+        return iter(())
+    crash = (Fault("leader-crash"),)
+    scenario = make_case_scenario(algorithm, 5, faults=crash, **DETECTION)
+    return check_parity(" detected", scenario, "heartbeats detect the leader's crash")
+
+
+def check_parity(
+    name: str, scenario: Scenario, what: str
+) -> Iterator[tuple[CaseResult, Scenario | None]]:
+    """Yield a case in which real processes must send as many messages as simulated nodes.
+
+    There is none if the count depends on the schedule.
+    """
+    model = scenario.node_class.model
     if model.start == "all" or model.pulse is not None:
         return
-    scenario = make_case_scenario(algorithm, 4, faults=(RECOVERY_FAULT,), delta=RECOVERY_DELTA)
+    n = scenario.n
     seen = list[Counter[str]]()
-    for rep in range(RECOVERY_SEEDS):
-        seed = trial_seed(SEED, 4, rep)
+    for rep in range(PARITY_SEEDS):
+        seed = trial_seed(SEED, n, rep)
         other = msgspec.structs.replace(scenario, seed=seed, limit=RUNAWAY_EVENTS)
         seen.append(count_by_kind(CheckedSimulator().run(other)))
     counts = seen[0]
     if any(other != counts for other in seen):
         return
-    when = "an election of 4 nodes in which the leader crashes and comes back"
-    result = CaseResult(" return n=4", counts.total(), proven=False, when=when, counts=counts)
+    when = f"an election of {n} nodes in which {what}"
+    result = CaseResult(f"{name} n={n}", counts.total(), proven=False, when=when, counts=counts)
     yield result, scenario
 
 

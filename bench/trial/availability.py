@@ -157,6 +157,11 @@ class Succession:
         if serving is not None:
             self.install(time, serving)
 
+    def note_crash(self, fired: FiredFault) -> None:
+        """Start the failover of a first winner that crashes before any quorum follows it."""
+        if self.incumbent is None and fired.role == "leader":
+            self.disabled_at = fired.time
+
     def check_health(self, time: int, state: ClusterState, leader: Position) -> None:
         """Record whether a fault keeps the incumbent from serving."""
         if not state.is_viable(leader):
@@ -181,10 +186,11 @@ class Succession:
         """Record that a leader serves, be it the incumbent or a successor."""
         if self.is_deposed and time >= self.begin:
             self.changes += 1
-            if self.disabled_at is not None and self.failover is None:
-                # A rival that claimed to lead before the fault takes office with its quorum
-                took_office = serving.begin if serving.begin >= self.disabled_at else time
-                self.failover = took_office - self.disabled_at
+        is_successor = self.is_deposed or self.incumbent is None
+        if is_successor and self.disabled_at is not None and self.failover is None:
+            # A rival that claimed to lead before the fault takes office with its quorum
+            took_office = serving.begin if serving.begin >= self.disabled_at else time
+            self.failover = took_office - self.disabled_at
         self.incumbent = serving
         self.is_deposed = False
         self.is_excused = False
@@ -241,6 +247,9 @@ def replay(execution: Execution, scenario: Scenario, end: int) -> tuple[int, Suc
     for time, changes in groupby(sorted(list_changes(execution), key=by_time), key=by_time):
         for change in changes:
             state.apply(change)
+            _, _, what = change
+            if isinstance(what, FiredFault) and what.what == "crash":
+                succession.note_crash(what)
         serving = state.serving()
         succession.observe(time, state, serving)
         # Count the service as lasting until the end, and take back the rest when it stops

@@ -69,6 +69,8 @@ class LeadershipInterval(msgspec.Struct):
     key: ElectionKey
     begin: int
     end: int = FOREVER  # until it ends; `count_leaders` limits it to the measured interval
+    # When a timer last fired before it began: at this node, and at any; 0 if none did
+    timers: tuple[int, int] = (0, 0)
 
 
 class PauseInterval(msgspec.Struct):
@@ -92,6 +94,7 @@ class Monitor:
         pauses: which node was paused and when, in order of their start.
         churn: leader changes while the previous leader was alive.
         last_crash: the time of the last crash.
+        fired_at, last_timer: when a timer last fired at each node, and at any.
         first: when a node first started or suspected another in the measured interval, since the
             last crash. If the algorithm detects crashes itself: when a node first entered another
             election or changed its leader.
@@ -109,6 +112,8 @@ class Monitor:
         self.pauses: list[PauseInterval] = []
         self.churn = 0
         self.last_crash = 0
+        self.fired_at: dict[Position, int] = {}
+        self.last_timer = 0
         self.first: int | None = None
         self.no_leader: LeaderView = (None, 0, 0)
         # Nodes that enter an election at the same time share this: it saves 64 bytes a node
@@ -124,6 +129,11 @@ class Monitor:
         """Record that a node started or acted on a suspicion."""
         if self.first is None:
             self.first = time
+
+    def fire(self, time: int, position: Position) -> None:
+        """Record that a timer of the algorithm fired."""
+        self.fired_at[position] = time
+        self.last_timer = time
 
     def notice(self, time: int) -> None:
         """Record a state change, which counts as detection if the algorithm has heartbeats."""
@@ -185,7 +195,8 @@ class Monitor:
             last = self.intervals[-1].position
             if last != position and last not in self.down:
                 self.churn += 1
-        begun = LeadershipInterval(position, key, time)
+        timers = (self.fired_at.get(position, 0), self.last_timer)
+        begun = LeadershipInterval(position, key, time, timers=timers)
         self.open_intervals[position] = begun
         self.intervals.append(begun)
 

@@ -189,10 +189,11 @@ class LinkFaults(msgspec.Struct, frozen=True):
 
 
 ANY_KIND = "any"  # in a crash point: messages of all kinds count
+VICTORY = ""  # in a crash point: no message counts, and a node crashes when it elects itself
 
 
 class CrashPoint(msgspec.Struct, frozen=True):
-    """The send at which a node kills itself."""
+    """The send, or the victory, at which a node kills itself."""
 
     fault: str
     kind: str  # of message
@@ -203,6 +204,10 @@ class CrashPoint(msgspec.Struct, frozen=True):
     def counts(self, kind: str) -> bool:
         """Return whether a send of this kind counts towards the crash point."""
         return self.kind in (kind, ANY_KIND)
+
+    @property
+    def is_at_victory(self) -> bool:
+        return self.kind == VICTORY
 
 
 class Plan(msgspec.Struct, frozen=True):

@@ -16,7 +16,7 @@ def choose_initiators(
     """Return the positions that start, or act on the suspicion of `victim`, ascending.
 
     Raises:
-        ValueError: if the policy is unknown, or names a position that is dead at a cold start.
+        ValueError: if the policy is unknown, or names a position that is dead in a first election.
     """
     first = live[0]
     if victim is not None:

@@ -26,6 +26,7 @@ from bench.trial.execution_record import (
     COMPLETE,
     Execution,
     FiredFault,
+    Monitor,
     StopReason,
     classify,
     measure_leadership,
@@ -158,6 +159,12 @@ class Trial(Row, kw_only=True):
     # Heartbeats of all nodes per second after a fault-free election, and their payload
     idle_messages_s: float | None = None
     idle_bytes_s: float | None = None
+    # The heartbeat period, and the least time from the last heartbeat to a suspicion
+    heartbeat_s: float | None = None
+    timeout_s: float | None = None
+    waited_s: float | None = None  # the part of `elect_s` until the timeout that decided it
+    # Of a fault-free election: the hops until all agree if all links are equally fast
+    message_delays: int | None = None
 
     @property
     def unaccounted(self) -> int:
@@ -345,6 +352,17 @@ def count_kinds(execution: Execution, node_class: type[Node], trial: int) -> lis
     return kinds
 
 
+def measure_wait(monitor: Monitor, began: int, won: int) -> int:
+    """Return for how many ns an election waited for the algorithm's own timeouts.
+
+    That is until the winner's last timer fired or, if none of its own did, any other node's. So the
+    timers of rivals that came too late do not count.
+    """
+    earlier = [interval for interval in monitor.intervals if interval.begin <= won]
+    timers = earlier[-1].timers if earlier else ()
+    return next((time - began for time in timers if time and time >= began), 0)
+
+
 def measure_phases(execution: Execution, outcome: Outcome) -> dict[str, Any]:
     """Return the duration (s) of each election phase that took place, by column."""
     first = execution.monitor.first
@@ -356,6 +374,7 @@ def measure_phases(execution: Execution, outcome: Outcome) -> dict[str, Any]:
         phases["detect_s"] = (first - affected) / 1e9
     if outcome.leader is not None and outcome.won >= first:
         phases["elect_s"] = (outcome.won - first) / 1e9
+        phases["waited_s"] = measure_wait(execution.monitor, first, outcome.won) / 1e9
         phases["agree_s"] = (outcome.agreed - outcome.won) / 1e9
         phases["quiet_s"] = (execution.end - outcome.agreed) / 1e9
     return phases
@@ -388,6 +407,7 @@ def make_row(  # noqa: PLR0913
     )
     parameters = [f"{name}={value}" for name, value in sorted(scenario.parameters.items())]
     injections = [format_injection(fired, execution.counted_from) for fired in execution.fired]
+    heartbeats = scenario.own_heartbeat or scenario.detector_timing
     row = Trial(
         run=run,
         trial=trial,
@@ -419,6 +439,8 @@ def make_row(  # noqa: PLR0913
         max_hop_s=execution.max_hop / 1e9,
         false_suspicions=execution.false_suspicions,
         delta_s=scenario.delta,
+        heartbeat_s=heartbeats.period if heartbeats else None,
+        timeout_s=scenario.shortest_timeout,
         messages=counts["election"] + counts["announcement"],
         announcements=counts["announcement"],
         detector_messages=counts["detector"],

@@ -25,7 +25,7 @@ def measure(algorithm: str, n: int, fault: str = "none", slowdown: float = 1) ->
     row, _ = make_row(Simulate().run(scenario), scenario, "", 0, 0, "processes")
     switches = 3 * n + row.causal_depth
     work = (n, row.sent, switches, row.bytes)
-    cpu_s = sum(amount * cost for amount, cost in zip(work, astuple(TRUE_COSTS), strict=True))
+    cpu_s = sum(amount * cost for amount, cost in zip(work, astuple(TRUE_COSTS)[:4], strict=True))
     return replace(row, cpu_s=slowdown * cpu_s, ctx_switches=switches)
 
 

@@ -46,6 +46,8 @@ def make_grid_scenario(  # noqa: PLR0913
         latency="0" if has_matrix else settings.latency,  # a matrix is among the faults, as `delay`
         horizon=0 if settings.horizon == "auto" else seconds(settings.horizon),
         seed=seed,
+        # A single trial keeps the phase of its seed, as in `trace` and in the gate
+        phase=even_phase(rep) if settings.even_phases and settings.trials > 1 else msgspec.UNSET,
     )
     choose_initiators(initiators, scenario.live, seed)
     if settings.horizon != "auto":
@@ -57,6 +59,20 @@ def make_grid_scenario(  # noqa: PLR0913
     if scenario.plan.injections:
         horizon += scenario.plan.injections[-1].at
     return msgspec.structs.replace(scenario, horizon=horizon, quorum=quorum_at_risk(scenario))
+
+
+def even_phase(rep: int) -> float:
+    """Return the phase of a repetition: 1/2, 1/4, 3/4, 1/8, 7/8, 3/8, 5/8, and so on.
+
+    However many repetitions a cell gets, they cover the period evenly, and their median is in its
+    middle. The sequence is van der Corput's, with each value followed by its mirror image.
+    """
+    if rep == 0:
+        return 0.5
+    pair, is_mirrored = divmod(rep - 1, 2)
+    bits = f"{2 * (pair + 1):b}"
+    phase = int(bits[::-1], 2) / 2 ** len(bits)
+    return float(1 - phase if is_mirrored else phase)
 
 
 def quorum_at_risk(scenario: Scenario) -> int | msgspec.UnsetType:

@@ -46,6 +46,7 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True):
     delta: str = "auto"
     horizon: str = "auto"
     within_model: bool = False  # leave out algorithms whose model does not cover a fault
+    even_phases: bool = False  # spread the faults of a cell evenly over the heartbeat period
     parameters: dict[str, dict[str, str]] = {}
     cores: str = ""  # that simulated nodes share: a number, or `each`; empty without CPU costs
     costs: str = ""  # the run whose CPU time gives those costs; empty for a calibration

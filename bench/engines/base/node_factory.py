@@ -86,13 +86,16 @@ def _make_reelected(
     down = scenario.dead
     look_around = NetworkView(scenario, node_class).view_from
     anonymous = node_class.model.identity == "anonymous"
+    has_heartbeats = scenario.detector_timing is not None
 
     def make(position: Position, incarnation: int = 0) -> Node:
         identity = None if anonymous else ids[position]
         seed = f"{scenario.seed}/{position}/{incarnation}"
         view = View(identity, (), len(ids), seed)
         look = partial(look_around, position)
-        return Reelection(view, node_class, position, ids, down, look, **parameters)
+        node = Reelection(view, node_class, position, ids, down, look, **parameters)
+        node.has_heartbeats = has_heartbeats
+        return node
 
     return make
 

@@ -230,6 +230,7 @@ class Options(TypedDict, total=False):
     ids: str
     initiators: str
     within_model: bool
+    even_phases: bool
     dead: tuple[int, ...]
     topology: str
     detector: str
@@ -327,6 +328,7 @@ OPTIONS = {
     "ids": Option(_parse_list, _NUMBERS, '"random"'),
     "initiators": Option(_parse_list, _NUMBERS, '"one"'),
     "within_model": Option(_parse_switch, bool, "true"),
+    "even_phases": Option(_parse_switch, bool, "false"),
     "dead": Option(_parse_dead, _NUMBERS, "[0]"),
     "topology": Option(_parse_topology, str, '"torus"'),
     "detector": Option(_parse_detector, str, '"heartbeat"'),

@@ -45,6 +45,10 @@ class CpuScheduler:
         self.wake_cost = round(costs.wake_s * 1e9)
         # The sender and the receiver of a message each pay half
         self.event_cost = round(costs.message_s * 1e9 / 2)
+        self.send_cost = self.event_cost
+        if model.cores is None:
+            self.send_cost += round(costs.tcp_send_s * 1e9)
+            self.event_cost += round(costs.tcp_receive_s * 1e9)
         self.byte_cost = costs.byte_s * 1e9
 
         self.idle_cores = model.cores or state.scenario.n
@@ -101,7 +105,7 @@ class CpuScheduler:
 
     def send(self, size: int) -> int:
         """Pay for sending `size` bytes, and return how long after its event the message leaves."""
-        self.spent += self.event_cost + round(self.byte_cost * size)
+        self.spent += self.send_cost + round(self.byte_cost * size)
         return self.spent
 
     def queued(self) -> list[QueuedEvent]:

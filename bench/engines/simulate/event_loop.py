@@ -304,6 +304,7 @@ class EventLoop(SimulationState):
                 return False
             del self.timers[position, detail]
             self.timeouts += 1
+            self.monitor.fire(now, position)
             node.fire(detail)
         elif what == ON_START:
             self.monitor.wake(now)
@@ -344,6 +345,9 @@ class EventLoop(SimulationState):
                 # A node may elect the same leader again at each heartbeat, which changes nothing
                 if self.monitor.leaders[position] is not known:
                     self.fault_model.last_change = now
+                if self.fault_model.is_fatal_victory(position, effect):
+                    self.fault_model.trigger_crash_point(now, position)
+                    break
             else:
                 self.apply_local_effect(now, node, position, effect)
         node.effects.clear()

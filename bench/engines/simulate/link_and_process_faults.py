@@ -12,7 +12,7 @@ from heapq import heappush
 from itertools import chain
 from typing import Any
 
-from algorithms.model import Id, Message, Node, Periodic, Position
+from algorithms.model import Elect, Id, Message, Node, Periodic, Position
 from algorithms.reelection import Newer, Reelection
 from bench.engines.base.fault_injector import choose_suspicions
 from bench.engines.simulate.cpu_scheduler import CpuScheduler
@@ -247,6 +247,12 @@ class FaultModel:
             return False
         self.matching_sends[source] += 1
         return self.matching_sends[source] == crash_point.nth
+
+    def is_fatal_victory(self, position: Position, effect: Elect) -> bool:
+        """Return whether a node has just won, and is planned to crash for that."""
+        if self.crash_point is None or not self.crash_point.is_at_victory:
+            return False
+        return effect.leader == self.scenario.ids[position]
 
     def trigger_crash_point(self, now: int, position: Position) -> None:
         """Crash a node at its crash point; only the first node to reach it crashes."""

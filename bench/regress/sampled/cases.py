@@ -46,6 +46,7 @@ SAMPLED_FAULTS = {
     "reorder": ("0.3", "messages overtake one another"),
     "false-suspicion": ("for=9ms", "the leader is wrongly suspected"),
     "churn": ("rate=60,for=50ms", "nodes crash and come back at random"),
+    "winner-crash": ("", "the winner crashes before it announces itself"),
 }
 
 
@@ -124,7 +125,7 @@ def parse_case_name(algorithm: str, name: str) -> SampledCase:
 
 
 def list_candidates(algorithm: str) -> Iterator[SampledCase]:
-    """Yield each fault, and each parameter value after a cold start and after a crash."""
+    """Yield each fault, and each parameter value in a first election and after a crash."""
     node_class = find_algorithm(algorithm)
     detector = HEARTBEATS
     rest = "none"

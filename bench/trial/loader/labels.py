@@ -5,9 +5,12 @@ from contextlib import suppress
 from pathlib import PurePosixPath
 
 from algorithms import ALGORITHMS
+from algorithms.model import Model
 from bench.trial.loader.resolve import find_algorithm, is_program, is_users_code
 
 Parts = tuple[str, ...]  # the file of an algorithm, then its folders from the inside out
+
+MAJORITY = "a majority"  # what an algorithm with a quorum needs
 
 
 def _path_of(name: str) -> Parts:
@@ -60,6 +63,35 @@ def declared_labels(names: Iterable[str]) -> dict[str, str]:
             if isinstance(label, str) and label and label not in built_in:
                 labels[name] = label
     return labels
+
+
+def list_needs(model: Model) -> list[str]:
+    """List what an algorithm assumes, in the few words of a table."""
+    needs = []
+    if model.topology.endswith("ring"):
+        needs.append("a ring")
+    if "neighbours" in model.knows:
+        needs.append("all ids" if model.topology == "complete" else "neighbours' ids")
+    elif "n" in model.knows:
+        needs.append("the size n")
+    if "diameter" in model.knows:
+        needs.append("the diameter")
+    if model.timing == "synchronous":
+        needs.append("synchrony")
+    if model.failures == "minority":
+        needs.append(MAJORITY)
+    if model.channels != "lossy":
+        needs.append("no loss")
+    return needs
+
+
+def declared_needs(names: Iterable[str]) -> dict[str, list[str]]:
+    """Return what each user's algorithm declares that it needs."""
+    needs = {}
+    for name in filter(is_users_code, names):
+        with suppress(ValueError):  # a real system
+            needs[name] = list_needs(find_algorithm(name).model)
+    return needs
 
 
 def name_services(names: Iterable[str]) -> dict[str, str]:

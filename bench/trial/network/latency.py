@@ -4,7 +4,7 @@ import math
 import os
 import random
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import cache
 from math import floor
@@ -88,6 +88,8 @@ def read_matrix(text: str) -> tuple[tuple[int, ...], ...] | None:
     `text` is one of `matrix_names`, or a TOML file with `places` and a square `round_trip_ms`. The
     delays are half of the round trips. Any other file is a ValueError.
     """
+    if (together := re.fullmatch(r"(.+)@([1-9]\d{0,3})", text)) and together[1] in matrix_names():
+        return place_together(read_matrix(together[1]) or (), int(together[2]))
     is_ours = text in matrix_names()
     if not is_ours and not text.lower().endswith(".toml"):
         return None
@@ -98,6 +100,13 @@ def read_matrix(text: str) -> tuple[tuple[int, ...], ...] | None:
     except (OSError, ValueError) as error:
         raise ValueError(f"cannot read a matrix of latencies from {text!r}: {error}") from None
     return tuple(map(one_way_delays, table.round_trip_ms))
+
+
+def place_together(rows: Sequence[Sequence[int]], n: int) -> tuple[tuple[int, ...], ...]:
+    """Return the matrix `NAME@n`: that of n nodes whose neighbours share a place, if they can."""
+    places = [position * min(len(rows), n) // n for position in range(n)]
+    widened = [tuple(row[target] for target in places) for row in rows]
+    return tuple(widened[source] for source in places)
 
 
 def one_way_delays(row: Iterable[float]) -> tuple[int, ...]:

@@ -40,7 +40,7 @@ from bench.trial.execution_record import (
 )
 from bench.trial.scenario import Scenario
 
-MONITORED_RECORDS = (ELECT, EPOCH, STARTED, SUSPECTED)
+MONITORED_RECORDS = (ELECT, EPOCH, STARTED, SUSPECTED, TIMER)
 MESSAGE_RECORDS = (*COPIES, RECEIVE)
 
 
@@ -86,6 +86,8 @@ def build_monitor(observation: Observation, scenario: Scenario) -> Monitor:
             monitor.enter(time, position, it.number)
         elif it.what == ELECT:
             monitor.elect(time, position, it.value, it.number, it.check)
+        elif it.what == TIMER:
+            monitor.fire(time, position)
         elif it.what == wake_record and time >= observation.began:
             monitor.wake(time)
     return monitor

@@ -8,6 +8,8 @@ from collections import Counter
 from collections.abc import Collection
 from contextlib import suppress
 
+from msgspec import UNSET
+
 from algorithms.model import Position
 from bench.engines.base.fault_injector import FaultInjector, InteractiveInput
 from bench.engines.processes.control.node_group import (
@@ -154,8 +156,20 @@ class TrialRunner(QuiescenceDetector):
             os.read(reader, 16)  # that of an earlier trial
         os.write(writer, b"!")
 
+    def await_heartbeat(self) -> None:
+        """Sleep until the leader's next heartbeat, from which the phase of a fault counts."""
+        timing = self.scenario.own_heartbeat or self.scenario.detector_timing
+        leader = self.agreed_leader()
+        if timing is None or leader is None:
+            return
+        since = (self.clock - self.memory.column(shm.LAST_BEAT)[leader]) / 1e9
+        time.sleep(-since % timing.period)
+
     def begin(self) -> int:
         self.nodes.run_command(NodeCommand.BEGIN, self.scenario.live)
+        # Only now, because on a busy machine the nodes take most of a period to answer
+        if self.scenario.phase is not UNSET and self.scenario.plan.crash_point is None:
+            self.await_heartbeat()
         self.measuring = True
         self.quiet = True
         return self.count_from_now()

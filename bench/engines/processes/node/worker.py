@@ -282,6 +282,8 @@ class Worker(Journal):
             return
         del self.timers[name]
         self.words[shm.TIMEOUTS] += 1
+        if self.detector is None:
+            self.words[shm.LAST_BEAT] = now
         self.log(Record(records.TIMER, body=name.encode(), time=now))
         self.run_handler(f"the timer {name!r}", lambda: self.node.fire(name), now)
 
@@ -387,6 +389,7 @@ class Worker(Journal):
     def tick_detector(self, now: int) -> None:
         """Run one period of the heartbeat detector."""
         assert self.detector is not None
+        self.words[shm.LAST_BEAT] = now
         leader = self.scenario.position_of(self.node.leader)
         title = self.scenario.ids[self.position] if leader == self.position else 0
         self.react(self.detector.tick(now, leader, title), now)
@@ -396,7 +399,14 @@ class Worker(Journal):
                 self.suspect(followed, again=True)
 
     def react(self, reaction: Reaction, now: int) -> None:
-        """Execute the detector's output: notify the node first, then send its messages."""
+        """Execute the detector's output: send its messages, and then notify the node.
+
+        In this order, which the simulator has too, a suspicion reaches the other nodes before the
+        election that it starts. They then start it themselves, instead of only answering.
+        """
+        for target, msg in reaction.sends:
+            kind = self.kind_of[type(msg)]
+            self.dispatch(target, kind, pipe_frames.encode(msg), ~self.position, 0, now, now)
         for position in reaction.trusts:
             self.trust(position)
         for position in reaction.suspects:
@@ -406,9 +416,6 @@ class Worker(Journal):
                 self.log(Record(records.SUSPECTED, position, time=now))
             for victim in chosen:
                 self.suspect(victim, again=victim != position)
-        for target, msg in reaction.sends:
-            kind = self.kind_of[type(msg)]
-            self.dispatch(target, kind, pipe_frames.encode(msg), ~self.position, 0, now, now)
         if reaction.trusts or reaction.suspects:
             self.changed = now
             self.publish_suspects()
@@ -531,7 +538,7 @@ class Worker(Journal):
 
     # -- effects -----------------------------------------------------------------------------------
 
-    def apply(self, now: int) -> None:  # noqa: C901 (see `receive`)
+    def apply(self, now: int) -> None:  # noqa: C901, PLR0912 (see `receive`)
         """Execute the effects of one event in order; its handler began at `now` (ns)."""
         node = self.node
         done = monotonic_ns()
@@ -566,6 +573,8 @@ class Worker(Journal):
             elif type(effect) is Elect:
                 self.log_leader(effect, now, done)
                 self.words[LEADER_ID] = effect.leader
+                if self.sends_left and self.is_fatal_victory(effect):
+                    self.die()
             elif type(effect) is SetTimer:
                 delay_ns = min(effect.delay * self.delta_ns, MAX_DELAY_NS)
                 self.timers[effect.name] = done + int(delay_ns)
@@ -674,9 +683,17 @@ class Worker(Journal):
         self.sends_left -= 1
         if self.sends_left > 0:
             return False
-        if crash_point.position is not None:
-            return True
-        # Every node counts its sends, and the first to get here claims the byte
+        return crash_point.position is not None or self.claim_crash_point()
+
+    def is_fatal_victory(self, effect: Elect) -> bool:
+        """Return whether this node has just won, and is planned to crash for that."""
+        crash_point = self.scenario.plan.crash_point
+        assert crash_point is not None
+        has_won = effect.leader == self.scenario.ids[self.position]
+        return crash_point.is_at_victory and has_won and self.claim_crash_point()
+
+    def claim_crash_point(self) -> bool:
+        """Return whether this node is the first to reach the crash point."""
         try:
             return bool(os.read(self.claim, 1))
         except BlockingIOError:
