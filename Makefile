@@ -18,7 +18,7 @@ endif
 
 .PHONY: setup setup-all help package clean bench-quick bench bench-full bench-faults systems systems-full live report
 .PHONY: check test test-costly test-all test-again test-slow test-package test-browser test-browser-slow test-perf regress
-.PHONY: mutants historic-bugs doubt ttl families scale raft-paper papers libraries endurance survivors perf
+.PHONY: mutants historic-bugs doubt rankings ttl families scale raft-paper papers libraries endurance survivors perf
 .PHONY: docs pages versions
 
 ## Install
@@ -43,9 +43,10 @@ clean: # remove .venv, caches and build output
 setup: EXTRAS = [dev]
 .venv/installed: pyproject.toml tests/constraints.txt tests/tools/versions.py
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || { echo "Python 3.11 or later is needed: make PYTHON=python3.11 ..."; exit 1; }
-	$(MAKE_VENV)
+	@echo 'Installing into .venv'
+	@$(MAKE_VENV)
 	@$(BIN)/python -m tests.tools.versions choose > .venv/constraints.txt
-	$(INSTALL) '.$(EXTRAS)'
+	@$(INSTALL) '.$(EXTRAS)' > .venv/install.log 2>&1 || { cat .venv/install.log; exit 1; }
 	@touch $@ $(if $(EXTRAS),$(BIN)/pytest)
 
 $(BIN)/pytest: .venv/installed
@@ -67,10 +68,10 @@ $(BIN)/playwright: $(BIN)/pytest
 ## Run benchmarks
 
 bench-quick: .venv/installed # a first, small sweep and its report
-	$(BIN)/election-bench run --profile quick
+	@$(BIN)/election-bench run --profile quick
 
 bench: .venv/installed # the default sweep and its report
-	$(BIN)/election-bench run --profile default
+	@$(BIN)/election-bench run --profile default
 
 bench-full: .venv/installed # more sizes and more trials
 	$(BIN)/election-bench run --profile full
@@ -150,6 +151,9 @@ doubt: setup # fuzz the engines against each other, and reports against their ro
 	$(BIN)/python -m tests.tools.fuzz_claims --for $(FOR) --seed $$(date +%s)
 
 ## Repeat a study
+
+rankings: setup # whether the rankings of make bench survive other seeds, the other engine and another δ
+	$(BIN)/python -m tests.tools.studies.rankings
 
 ttl: $(BIN)/patroni # how short a lease can be; takes an hour
 	$(BIN)/election-bench run --profile $@

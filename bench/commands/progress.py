@@ -11,14 +11,16 @@ import click
 from bench._support.plural import pluralize
 from bench.engines.base.interface import Planned, Settings
 from bench.runs.plan.duration_estimate import Estimate, read_pace
-from bench.runs.plan.time_budget import MIN_TRIALS, TimeBudget
+from bench.runs.plan.time_budget import DEFAULT_REPORT_SECONDS, MIN_TRIALS, TimeBudget
 from bench.runs.plan.trial_numbering import Schedule
 
 if TYPE_CHECKING:
     from rich.progress import Progress as Bar
 
 MIN_PACE_SAMPLE_S = 0.5  # shorter batches say too little about an engine's speed
-LINE_INTERVAL_S = 5.0  # between two lines of progress in a pipe
+LINE_INTERVAL_S = 5.0  # the least time between two lines of progress in a pipe
+MAX_LINES = 6  # of a run that takes as long as expected
+DEFAULT_PROJECTION_SECONDS = 22.0  # unless an earlier run on this machine measured it
 
 
 def format_duration(seconds: float) -> str:
@@ -42,10 +44,18 @@ def describe_plan(trials: int, seconds: float, budget: TimeBudget | None = None)
     return f"{plan}; then more, up to {given} in total"
 
 
+def estimate_tail(settings: Settings, report: bool) -> float:
+    """Predict the seconds that a run with projections needs after its last trial; else 0."""
+    if not settings.project:
+        return 0.0
+    drawing = read_pace("report", usual=DEFAULT_REPORT_SECONDS) if report else 0.0
+    return read_pace("projection", usual=DEFAULT_PROJECTION_SECONDS) + drawing
+
+
 def forecast(settings: Settings, done: Container[int], budget: TimeBudget | None = None) -> str:
     """Describe the remaining work of a run without running it."""
     trials = 0
-    seconds = 0.0
+    seconds = estimate_tail(settings, report=True)
     for engine in {grid.engine for grid in settings.grids}:
         planned = Schedule(settings, {}).select(engine).without(done)
         missing, _ = planned.split_runnable()
@@ -67,27 +77,30 @@ class Countdown:
 
 
 class Progress:
-    """The progress display, always on stderr.
+    """The progress of a whole run, over all of its engines, always on stderr.
 
-    On a terminal it is a bar with the remaining time, otherwise one line per cell.
+    On a terminal it is one bar with the remaining time, otherwise a few lines. The run is expected
+    to take `tail` seconds after its last trial.
     """
 
-    def __init__(self, label: str, budget: TimeBudget | None = None) -> None:
+    def __init__(self, label: str, budget: TimeBudget | None = None, tail: float = 0.0) -> None:
         self.budget = budget
+        self.tail = tail
         self.left = Countdown()
         if budget:
             self.left.until = budget.end
-        # The engine's current batch of trials, and when it began
+        self.started = time.monotonic()
+        # The estimates of the engines that have not begun
+        self.waiting = dict[str, Estimate]()
+        # The current batch of trials, and when it began
         self.missing: Sequence[Planned] = []
-        self.began = time.monotonic()
+        self.began = self.started
         self.estimate = Estimate()
-        # Finished trials: in total, and before this batch
-        self.finished = 0
-        self.before = 0
-        # Engines that have started, and the ratio of actual to expected time of each
-        self.begun = set[str]()
-        self.paces = dict[str, float]()
-        self.printed = self.began  # when the last line was printed
+        self.finished = 0  # trials
+        self.total = 0
+        self.paces = dict[str, float]()  # the ratio of actual to expected time of each engine
+        self.printed = self.started  # when the last line was printed
+        self.line_interval = LINE_INTERVAL_S
         self.bar: Bar | None = None
         if sys.stderr.isatty():
             self.draw_bar(label)
@@ -112,23 +125,35 @@ class Progress:
         self.task = self.bar.add_task(f"{label}: calibrating", total=None, count="", left=self.left)
         self.bar.start()
 
+    def plan(self, batches: Sequence[Schedule]) -> None:
+        """Estimate the trials of all engines before the first runs. The machine is calibrated."""
+        for missing in filter(None, batches):
+            engine = missing[0].engine
+            self.waiting[engine] = Estimate(missing, read_pace(engine))
+            self.total += len(missing)
+        seconds = self.seconds_after_batch()
+        self.line_interval = max(LINE_INTERVAL_S, seconds / MAX_LINES)
+        if self.total and self.bar is None:
+            click.echo(describe_plan(self.total, seconds, self.budget), err=True)
+        elif self.total and self.budget and self.bar is not None:
+            self.bar.console.print(describe_plan(self.total, seconds, self.budget), highlight=False)
+
+    def seconds_after_batch(self) -> float:
+        """Predict the seconds of the engines that have not begun, and of what follows them."""
+        return sum(it.remaining_seconds(0) for it in self.waiting.values()) + self.tail
+
     def begin(self, missing: Schedule) -> None:
-        """Start an engine's next batch of trials. The machine is calibrated by now."""
+        """Start an engine's next batch of trials."""
         if not missing:
             return
         self.measure_pace()
-        engine = missing[0].engine
-        is_new = engine not in self.begun
-        self.begun.add(engine)
         self.missing = missing
-        self.before = self.finished
-        # An estimate takes a second, too long to repeat for every batch
-        self.estimate = Estimate(missing, read_pace(engine)) if is_new else Estimate()
         self.began = time.monotonic()
-        if is_new:
-            plan = describe_plan(len(missing), self.estimate.remaining_seconds(0), self.budget)
-            click.echo(plan, err=True)
-        elif self.bar is None:
+        # Only a time budget gives an engine further batches, and then it says how long they take
+        estimate = self.waiting.pop(missing[0].engine, None)
+        self.estimate = estimate or Estimate()
+        self.total = max(self.total, self.finished + len(missing))
+        if estimate is None and self.bar is None:
             click.echo(f"{pluralize(self.finished, 'trial')}, {self.left}", err=True)
         self.show()
 
@@ -146,40 +171,43 @@ class Progress:
 
     def show(self, latest: Planned | None = None) -> None:
         """Show the trial that finished last, and the remaining time."""
-        over = self.finished - self.before
-        if over == len(self.missing):
-            return
         now = time.monotonic()
-        self.left.until = now + self.estimate.remaining_seconds(now - self.began)
+        remaining = self.estimate.remaining_seconds(now - self.began) + self.seconds_after_batch()
+        self.left.until = now + remaining
         if self.budget:
             self.left.until = max(self.left.until, self.budget.end)
         if self.bar is not None:
             scenario = (latest or self.missing[0]).scenario
-            total = self.before + len(self.missing)
-            self.bar.update(
-                self.task,
-                completed=self.finished,
-                total=total,
-                count=f"{self.finished:{len(str(total))}}/{total}",
-                description=f"n={scenario.n} {scenario.algorithm} {scenario.fault}",
-            )
-        elif self.estimate.left:
-            self.print_line(over, now)
+            self.update_bar(f"n={scenario.n} {scenario.algorithm} {scenario.fault}")
+        elif self.estimate.left and self.finished < self.total:
+            self.print_line(now)
 
-    def print_line(self, over: int, now: float) -> None:
-        """Print how far the run is, at most once per `LINE_INTERVAL_S`."""
-        if now < self.printed + LINE_INTERVAL_S:
+    def update_bar(self, description: str) -> None:
+        """Fill the bar by time, because some trials take a thousand times as long as others."""
+        assert self.bar is not None
+        now = time.monotonic()
+        self.bar.update(
+            self.task,
+            completed=now - self.started,
+            total=max(self.left.until or now, now) - self.started,
+            count=f"{self.finished:{len(str(self.total))}}/{self.total}",
+            description=description,
+        )
+
+    def print_line(self, now: float) -> None:
+        """Print how far the run is, at most once per `line_interval`."""
+        if now < self.printed + self.line_interval:
             return
         self.printed = now
-        count = f"{over:,} of {len(self.missing):,} trials after {now - self.began:.0f} s"
+        count = f"{self.finished:,} of {self.total:,} trials after {now - self.started:.0f} s"
         click.echo(f"{count}, about {self.left}", err=True)
 
     def describe(self, what: str) -> None:
         """Show what the command is doing after the last trial."""
-        if self.budget is None:
+        if self.budget is None and not self.tail:
             self.left.until = None
         if self.bar is not None:
-            self.bar.update(self.task, completed=self.finished, description=what)
+            self.update_bar(what)
 
     def close(self) -> None:
         """Restore the terminal."""

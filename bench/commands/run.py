@@ -13,7 +13,7 @@ import msgspec
 
 from bench._support.plural import pluralize
 from bench._support.shell_commands import format_command
-from bench.commands.progress import Progress
+from bench.commands.progress import Progress, estimate_tail
 from bench.engines.base.interface import Planned, Settings
 from bench.errors import HarnessError
 from bench.runs.plan.time_budget import TimeBudget
@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from bench.report.data.results import Results
 
 MAX_LISTED_FAILURES = 10  # failed trials that are listed by number
+MAX_SUMMARY_WIDTH = 100  # columns
 
 # Columns of a row that `replay` shows
 REPLAY_COLUMNS = (
@@ -118,11 +119,11 @@ def run_and_show(  # noqa: PLR0913
 
     Returns the exit code.
     """
-    progress = Progress(run.folder.name, budget)
+    progress = Progress(run.folder.name, budget, estimate_tail(settings, report))
     start = time.monotonic()
     verdict = RunVerdict(read_rows(run.folder) if run.done else [])
     try:
-        for planned, row in sweep(run, settings, progress.begin, cluster, budget):
+        for planned, row in sweep(run, settings, progress.begin, cluster, budget, progress.plan):
             progress.finish(planned)
             if as_json:
                 click.echo(msgspec.json.encode(row), file=as_json)
@@ -130,7 +131,9 @@ def run_and_show(  # noqa: PLR0913
         progress.measure_pace()
         if settings.project:
             progress.describe("simulating a machine for each node")
+            began = time.monotonic()
             store_projections(run, settings)
+            progress.paces["projection"] = round(time.monotonic() - began, 3)
     except (KeyboardInterrupt, HarnessError) as end:
         progress.close()
         return report_early_stop(run, settings, end, budget)
@@ -143,9 +146,11 @@ def run_and_show(  # noqa: PLR0913
     progress.close()
 
     click.echo(f"{pluralize(progress.finished, 'trial')} after {taken:.1f} s", err=True)
-    print_warnings(run, settings, verdict.notices)
+    # The summary of a whole profile is its scorecard, and leaves the details to the report
+    is_brief = settings.project and report and not as_json
+    print_warnings(run, settings, verdict.notices, is_brief)
     if not as_json:
-        show_summary(run.folder, path, results, report)
+        show_summary(run.folder, path, results, report, is_brief)
     broken = [*verdict.broken, *verdict.failure_rate.excess_failures()]
     print_failures(run, settings, broken)
     no_valid_trial = verdict.no_valid_trial_reason()
@@ -154,13 +159,17 @@ def run_and_show(  # noqa: PLR0913
     return 1 if broken or no_valid_trial else 0
 
 
-def print_warnings(run: Run, settings: Settings, notices: RunWarnings) -> None:
+def print_warnings(
+    run: Run, settings: Settings, notices: RunWarnings, is_brief: bool = False
+) -> None:
     """Print warnings about the trials, about changed code, and about what was skipped."""
     changes = chain(*(describe_source_changes(run.manifest, name) for name in settings.names))
     for notice in (*notices.messages(), *dict.fromkeys(changes)):
         click.echo(f"election-bench: {notice}", err=True)
     for reason in run.manifest["skipped"]:
         click.echo(f"SKIPPED {reason}", err=True)
+    if is_brief:
+        return
     for line in format_exclusions(run.manifest["not_applicable"]):
         click.echo(line, err=True)
 
@@ -192,7 +201,9 @@ def write_report(run: Run, report: bool, read: bool) -> tuple[Path, "Results | N
     return path, results
 
 
-def show_summary(folder: Path, path: Path, results: "Results | None", report: bool) -> None:
+def show_summary(
+    folder: Path, path: Path, results: "Results | None", report: bool, is_brief: bool = False
+) -> None:
     """Print the summary tables, the path of the result, and how to inspect a trial."""
     if results is not None:
         from bench._support.text_tables import console, print_rows
@@ -208,10 +219,11 @@ def show_summary(folder: Path, path: Path, results: "Results | None", report: bo
             print_rows(SYSTEM_COLUMNS, systems)
             print(LATE_ACTS)
         if report:
-            console().print(summary_table(results))
+            terminal = console()
+            terminal.print(summary_table(results), width=min(terminal.width, MAX_SUMMARY_WIDTH))
     click.echo(f"{'report' if report else 'rows'}: {path}")
     kept = stored_events(folder)
-    if kept:
+    if kept and not is_brief:
         shown = format_command("trace", folder, kept[0], "-o", "trial.svg")
         click.echo(f"one trial: {shown} (trials with stored events: {len(kept)})")
 

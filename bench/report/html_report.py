@@ -11,12 +11,12 @@ from algorithms import ALGORITHMS
 from bench._support.atomic_write import make_folder, replace_file
 from bench._support.plural import pluralize
 from bench._support.shell_commands import format_invocation
-from bench.report.data.aggregates import MIN_INTERVAL_TRIALS
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
+from bench.report.data.scorecard import Score, default_scorecard, list_scorecards
 from bench.report.diff.compare import overlay_runs
 from bench.report.embedded_traces import pack_traces
-from bench.report.narrative.cluster_projection import describe_latency_table, list_latency_tables
+from bench.report.narrative.cluster_projection import describe_projections, list_projection_tables
 from bench.report.narrative.findings import describe_violations
 from bench.report.narrative.headlines import answer_service, explain_no_leader
 from bench.report.narrative.leaderless_time_panels import FaultPanel, list_panels
@@ -31,7 +31,9 @@ from bench.report.narrative.run_metadata import (
     list_meanings,
     list_reasons,
 )
+from bench.report.narrative.scorecard_table import compare_with_baseline, list_columns, list_parts
 from bench.report.narrative.tables import list_everything
+from bench.report.narrative.trade_off import describe_failover, list_conditions, list_headlines
 from bench.report.plots.drawing.style import SIGNS, algorithm_style
 from bench.report.plots.drawing.svg_panels import THEME_COLOURS
 from bench.report.plots.render import draw_in_background, list_figures
@@ -39,13 +41,12 @@ from bench.report.systems.failover_matrix import MAX_WATCHED, Matrix, list_matri
 from bench.report.systems.failover_race import BUTTONS
 from bench.report.systems.race_svg import format_race
 from bench.report.terminal_summary import summary_table
-from bench.report.views_by_filter import (
-    add_baseline,
-    default_view,
-    list_controls,
-    list_views,
+from bench.trace.format_names_and_units import (
+    ENGINE_LABELS,
+    SIMULATED_TIME_NOTE,
+    format_ms,
+    format_time,
 )
-from bench.trace.format_names_and_units import ENGINE_LABELS, SIMULATED_TIME_NOTE, format_ms
 from bench.trace.player import format_script_data
 
 __all__ = ["build_report", "list_figures", "summary_table"]
@@ -64,34 +65,54 @@ def _describe_algorithm(name: str) -> str:
     return idea[:1].upper() + idea[1:]
 
 
-def _view_algorithms(book: Results) -> dict[str, Any]:
-    """Return the data of the part of the page that the controls switch."""
-    cells = list_views(book)
-    if book.before and not book.before.finished.empty:
-        add_baseline(cells, list_views(book.before), book.algorithms, book.before.algorithms)
-    shown = {*book.primary.faults, *(cell.fault for cell in cells)}
-    begin, end, plays = pack_traces(book, shown)
-    return {
-        "algorithms": [_view_algorithm(book, name) for name in book.algorithms],
-        "groups": list_controls(cells),
-        "cells": cells,
-        "start": default_view(cells),
-        "least": MIN_INTERVAL_TRIALS,
-        "plays": {"begin": begin, "end": end, "between": plays},
-    }
+def _view_scorecards(book: Results) -> list[dict[str, Any]]:
+    """Return what the page shows for each size."""
+    measured = book.primary
+    cards = list_scorecards(measured)
+    older = {card.n: card for card in list_scorecards(book.before.primary)} if book.before else {}
+    views = []
+    for card in cards:
+        failovers = [score.failover.total for score in card.scores if score.failover]
+        view = {
+            "n": card.n,
+            "is_default": card is default_scorecard(cards),
+            "headlines": list_headlines(measured, card),
+            "failover": describe_failover(card),
+            "conditions": list_conditions(measured, card),
+            "columns": list_columns(measured, card),
+            "rows": [_view_score(book, score) for score in card.scores],
+            "longest": max(failovers, default=0) or 1,
+            "before": compare_with_baseline(card, older[card.n]) if card.n in older else {},
+        }
+        views.append(view)
+    return views
 
 
-def _view_algorithm(book: Results, name: str) -> dict[str, str | bool]:
-    """Return the label, colour, marker and description of an algorithm."""
-    colour, marker, _ = algorithm_style(name, book.variants)
+def _view_score(book: Results, score: Score) -> dict[str, Any]:
+    """Return the label, look and description of a row, and the parts of its failover time."""
+    variant = score.variant
+    colour, marker, _ = algorithm_style(variant.name, book.variants)
     return {
-        "name": name,
-        "label": book.variant(name).label,
+        "name": variant.name,
+        "label": f"with {variant.settings}" if score.is_aside else variant.label,
+        "is_aside": score.is_aside,
         "colour": THEME_COLOURS.get(colour, colour),
         "sign": SIGNS[marker],
-        "idea": _describe_algorithm(name),
-        "primary": name in book.primary.algorithms,
+        "idea": _describe_algorithm(variant.algorithm),
+        "parts": [(part, format_time(part)) for part in list_parts(score.failover)],
     }
+
+
+def _view_traces(book: Results) -> dict[str, Any]:
+    """Return the packed players, and for each fault the algorithms and sizes that have one."""
+    measured = book.primary.contest
+    begin, end, plays = pack_traces(measured)
+    choices = []
+    for fault, players in plays.items():
+        buttons = [(name, book.variant(name).label, n) for name, (n, _) in players.items()]
+        choices.append((fault, measured.election(fault).title, buttons))
+    data = format_script_data({"begin": begin, "end": end, "between": plays})
+    return {"choices": choices, "data": data}
 
 
 def _longest_bar(panels: list[FaultPanel]) -> float:
@@ -137,13 +158,13 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
     """Return the template's variables, except for the figures."""
     book = results.textbook
     older = results.before
-    view = None
-    if not book.trials["invalid"].all():
-        view = _view_algorithms(book)
     service = None
     if advice or not results.systems.trials.empty:
         service = answer_service(results)
-    latencies = list_latency_tables(book.primary)
+    projections = list_projection_tables(book.primary)
+    projection_notes = []
+    if projections and book.projections:
+        projection_notes = describe_projections(book.projections)
     broken = ""
     if book.trials["broken"].any():
         broken = describe_violations(book)
@@ -155,8 +176,8 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
         "nothing": explain_no_leader(results),
         "livelocks": describe_livelocks(book),
         "errors": [error for error in book.trials["error"].unique() if error][:3],
-        "view": view,
-        "data": format_script_data(view),
+        "scorecards": _view_scorecards(book),
+        "traces": _view_traces(book),
         "broken": broken,
         "notices": _group_fault_panels(book),
         "simulated": SIMULATED_TIME_NOTE if book.simulated and not book.trials.empty else "",
@@ -165,8 +186,8 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
         "hits": BUTTONS,
         "service": service,
         "busy": format_busy_machine(results),
-        "latencies": latencies,
-        "latency_notes": describe_latency_table(book.primary) if latencies else [],
+        "projections": projections,
+        "projection_notes": projection_notes,
         "delta": format_delta(book.primary.disturbed.trials) or format_delta(book.primary.trials),
         "left_out": list_left_out(results),
         "everything": list_everything(results),

@@ -5,8 +5,10 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 import rich.box
+from rich.console import JustifyMethod
 from rich.markup import escape
 from rich.table import Table
+from rich.text import Text
 
 from bench.report.data.aggregates import sends_periodically
 from bench.report.data.grouping import read_cells
@@ -14,10 +16,9 @@ from bench.report.data.load import load_results
 from bench.report.data.projected_latency import projected_sizes
 from bench.report.data.ranking import rank
 from bench.report.data.results import Results, count_crashes, outages_by_fault, outcomes_by_fault
+from bench.report.data.scorecard import Score, Scorecard, default_scorecard, list_scorecards
 from bench.report.data.skipped_cells import list_exclusions
-from bench.report.narrative import cluster_projection
 from bench.report.narrative.checkable_statements import Missing
-from bench.report.narrative.findings import describe_slowest_failover
 from bench.report.narrative.headlines import (
     HANG_QUESTION,
     LIVELOCK_QUESTION,
@@ -27,7 +28,8 @@ from bench.report.narrative.headlines import (
     explain_no_leader,
 )
 from bench.report.narrative.run_metadata import format_busy_machine, format_delta
-from bench.runs.project_cluster_latency import Deployment
+from bench.report.narrative.scorecard_table import Cell, list_columns, list_parts
+from bench.report.narrative.trade_off import describe_failover, list_conditions, list_headlines
 from bench.trace.format_names_and_units import (
     FAILS,
     SIMULATED_TIME_NOTE,
@@ -61,12 +63,11 @@ SUMMARY_HEADERS = (
     "Split\nbrain,\nms",
     "Elected",
 )
-PROJECTION_HEADERS = (
-    "Messages",
-    "Measured,\nms",
-    "Data centre,\nprojected ms",
-    "Regions,\nprojected ms",
-)
+SCORECARD_HEADS = {
+    "delays": "Message\ndelays",
+    "failover": "Failover, ms\n= detection\n+ timeouts\n+ messages",
+}
+TONES = {"best": "bold", "good": "green", "bad": "red"}
 # What stands before an answer instead of its question
 TOPICS = {
     SERVICE_QUESTION: "For a service",
@@ -141,8 +142,8 @@ def _format_rounded(value: float) -> str:
 def summary_table(run: Path | Results) -> Table:
     """Return the table that ends a run: a row per algorithm and fault, and the headlines.
 
-    It shows the largest n, with times in ms. A run with projections has them beside its measured
-    latencies, and leaves its failure patterns to the report, so that it fits on one screen.
+    It shows the largest n, with times in ms. A run of a whole profile, which has projections, shows
+    its scorecard instead, and leaves the rest to the report, so that it fits on one screen.
 
     Raises:
         BadInputError: if `run` is not the directory of a run, or cannot be read.
@@ -150,7 +151,7 @@ def summary_table(run: Path | Results) -> Table:
     results = run if isinstance(run, Results) else load_results(run.resolve())
     book = results.textbook.primary
     if projected_sizes(book):
-        return _projection_table(results)
+        return _scorecard_table(results, default_scorecard(list_scorecards(book)))
     table = Table(
         box=rich.box.SIMPLE,
         padding=0,
@@ -215,7 +216,7 @@ def _list_notes(results: Results) -> list[str]:
     if results.left_out:
         notes.append(f"{results.left_out}.")
     if delta := format_delta(results.textbook.primary.trials):
-        notes.append(f"{delta}.")
+        notes.append(f"{delta} is the assumed bound on a message's delay.")
     if results.textbook.headline.summary["cpu_bound"].any():
         notes.append("* CPU-bound: it ranks CPU time, not latency on a cluster.")
     return notes
@@ -233,45 +234,53 @@ def _list_warnings(results: Results) -> list[str]:
     return lines
 
 
-def _projection_table(results: Results) -> Table:
-    """Return the measured and projected latencies at the largest n, with their findings."""
+def _scorecard_table(results: Results, card: Scorecard) -> Table:
+    """Return a scorecard under its headline, and above its conditions.
+
+    What the algorithms need does not fit beside it; the report and `list` have that.
+    """
     book = results.textbook.primary
-    table = Table(box=None, pad_edge=False, expand=True, caption_justify="left")
-    table.caption = _format_projection_caption(results)
-    table.add_column("", overflow="fold")
-    for heading in PROJECTION_HEADERS:
-        table.add_column(heading, justify="right", no_wrap=True)
-    for fault, sizes in projected_sizes(book).items():
-        n = sizes[-1]
-        table.add_row(f"[bold]{book.election(fault).label}, n = {n}[/]")
-        messages = book.at(fault, n)["messages"]
-        for row in cluster_projection.compare_latencies(book, fault, n):
-            measured = row.measured + ("*" if row.cpu_bound else " ")
-            count = format_count(messages[row.name])
-            table.add_row(escape(row.label), count, measured, *row.projected)
+    table = Table(box=rich.box.SIMPLE_HEAD, padding=0, show_edge=False, caption_justify="left")
+    table.min_width = 78  # the sentences wrap at the same width
+    table.title = escape(" ".join(list_headlines(book, card))) + "\n"
+    table.title_style = "bold"
+    table.title_justify = "left"
+    notes = [describe_failover(card), *list_conditions(book, card)]
+    if results.left_out:
+        notes.append(f"{results.left_out}.")
+    if busy := format_busy_machine(results):
+        notes.append(busy)
+    table.caption = "\n".join(["", *map(escape, filter(None, notes))])
+    table.caption_style = "none"
+
+    columns = [column for column in list_columns(book, card) if column.key != "needs"]
+    table.add_column(f"{card.n} nodes", overflow="fold", min_width=15)
+    for column in columns:
+        is_text = column.key in ("growth", "failover", "partition")
+        head = SCORECARD_HEADS.get(column.key, column.head)
+        justify: JustifyMethod = "left" if is_text else "right"
+        table.add_column(head, justify=justify, no_wrap=column.key != "partition")
+    for place, score in enumerate(card.scores):
+        label = f"  {score.variant.settings}" if score.is_aside else score.variant.label
+        cells = [_format_score(column.key, column.cells[place], score) for column in columns]
+        table.add_row(Text(label), *cells)
     return table
 
 
-def _format_projection_caption(results: Results) -> str:
-    book = results.textbook.primary
-    lines = cluster_projection.describe_latency_table(book)
-    for fault in projected_sizes(book):
-        if ranking := cluster_projection.rank_on_cluster(book, Deployment.DATA_CENTRE, fault):
-            when = cluster_projection.ELECTION_TITLES[fault]
-            lines.append(
-                f"[bold]{when} in a data centre (projected):[/] {escape(ranking.finding)}."
-            )
-    if not book.disturbed.finished.empty:
-        lines.append(f"{escape(describe_slowest_failover(book.disturbed))}.")
-    if results.left_out:
-        lines.append(f"{escape(results.left_out)}.")
-    return "\n".join([*lines, *_list_warnings(results)])
+def _format_score(key: str, cell: Cell, score: Score) -> Text:
+    """Return a cell of the scorecard; the failover time is written as the sum of its parts."""
+    text = cell.text
+    parts = list_parts(score.failover)
+    if key == "failover" and parts and not cell.tone:
+        terms = [round(1e3 * part) for part in parts]
+        text = f"{sum(terms)} = {'+'.join(map(str, terms))}"
+    return Text(text, TONES.get(cell.tone, ""))
 
 
 def _list_algorithms(head: Results, fault: str) -> list[SummaryRow]:
     """Return a row for each algorithm at the largest n under a fault, best first."""
     cells = read_cells(rank(head.at(fault)))
-    is_cold_start = head.election(fault).fault == "none"
+    is_first = head.election(fault).fault == "none"
     rows = []
     for name, cell in cells.items():
         latency = format_ms(cell["latency"])
@@ -280,7 +289,7 @@ def _list_algorithms(head: Results, fault: str) -> list[SummaryRow]:
         if cell["cpu_bound"]:
             latency += "*"
         leaderless = format_ms(cell["leaderless"])
-        if is_cold_start:
+        if is_first:
             leaderless = "—"
         fields = [
             format_count(cell["messages"]),

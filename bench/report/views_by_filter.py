@@ -1,6 +1,7 @@
-"""Compute what the page shows for each setting of its controls.
+"""Rank the algorithms of a run for each kind of link, size and election.
 
-All ranking happens here: the page's script only displays the result.
+The report shows the scorecard instead. Earlier releases drew these views, and programs may still
+import this module.
 """
 
 from collections.abc import Callable, Iterable, Sequence
@@ -12,15 +13,8 @@ import numpy as np
 import pandas as pd
 
 from bench.report.data.grouping import ONE_INITIATOR, ElectionKind, pick, read_cells
-from bench.report.data.projected_latency import (
-    CLUSTERS,
-    excessive_error,
-    projected_at,
-    projected_sizes,
-)
 from bench.report.data.ranking import count_correct, disqualification, eligible_cells, is_slower
 from bench.report.data.results import Results
-from bench.report.narrative import cluster_projection
 from bench.report.narrative.latency_by_deployment import (
     LINK_DELAYS,
     count_slow,
@@ -72,25 +66,18 @@ class View(msgspec.Struct):
     fault: str  # the fault whose stored traces can be played
     rows: list[ViewRow]
     notes: list[str] = []  # what the times depend on, such as δ
-    no_winner: str | None = None  # why the times must not be ranked
 
 
 # -- views ---------------------------------------------------------------------------------------
 
 
 def list_views(results: Results) -> list[View]:
-    """List the views of a run: projected, measured, and simulated.
-
-    Without projections, the views of delayed links and their extrapolation take their place.
-    """
+    """List the views of a run: measured, extrapolated from delayed links, and simulated."""
     places = {name: place for place, name in enumerate(results.algorithms)}
     primary = results.primary
-    if projected := _project_views(primary, places):
-        views = projected + _measure_views(primary, places, slow_links=[])
-    else:
-        delays = sorted(primary.slow_links, key=link_delay)
-        extremes = [*delays[:1], *delays[-1:]]  # the figure shows the others
-        views = _measure_views(primary, places, extremes) + _extrapolate_views(primary, places)
+    delays = sorted(primary.slow_links, key=link_delay)
+    extremes = [*delays[:1], *delays[-1:]]
+    views = _measure_views(primary, places, extremes) + _extrapolate_views(primary, places)
     if not results.simulation.trials.empty:
         views += _measure_views(results.simulation, places, slow_links=[])
     return views
@@ -116,33 +103,6 @@ def _measure_views(results: Results, places: dict[str, int], slow_links: list[st
         if results.simulated:
             view.notes.append(SIMULATED_TIME_NOTE)
         views.append(view)
-    return views
-
-
-def _project_views(results: Results, places: dict[str, int]) -> list[View]:
-    """List a view for each cluster, fault and size that the run projected."""
-    projections = results.projections
-    if projections is None:
-        return []
-    how = f"projected for a machine each; {cluster_projection.describe_model_error(projections)}"
-    sizes = [(fault, n) for fault, own in projected_sizes(results).items() for n in own]
-    views = []
-    for deployment in CLUSTERS:
-        place = f"{cluster_projection.DEPLOYMENT_LABELS[deployment]} (projected)"
-        for fault, n in sizes:
-            cells = projected_at(results, deployment, fault, n)
-            if cells.empty:
-                continue
-            at = (place, n, name_election(results.election(fault)))
-            view = make_view(at, fault, cells, places, how)
-            view.notes.append("line: the cell's model error")
-            if format_delta(pick(results.trials, fault=fault, n=n)):
-                view.notes.append(
-                    cluster_projection.describe_projected_delta(projections, deployment)
-                )
-            if (error := excessive_error(results, cells)) is not None:
-                view.no_winner = cluster_projection.explain_no_winner(error)
-            views.append(view)
     return views
 
 

@@ -16,6 +16,10 @@ from bench.trial.row import Row
 REFERENCE_ALGORITHMS = ("chang_roberts", "lamport", "ring")
 REFERENCE_SIZES = (4, 16, 32)
 CALIBRATION_TRIALS = 5
+# In a broadcast of 60 bytes to 63 peers over a veth pair, TCP took 6 to 10 µs of CPU time to send a
+# message and 2 to 3 µs to receive it [measured on two machines]. These are the higher values, less
+# the 1 µs to write to a pipe, which the fitted costs include
+TCP_COSTS = {"tcp_send_s": 9e-6, "tcp_receive_s": 3e-6}
 
 
 def find_costs(settings: Settings) -> list[FittedCosts]:
@@ -36,7 +40,8 @@ def find_costs(settings: Settings) -> list[FittedCosts]:
     for name in names:
         if all(costs.algorithm != name for costs in fitted):
             raise BadInputError(explain_missing(name, source))
-    return [costs for costs in fitted if costs.algorithm in names]
+    needed = [it for it in fitted if it.algorithm in names]
+    return [replace(it, costs=replace(it.costs, **TCP_COSTS)) for it in needed]
 
 
 def explain_missing(algorithm: str, source: str) -> str:

@@ -126,8 +126,9 @@ def join_manifests(parts: Sequence[Part]) -> dict[str, Any]:
                 f"{changed[0]} differs between {parts[0].folder} and {folder}; compare them instead"
             )
         joined["sources"] = joined.get("sources", {}) | sources
-        if labels := manifest.get("labels"):
-            joined["labels"] = joined.get("labels", {}) | labels
+        for key in ("labels", "needs"):
+            if declared := manifest.get(key):
+                joined[key] = joined.get(key, {}) | declared
         # Use the timeouts of the slowest machine, as on a cluster
         for n, found in manifest.get("calibration", {}).items():
             known = joined["calibration"].get(n, found)

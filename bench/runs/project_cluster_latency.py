@@ -8,7 +8,7 @@ Each simulation is an ordinary run in the directory `projections`, apart from th
 import math
 import shutil
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from enum import StrEnum
 from itertools import product
 from pathlib import Path
@@ -18,6 +18,7 @@ from typing import NamedTuple
 from msgspec import convert
 from msgspec.structs import replace
 
+from bench._support.stats import median_interval_rank
 from bench.engines.base.interface import Settings
 from bench.engines.fit_cpu_costs import is_usable
 from bench.errors import BadInputError
@@ -31,23 +32,36 @@ from bench.trial.row import Row, Trial
 
 PROJECTIONS = "projections"  # the directory within a run
 HEADLINE_FAULTS = ("none", "leader-crash")
-MAX_MEDIAN_ERROR = 0.25  # beyond this, a report names no winner
-# Small cells are cheap to simulate, and get more trials: this number divided by n
-TRIALS_TIMES_NODES = 160
-MIN_TRIALS = 5
+MAX_MEDIAN_ERROR = 0.25  # beyond this, a report warns of the model
+MIN_TRIALS = 5  # of a cell, for an interval
 
 
 class Deployment(StrEnum):
     """Where the simulated nodes run."""
 
     THIS_MACHINE = "this-machine"  # as measured, which gives the error of the model
-    DATA_CENTRE = "data-centre"
+    DATA_CENTRE = "data-centre"  # one zone of it
+    ZONES = "three-zones"  # older runs lack it
     REGIONS = "regions"
 
 
-MATRICES = {Deployment.DATA_CENTRE: "lan", Deployment.REGIONS: "five-regions"}
+MATRICES = {
+    Deployment.DATA_CENTRE: "lan",
+    Deployment.ZONES: "one-region",
+    Deployment.REGIONS: "five-regions",
+}
 
 CellKey = tuple[str, int, str]  # algorithm, n, and one of `HEADLINE_FAULTS`
+
+
+class Latency(NamedTuple):
+    """The median latency (s) of some trials, with its 95% interval; NaN if they are too few."""
+
+    median: float = math.nan
+    low: float = math.nan
+    high: float = math.nan
+    trials: int = 0
+    waits: bool = False  # whether most of them include a timeout of the algorithm
 
 
 class ProjectedCell(NamedTuple):
@@ -60,6 +74,8 @@ class ProjectedCell(NamedTuple):
     modelled_s: float  # on this machine's cores
     data_centre_s: float
     regions_s: float
+    simulated: Mapping[Deployment, Latency] = {}  # the same and more, with intervals
+    waits: bool = False  # whether the measured latency includes a timeout
 
     @property
     def error(self) -> float:
@@ -67,6 +83,12 @@ class ProjectedCell(NamedTuple):
         if math.isnan(self.modelled_s):
             return math.inf
         return self.modelled_s / self.measured_s - 1
+
+    def project(self, deployment: Deployment) -> Latency:
+        """Return a projection, whose interval covers both the sampling and the model's error."""
+        sampled = self.simulated.get(deployment, Latency())
+        margin = max(self.modelled_s / self.measured_s, self.measured_s / self.modelled_s)
+        return sampled._replace(low=sampled.low / margin, high=sampled.high * margin)
 
 
 class Projections(NamedTuple):
@@ -77,16 +99,22 @@ class Projections(NamedTuple):
     delta_s: dict[Deployment, float]  # the largest δ of each
 
     @property
+    def errors(self) -> list[float]:
+        """Return the model's errors. Timeouts are easy to predict, so they count only alone."""
+        telling = [cell for cell in self.cells if not cell.waits] or self.cells
+        return [abs(cell.error) for cell in telling]
+
+    @property
     def median_error(self) -> float:
-        return median(abs(cell.error) for cell in self.cells)
+        return median(self.errors)
 
     @property
     def worst_error(self) -> float:
-        return max(abs(cell.error) for cell in self.cells)
+        return max(self.errors)
 
     @property
     def is_reliable(self) -> bool:
-        """Return whether the model matches the run's measurements well enough to rank by."""
+        """Return whether the model matches the run's measurements well enough to go by."""
         return self.median_error <= MAX_MEDIAN_ERROR
 
 
@@ -118,14 +146,26 @@ def headline_trials(grid: Settings, rows: Iterable[Row]) -> list[Trial]:
     return trials
 
 
-def median_latencies(rows: Iterable[Row]) -> dict[CellKey, float]:
-    """Return the median election latency of each cell in seconds, whatever its link delays."""
-    latencies = defaultdict[CellKey, list[float]](list)
+def median_latencies(rows: Iterable[Trial]) -> dict[CellKey, Latency]:
+    """Return the election latency of each cell, whatever its link delays."""
+    cells = defaultdict[CellKey, list[tuple[float, bool]]](list)
     for row in rows:
         if row.verdict == "elected" and row.elect_s is not None and row.agree_s is not None:
             fault = "leader-crash" if "leader-crash" in row.fault else "none"
-            latencies[row.algorithm, row.n, fault].append(row.elect_s + row.agree_s)
-    return {cell: median(values) for cell, values in latencies.items()}
+            waits = bool(row.timeouts if row.waited_s is None else row.waited_s)
+            cells[row.algorithm, row.n, fault].append((row.elect_s + row.agree_s, waits))
+    return {cell: summarise_latencies(trials) for cell, trials in cells.items()}
+
+
+def summarise_latencies(trials: Sequence[tuple[float, bool]]) -> Latency:
+    """Summarise the trials of a cell, each a latency and whether that includes a timeout."""
+    times = sorted(time for time, _ in trials)
+    waiting = sum(waits for _, waits in trials)
+    latency = Latency(median(times), trials=len(times), waits=2 * waiting > len(times))
+    if len(times) < MIN_TRIALS:
+        return latency
+    rank = median_interval_rank(len(times))
+    return latency._replace(low=times[rank - 1], high=times[-rank])
 
 
 # -- simulating them -------------------------------------------------------------------------------
@@ -170,17 +210,18 @@ def deployment_settings(
     grid: Settings, trials: Sequence[Trial], deployment: Deployment
 ) -> Settings:
     """Return the simulated run of one deployment, with a grid for each measured size."""
-    longest_link_ms = 0
-    if matrix := MATRICES.get(deployment):
-        faults = [f"{fault}+delay:{matrix}".removeprefix("none+") for fault in grid.faults]
-        grid = replace(grid, cores="each", latency=matrix, faults=tuple(faults))
-        longest_link_ms = max(map(max, read_matrix(matrix) or ())) // 1_000_000
     grids = []
     for n, delta_s in sorted({trial.n: trial.delta_s for trial in trials}.items()):
+        own = replace(grid, nodes=(n,))
+        longest_link_ms = 0
+        if name := MATRICES.get(deployment):
+            # Nobody would build a ring on which every neighbour is in another region
+            matrix = f"{name}@{n}"
+            faults = [f"{fault}+delay:{matrix}".removeprefix("none+") for fault in grid.faults]
+            own = replace(own, cores="each", latency=matrix, faults=tuple(faults))
+            longest_link_ms = max(map(max, read_matrix(name) or ())) // 1_000_000
         # With the measured δ alone, timeouts would expire before a distant node can answer
-        delta = f"{delta_s * 1e3 + longest_link_ms:f}ms"
-        count = min(grid.trials, max(MIN_TRIALS, TRIALS_TIMES_NODES // n))
-        grids.append(replace(grid, nodes=(n,), delta=delta, trials=count))
+        grids.append(replace(own, delta=f"{delta_s * 1e3 + longest_link_ms:f}ms"))
     return replace(grids[0], also=tuple(grids[1:]))
 
 
@@ -205,6 +246,8 @@ def _read_deployments(folder: Path) -> dict[Deployment, list[Trial]] | None:
     rows = {}
     for deployment in Deployment:
         path = folder / PROJECTIONS / deployment
+        if deployment == Deployment.ZONES and not path.exists():
+            continue
         try:
             rows[deployment] = read_trials(path) if read_manifest(path).get("finished") else []
         except BadInputError:
@@ -219,12 +262,23 @@ def _match_cells(folder: Path, rows: dict[Deployment, list[Trial]]) -> list[Proj
     if grid is None:
         return []
     measured = median_latencies(headline_trials(grid, read_rows(folder)))
-    simulated = [median_latencies(rows[deployment]) for deployment in Deployment]
+    medians = {deployment: median_latencies(own) for deployment, own in rows.items()}
     cells = []
     for cell in product(grid.algorithms, sorted(grid.nodes), grid.faults):
-        if measured.get(cell):
-            latencies = [medians.get(cell, math.nan) for medians in simulated]
-            cells.append(ProjectedCell(*cell, measured[cell], *latencies))
+        here = measured.get(cell)
+        if here is None or not here.median:
+            continue
+        simulated = {deployment: own.get(cell, Latency()) for deployment, own in medians.items()}
+        projected = ProjectedCell(
+            *cell,
+            measured_s=here.median,
+            modelled_s=simulated[Deployment.THIS_MACHINE].median,
+            data_centre_s=simulated[Deployment.DATA_CENTRE].median,
+            regions_s=simulated[Deployment.REGIONS].median,
+            simulated=simulated,
+            waits=here.waits,
+        )
+        cells.append(projected)
     return cells
 
 

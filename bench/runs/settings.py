@@ -51,11 +51,15 @@ COMMON_OPTIONS = {
     "horizon",
     "param",
     "project",
+    "even_phases",
 }
 GRID_OPTIONS = {"nodes", "faults", "detector", "ids", "initiators", "dead", "topology"}
 # Each with an example for the error message
 REQUIRED_OPTIONS = {"algorithms": "bully,ring", "nodes": "4,8"}
 DEFAULT_PLANS = tuple(parse_faults("none,leader-crash"))
+# The algorithms of a run that chooses its own sizes or faults, but no algorithms
+CLASSICS = ["bully", "ring", "lamport", "chang_roberts", "randomized"]
+DEFAULT_TRIALS = 30  # of such a run; `make bench` has no time for as many
 # A trial has room for one of each
 SINGLE_FAULTS = {"crash-at", "delay", "duplicate", "loss", "reorder", "slow", "write"}
 PROFILES = Path(__file__).parents[1] / "profiles"
@@ -168,10 +172,39 @@ def profile_defaults(profile: str, options: Mapping[str, Any]) -> dict[str, Any]
     # Their fixed δ suits only their own sizes, engine and links
     if options.keys() & {*GRID_OPTIONS, "engine", "latency"}:
         del defaults["delta"]
+    if options.keys() & GRID_OPTIONS:
+        del defaults["param"]
+        defaults["algorithms"] = CLASSICS
+        if profile == "default":
+            defaults["trials"] = DEFAULT_TRIALS
+    if options.keys() & {*GRID_OPTIONS, "algorithms", "engine"}:
+        del defaults["faults"]  # which leaves `DEFAULT_PLANS`
+    narrow_parameters(defaults, options)
     # Real systems take only the sizes, faults and trials
     if choose_profile(options.get("algorithms", "")) == "systems":
         return {name: value for name, value in defaults.items() if name in COMMON_OPTIONS}
     return defaults
+
+
+def narrow_parameters(profile: dict[str, Any], options: Mapping[str, Any]) -> None:
+    """Remove a built-in profile's parameters of the algorithms that the options leave out.
+
+    A further grid that only varies one algorithm goes, too: it would repeat the others' trials.
+    """
+    if "algorithms" not in options:
+        return
+    words = split_words(options["algorithms"])
+    chosen = {canonical_spelling(word, ALGORITHMS) for word in words}
+    if "all" in words:
+        chosen |= ALGORITHMS.keys()
+    grids = []
+    for table in (profile, *profile.get("also", [])):
+        if "param" in table:
+            table["param"] = [it for it in table["param"] if it.partition(".")[0] in chosen]
+        is_variant = "param" in table and len(table["algorithms"]) == 1
+        if table is not profile and not is_variant:
+            grids.append(table)
+    profile["also"] = grids
 
 
 def choose_settings(options: dict[str, Any], profile: str, spread: bool = False) -> Settings:
@@ -182,7 +215,7 @@ def choose_settings(options: dict[str, Any], profile: str, spread: bool = False)
     check_known(options, "run has been given")
     is_ad_hoc = bool(options) and not profile
     profile = profile or choose_profile(options.get("algorithms", ""))
-    base = profile_defaults(profile, options)
+    base = {"even_phases": True, **profile_defaults(profile, options)}
     if is_ad_hoc:
         base.pop("project", None)
     more = base.pop("also", [])
@@ -344,6 +377,10 @@ def read_faults(options: Options, takes_latency: bool, chosen: bool = False) -> 
 
 def check_compatible(faults: Faults) -> None:
     """Refuse two faults of which a trial would apply only one."""
+    if {"crash-at", "winner-crash"} <= {fault.name for fault in faults}:
+        raise BadInputError(
+            "--faults: a trial cannot have both crash-at and winner-crash; give one"
+        )
     seen = dict[tuple[str, object], Fault]()
     for fault in faults:
         if fault.name not in SINGLE_FAULTS:

@@ -21,7 +21,7 @@ from bench.runs.engine_registry import get_engine
 from bench.runs.storage.reader import read_manifest, read_rows
 from bench.runs.storage.writer import Run
 from bench.trial.loader.checksums import find_changed, hash_sources
-from bench.trial.loader.labels import declared_labels
+from bench.trial.loader.labels import declared_labels, declared_needs
 from bench.trial.row import SCHEMA
 
 PACKAGES = ("msgspec", "pandas", "matplotlib", "psutil")  # whose versions matter
@@ -50,6 +50,8 @@ def start_run(settings: Settings, out: str, command: str) -> Run:
     # A report never loads users' code
     if labels := declared_labels(settings.names):
         manifest["labels"] = labels
+    if needs := declared_needs(settings.names):
+        manifest["needs"] = needs
     if costs:
         manifest["cpu_costs"] = msgspec.to_builtins(costs)
     run = Run.create(folder, manifest)

@@ -28,12 +28,13 @@ class EngineBatch(NamedTuple):
     in_rounds: bool  # whether they are shuffled, because their times depend on this machine
 
 
-def sweep(
+def sweep(  # noqa: PLR0913 (the last three are optional)
     run: Run,
     settings: Settings,
     begin: Callable[[Schedule], None],
     cluster: "Cluster | None" = None,
     budget: TimeBudget | None = None,
+    plan: Callable[[list[Schedule]], None] = lambda _: None,
 ) -> Iterator[tuple[Planned, Row]]:
     """Run the missing trials of a run, and yield each with its row once it is stored.
 
@@ -43,6 +44,7 @@ def sweep(
         begin: called with each batch of trials before it runs, after calibration.
         cluster: runs the trials on its machines instead of this one.
         budget: how long to continue; without one, until no trial is missing.
+        plan: called once with the missing trials of each engine, before any runs.
     """
     run.manifest["skipped"] = []
     exclusions = Schedule(settings, {}).list_exclusions()
@@ -63,6 +65,7 @@ def sweep(
         if run.done:
             run.manifest["continued"] += 1
         run.write_manifest()
+        plan([batch.planned.without(run.done) for batch in batches])
 
         # The trials per cell after each turn. Without a time budget there is one turn
         turns: Iterable[int] = (0,)

@@ -23,6 +23,18 @@ ENGINE_LABELS = EngineLabels(
     explore="one of all possible executions",
 )
 BASELINE_FAULTS = ("none", "leader-crash")  # under which every algorithm is compared
+PATTERN_NAMES = {
+    r"none:for=[\w.]+": "idle cluster",
+    r"leader-crash": "leader crash",
+    r"winner-crash": "winner crashes",
+    r"cascade:(\d+)": r"\1 cascading crashes",
+    r"crash-recover:after=[\w.]+": "crash and recovery",
+    r"pause:leader,for=[\w.]+": "leader paused",
+    r"partition:leader-alone,for=[\w.]+": "leader isolated",
+    r"partition:halves,for=[\w.]+": "partition in halves",
+    r"partition:minority,for=[\w.]+": "leader in minority",
+    r"leader-crash\+loss:([\d.]+)": r"crash + loss \1",
+}
 # Shown instead of a time if most trials of a cell did not end with one leader
 FAILS = "fails"
 SIMULATED_TIME_NOTE = (
@@ -73,8 +85,25 @@ def join_names(names: Iterable[str], word: str = "and") -> str:
 
 
 def fault_label(fault: str) -> str:
-    """Return a fault as the command line spells it, or `cold start` for `none`."""
-    return "cold start" if fault == "none" else fault
+    """Return a fault as the command line spells it, or `first election` for `none`."""
+    return "first election" if fault == "none" else fault
+
+
+def pattern_name(fault: str) -> str:
+    """Return the words for a common fault, without its duration; any other keeps its label."""
+    for pattern, words in PATTERN_NAMES.items():
+        if found := re.fullmatch(pattern, fault):
+            return found.expand(words)
+    return fault_label(fault)
+
+
+def fault_title(fault: str) -> str:
+    """Return `pattern_name` with the fault's duration, as in `leader paused for 600 ms`."""
+    words = pattern_name(fault)
+    duration = re.search(r"(for|after)=([\d.]+)(\w+)$", fault)
+    if duration is None or words == fault:
+        return words
+    return " ".join((words, *duration.groups()))
 
 
 def split_duration(fault: str) -> tuple[str, str]:
@@ -146,6 +175,12 @@ def format_span(low: float, high: float, write: Callable[[float], str] = format_
     if math.isnan(low) or low == high:
         return ""
     return f"{write(low)}–{write(high)}"
+
+
+def format_range(values: Iterable[float], write: Callable[[float], str] = format_value) -> str:
+    """Format the lowest and the highest value as `a to b`, or as one if they read the same."""
+    known = sorted(value for value in values if not math.isnan(value)) or [math.nan]
+    return " to ".join(dict.fromkeys([write(known[0]), write(known[-1])]))
 
 
 def format_time(seconds: float) -> str:

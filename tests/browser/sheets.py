@@ -25,7 +25,7 @@ HEADS = {
     "service-cut": "backend partition",
     "service-split": "leader isolated with its server",
     "lost-answer": "lost reply",
-    "none": "cold start",
+    "none": "first election",
     "leader-crash+service-crash": "leader and backend crash",
     "rolling-update:every=10s": "rolling update",
     "clock:all,ahead=1h": "all clocks jump ahead",
@@ -318,7 +318,7 @@ def expect_row(at: Sheet, who: str, fault: str, ends: Ends) -> dict[str, str]:
     row = {
         "Algorithm": who,
         "Settings": settings,
-        "Election": "cold start" if fault == "none" else fault,
+        "Election": "first election" if fault == "none" else fault,
         "Nodes": size,
         "Elected": f"{len(ends.good)}/{len(ends.rows)}",
         **expect_times(ends),

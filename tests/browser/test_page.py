@@ -8,14 +8,12 @@ from typing import Any
 import numpy as np
 import pytest
 
-from bench.report.html_report import build_report
 from tests import ROOT
 from tests.browser.readable import find_unreadable
-from tests.helpers.projected_run import projected_run
 from tests.helpers.sampling import slow_except
 
 SCREENS = {"hall": (1920, 1080), "laptop": (1280, 800), "tablet": (800, 900), "phone": (390, 844)}
-RUNS = {"reference": "#answer", "systems": ".sheet:not([hidden]) .answer"}
+RUNS = {"reference": ".scorecard:not([hidden]) .answer", "systems": ".sheet:not([hidden]) .answer"}
 
 
 @pytest.fixture
@@ -37,69 +35,56 @@ def texts(page: Any, selector: str) -> list[str]:
     return [text.strip() for text in page.locator(selector).all_inner_texts()]
 
 
-def test_a_choice_is_always_one_that_was_measured_and_the_address_keeps_it(page: Any, reports: dict[str, Path]) -> None:
-    page.get_by_label("one machine").check()
-    page.get_by_label("32", exact=True).check()
-    page.get_by_label("after a crash, one initiator").check()
-    assert page.locator("#bar input[name=nodes]:checked").input_value() in ("16", "64"), "32 nodes were not tried"
-    assert "nodes, one machine, after a crash, one initiator" in page.inner_text("#time-note")
-    page.get_by_label("Bully").uncheck()
-    assert "Bully" not in " ".join(texts(page, "#time .who, #messages .who, .notice li:visible .who"))
-    assert page.locator("#growth [data-a=bully]").first.is_hidden()
-    said, address = page.inner_text("#answer"), page.evaluate("location.href")
-    assert "links=one+machine" in address
-    assert "hide=bully" in address
+def test_the_size_changes_only_the_scorecard_and_the_address_keeps_it(page: Any, reports: dict[str, Path]) -> None:
+    names = texts(page, ".scorecard:visible tbody th")
+    below = page.inner_html("#growth")
+    assert page.inner_text(".scorecard:visible thead th") == "16 nodes"
+    page.get_by_label("8", exact=True).check()
+    assert page.inner_text(".scorecard:visible thead th") == "8 nodes"
+    assert (texts(page, ".scorecard:visible tbody th"), page.inner_html("#growth")) == (names, below)
+    address = page.evaluate("location.href")
     page.goto("about:blank")
     page.goto(address)
-    assert page.inner_text("#answer") == said
-    assert not page.get_by_label("Bully").is_checked()
-    page.goto(f"{reports['reference'].as_uri()}#nodes=999&links=moon&hide=nobody")
-    assert page.inner_text("#answer"), "an address that fits no position shows the nearest"
+    assert page.inner_text(".scorecard:visible thead th") == "8 nodes"
+    page.goto("about:blank")
+    page.goto(f"{reports['reference'].as_uri()}#nodes=999&links=moon")
+    assert page.inner_text(".scorecard:visible thead th") == "16 nodes"
 
 
 def test_the_bar_is_moved_by_keys(page: Any) -> None:
-    page.get_by_label("one machine").check()
-    page.locator("#bar input[name=nodes]:checked").focus()
-    page.keyboard.press("ArrowLeft")
-    assert "nodes=32" in page.evaluate("location.hash")
-    assert "32 nodes" in page.inner_text("#time-note")
-    page.keyboard.press("Tab")
+    page.locator("#bar input:checked").focus()
     page.keyboard.press("ArrowRight")
-    # Only the simulation has 32 nodes
-    assert "32 nodes, simulated links, after a crash" in page.inner_text("#time-note")
-    page.keyboard.press("Tab")
-    page.keyboard.press(" ")
-    assert "hide=bully" in page.evaluate("location.hash")
+    assert page.evaluate("location.hash") == "#nodes=64"
 
 
-def test_bars_are_sorted_and_as_long_as_their_values(page: Any) -> None:
-    bars = page.eval_on_selector_all("#messages .value", "all => all.map(one => one.getBoundingClientRect().width)")
-    values = [float(text.replace(",", "")) for text in texts(page, "#messages b")]
-    assert values == sorted(values)
-    assert np.allclose(np.array(bars) / bars[-1], np.array(values) / values[-1], atol=0.01)
+def test_the_parts_of_a_failover_are_as_long_as_its_time(page: Any) -> None:
+    widths = "all => all.map(one => one.getBoundingClientRect().width)"
+    bars = np.array(page.eval_on_selector_all(".scorecard:not([hidden]) .parts", widths))
+    times = np.array([float(text.split()[0]) for text in texts(page, ".scorecard:visible td.failover")])
+    assert len(times) == 7
+    assert np.allclose(bars / bars.max(), times / times.max(), atol=0.02)
+
+
+def test_the_page_is_short_and_its_scorecard_fits(page: Any) -> None:
+    assert page.evaluate("document.documentElement.scrollHeight") <= 4000
+    assert page.locator(".scorecard:visible .wide").evaluate("it => it.scrollWidth <= it.clientWidth")
 
 
 @pytest.mark.parametrize("by", slow_except(["click", "keys"], ["keys"]))
-def test_a_row_plays_its_election_in_place(page: Any, by: str) -> None:
-    row = page.locator(".notice li[data-a=ring] button[data-fault^=pause]")
+def test_a_button_plays_the_election_that_it_names(page: Any, by: str) -> None:
+    page.locator("#traces summary").click()
+    button = page.locator("#traces button[data-a=ring][data-fault^=pause]")
     if by == "click":
-        row.click()
+        button.click()
     else:
-        row.focus()
+        button.focus()
         page.keyboard.press("Enter")
     player = page.frame_locator(".stage iframe")
-    player.get_by_text(re.compile(r"Ring, \d+ nodes, pause:leader")).first.wait_for()
+    player.get_by_text(f"{button.inner_text()}, pause:leader").first.wait_for()
     player.locator("li").nth(3).wait_for()  # it plays by itself
     page.keyboard.press("Escape")
     assert page.locator(".stage").count() == 0
-    assert row.evaluate("row => row === document.activeElement")
-
-
-def test_the_elections_of_the_charts_are_played_too(page: Any) -> None:
-    page.locator("#time button", has_text="Chang–Roberts").click()
-    page.frame_locator(".stage iframe").get_by_text("Chang–Roberts, 4 nodes, cold start").first.wait_for()
-    assert "64 nodes" in page.inner_text("#time-note")
-    assert page.inner_text(".stage header b") == "Chang–Roberts: one election of 4 nodes, step by step"
+    assert button.evaluate("button => button === document.activeElement")
 
 
 # -- real systems ----------------------------------------------------------------------------------------------------
@@ -142,7 +127,10 @@ def test_the_first_screen_has_the_answer_its_chart_and_where_it_holds(
     page, (width, height) = open_page(tab, reports[run], screen), SCREENS[screen]
     assert page.evaluate("document.documentElement.scrollWidth") == width
     chart = ".sheet:not([hidden]) .chart"
-    parts = {"reference": ("#time-note", "#time"), "systems": (f"{chart} thead", f"{chart} tbody tr")}
+    parts = {
+        "reference": (".scorecard:visible .lead", ".scorecard:visible table"),
+        "systems": (f"{chart} thead", f"{chart} tbody tr"),
+    }
     for part in (RUNS[run], *parts[run]):
         box = page.locator(part).first.bounding_box()
         assert box["y"] + box["height"] < height, part
@@ -154,15 +142,14 @@ def test_the_first_screen_has_the_answer_its_chart_and_where_it_holds(
         for figure in page.locator("#growth > figure").all():
             figure.evaluate("figure => figure.scrollIntoView()")
             assert find_unreadable(page, least=10) == []
-    page.evaluate("scrollTo(0, 900)")
-    if run == "reference" and screen != "phone":  # on a phone, the controls would cover a third of the screen
-        assert page.locator(".bar").first.bounding_box()["y"] == 0, "the bar stays in sight"
 
 
 def test_a_phone_shows_all_controls_and_the_measurements_of_the_table(tab: Any, reports: dict[str, Path]) -> None:
     page = open_page(tab, reports["reference"], "phone")
-    headers = [page.get_by_role("columnheader", name=name, exact=True) for name in ("Messages", "Latency, ms")]
-    for part in (*page.locator("#bar label:visible").all(), *headers):
+    page.locator("#cells summary").click()
+    table = page.locator("#everything")
+    headers = [table.get_by_role("columnheader", name=name, exact=True) for name in ("Messages", "Latency, ms")]
+    for part in (*page.locator("#bar label, .scorecard:visible td:visible").all(), *headers):
         box = part.bounding_box()
         assert box["x"] + box["width"] <= SCREENS["phone"][0], part.inner_text()
 
@@ -197,10 +184,12 @@ def test_tables_sort_and_filter(page: Any) -> None:
     def column(place: int) -> list[str]:
         return texts(page, f"#everything tbody tr:visible td:nth-child({place})")
 
-    page.get_by_role("columnheader", name="Messages").click()
+    page.locator("#cells summary").click()
+    table = page.locator("#everything")
+    table.get_by_role("columnheader", name="Messages").click()
     values = [float(text.replace(",", "")) for text in column(5) if text != "—"]
     assert values == sorted(values)
-    assert page.get_by_role("columnheader", name="Messages").get_attribute("aria-sort") == "ascending"
+    assert table.get_by_role("columnheader", name="Messages").get_attribute("aria-sort") == "ascending"
     page.get_by_role("columnheader", name="Algorithm").press("Enter")
     assert column(1) == sorted(column(1), key=str.lower)
     page.locator("input.filter").fill("lamport pause")
@@ -233,33 +222,3 @@ def test_a_printer_gets_everything_on_white_paper(tab: Any, reports: dict[str, P
     page.set_viewport_size({"width": width, "height": 700})
     assert page.evaluate("document.documentElement.scrollWidth") == width, "the browser would shrink every page"
     assert page.evaluate("getComputedStyle(document.body).backgroundColor") == "rgb(255, 255, 255)"
-
-
-# -- projections -----------------------------------------------------------------------------------------------------
-
-
-@pytest.mark.usefixtures("no_figures")
-@pytest.mark.parametrize(("error", "has_winner"), [(0.1, True), (0.6, False)])
-def test_the_page_opens_with_the_projection_and_its_error(
-    tab: Any, tmp_path: Path, error: float, has_winner: bool
-) -> None:
-    page = open_page(tab, build_report(projected_run(tmp_path / "run", error)))
-    assert page.inner_text("#place") == "Data centre (projected):"
-    assert f"median {error:.0%}" in page.inner_text("#time-note")
-    answer = " ".join(page.inner_text("#answer").split())
-    assert answer.startswith("Bully would elect fastest, in about 2.00 ms; Lamport would take 2.0 times") == has_winner
-    assert answer.startswith("no winner") != has_winner
-    assert page.locator("#time .best").count() == int(has_winner)
-    page.get_by_label("one machine").check()
-    assert page.inner_text("#answer").startswith("Chang–Roberts")
-    assert page.inner_text("#time").count("CPU-bound") == 3
-
-
-@pytest.mark.usefixtures("no_figures")
-def test_the_table_of_latencies_follows_the_size(tab: Any, tmp_path: Path) -> None:
-    page = open_page(tab, build_report(projected_run(tmp_path / "run")))
-    assert texts(page, ".latencies tbody:visible th") == ["8 nodes"] * 2
-    page.get_by_label("4", exact=True).check()
-    assert texts(page, ".latencies tbody:visible th") == ["4 nodes"] * 2
-    page.get_by_label("Show every size").check()
-    assert texts(page, ".latencies tbody:visible th") == ["4 nodes", "8 nodes"] * 2

@@ -24,7 +24,7 @@ from bench._support.host.node_capacity import SystemLimits
 from bench.engines.base import validate_grid
 from bench.engines.base.interface import Settings
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import make_settings, read_profile
+from bench.runs.settings import CLASSICS, make_settings, read_profile
 from bench.runs.start_or_resume import choose_folder
 from bench.trial.scenario import load_class
 from tests import ROOT
@@ -250,7 +250,7 @@ def test_the_command_works_with_closed_streams(tmp_path: Path, closed: str) -> N
 
 
 BAD = [
-    (("-t", "1000000000"), "--trials: 132,000,000,000 trials are too many; a run has room for 5,000,000"),
+    (("-t", "1000000000"), "--trials: 36,000,000,000 trials are too many; a run has room for 5,000,000"),
     (("-f", "churn:rate=1e9"), "--faults: churn cannot take 'rate=1e9'"),
     (("-f", "slow:node=1,factor=1e300"), "--faults: slow cannot take 'factor=1e300'"),
     (("-f", "pause:leader,for=999999s"), "--faults: pause cannot take 'for=999999s'"),
@@ -437,7 +437,7 @@ def test_trials_are_interleaved_over_algorithms() -> None:
 @pytest.mark.parametrize("profile", ["quick", "default", "full"])
 def test_profiles_are_good_settings(profile: str) -> None:
     settings = make_settings(read_profile(profile), profile)
-    assert len(settings.algorithms) == 5
+    assert set(CLASSICS) <= set(settings.algorithms)
     with pytest.raises(BadInputError):
         make_settings(read_profile(profile) | {"nodes": "0"}, profile)
 

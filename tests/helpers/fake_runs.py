@@ -88,7 +88,7 @@ def row_of(page: str, table: str, *words: str) -> dict[str, str]:
 
 
 def view_of(page: str) -> dict[str, Any]:
-    """What the page knows of the algorithms at each position of its bar."""
+    """The traces that a page embeds."""
     data: dict[str, Any] = json.loads(page.split('id="data">', 1)[1].split("</script>", 1)[0])
     return data
 

@@ -47,6 +47,8 @@ def list_others(first: int) -> list[Trial]:
     rows = []
     for number, (n, fault, name) in zip(numbers, product(SIZES, (*PATTERNS, IDLE), ("bully", "raft")), strict=False):
         own: dict[str, Any] = {"leaderless_s": 0.01 * n * (2 if fault == "cascade:2" else 1)}
+        if fault == "cascade:2":
+            own["failover_s"] = 0.01 * n
         if fault == IDLE:
             own |= {"idle_messages_s": 40.0 * n, "idle_bytes_s": 400.0 * n}
         if (name, n, fault) == ("raft", 4, "cascade:2"):

@@ -269,9 +269,9 @@ def test_only_like_elections_are_compared(tmp_path: Path) -> None:
         grid = {"algorithms": ["bully"], "nodes": [8], "faults": ["none"], "trials": 5}
         folders[name] = write_run(tmp_path / name, rows, settings=grid | settings)
     assert compare(folders["best"], folders["best"]).exit_code == 0
-    with pytest.raises(BadInputError, match="differ: cold start · ids best; cold start · ids worst"):
+    with pytest.raises(BadInputError, match="differ: first election · ids best; first election · ids worst"):
         compare_runs(folders["best"], folders["worst"])
-    with pytest.raises(BadInputError, match="differ: cold start · ids worst; cold start · ids worst, dead 0"):
+    with pytest.raises(BadInputError, match="differ: first election · ids worst; first election · ids worst, dead 0"):
         compare_runs(folders["worst"], folders["dead"])
 
 
@@ -320,14 +320,14 @@ def test_markdown_is_a_table_and_the_figure_is_drawn(first: Path, second: Path, 
     change(second, "kinds.csv", add("count", 1, trial="0", kind="Election"))
     said = compare(first, second, "--markdown", "-o", str(tmp_path / "times.svg"))
     lines = said.stdout.splitlines()
-    assert lines[0] == "- **Worse:** Election messages of Bully, 3 nodes, cold start"
+    assert lines[0] == "- **Worse:** Election messages of Bully, 3 nodes, first election"
     assert lines[1].endswith("% in 1 of 8 trials")
     assert lines[2].endswith(f"election-bench report {second} --against {first}`")
     assert lines[4] == "### `first` and `second`: worse"
     table = [line for line in lines if line.startswith("|")]
     assert len(table) == 3
     assert {line.count("|") for line in table} == {9}
-    assert "| Bully | 3 | cold start | Election |" in table[2]
+    assert "| Bully | 3 | first election | Election |" in table[2]
     assert table[2].endswith("| WORSE |")
     assert lines[-1].startswith("FAIL: ")
     assert (tmp_path / "times.svg").read_bytes().startswith(b"<?xml")
@@ -416,7 +416,7 @@ def test_a_ratio_is_found_without_a_list_of_all() -> None:
 
 
 def test_runs_without_times_are_drawn_all_the_same(tmp_path: Path) -> None:
-    """A cold start is over before any clock moves."""
+    """A first election is over before any clock moves."""
     rows = [make_trial(number, elect_s=0.0, agree_s=0.0, leaderless_s=0.0) for number in range(3)]
     found = compare_results(read(tmp_path / "a", rows), read(tmp_path / "b", rows))
     assert "no times that could be compared" in str(plot_ratios_by_cell(found).get_suptitle())

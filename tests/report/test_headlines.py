@@ -6,7 +6,6 @@ from typing import TypeVar
 import pandas as pd
 import pytest
 
-from bench.report.data.load import load_results
 from bench.report.data.ranking import tied_for_best
 from bench.report.data.results import Results
 from bench.report.html_report import build_report, summary_table
@@ -25,7 +24,6 @@ from bench.report.narrative.checkable_statements import (
     StaleLeaders,
     WaitsForTimeout,
 )
-from bench.report.narrative.cluster_projection import ClusterRanking
 from bench.report.narrative.findings import describe_fastest
 from bench.report.narrative.headlines import (
     HANG_QUESTION,
@@ -36,7 +34,6 @@ from bench.report.narrative.headlines import (
 )
 from bench.report.narrative.recipe_rating import rate_recipes
 from bench.trial.row import SystemTrial, Trial
-from tests import ROOT
 from tests.helpers.fake_runs import HALVES, PAUSE, make_trial, noticed, row_of, write_run
 from tests.helpers.fake_system_runs import HANG, recipe, results_of, systems, timed
 
@@ -71,7 +68,7 @@ def test_nobody_is_fastest_by_chance(tmp_path: Path) -> None:
     fast, near, slow = (5.0, 6, 7, 8, 9), (5.5, 6.5, 7.5, 8.5, 9.5), (50.0, 51, 52, 53, 54)
     results = results_of(tmp_path / "a", timed("bully", fast), timed("ring", near), timed("lamport", slow))
     assert next(iter(winners(results).values())) == {"bully": 0.007, "ring": 0.0075}
-    assert "Ring is not clearly slower" in describe_fastest(results, "none")
+    assert describe_fastest(results, "none").startswith("Bully and Ring elect fastest")
     results = results_of(tmp_path / "b", timed("bully", fast), timed("lamport", slow))
     assert next(iter(winners(results).values())) == {"bully": 0.007}
     once = results_of(tmp_path / "c", timed("bully", (5.0,)), timed("lamport", (50.0,)))
@@ -251,10 +248,3 @@ def test_the_page_shows_real_systems(tmp_path: Path) -> None:
     assert "operations of stale leaders" in answer
     for fault in ("leader-crash", HANG):  # the answer and the table say the same
         assert f"in {row_of(text, 'everything', 'etcd-lease', fault)['Leaderless, ms']} ms" in answer
-
-
-def test_the_reference_run_says_what_its_rows_say() -> None:
-    rankings = claims(load_results(ROOT / "results" / "reference"), TEXTBOOK_QUESTION, ClusterRanking)
-    fastest = [ranking.algorithms[0].variant.name for ranking in rankings]
-    assert len(fastest) == 4
-    assert "chang_roberts" not in fastest, "its messages go one after the other, which costs on a cluster"

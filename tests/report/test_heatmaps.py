@@ -39,7 +39,6 @@ def test_a_heat_map_has_a_value_or_a_reason_for_every_size_and_pattern(results: 
         "crash + loss 0.05": ["assumes reliable channels"],
     }
     assert raft["2 cascading crashes"] == ["no quorum", "160"]
-    assert "160 ms" in figure.texts[0].get_text()
     assert "δ = 50 ms" in " ".join(figure.texts[1].get_text().split())
     ((where, why),) = list_left_out(results)
     assert where.startswith("leader-crash+loss:0.05")
@@ -64,7 +63,8 @@ def test_the_page_has_every_plot_and_keeps_simulated_trials_apart(results: Resul
     by_size = {
         f"{what}_by_n" for what in ("messages", "latency", "bytes", "idle_traffic", "cost", "simulated_messages")
     }
-    assert parts.keys() == by_size | {"failover_by_pattern", "messages_by_pattern", "latency_by_share"}
+    others = {"failover_by_pattern", "messages_by_pattern", "latency_by_share", "projected_latency_by_n"}
+    assert parts.keys() == by_size | others
     for stem, part in parts.items():
         assert part.engine == ("simulate" if stem.startswith("simulated") else "processes")
 

@@ -1,4 +1,4 @@
-"""What the page shows at each position of its bar, of real systems, beside an older run, and of what a user wrote."""
+"""What the page shows of real systems, beside an older run, and of what a user wrote."""
 
 import os
 import re
@@ -23,7 +23,7 @@ from bench.report.terminal_summary import list_systems
 from bench.report.views_by_filter import list_views
 from bench.trace.format_names_and_units import ENGINE_LABELS, format_time
 from tests import ROOT
-from tests.helpers.fake_runs import PAUSE, make_trial, noticed, read, row_of, view_of, write_run
+from tests.helpers.fake_runs import PAUSE, make_trial, noticed, read, row_of, write_run
 from tests.helpers.fake_system_runs import HANG, recipe, results_of, systems, timed
 
 pytestmark = pytest.mark.usefixtures("no_figures")
@@ -58,7 +58,7 @@ def test_an_algorithm_that_failed_once_does_not_win(tmp_path: Path) -> None:
 def test_several_settings_of_an_algorithm_are_never_pooled(tmp_path: Path) -> None:
     fast, slow = timed("bully", (1.0, 1, 1)), timed("bully", (9.0, 9, 9), parameters="coordinator=lower")
     book = results_of(tmp_path / "r", fast, slow).textbook
-    assert [book.variant(it).label for it in book.algorithms] == ["Bully [usual settings]", "Bully [coordinator=lower]"]
+    assert [book.variant(it).label for it in book.algorithms] == ["Bully", "Bully [coordinator=lower]"]
     assert [row.time.text for row in list_views(book)[0].rows] == ["1.00 ms", "9.00 ms"]
 
 
@@ -160,7 +160,7 @@ def test_who_notices_by_itself_never_stands_beside_who_is_told(tmp_path: Path) -
     panels = [(panel.noticed, [row.label for row in panel.rows]) for panel in list_panels(results.textbook)]
     assert panels == [(False, ["Bully"]), (True, ["Raft"])]
     page = build_report(results).read_text()
-    noticed, told = (page.index(f"<h2>{title}") for title in ("Leaderless time and split brain", "With a perfect"))
+    noticed, told = (page.index(f"<summary>Leaderless time {title}") for title in ("and split brain", "with a perfect"))
     assert noticed < page.index('data-a="raft"') < told < page.index('data-a="bully"')
 
 
@@ -188,11 +188,9 @@ def test_an_older_run_lies_under_a_newer_one(tmp_path: Path) -> None:
     old = results_of(tmp_path / "old", timed("bully", [9.1] * 5), [noticed(0, fault=PAUSE, overlap_s=0.5)] * 3)
     new = results_of(tmp_path / "new", timed("bully", [5.1] * 5), [noticed(0, fault=PAUSE, overlap_s=0.3)] * 3)
     page = build_report(new, old).read_text()
-    assert "dashed or pale: before, in old" in page
+    assert "pale, or after “was”: before, in old" in page
     assert "Before, ms" in page
-    (time, messages) = view_of(page)["cells"][0]["rows"][0][1:3]
-    assert time[6] == [pytest.approx(0.0091), "9.10 ms", "better"]
-    assert messages[6][2] == "", "the same"
+    assert re.findall(r"was [\d.]+ ?\w*", page.partition("</table>")[0]) == ["was 9.10 ms"], "the messages are the same"
     (panel,) = list_panels(replace(new, before=old).textbook)
     assert (panel.rows[0].text, panel.rows[0].before) == (
         "2.00 ms + 300 ms with two leaders",
@@ -218,7 +216,7 @@ def test_what_a_user_wrote_stays_text(tmp_path: Path, monkeypatch: pytest.Monkey
     folder = write_run(tmp_path / "r $1_$", rows, command="run -a '<s>'")
     page = build_report(folder).read_text()
     assert not [tag for tag in ("<b>elector", "<i>", "<u>", "<s>") if tag in page]
-    assert view_of(page)["algorithms"][0]["name"].startswith(MINE)
+    assert "./my lab/&lt;b&gt;elector" in page
     assert "elector&lt;/b&gt; $5_$" in (folder / "figures" / "messages_by_n.svg").read_text()
     assert "on steam" in page
 

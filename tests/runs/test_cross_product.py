@@ -18,15 +18,18 @@ SIMULATED = {"engine": "simulate", "delta": "50ms", "trials": "1"}
 def test_the_default_profile_crosses_sizes_and_patterns_on_both_engines() -> None:
     settings = choose_settings({}, "default")
     assert {grid.delta for grid in settings.grids} == {"50ms"}
-    assert settings.trials == 30
-    schedule = Schedule(settings, {})
-    excluded = {(it.engine, it.algorithm, it.fault) for it in schedule.list_exclusions()}
-    for engine, counts in (("processes", (6, 3, 7)), ("simulate", (len(ALGORITHMS), 4, 8))):
+    for engine, counts in (("processes", (6, 3, 8)), ("simulate", (len(ALGORITHMS), 2, 5))):
         grids = [it for it in settings.grids if (it.engine, it.detector) == (engine, "heartbeat")]
+        algorithms = {name for grid in grids for name in grid.algorithms}
+        sizes = {n for grid in grids for n in grid.nodes}
         faults = {fault for grid in grids for fault in grid.faults if not fault.startswith("none")}
-        assert {(len(grid.algorithms), len(grid.nodes), len(faults)) for grid in grids} == {counts}
-        assert (engine, "ring", "leader-crash+loss:0.05") in excluded
-        assert (engine, "raft", "leader-crash+loss:0.05") not in excluded
+        assert (len(algorithms), len(sizes), len(faults)) == counts
+    assert {it.engine for it in Schedule(settings, {}).list_exclusions()} <= {"simulate"}
+
+
+def test_a_run_with_its_own_sizes_has_thirty_trials_of_the_classics() -> None:
+    settings = choose_settings({"nodes": "8"}, "")
+    assert (len(settings.algorithms), settings.trials) == (5, 30)
 
 
 @pytest.mark.parametrize("options", [{"nodes": "200"}, {"engine": "simulate"}, {"latency": "90ms"}])

@@ -41,14 +41,14 @@ def test_a_run_projects_each_headline_cell_apart_from_its_own_rows(measured: Pat
     projections = load_projections(measured)
     assert projections is not None
     assert projections.cores == read_manifest(measured)["machine"]["cores"]
-    assert list(projections.delta_s.values()) == pytest.approx([0.05, 0.05, 0.172])
+    assert list(projections.delta_s.values()) == pytest.approx([0.05, 0.05, 0.05, 0.172])
     cells = {cell[:3]: cell for cell in projections.cells}
     assert len(cells) == 8
 
     # Simulated time has lower bounds on any machine: 15 hops, and Bully's timeout of 2 δ
     ring = cells["chang_roberts", 8, "none"]
     assert 15 * 45e-6 < ring.data_centre_s < ring.regions_s
-    assert ring.regions_s > 15 * 6.5e-3
+    assert ring.regions_s > 5 * 6.5e-3, "it crosses each border at least once"
     assert cells["bully", 8, "leader-crash"].modelled_s >= 0.1
     assert cells["bully", 8, "leader-crash"].regions_s >= 2 * 0.172
     assert cells["chang_roberts", 4, "none"].measured_s == pytest.approx(

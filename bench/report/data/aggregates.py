@@ -25,6 +25,7 @@ NEARLY_ALL = 0.98  # the fraction of a duration that counts as all of it
 MIN_INTERVAL_TRIALS = 5  # with fewer, a median has no confidence interval
 MIN_ROUNDS = 3  # with fewer, an interval is computed over single trials
 PHASES = ("detect", "elect", "agree", "quiet")
+COUNTED = ("messages", "message_delays")
 SUMMARY_COLUMNS = ["algorithm", "fault", "n"]  # the index of `summarise_cells`
 
 
@@ -133,11 +134,13 @@ def summarise_cells(trials: pd.DataFrame, keys: list[str] = SUMMARY_COLUMNS) -> 
         sound: elected trials in which no election had two leaders.
         endless: trials in which the algorithm itself sent periodic messages, which do not count
             towards an election.
+        uncounted: whether those did the work, since the others cannot even have reached all nodes.
         violations: in nodes.
         leaderless, overlap, timeouts, and `PHASES`: medians.
         messages, latency, failover_time: medians, with their 95% interval in `_low` and `_high`.
             The first two also have `_min` and `_max`, and latency has `_p95` and `_p99`.
-        cpu_bound: whether most finished trials were.
+        message_delays: the median, with its interval.
+        cpu_bound, waits: whether that holds for most finished trials.
         fails: whether most trials elected no leader. Such a cell has no averages, and is shown
             as failing.
     """
@@ -156,22 +159,27 @@ def summarise_cells(trials: pd.DataFrame, keys: list[str] = SUMMARY_COLUMNS) -> 
         "outside_model": ~within_model.astype(bool),
         "no_quorum": trials["no_quorum"].astype("boolean").fillna(False).astype(bool),
         "cpu_bound": trials["cpu_bound"] & trials["finished"],
+        "waits": trials["waits"] & trials["finished"],
     }
     counts = count_trials(trials, keys, marks)
     averaged = ["leaderless_s", "overlap_s", "timeouts", *(f"{phase}_s" for phase in PHASES)]
-    needed = [*keys, *averaged, "round", "messages", "latency_s", "failover_time_s"]
+    needed = [*keys, *averaged, "round", *COUNTED, "latency_s", "failover_time_s"]
     finished = trials.loc[trials["finished"], needed]
     done = finished.groupby(keys, sort=False)
     medians = done[averaged].median()
     medians = medians.rename(columns=lambda name: name.removesuffix("_s"))
     found = counts.join(medians)
-    found = found.join(medians_with_intervals(done["messages"], "messages", "messages_"))
+    for name in COUNTED:
+        found = found.join(medians_with_intervals(done[name], name, f"{name}_"))
+    others = found.index.get_level_values("n") - 1
+    found["uncounted"] = (found["endless"] > 0) & ~(found["messages"] >= others)
     for name in ("latency", "failover_time"):
         found = found.join(times_with_intervals(finished, keys, f"{name}_s", name))
     for name, column in (("messages", "messages"), ("latency", "latency_s")):
         found[f"{name}_min"] = done[column].min()
         found[f"{name}_max"] = done[column].max()
-    found["cpu_bound"] = 2 * found["cpu_bound"] > found["finished"]
+    for name in ("cpu_bound", "waits"):
+        found[name] = 2 * found[name] > found["finished"]
     found["latency_p95"] = done["latency_s"].quantile(0.95)
     found["latency_p99"] = done["latency_s"].quantile(0.99)
     none_finished = found["finished"] == 0

@@ -19,7 +19,12 @@ from algorithms.node import Replica
 from bench import services
 from bench.engines.base.interface import Settings
 from bench.runs.plan.trial_numbering import Schedule
-from bench.trace.format_names_and_units import BASELINE_FAULTS, algorithm_label, fault_label
+from bench.trace.format_names_and_units import (
+    BASELINE_FAULTS,
+    algorithm_label,
+    fault_label,
+    fault_title,
+)
 from bench.trial.network.topology import GRAPHS
 
 CELL_COLUMNS = ["algorithm", "parameters", "n", "fault"]
@@ -76,6 +81,14 @@ class ElectionKind:
     def label(self) -> str:
         """Return the label for readers."""
         return self._join(fault_label(self.fault))
+
+    @property
+    def title(self) -> str:
+        """Return the label in words, for titles and sentences."""
+        words = [fault_title(self.fault), *self.conditions]
+        if self.beats:
+            words.append("with heartbeats")
+        return ", ".join(words)
 
     @property
     def plain(self) -> bool:

@@ -111,8 +111,8 @@ def _add_times(trials: pd.DataFrame) -> None:
     if len(hosts) > 1:
         away = _mark_other_hosts(trials)
         trials["away"] = away
-        # δ is a setting, `wall_s` identifies simulated trials, and the third is a rate
-        others = ["delta_s", "wall_s", "idle_requests_s"]
+        # Three are settings, `wall_s` identifies simulated trials, and the last is a rate
+        others = ["delta_s", "heartbeat_s", "timeout_s", "wall_s", "idle_requests_s"]
         times = trials.filter(regex="_s$").columns.drop(others)
         trials.loc[away, times] = np.nan
     # Before schema 5, a paused node counted as a leader
@@ -123,8 +123,24 @@ def _add_times(trials: pd.DataFrame) -> None:
 
     latency = trials["elect_s"] + trials["agree_s"]
     trials["latency_s"] = latency.where(trials["verdict"] == "elected")
-    trials["failover_time_s"] = trials[["leaderless_s", "failover_s"]].max(axis="columns")
+    trials["failover_time_s"] = _failover_times(trials)
+    # Older runs say only whether any timer fired
+    waits = (trials["waited_s"] > 0).where(trials["waited_s"].notna(), trials["timeouts"] > 0)
+    trials["waits"] = waits.astype(bool)
     trials["traffic"] = _relative_traffic(trials)
+
+
+def _failover_times(trials: pd.DataFrame) -> "pd.Series[float]":
+    """Compute column `failover_time_s`, as `Results` describes it.
+
+    `systems/failover.py` says which rows of real systems have one.
+    """
+    # Older runs lack `failover_s`, which after a crash of the leader equals the leaderless time
+    lost_leader = trials["fault_log"].str.contains(r": crash \d+ \(leader\)")
+    lost_leader |= trials["fault"] == "leader-crash"
+    is_older = trials["observed_s"].isna() & lost_leader
+    has_failover = trials["failover_s"].notna() | is_older | trials["real"]
+    return trials[["leaderless_s", "failover_s"]].max(axis="columns").where(has_failover)
 
 
 def _mark_cpu_bound(trials: pd.DataFrame, manifest: Mapping[str, Any]) -> "pd.Series[bool]":

@@ -42,20 +42,31 @@ def eligible_cells(cells: pd.DataFrame, by: str = "latency") -> pd.DataFrame:
 
     The measure is in column `time`, and its confidence interval in `low` and `high`.
 
-    An algorithm with periodic messages has no message count per election. One whose nodes agree
-    from the start held no election, so it cannot be the fastest.
+    An algorithm that elects by periodic messages has no message count per election. One whose nodes
+    agree from the start held no election, so it cannot be the fastest. A time that includes a
+    timeout says more about that setting than about the algorithm, so it never competes with one
+    that does not.
     """
     if by == "messages":
-        cells = cells[cells["endless"] == 0]
+        cells = cells[~cells["uncounted"]]
     able = [not disqualification(cell) for cell in read_records(cells)]
     columns = {by: "time", f"{by}_low": "low", f"{by}_high": "high"}
     values = cells.loc[able, list(columns)]
     found = values.rename(columns=columns)
     found = found.dropna(subset="time")
+    if by == "messages":
+        return found
     took = found["time"] > 0
-    if by == "latency" and took.any():
-        return found[took]
-    return found
+    if took.any():
+        found = found[took]
+    is_prompt = ~cells.loc[found.index, "waits"]
+    return found[is_prompt] if is_prompt.any() else found
+
+
+def omits_waiting(cells: pd.DataFrame, able: pd.DataFrame) -> bool:
+    """Return whether `eligible_cells` left out some of `cells` because they wait for a timeout."""
+    waiting = cells.index[cells["waits"]]
+    return len(waiting) > 0 and not waiting.isin(able.index).any()
 
 
 def count_correct(cells: pd.DataFrame) -> "pd.Series[int]":

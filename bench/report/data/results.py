@@ -87,8 +87,9 @@ class Results:
             it occurred does not depend on the machine.
         starts: which nodes initiated the election: all, one or some.
         latency_s: from the start or first suspicion to the last live node's agreement.
-        failover_time_s: until a successor took office, or the leaderless time if that is longer,
-            as it is after several crashes.
+        failover_time_s: from the leader's fault until a successor took office; after several
+            faults, the sum of these gaps. It is missing if no leader was replaced.
+        waits: whether the latency includes a timeout of the algorithm.
         cpu_bound: whether the election's CPU time, spread over the free cores, is at least half of
             its latency.
         traffic: the failure detector's messages per heartbeat period, as a fraction of the
@@ -299,12 +300,11 @@ class Results:
         names = trials["algorithm"]
         chosen = trials.groupby("algorithm")["parameters"]
         several = chosen.transform("nunique") > 1
-        settings = trials["parameters"].replace("", "usual settings")
-        settings = settings.where(several, "")
+        settings = trials["parameters"].where(several, "")
         labels = self.manifest.get("labels", {})
         namesakes = disambiguating_files(list(names.unique()), labels)
         files = names.map(namesakes)
-        both = (files != "") & several
+        both = (files != "") & (settings != "")
         apart = files.mask(both, files + ", ") + settings
         parts = pd.DataFrame({"algorithm": names, "settings": apart})
         parts["own_label"] = [labels.get(name, "") for name in names]
@@ -319,6 +319,19 @@ class Results:
         if self.simulated:
             return self
         return self.select(self.trials["wall_s"].notna())
+
+    @cached_property
+    def contest(self) -> "Results":
+        """Return the subset without the variants that only answer a side question.
+
+        Such a variant ran under fewer faults than the same algorithm with its default settings.
+        """
+        faults = self.trials.groupby("algorithm")["fault"].nunique()
+        asides = []
+        for name, count in faults.items():
+            if count < faults.get(self.variant(str(name)).algorithm, 0):
+                asides.append(name)
+        return self.select(~self.trials["algorithm"].isin(asides))
 
     @cached_property
     def simulation(self) -> "Results":
@@ -340,9 +353,17 @@ class Results:
         return replace(part, elections=elections, projections=None)
 
     @cached_property
+    def projected(self) -> "Results":
+        """Return the subset of the cells that have projections; it is empty without them."""
+        faults = {cell.fault for cell in self.projections.cells} if self.projections else ()
+        return self.select(self.trials["fault"].isin(faults))
+
+    @cached_property
     def idle(self) -> "Results":
-        """Return the subset in which the traffic of an idle cluster was measured."""
-        return self.select(self.trials["idle_messages_s"].notna())
+        """Return the trials of the fault under which most algorithms measured idle traffic."""
+        is_idle = self.trials["idle_messages_s"].notna()
+        met = self.trials[is_idle].groupby("fault", sort=False)["algorithm"].nunique()
+        return self.select(is_idle & self.trials["fault"].isin(met.nlargest(1).index))
 
     @cached_property
     def headline(self) -> "Results":
@@ -400,8 +421,8 @@ class Results:
     def delayed(self) -> "Results":
         """Return the subset that is plotted by link delay, which is in column `delay` (s).
 
-        It has the cold starts at the size with the most delays, and is empty without delays. A
-        simulated cold start has link delays of its own, and is left out.
+        It has the first elections at the size with the most delays, and is empty without delays. A
+        simulated one has link delays of its own, and is left out.
         """
         delays = {fault: link_delay(fault) for fault in self.faults}
         rows = self.finished[["fault", "n", "latency_s", "wall_s"]]

@@ -16,6 +16,7 @@ from bench.trace.format_names_and_units import (
     MIN_DISPLAYED_TIME_S,
     format_count,
     format_ms,
+    format_range,
     format_time,
     join_names,
 )
@@ -31,7 +32,7 @@ def _name(variants: Iterable[Variant], word: str = "and") -> str:
     return join_names([variant.label for variant in variants], word)
 
 
-def _name_some(variants: Sequence[Variant], limit: int = MAX_NAMED_REJECTED) -> str:
+def name_some(variants: Sequence[Variant], limit: int = MAX_NAMED_REJECTED) -> str:
     """Join the names if they are few, else give the first and a count of the others."""
     if len(variants) > limit:
         return f"{variants[0].label} and {len(variants) - 1} others"
@@ -74,13 +75,15 @@ class Best(Claim, frozen=True):
     best: tuple[MedianCost, ...]  # that share the first place
     few: bool  # whether there are too few trials, so that all share it
     fails_at: int = 0  # a larger size at which one of them did not always elect one leader
+    others_wait: bool = False  # whether others are left out, because they wait for a timeout
 
     @property
     def words(self) -> str:
         if self.measure == "messages":
             text = self._rank("fewest messages", format_count)
         else:
-            text = self._rank(f"fastest {self._where}", lambda time: f"{format_ms(time)} ms")
+            fastest = "fastest without a timeout" if self.others_wait else "fastest"
+            text = self._rank(f"{fastest} {self._where}", lambda time: f"{format_ms(time)} ms")
         if self.fails_at:
             text += f", but not every trial elected one leader at n = {self.fails_at}"
         return text
@@ -93,8 +96,7 @@ class Best(Claim, frozen=True):
 
     def _rank(self, title: str, write: Callable[[float], str]) -> str:
         """Name the winners after a title, each with its own value."""
-        values = [needs.value for needs in self.best]
-        span = " to ".join(dict.fromkeys([write(min(values)), write(max(values))]))
+        span = format_range([needs.value for needs in self.best], write)
         winners = join_names([f"{it.variant.label} ({write(it.value)})" for it in self.best], "and")
         if self.few:
             winners = f"{TOO_FEW[0].lower()}{TOO_FEW[1:]}, {span}"
@@ -116,7 +118,7 @@ def format_ratio(most: float, least: float) -> str:
 
 
 class FaultRanking(Claim, frozen=True):
-    """Which algorithms need least of something under a fault, and which needs most."""
+    """Which algorithms need least of something under a fault."""
 
     measure: Measure
     election: ElectionKind
@@ -125,22 +127,21 @@ class FaultRanking(Claim, frozen=True):
     crashes: int  # how many nodes crashed in a trial, at most
     algorithms: tuple[MedianCost, ...]  # that can be best, in order
     near: int  # how many of them share the first place
+    others_wait: bool = False  # whether others are left out, because they wait for a timeout
 
     def __str__(self) -> str:
         return self.words
 
     @property
     def words(self) -> str:
-        best = [needs.variant for needs in self.algorithms[: self.near]]
-        names = _name_some(best, MAX_NAMED_IN_TITLE)
-        worst = max(self.algorithms, key=lambda needs: needs.value)
-        if self.measure == "messages":
-            return self._format_messages(names, worst)
-        return self._format_times(worst)
+        text = self._format_messages() if self.measure == "messages" else self._format_times()
+        if self.others_wait and len(self.algorithms) > 1:
+            return f"Of those without a timeout, {text.replace('No algorithm', 'none')}"
+        return text
 
     @property
     def _where(self) -> str:
-        words = [self.election.label]
+        words = [self.election.title]
         if self.measure == "latency":
             if self.crashes > 1:
                 words.append(f"after the last of {self.crashes} crashes")
@@ -149,46 +150,31 @@ class FaultRanking(Claim, frozen=True):
             words.append(f"all messages after {self.crashes} crashes")
         return f"at n = {self.n} ({', '.join(words)})"
 
-    def _format_messages(self, names: str, worst: MedianCost) -> str:
-        where = self._where
-        most = worst.value
-        if len(self.algorithms) == 1:
-            return f"{names} sends {format_count(most)} messages {where}"
-        if self.near == len(self.algorithms):
-            least = min(needs.value for needs in self.algorithms)
-            ends = [format_count(least), format_count(most)]
-            span = " to ".join(dict.fromkeys(ends))
-            return f"No algorithm sends clearly fewer messages than the others {where}: {span}"
-        sends = f"{names} {'sends' if self.near == 1 else 'send'}"
-        fewest = max(needs.value for needs in self.algorithms[: self.near])
-        if fewest == 0:
-            return f"{sends} no message {where}"
-        ratio = format_ratio(most, fewest)
-        if self.near > 1:
-            ratio = f"at least {ratio}"
-        return f"{sends} {ratio} times fewer messages than {worst.variant.label} {where}"
+    def _format_best(self, write: Callable[[float], str]) -> tuple[str, str]:
+        """Return the names of those that share the first place, and the range of their values."""
+        best = self.algorithms[: self.near]
+        names = name_some([it.variant for it in best], MAX_NAMED_IN_TITLE)
+        return names, format_range([it.value for it in best], write)
 
-    def _format_times(self, worst: MedianCost) -> str:
-        where = self._where
-        first, *others = self.algorithms[: self.near]
-        name = first.variant.label
-        best = f"{format_ms(first.value)} ms"
+    def _format_messages(self) -> str:
+        names, span = self._format_best(format_count)
         if len(self.algorithms) == 1:
-            return f"{name} elects in {best} {where}"
+            return f"{names} sends {span} messages {self._where}"
         if self.near == len(self.algorithms):
-            span = f"{format_ms(first.value)} to {format_ms(worst.value)} ms"
-            return f"No algorithm is clearly faster than the others {where}: {span}"
-        longer = f"{format_ms(worst.value)} ms"
-        if first.value:
-            ratio = format_ratio(worst.value, first.value)
-            longer = f"{ratio} times as long"
-        slow = f"{worst.variant.label} takes {longer}"
-        if not others:
-            return f"{name} elects fastest, in {best} {where}; {slow}"
-        verb = "is" if len(others) == 1 else "are"
-        rivals = _name([needs.variant for needs in others])
-        alike = f"{rivals} {verb} not clearly slower"
-        return f"{name} elects in {best} {where}, {alike}; {slow}"
+            return (
+                f"No algorithm sends clearly fewer messages than the others {self._where}: {span}"
+            )
+        verb = "sends" if self.near == 1 else "send"
+        return f"{names} {verb} the fewest messages {self._where}: {span}"
+
+    def _format_times(self) -> str:
+        names, span = self._format_best(format_ms)
+        if len(self.algorithms) == 1:
+            return f"{names} elects in {span} ms {self._where}"
+        if self.near == len(self.algorithms):
+            return f"No algorithm is clearly faster than the others {self._where}: {span} ms"
+        verb = "elects" if self.near == 1 else "elect"
+        return f"{names} {verb} fastest {self._where}: {span} ms"
 
 
 class NoneReliable(Claim, frozen=True):
@@ -233,9 +219,7 @@ class WaitsForTimeout(Claim, frozen=True):
         gap = f"{format_ms(self.leaderless)} ms of leaderless time"
         if not math.isnan(self.delta):
             gap += f" (δ = {1e3 * self.delta:.4g} ms)"
-        return (
-            f"but after a crash {self.variant.label} first waits for a timeout, which leaves {gap}"
-        )
+        return f"after a crash {self.variant.label} first waits for a timeout, which leaves {gap}"
 
 
 class UnreliableFailover(Claim, frozen=True):
@@ -321,7 +305,7 @@ class StaleLeaders(Claim, frozen=True):
 
     @property
     def words(self) -> str:
-        names = _name_some(self.variants)
+        names = name_some(self.variants)
         return f"in {names} the old one is only a stale leader, which has no quorum"
 
 
@@ -336,15 +320,15 @@ class FencingVerdict(Claim, frozen=True):
     @property
     def words(self) -> str:
         if self.same:
-            both = f"in {_name_some(self.same)} both lead the same election"
+            both = f"in {name_some(self.same)} both lead the same election"
             return f"{both}, so that no fencing token tells them apart"
         if self.accepted:
-            return f"no fencing token tells those of {_name_some(self.accepted)} apart"
+            return f"no fencing token tells those of {name_some(self.accepted)} apart"
         if self.all_unseen:
             return "whether a fencing token tells them apart was not seen"
         text = "a fencing token tells them apart"
         if self.unseen:
-            text += f"; it was not seen for {_name_some(self.unseen)}"
+            text += f"; it was not seen for {name_some(self.unseen)}"
         return text
 
 

@@ -1,103 +1,70 @@
-"""Say which algorithm would be fastest on a cluster, and how far that projection can be trusted."""
+"""Tabulate what elections would take on a cluster, and say how far that can be trusted.
 
-from typing import NamedTuple
+A projection names no winner: with costs from another run, the model is off by more than most
+algorithms differ.
+"""
 
-import pandas as pd
+import math
+from typing import Any, NamedTuple
 
-from bench.report.data.grouping import ElectionKind, read_cells
-from bench.report.data.projected_latency import (
-    CLUSTERS,
-    excessive_error,
-    projected_at,
-    projected_sizes,
-)
-from bench.report.data.ranking import eligible_cells, tied_for_best
+from bench.report.data.grouping import read_cells
+from bench.report.data.projected_latency import list_clusters, projected_at, projected_sizes
 from bench.report.data.results import Results
-from bench.report.narrative.checkable_statements import Claim, MedianCost, format_ratio
-from bench.report.narrative.run_metadata import format_delta
 from bench.runs.project_cluster_latency import Deployment, Projections
-from bench.trace.format_names_and_units import FAILS, format_ms, format_time, join_names
+from bench.trace.format_names_and_units import FAILS, fault_title, format_count, format_range
 
-DEPLOYMENT_LABELS = {Deployment.DATA_CENTRE: "data centre", Deployment.REGIONS: "between regions"}
-DEPLOYMENT_PHRASES = {
-    Deployment.DATA_CENTRE: "in a data centre",
-    Deployment.REGIONS: "between regions",
+DEPLOYMENT_LABELS = {
+    Deployment.DATA_CENTRE: "one zone",
+    Deployment.ZONES: "three zones",
+    Deployment.REGIONS: "five regions",
 }
-ELECTION_TITLES = {"none": "First election", "leader-crash": "After a leader crash"}
 
 
-class ClusterRanking(Claim, frozen=True):
-    """The projected order of the algorithms with a machine for each node."""
+class ProjectionRow(NamedTuple):
+    """One algorithm's projections in ms: for each cluster, the median and its interval."""
 
-    deployment: Deployment
-    election: ElectionKind
-    n: int
-    algorithms: tuple[MedianCost, ...]  # that can win, fastest first
-    tied: int  # how many of them share the first place
-    excessive_error: float | None  # the model's median error, if it forbids a winner
-
-    @property
-    def words(self) -> str:
-        when = "first election" if self.election.fault == "none" else "after a leader crash"
-        where = f"{DEPLOYMENT_PHRASES[self.deployment]} (projected, {when}, n = {self.n})"
-        return f"{where}, {self.finding}"
-
-    @property
-    def sentence(self) -> str:
-        return self.words[0].upper() + self.words[1:]
-
-    @property
-    def finding(self) -> str:
-        """Return the winner and the ratio to the runner-up, or why there is no winner."""
-        if self.excessive_error is not None:
-            return explain_no_winner(self.excessive_error)
-        best = self.algorithms[: self.tied]
-        names = join_names(needs.variant.label for needs in best)
-        time = format_time(best[0].value)
-        if len(self.algorithms) == 1:
-            return f"{names} elects in {time}"
-        text = f"{names} elects fastest, in {time}"
-        if self.tied > 1:
-            text = f"{names} tie within the model's error, from {time}"
-        for runner_up in self.algorithms[self.tied :][:1]:
-            ratio = format_ratio(runner_up.value, best[0].value)
-            text += f"; {runner_up.variant.label} takes {ratio} times as long"
-        return text
+    label: str
+    cells: list[tuple[str, str]]
+    waits: bool  # whether they include a timeout
 
 
-def explain_no_winner(model_error: float) -> str:
-    """Say that the model's median error forbids a ranking."""
-    return f"no winner is named, because the model is off by {model_error:.0%} on this run"
+class ProjectionTable(NamedTuple):
+    """The projections of one election at its largest size."""
+
+    title: str
+    heads: list[str]
+    rows: list[ProjectionRow]
 
 
-def rank_on_cluster(results: Results, deployment: Deployment, fault: str) -> ClusterRanking | None:
-    """Rank the projections under `fault` at the largest size; None if no algorithm can win."""
-    sizes = projected_sizes(results).get(fault)
-    if not sizes:
-        return None
-    cells = projected_at(results, deployment, fault, sizes[-1])
-    eligible = eligible_cells(cells).sort_values(["time", "high"], kind="stable")
-    if eligible.empty:
-        return None
-    rows = eligible.itertuples(name=None)
-    return ClusterRanking(
-        deployment=deployment,
-        election=results.election(fault),
-        n=sizes[-1],
-        algorithms=tuple(MedianCost(results.variant(name), *values) for name, *values in rows),
-        tied=len(tied_for_best(eligible)),
-        excessive_error=excessive_error(results, cells),
-    )
+def format_projected(seconds: float) -> str:
+    """Format a projected time as ms with two significant digits, which is all that it has."""
+    if math.isnan(seconds):
+        return "—"
+    milliseconds = float(f"{1e3 * seconds:.2g}")
+    return f"{milliseconds:,.0f}" if milliseconds >= 10 else f"{milliseconds:#.2g}"
 
 
-def list_cluster_rankings(results: Results) -> list[ClusterRanking]:
-    """Rank the algorithms in each deployment, for the first election and after a crash."""
-    rankings = []
-    for deployment in CLUSTERS:
-        for fault in projected_sizes(results):
-            if ranking := rank_on_cluster(results, deployment, fault):
-                rankings.append(ranking)
-    return rankings
+def _format_cell(cell: dict[Any, Any]) -> tuple[str, str]:
+    if math.isnan(cell["median"]):
+        return FAILS, ""
+    interval = f"{format_projected(cell['low'])}–{format_projected(cell['high'])}"
+    return format_projected(cell["median"]), "" if math.isnan(cell["low"]) else interval
+
+
+def list_projection_tables(results: Results) -> list[ProjectionTable]:
+    """Return a table for each projected election; none if the run has no projections."""
+    tables = []
+    for fault, sizes in projected_sizes(results).items():
+        n = sizes[-1]
+        clusters = list_clusters(results)
+        columns = [read_cells(projected_at(results, it, fault, n)) for it in clusters]
+        rows = []
+        for name, first in columns[0].items():
+            cells = [_format_cell(column[name]) for column in columns]
+            rows.append(ProjectionRow(results.variant(name).label, cells, first["waits"]))
+        heads = [DEPLOYMENT_LABELS[deployment] for deployment in clusters]
+        tables.append(ProjectionTable(f"{fault_title(fault)}, {n} nodes", heads, rows))
+    return tables
 
 
 def describe_model_error(projections: Projections) -> str:
@@ -106,69 +73,26 @@ def describe_model_error(projections: Projections) -> str:
     return f"model error on this run: {errors}"
 
 
-def describe_projected_delta(projections: Projections, deployment: Deployment) -> str:
-    """Name the δ of a projection, which grows with the latency of its links."""
-    return f"δ = {1e3 * projections.delta_s[deployment]:.0f} ms"
+def count_projected_trials(projections: Projections) -> str:
+    """Return how many simulated trials a projected cell has; that may be fewer than measured."""
+    counts = [cell.project(Deployment.DATA_CENTRE).trials for cell in projections.cells]
+    return format_range(counts, format_count)
 
 
-def describe_deltas(results: Results) -> str | None:
-    """Name the δ of the projected faults, here and between regions; None if no trial waited."""
-    assert results.projections is not None
-    faults = results.trials["fault"].isin(projected_sizes(results))
-    delta = format_delta(results.trials[faults])
-    if delta is None:
-        return None
-    regions = describe_projected_delta(results.projections, Deployment.REGIONS)
-    return f"{delta} ({regions.removeprefix('δ = ')} between regions)"
-
-
-# -- measured and projected, side by side ---------------------------------------------------------
-
-
-class LatencyRow(NamedTuple):
-    """The latencies (ms) of one algorithm at one size, formatted."""
-
-    name: str
-    label: str
-    measured: str
-    cpu_bound: bool
-    projected: list[str]  # in the order of `CLUSTERS`
-    model_error: str
-
-
-def compare_latencies(results: Results, fault: str, n: int) -> list[LatencyRow]:
-    """List the measured and projected latency of each algorithm under `fault` at size `n`."""
-    clusters = [projected_at(results, deployment, fault, n) for deployment in CLUSTERS]
-    rows = []
-    for name, cell in read_cells(results.at(fault, n)).items():
-        projected = [cells["latency"].get(name, float("nan")) for cells in clusters]
-        error = clusters[0]["model_error"].get(name)
-        row = LatencyRow(
-            name=name,
-            label=results.variant(name).label,
-            measured=FAILS if cell["fails"] else format_ms(cell["latency"]),
-            cpu_bound=bool(cell["cpu_bound"]),
-            projected=[format_ms(seconds) for seconds in projected],
-            model_error="—" if pd.isna(error) else f"{error:.0%}",
-        )
-        rows.append(row)
-    return rows
-
-
-def list_latency_tables(results: Results) -> dict[str, dict[int, list[LatencyRow]]]:
-    """Compare the latencies at every projected size, by the title of the election."""
-    tables = {}
-    for fault, sizes in projected_sizes(results).items():
-        tables[ELECTION_TITLES[fault]] = {n: compare_latencies(results, fault, n) for n in sizes}
-    return tables
-
-
-def describe_latency_table(results: Results) -> list[str]:
-    """Return the sentences that must accompany a table of measured and projected latencies."""
-    projections = results.projections
-    assert projections is not None
-    notes = [f"Projected for a machine each; {describe_model_error(projections)}."]
-    marks = f"* CPU-bound on this machine's {projections.cores} cores."
-    if deltas := describe_deltas(results):
-        marks += f" {deltas}."
-    return [*notes, marks]
+def describe_projections(projections: Projections) -> list[str]:
+    """Return the sentences that must accompany a table of projections."""
+    trials = count_projected_trials(projections)
+    notes = [
+        f"Simulated with a machine for each node: medians of {trials} trials.",
+        f"The ranges cover sampling and the {describe_model_error(projections)}.",
+    ]
+    if Deployment.ZONES in projections.delta_s:
+        notes.append("Messages cost the CPU time of TCP, and neighbours share a zone or region.")
+    else:
+        notes.append("This older run lacks the CPU time of TCP, and separates all neighbours.")
+    if any(cell.waits for cell in projections.cells):
+        deltas = format_range([1e3 * it for it in projections.delta_s.values()], "{:.0f}".format)
+        notes.append(f"† includes a timeout, which grows with the links (δ = {deltas} ms).")
+    if not projections.is_reliable:
+        notes.append("The model fits this run badly, as on a busy machine.")
+    return [*notes, "The model was never checked against more than two cores or a real network."]

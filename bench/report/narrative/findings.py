@@ -12,6 +12,7 @@ from bench.report.data.ranking import (
     count_correct,
     eligible_cells,
     has_too_few_trials,
+    omits_waiting,
     tied_for_best,
 )
 from bench.report.data.results import (
@@ -26,18 +27,17 @@ from bench.report.narrative.checkable_statements import (
     Measure,
     MedianCost,
     NoneReliable,
-    format_ratio,
 )
 from bench.trace.format_names_and_units import (
     BASELINE_FAULTS,
     format_count,
     format_ms,
-    format_value,
+    format_range,
 )
 
 
 def headline_faults(results: Results) -> list[str]:
-    """Return the headline's faults: cold start and leader crash, or else the first run."""
+    """Return the headline's faults: first election and leader crash, or else the first run."""
     plain = []
     for fault in results.ran:
         election = results.election(fault)
@@ -53,18 +53,7 @@ def _format_place(results: Results, fault: str, n: int = 0) -> str:
     """Format the size and fault of a sentence; the default is the largest common size."""
     size = n or results.largest_n(fault)
     election = results.election(fault)
-    return f"at n = {size} ({election.label})"
-
-
-def _extremes(results: Results, values: "pd.Series[float]") -> list[tuple[str, float]]:
-    """Return the algorithms with the highest and the lowest value, with their values.
-
-    A single algorithm is returned once.
-    """
-    ranked = values.sort_values()
-    places = [-1, 0] if len(ranked) > 1 else [0]
-    ends = ranked.iloc[places]
-    return [(results.join_names([name]), value) for name, value in ends.items()]
+    return f"at n = {size} ({election.title})"
 
 
 # -- the best algorithm --------------------------------------------------------------------------
@@ -131,11 +120,12 @@ def rank_algorithms(results: Results, fault: str, measure: Measure) -> FaultRank
         crashes=int(crashes.max()),
         algorithms=tuple(needs),
         near=len(near),
+        others_wait=measure == "latency" and omits_waiting(cells, able),
     )
 
 
 def describe_fewest_messages(results: Results, fault: str) -> str:
-    """Name the algorithms that send the fewest and the most messages under `fault`."""
+    """Name the algorithms that send the fewest messages under `fault`."""
     return str(rank_algorithms(results, fault, "messages"))
 
 
@@ -144,11 +134,11 @@ def describe_fastest(results: Results, fault: str) -> str:
     return str(rank_algorithms(results, fault, "latency"))
 
 
-# -- the extremes --------------------------------------------------------------------------------
+# -- ranges, which name no algorithm: another seed may swap their ends ---------------------------
 
 
 def describe_longest_tail(results: Results, fault: str) -> str:
-    """Name the algorithm with the longest latency tail, relative to its median.
+    """Give the range of the algorithms' latency tails, relative to their medians.
 
     The tail is the 99th percentile at the largest n, or the slowest of fewer than 100 trials.
     """
@@ -164,16 +154,11 @@ def describe_longest_tail(results: Results, fault: str) -> str:
         what = "99th percentile"
         slow = cells["latency_p99"]
     stretch = (slow / cells["latency"]).fillna(1.0)  # a lone node takes no time at all
-    (name, most), *others = _extremes(results, stretch)
-    times = format_ratio(most, 1)
-    text = f"{name}'s {what} takes {times} times its median time {where}"
-    for other, least in others:
-        text += f", {other}'s {format_ratio(least, 1)} times"
-    return text
+    return f"The {what} takes {format_range(stretch, '{:.1f}'.format)} times the median {where}"
 
 
 def describe_announcements(results: Results, fault: str) -> str:
-    """Give the highest and lowest fraction of messages that announce the outcome."""
+    """Give the range of the fraction of messages that announce the outcome."""
     kinds = count_messages_by_kind(results, fault)
     n = results.drawn_n(fault)
     where = _format_place(results, fault, n)
@@ -185,12 +170,8 @@ def describe_announcements(results: Results, fault: str) -> str:
     if sums.empty:
         return f"No message was sent {where}"
     shares = sums["announcing"] / sums["messages"]
-    (name, most), *others = _extremes(results, shares)
-    text = f"{most:.0%} of {name}'s messages announce the outcome"
-    for other, least in others:
-        fraction = f"{least:.0%}" if least else "none"
-        text += f", {fraction} of {other}'s"
-    return f"{text} {where}"
+    percent = format_range(100 * shares, "{:.0f}".format)
+    return f"{percent}% of the messages announce the outcome {where}"
 
 
 def describe_longest_phase(results: Results, fault: str) -> str:
@@ -218,61 +199,42 @@ def describe_longest_phase(results: Results, fault: str) -> str:
     return f"{name} spends {fraction:.0%} of its {time} ms on {doing} {where}"
 
 
-def describe_busiest(results: Results, fault: str) -> str:
-    """Name the algorithms whose busiest node sends the most and the fewest messages."""
-    algorithms = trials_at_largest_n(results, fault).groupby("algorithm", sort=False)
-    sent = algorithms["max_sent_by_node"].median()
-    (name, most), *others = _extremes(results, sent)
-    text = f"{name}'s busiest node sends {format_count(most)} messages"
-    for other, least in others:
-        text += f", {other}'s {format_count(least)}"
-    n = results.drawn_n(fault)
-    return f"{text} {_format_place(results, fault, n)}"
-
-
-def _describe_extremes(
-    results: Results,
-    fault: str,
-    values: "pd.Series[float]",
-    template: str,
-    unit: str,
-) -> str | None:
-    """Name the algorithms with the highest and lowest median of `values` at the largest n.
-
-    `template` has placeholders for the first name and its value. Return None if no trial has one.
-    """
+def _list_medians(results: Results, fault: str, values: "pd.Series[float]") -> "pd.Series[float]":
+    """Return each algorithm's median of `values` at the largest n, if it has one."""
     trials = trials_at_largest_n(results, fault)
-    medians = values[trials.index].groupby(trials["algorithm"], sort=False).median().dropna()
-    if medians.empty:
-        return None
-    (name, most), *others = _extremes(results, medians)
-    text = template.format(name, f"{format_value(most)} {unit}")
-    for other, least in others:
-        text += f", {other} {format_value(least)} {unit}"
-    return f"{text} {_format_place(results, fault, results.drawn_n(fault))}"
+    return values[trials.index].groupby(trials["algorithm"], sort=False).median().dropna()
+
+
+def _format_drawn_place(results: Results, fault: str) -> str:
+    return _format_place(results, fault, results.drawn_n(fault))
+
+
+def describe_busiest(results: Results, fault: str) -> str:
+    """Give the range of the messages that the busiest node of an algorithm sends."""
+    sent = _list_medians(results, fault, results.trials["max_sent_by_node"])
+    where = _format_drawn_place(results, fault)
+    return f"The busiest node sends {format_range(sent, format_count)} messages {where}"
 
 
 def describe_bytes(results: Results, fault: str) -> str:
-    """Say which algorithm sends the most bytes in an election, and which the fewest."""
-    kilobytes = results.trials["bytes"] / 1e3
-    return str(_describe_extremes(results, fault, kilobytes, "{} sends {} per election", "kB"))
+    """Give the range of the bytes that the algorithms send in an election."""
+    kilobytes = _list_medians(results, fault, results.trials["bytes"] / 1e3)
+    return f"An election sends {format_range(kilobytes)} kB {_format_drawn_place(results, fault)}"
 
 
 def describe_idle_traffic(results: Results, fault: str) -> str:
-    """Give the range of the message rates while nothing fails, and name the quietest algorithm."""
-    algorithms = trials_at_largest_n(results, fault).groupby("algorithm", sort=False)
-    rates = algorithms["idle_messages_s"].median()
-    name, least = _extremes(results, rates)[-1]
-    span = f"{format_value(least)} messages/s with {name}"
-    if len(rates) > 1:
-        span += f", and up to {format_value(rates.max())} with others"
-    return f"An idle cluster of {results.drawn_n(fault)} nodes sends {span}"
+    """Give the range of the message rates while nothing fails."""
+    rates = format_range(_list_medians(results, fault, results.trials["idle_messages_s"]))
+    return f"An idle cluster of {results.drawn_n(fault)} nodes sends {rates} messages/s"
 
 
 def describe_cpu_time(results: Results, fault: str) -> str | None:
-    """Say which algorithm needs the most and the least CPU time; None if it was not measured."""
-    per_node_ms = 1e3 * results.trials["cpu_s"] / results.trials["n"]
-    return _describe_extremes(results, fault, per_node_ms, "{} uses {} of CPU time per node", "ms")
+    """Give the range of the CPU time of a node; None if it was not measured."""
+    per_node_ms = _list_medians(results, fault, 1e3 * results.trials["cpu_s"] / results.trials["n"])
+    if per_node_ms.empty:
+        return None
+    where = _format_drawn_place(results, fault)
+    return f"A node uses {format_range(per_node_ms)} ms of CPU time {where}"
 
 
 # -- faults --------------------------------------------------------------------------------------
@@ -322,57 +284,25 @@ def _format_broken_cells(results: Results, broken: pd.DataFrame) -> str:
 
 
 def describe_longest_leaderless(results: Results) -> str:
-    """Name the fault and algorithm with the longest leaderless time."""
+    """Give the longest median of the leaderless time, with its fault."""
     cells = outages_by_fault(results)
     cells = cells.dropna(subset="leaderless").reset_index()
     if cells.empty:
         return "No trial measured leaderless time"
     worst = cells.sort_values("leaderless", kind="stable").iloc[-1]
-    name = results.variant(worst["algorithm"]).label
-    where = results.election(worst["fault"]).label
-    time = format_ms(worst["leaderless"])
-    median = f"{time} ms at n = {worst['n']} (median)"
-    return f"{name} has the longest leaderless time under {where}: {median}"
-
-
-def _worst_cell(results: Results, column: str) -> tuple[str, float, str] | None:
-    """Return the algorithm, value and place of the highest median in a column of the summary."""
-    cells = results.summary[column].dropna().reset_index()
-    if cells.empty:
-        return None
-    name, fault, n, value = cells.sort_values(column, kind="stable").iloc[-1]
-    return results.variant(name).label, value, _format_place(results, fault, n)
-
-
-def describe_slowest_failover(results: Results) -> str:
-    """Say which algorithm, size and fault has the longest median failover time."""
-    worst = _worst_cell(results, "failover_time")
-    if worst is None:
-        return describe_longest_leaderless(results)
-    name, seconds, where = worst
-    return f"{name} has the slowest failover, {format_ms(seconds)} ms, {where}"
-
-
-def describe_costliest_fault(results: Results) -> str:
-    """Say which algorithm, size and fault has the highest median number of messages."""
-    worst = _worst_cell(results, "messages")
-    assert worst is not None  # every finished trial has a count
-    name, messages, where = worst
-    return f"{name} sends the most messages, {format_count(messages)}, {where}"
+    where = _format_place(results, worst["fault"], worst["n"])
+    return f"The median leaderless time reaches {format_ms(worst['leaderless'])} ms {where}"
 
 
 def describe_longest_overlap(results: Results) -> str:
-    """Name the trial with the longest split brain."""
+    """Give the longest split brain with its fault, whose length may be what ended it."""
     rows = trials_at_largest_n(results)
     if not rows["overlap_s"].any():
         rows = results.finished
     rows = rows.dropna(subset="overlap_s")
     worst = rows.sort_values("overlap_s", kind="stable").iloc[-1]
-    name = results.variant(worst["algorithm"]).label
-    election = results.election(worst["fault"])
-    where = f"{election.label} at n = {worst['n']}"
-    time = format_ms(worst["overlap_s"])
-    return f"Split brain lasted up to {time} ms: {name} under {where}"
+    where = _format_place(results, worst["fault"], worst["n"])
+    return f"Two leaders overlapped for up to {format_ms(worst['overlap_s'])} ms {where}"
 
 
 def describe_detection(results: Results) -> str:
@@ -385,7 +315,7 @@ def describe_detection(results: Results) -> str:
         rows = rows[crashes]
         first = rows["fault"].iloc[0]  # there may be several, under other conditions
         rows = rows[rows["fault"] == first]
-        fault = results.election(first).label
+        fault = results.election(first).title
         where = f"medians, {fault}, n = {rows['n'].iloc[0]}"
     detect = format_ms(rows["detect_s"].median())
     latency = format_ms(rows["latency_s"].median())
@@ -413,16 +343,12 @@ def delay_slopes(delayed: Results) -> dict[str, float]:
 
 
 def describe_slopes(delayed: Results) -> str:
-    """Name the algorithms that suffer most and least from slow links."""
+    """Give the range of what slow links cost the algorithms."""
     slopes = pd.Series(delay_slopes(delayed), dtype=float)
     where = f"at n = {delayed.trials['n'].iloc[0]}"
     if slopes.empty:
         return f"Latency on slow links {where}"
-    (name, most), *others = _extremes(delayed, slopes)
-    text = f"Each ms of delay on a link costs {name} {most:.1f} ms {where}"
-    for other, least in others:
-        text += f", {other} {least:.1f} ms"
-    return text
+    return f"Each ms of delay on a link costs {format_range(slopes, '{:.1f}'.format)} ms {where}"
 
 
 def describe_shortest_ttl(rows: pd.DataFrame) -> str:

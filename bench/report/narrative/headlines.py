@@ -13,7 +13,12 @@ import pandas as pd
 
 from bench._support.shell_commands import format_invocation
 from bench.report.data.grouping import ElectionKind, pick
-from bench.report.data.ranking import eligible_cells, has_too_few_trials, tied_for_best
+from bench.report.data.ranking import (
+    eligible_cells,
+    has_too_few_trials,
+    omits_waiting,
+    tied_for_best,
+)
 from bench.report.data.results import Results
 from bench.report.narrative.checkable_statements import (
     Advice,
@@ -28,7 +33,6 @@ from bench.report.narrative.checkable_statements import (
     UnreliableFailover,
     WaitsForTimeout,
 )
-from bench.report.narrative.cluster_projection import describe_model_error, list_cluster_rankings
 from bench.report.narrative.findings import most_reliable
 from bench.report.narrative.latency_by_deployment import (
     LINK_DELAYS,
@@ -180,12 +184,9 @@ def _answer_textbook(results: Results) -> AnsweredQuestion:
 
     Those not clearly worse are named beside it.
     """
-    projected = list_cluster_rankings(results)
-    claims: list[Claim] = [*projected]
+    claims: list[Claim] = []
     for place, times in rate_places(results).items():
-        # A projection replaces the extrapolation from delayed links
-        if not projected or place not in LINK_DELAYS:
-            claims.append(_find_best(results, times, "latency", place))
+        claims.append(_find_best(results, times, "latency", place))
 
     first = summarise_first(results)
     if first.empty and not claims:
@@ -198,11 +199,9 @@ def _answer_textbook(results: Results) -> AnsweredQuestion:
     if not messages.empty:
         messages = messages.assign(n=first["n"])
         claims.append(_find_best(results, messages, "messages"))
-    answer = _answer(TEXTBOOK_QUESTION, [*claims, *_warn_of_crashes(results)])
-    text = answer.sentence
-    if projected and results.projections:
-        text += f"; {describe_model_error(results.projections)}"
-    return answer._replace(sentence=text[0].upper() + text[1:])
+    claims += _warn_of_crashes(results)
+    sentences = [claim.words[0].upper() + claim.words[1:] for claim in claims]
+    return AnsweredQuestion(TEXTBOOK_QUESTION, ". ".join(sentences), claims=tuple(claims))
 
 
 def _find_best(results: Results, values: pd.DataFrame, measure: Measure, place: str = "") -> Best:
@@ -220,6 +219,7 @@ def _find_best(results: Results, values: pd.DataFrame, measure: Measure, place: 
         best=tuple(MedianCost(results.variant(name), *row) for name, *row in rows),
         few=few,
         fails_at=_find_failure(results, near, n),
+        others_wait=measure == "latency" and omits_waiting(summarise_first(results), values),
     )
 
 
@@ -273,5 +273,8 @@ def _answer_hang(results: Results) -> AnsweredQuestion:
     if not times:
         return _answer(HANG_QUESTION, claims)
     remarks = [claim.words for claim in claims if not isinstance(claim, SplitBrain)]
-    text = "; ".join([f"Two leaders overlap {' and '.join(times)}", *remarks])
+    remarks = [remark[0].upper() + remark[1:] for remark in remarks]
+    if any(isinstance(claim, SplitBrain) and not claim.hangs for claim in claims):
+        remarks.insert(0, "The overlap may last for as long as the partition")
+    text = ". ".join([f"Two leaders overlap {' and '.join(times)}", *remarks])
     return AnsweredQuestion(HANG_QUESTION, text, claims=tuple(claims))

@@ -33,9 +33,9 @@ def name_place(delay: float) -> str:
 
 
 def summarise_first(results: Results) -> pd.DataFrame:
-    """Return the summary of cold starts at the largest n, on the fastest links.
+    """Return the summary of first elections at the largest n, on the fastest links.
 
-    It is empty if the run has no cold start.
+    It is empty if the run has no first election.
     """
     first = find_first_election(results)
     if first is None:
@@ -44,7 +44,7 @@ def summarise_first(results: Results) -> pd.DataFrame:
 
 
 def list_first(results: Results) -> list[str]:
-    """Return the faults that are a cold start, with or without link delay."""
+    """Return the faults that are a first election, with or without link delay."""
     first = []
     for fault in results.faults:
         election = results.election(fault)
@@ -54,13 +54,13 @@ def list_first(results: Results) -> list[str]:
 
 
 def find_first_election(results: Results) -> ElectionKind | None:
-    """Return the cold start on the fastest links, or None if there is none."""
+    """Return the first election on the fastest links, or None if there is none."""
     there = [results.election(fault) for fault in list_first(results)]
     return min(there, key=lambda it: link_delay(it.fault), default=None)
 
 
 def rate_places(results: Results) -> dict[str, pd.DataFrame]:
-    """Return the cold-start latency by kind of network.
+    """Return the first election's latency by kind of network.
 
     Without added delays these are the measured times at the largest n. The others are estimated
     from how latency depends on link delay.
@@ -81,7 +81,7 @@ def rate_places(results: Results) -> dict[str, pd.DataFrame]:
 
 
 def _format_location(results: Results) -> str:
-    """Format where the cold start was measured."""
+    """Format where the first election was measured."""
     kind = find_first_election(results)
     if kind is None:
         return f"on {results.here}"
@@ -93,7 +93,7 @@ def _format_location(results: Results) -> str:
 
 
 def _estimate_times(results: Results, delay: float) -> pd.DataFrame:
-    """Estimate the cold-start latency at a link `delay` (s), as a table of `rate_places`.
+    """Estimate the first election's latency at a link `delay` (s), as a table of `rate_places`.
 
     It interpolates between measured delays, and extrapolates by the slope beyond the longest.
     """
@@ -103,9 +103,11 @@ def _estimate_times(results: Results, delay: float) -> pd.DataFrame:
         return pd.DataFrame()
     n = trials["n"].iloc[0]
     ends = read_cells(count_slow(results, n))
+    waits = trials.groupby("algorithm")["waits"].mean() > 0.5
+    waiting = [] if waits.all() else list(waits.index[waits])  # see `eligible_cells`
     rows: list[dict[str, Any]] = []
     for name, slope in delay_slopes(results.delayed).items():
-        if disqualification(ends[name]):
+        if disqualification(ends[name]) or name in waiting:
             continue
         mine = trials[trials["algorithm"] == name]
         medians = medians_with_intervals(mine.groupby("delay")["latency_s"])

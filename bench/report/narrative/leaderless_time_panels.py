@@ -10,7 +10,7 @@ from bench.report.data.results import Results, outages_by_fault, outcomes_by_fau
 from bench.trace.format_names_and_units import (
     FAILS,
     MIN_DISPLAYED_TIME_S,
-    fault_label,
+    fault_title,
     format_fault_name,
     format_time,
     split_duration,
@@ -170,7 +170,9 @@ def _make_panel(
     least = f"{ends['valid'].min():,}"
     most = f"{ends['valid'].max():,}"
     counts = least if least == most else f"{least} to {most}"
-    title = format_fault_name(fault_label(affected), LEADER_FAULT_TITLES)
+    title = format_fault_name(affected, LEADER_FAULT_TITLES)
+    if title == affected:
+        title = fault_title(affected)
     return FaultPanel(fault, title, n, counts, noticed, rows)
 
 

@@ -16,6 +16,7 @@ from bench.trace.format_names_and_units import (
     ENGINE_LABELS,
     algorithm_label,
     fault_label,
+    format_range,
     join_names,
 )
 from bench.trial.faults import FAULTS
@@ -184,6 +185,16 @@ def format_delta(trials: pd.DataFrame) -> str | None:
         return None
     ends = dict.fromkeys([f"{deltas.min():.4g}", f"{deltas.max():.4g}"])
     return f"δ = {' to '.join(ends)} ms"
+
+
+def format_heartbeats(results: Results) -> str:
+    """Give the range of the heartbeat periods and shortest timeouts; an empty string if none."""
+    parts = []
+    for column, words in (("heartbeat_s", "heartbeat period"), ("timeout_s", "shortest timeout")):
+        times = 1e3 * results.trials[column].dropna()
+        if len(times):
+            parts.append(f"{words} {format_range([times.min(), times.max()], '{:.4g}'.format)} ms")
+    return ", ".join(parts)
 
 
 def list_left_out(results: Results) -> list[tuple[str, str]]:

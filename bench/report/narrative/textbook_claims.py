@@ -115,7 +115,7 @@ class FittedGrowth(NamedTuple):
 
 
 def _list_faults(results: Results) -> list[str]:
-    """Return the cold start and leader crash faults that ran.
+    """Return the first election and leader crash faults that ran.
 
     The leader crash that only one node detects is last.
     """
@@ -153,7 +153,7 @@ def _compare(
 
 
 def _fit_growth(results: Results, name: str, column: str) -> FittedGrowth | None:
-    """Fit a power law to a cold-start median, or return None with under three sizes."""
+    """Fit a power law to a first election's median, or return None with under three sizes."""
     for fault in _list_faults(results)[:1]:
         cells = results.headline.over_n(name, fault)
         medians = cells[column].dropna()
@@ -216,7 +216,7 @@ def _many_messages(results: Results) -> Tests:
 
 @claim("bully", "slow in large systems")
 def _slow_when_large(results: Results) -> Tests:
-    """It takes longer than the median of the others: from a cold start; after a leader crash."""
+    """It takes longer than the median of the others: at first; after a leader crash."""
     return _test_slower(results, "bully")
 
 
@@ -225,7 +225,7 @@ def _slow_when_large(results: Results) -> Tests:
 
 @claim("ring", "less traffic than Bully")
 def _fewer_than_bully(results: Results) -> Tests:
-    """It sends fewer messages than Bully: from a cold start; after a leader crash that all notice;
+    """It sends fewer messages than Bully: at first; after a leader crash that all notice;
     that one initiator."""
     return _test_less(results, "messages", "ring", "bully")
 
@@ -283,7 +283,7 @@ def _reconfigured(results: Results) -> Tests:
 
 @claim("lamport", "fair")
 def _fair(results: Results) -> Tests:
-    """From a cold start the highest id wins at most twice its even share; no node sends more than
+    """In a first election the highest id wins at most twice its even share; no node sends more than
     twice the mean."""
     faults = _list_faults(results)
     if not faults or results.election(faults[0]).fault != "none":
@@ -348,7 +348,7 @@ def _robust(results: Results) -> Tests:
 
 @claim("chang_roberts", "more efficient than the simple ring")
 def _more_efficient(results: Results) -> Tests:
-    """It sends fewer messages than Ring, and is faster: from a cold start; after a leader crash."""
+    """It sends fewer messages than Ring, and is faster: at first; after a leader crash."""
     for column in ("messages", "latency"):
         yield from islice(_test_less(results, column, "chang_roberts", "ring"), 2)
 

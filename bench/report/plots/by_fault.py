@@ -68,8 +68,8 @@ def plot_noticing_by_fault(results: Results) -> Figure:
 @report_figure(
     "disturbed",
     "A leader that is paused, isolated or falsely suspected goes on leading while the others elect "
-    "another one. Only two leaders of the same election break the theorem's promise; the table of "
-    "faults counts them.",
+    "another one, often for as long as the fault lasts. Only two leaders of the same election "
+    "break the theorem's promise; the table of faults counts them.",
     needs="overlap_s",
 )
 def plot_overlap_by_fault(results: Results) -> Figure:

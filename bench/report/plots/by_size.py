@@ -2,6 +2,7 @@
 
 import math
 import re
+from itertools import product
 from typing import Any
 
 import numpy as np
@@ -12,7 +13,7 @@ from matplotlib.patches import Patch
 
 from algorithms import ALGORITHMS
 from bench.report.data.aggregates import PHASES, times_with_intervals
-from bench.report.data.projected_latency import CLUSTERS, projected_at, projected_sizes
+from bench.report.data.projected_latency import list_clusters, projected_at, projected_sizes
 from bench.report.data.results import (
     Results,
     count_messages_by_kind,
@@ -34,6 +35,7 @@ from bench.report.plots.drawing.layout import (
     LineEnd,
     add_tooltips,
     describe_conditions,
+    fit_margins,
     label_in_order,
     label_line_ends,
     make_panel_figure,
@@ -43,6 +45,7 @@ from bench.report.plots.drawing.layout import (
     spaced_ticks,
 )
 from bench.report.plots.drawing.style import (
+    FOLDED,
     PHASE_STYLES,
     SIMULATION,
     algorithm_style,
@@ -67,7 +70,7 @@ MESSAGES_CAPTION = (
 @report_figure(
     "headline",
     MESSAGES_CAPTION,
-    rank=2,
+    rank=1,
 )
 def plot_messages_by_n(results: Results) -> Figure:
     """Plot messages against n on log scales, with a panel for each fault.
@@ -136,7 +139,7 @@ def _draw_messages(panel: CurvePanel, name: str, grid: list[int]) -> LineEnd:
 
 
 def mean_formula(name: str, fault: str) -> str:
-    """Return the theorem's mean for a cold start if it is short, else an empty string."""
+    """Return the theorem's mean for a first election if it is short, else an empty string."""
     if fault != "none":
         return ""
     text = ALGORITHMS[name].claims.all.mean.text
@@ -148,18 +151,14 @@ def mean_formula(name: str, fault: str) -> str:
 @report_figure(
     "headline",
     "Where all nodes share one machine, latency is mostly CPU time divided by the cores; hollow "
-    "markers are such CPU-bound cells. With a machine for each node, the number of consecutive "
-    "hops decides. A dashed line lies on top of another one.",
-    rank=1,
+    "markers are such CPU-bound cells. A dashed line lies on top of another one.",
+    rank=2,
 )
 def plot_latency_by_n(results: Results) -> Figure:
     """Plot election latency (ms) against n on log scales, with a panel for each fault.
 
-    It shows medians with their 95% intervals. If the run has projections, those for each cluster
-    stand beside the measurement.
+    It shows medians with their 95% intervals.
     """
-    if projected_sizes(results):
-        return _plot_measured_and_projected(results)
     subtitle = describe_conditions(
         results,
         "time from start, or first suspicion, to the last live node's agreement",
@@ -167,10 +166,21 @@ def plot_latency_by_n(results: Results) -> Figure:
         "hollow: CPU-bound" if results.summary["cpu_bound"].any() else "",
     )
     title = findings.describe_fastest(results, findings.headline_faults(results)[-1])
-    figure, growth = make_growth_panels(results, title, subtitle)
+    margins = fit_margins(_label_latency(results, name) for name in results.algorithms)
+    figure, growth = make_growth_panels(results, title, subtitle, margins)
     for panel in growth:
         _draw_measured_latency(panel)
     return figure
+
+
+def _label_latency(results: Results, name: str, *faults: str) -> str:
+    """Label a line, and say so if under one of `faults`, or of all, it includes a timeout."""
+    label = results.variant(name).label
+    for fault in faults or results.ran:
+        waits = results.over_n(name, fault)["waits"]
+        if len(waits) and waits.all():
+            return f"{label} (timeout)"
+    return label
 
 
 def _draw_measured_latency(panel: CurvePanel) -> None:
@@ -182,42 +192,39 @@ def _draw_measured_latency(panel: CurvePanel) -> None:
         panel.draw_older_run(name, "latency", 1e3)
         panel.draw_points(name, times, "n = {}: {} ms")
         panel.mark_hollow(name, times.loc[cells["cpu_bound"], "latency"])
-        ends.append(LineEnd(name, results.variant(name).label, last_value(times["latency"])))
+        label = _label_latency(results, name, panel.fault)
+        ends.append(LineEnd(name, label, last_value(times["latency"])))
     panel.finish("latency_s", ends)
 
 
-def _plot_measured_and_projected(results: Results) -> Figure:
-    """Plot a row for each projected fault: the measurement, and then each cluster."""
+@report_figure(
+    "projected",
+    "Simulated with a machine for each node. Whiskers cover the sampling and the model's error.",
+    rank=FOLDED,
+)
+def plot_projected_latency_by_n(results: Results) -> Figure:
+    """Plot the projected latency (ms) against n, with a panel for each cluster and fault."""
     projections = results.projections
     assert projections is not None
-    faults = list(projected_sizes(results))
-    results = results.select(results.trials["fault"].isin(faults))
-    rankings = cluster_projection.list_cluster_rankings(results)
-    title = findings.describe_fastest(results, faults[0])
-    if rankings:
-        title = rankings[0].sentence
-    subtitle = describe_conditions(
-        results,
-        f"measured on {projections.cores} cores: median, 95% interval, hollow if CPU-bound",
-        "projected for a machine each: whiskers show the cell's model error",
+    words = [
+        "median, 95% interval widened by the model's error",
         cluster_projection.describe_model_error(projections),
-        delta=cluster_projection.describe_deltas(results),
+        f"{cluster_projection.count_projected_trials(projections)} simulated trials each",
+    ]
+    clusters = list_clusters(results)
+    parts = list(product(projected_sizes(results), clusters))
+    figure, axes = make_panel_figure(
+        "Projected election latency by size",
+        " · ".join(words),
+        [fault for fault, _ in parts],
+        panel_size(len(results.algorithms)),
+        len(clusters),
     )
-    columns = 1 + len(CLUSTERS)
-    labels = [fault for fault in faults for _ in range(columns)]
-    size = panel_size(len(results.algorithms))
-    figure, axes = make_panel_figure(title, subtitle, labels, size, columns)
-    unused = iter(axes)
-    for fault in faults:
-        election = results.election(fault).label
-        panel = CurvePanel(next(unused), results, dodge_factors(results), fault, results.algorithms)
-        panel.axis.set_title(f"{election}: measured")
-        _draw_measured_latency(panel)
-        for deployment in CLUSTERS:
-            panel = panel._replace(axis=next(unused))
-            where = cluster_projection.DEPLOYMENT_LABELS[deployment]
-            panel.axis.set_title(f"{election}: {where}, projected")
-            _draw_projected_latency(panel, deployment)
+    for axis, (fault, deployment) in zip(axes, parts, strict=True):
+        where = cluster_projection.DEPLOYMENT_LABELS[deployment]
+        axis.set_title(f"{results.election(fault).title}: {where}")
+        panel = CurvePanel(axis, results, dodge_factors(results), fault, results.algorithms)
+        _draw_projected_latency(panel, deployment)
     return figure
 
 
@@ -225,14 +232,16 @@ def _draw_projected_latency(panel: CurvePanel, deployment: Deployment) -> None:
     results = panel.results
     sizes = projected_sizes(results)[panel.fault]
     by_size = {n: projected_at(results, deployment, panel.fault, n) for n in sizes}
-    times = 1e3 * pd.concat(by_size, names=["size"])[LATENCY_COLUMNS]
+    cells = pd.concat(by_size, names=["size"])
+    two_digits = cells[["median", "low", "high"]].map(lambda time: float(f"{1e3 * time:.2g}"))
     ends = []
-    for name, own in times.groupby(level="algorithm", sort=False):
-        panel.draw_points(str(name), own.droplevel("algorithm"), "n = {}: projected {} ms")
-        label = results.variant(str(name)).label
-        ends.append(LineEnd(str(name), label, last_value(own["latency"])))
+    for name, own in two_digits.groupby(level="algorithm", sort=False):
+        times = own.droplevel("algorithm")
+        panel.draw_points(str(name), times, "n = {}: projected {} ms", write="{:,g}".format)
+        label = _label_latency(results, str(name), panel.fault)
+        ends.append(LineEnd(str(name), label, last_value(own["median"])))
     set_node_axis(panel.axis, results.sizes)
-    set_value_axis(panel.axis, "y", times["latency"])
+    set_value_axis(panel.axis, "y", two_digits["median"])
     panel.axis.set_ylabel("projected latency (ms)")
     label_line_ends(panel.axis, ends)
 
@@ -244,7 +253,7 @@ def _draw_projected_latency(panel: CurvePanel, deployment: Deployment) -> None:
     "headline",
     "Read across at 50% for the median. The tail panels enlarge the slowest trials: the further "
     "a curve reaches to the right, the slower they were.",
-    rank=4,
+    rank=FOLDED,
 )
 def plot_latency_by_share(results: Results) -> Figure:
     """Plot the distribution of election latency (ms) at the largest common n, by fault.
@@ -264,7 +273,7 @@ def plot_latency_by_share(results: Results) -> Figure:
         rows = trials_at_largest_n(results, fault).dropna(subset="latency_s")
         for name, sample in rows.groupby("algorithm", sort=False)["latency_s"]:
             _draw_distribution(body, tail, results, str(name), sample)
-        what = f"{results.election(fault).label}, n = {results.drawn_n(fault)}"
+        what = f"{results.election(fault).title}, n = {results.drawn_n(fault)}"
         for axis, heading in ((body, what), (tail, f"{what}: tail")):
             set_value_axis(axis, "x", rows["latency_s"] * 1e3)
             axis.set(title=heading, xlabel="election latency (ms)")
@@ -423,10 +432,10 @@ def _format_ms_with_unit(value: float) -> str:
     "delayed",
     "Each line ends with its slope: how many messages an election sends one after the other. It "
     "decides how long an election takes between machines. A dashed line lies on top of another.",
-    rank=7,
+    rank=FOLDED,
 )
 def plot_latency_by_delay(results: Results) -> Figure:
-    """Plot the latency (ms) of a cold start against the delay of every link (ms).
+    """Plot the latency (ms) of a first election against the delay of every link (ms).
 
     It shows medians with their 95% confidence intervals.
     """
@@ -434,7 +443,7 @@ def plot_latency_by_delay(results: Results) -> Figure:
     cells = 1e3 * times_with_intervals(rows, ["algorithm", "delay"], "latency_s", "time")
     subtitle = describe_conditions(
         results,
-        f"n = {rows['n'].iloc[0]}, cold start",
+        f"n = {rows['n'].iloc[0]}, first election",
         "median, 95% interval",
         "slope at the line's end",
     )
@@ -456,7 +465,7 @@ def plot_latency_by_delay(results: Results) -> Figure:
             text += f", {slopes[name]:.1f} hops"
         ends.append(LineEnd(name, text, last_value(cell["time"])))
     axis.set(xlabel="delay added to every link (ms)", ylabel="election latency (ms)")
-    axis.set_title(f"cold start on delayed links, n = {rows['n'].iloc[0]}")
+    axis.set_title(f"first election on delayed links, n = {rows['n'].iloc[0]}")
     axis.set_xlim(-0.06 * longest_ms, 1.06 * longest_ms)
     set_ticks(axis.xaxis, spaced_ticks(1e3 * rows["delay"].unique()))
     set_value_axis(axis, "y", cells["time"])

@@ -1,11 +1,11 @@
 """Plot failover time and messages as heat maps of size by failure pattern."""
 
 import math
-import re
 from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
 
 import numpy as np
+import pandas as pd
 from matplotlib.axes import Axes
 from matplotlib.colors import LinearSegmentedColormap
 from matplotlib.figure import Figure
@@ -13,7 +13,7 @@ from matplotlib.figure import Figure
 from bench.report.data.grouping import read_cells
 from bench.report.data.results import Results
 from bench.report.data.skipped_cells import exclusion_reason
-from bench.report.narrative import findings
+from bench.report.narrative.run_metadata import format_heartbeats
 from bench.report.plots.drawing.curves import MAX_LINES
 from bench.report.plots.drawing.layout import (
     PANEL,
@@ -25,7 +25,15 @@ from bench.report.plots.drawing.layout import (
 from bench.report.plots.drawing.style import SIMULATION, report_figure
 from bench.report.plots.drawing.text_batch import PlacedText, TextBatch
 from bench.trace.figure_style_and_save import GREY
-from bench.trace.format_names_and_units import FAILS, MIN_DISPLAYED_TIME_S, format_count, format_ms
+from bench.trace.format_names_and_units import (
+    FAILS,
+    MIN_DISPLAYED_TIME_S,
+    format_count,
+    format_ms,
+    pattern_name,
+    split_duration,
+)
+from bench.trial.network.latency import seconds
 
 HEAT = LinearSegmentedColormap.from_list("heat", ["#F1F5F9", "#9CC3DF", "#2F6DA3", "#12304F"])
 # Not pure black and white, which the page would replace with the colours of its theme
@@ -36,20 +44,14 @@ MIN_CELL_WIDTH = 0.72
 CHARACTER_WIDTH = 0.072
 LABEL_X = -0.57  # in cells: a little left of the first column
 NO_QUORUM = "no quorum"
-PATTERN_LABELS = {
-    r"leader-crash": "leader crash",
-    r"crash-at:any,nth=\d+": "crash in election",
-    r"cascade:(\d+)": r"\1 cascading crashes",
-    r"crash-recover(:after=\w+)?": "crash and recovery",
-    r"pause:leader(,for=\w+)?": "leader paused",
-    r"partition:leader-alone(,for=\w+)?": "leader isolated",
-    r"partition:halves(,for=\w+)?": "partition in halves",
-    r"leader-crash\+loss:([\d.]+)": r"crash + loss \1",
-}
+HEALED = "healed"
+KEPT = "kept"
 FAILOVER_CAPTION = (
-    "From the fault until a successor leads, including the failure detector's timeout; after "
-    "several crashes, all leaderless time. It is 0 if the leader was never replaced or missing. "
-    "A tooltip gives the duration of split brain."
+    "From the fault until a successor leads, including detection; after several crashes, the sum. "
+    "When the winner of the first election crashes, Bully's own timeout of 2δ notices that before "
+    "any heartbeat. An algorithm that needs all nodes must wait until the detector has suspected "
+    "those behind a partition, one after the other. Only algorithms for lossy links promise to "
+    "survive loss."
 )
 MESSAGES_CAPTION = (
     "All messages of the elections that follow the fault. Heartbeats are not counted. An empty row "
@@ -73,16 +75,16 @@ FAILOVER = HeatMeasure("failover_time", "failover time (ms)", _format_failover)
 MESSAGES = HeatMeasure("messages", "messages", format_count)
 
 
-@report_figure("disturbed", FAILOVER_CAPTION, rank=3)
+@report_figure("disturbed", FAILOVER_CAPTION, rank=4)
 def plot_failover_by_pattern(results: Results) -> Figure:
     """Plot the median failover time (ms) by size and failure pattern."""
-    return _plot_heat_maps(results, findings.describe_slowest_failover(results), FAILOVER)
+    return _plot_heat_maps(results, "Failover time by size and failure pattern", FAILOVER)
 
 
-@report_figure("disturbed", MESSAGES_CAPTION, rank=3)
+@report_figure("disturbed", MESSAGES_CAPTION, rank=4)
 def plot_messages_by_pattern(results: Results) -> Figure:
     """Plot the median number of messages by size and failure pattern."""
-    return _plot_heat_maps(results, findings.describe_costliest_fault(results), MESSAGES)
+    return _plot_heat_maps(results, "Messages by size and failure pattern", MESSAGES)
 
 
 @report_figure("simulation.disturbed", FAILOVER_CAPTION, rank=SIMULATION)
@@ -106,10 +108,8 @@ def label_patterns(results: Results) -> dict[str, str]:
 
 
 def _shorten(label: str) -> str:
-    for pattern, words in PATTERN_LABELS.items():
-        if found := re.fullmatch(pattern, label):
-            return found.expand(words)
-    return label
+    fault, separator, conditions = label.partition(" · ")
+    return pattern_name(fault) + separator.replace(" · ", ", ") + conditions
 
 
 class HeatRow(NamedTuple):
@@ -148,30 +148,50 @@ def _plot_heat_maps(results: Results, title: str, measure: HeatMeasure) -> Figur
     width = max(PANEL[0], left + margins.right + MIN_CELL_WIDTH * len(sizes))
     height = margins.below + margins.above + ROW_HEIGHT * len(labels)
     what = f"median {measure.label}, darker is more"
-    subtitle = describe_conditions(results, what, results.noticed, *_list_marks(results))
+    marks = _list_marks(results, measure)
+    words = [what, results.noticed, format_heartbeats(results), *marks]
+    subtitle = describe_conditions(results, *words, count="valid")
     figure, axes = make_panel_figure(title, subtitle, list(panels), (width, height), 3, margins)
 
-    values = results.summary[measure.column]
+    cells = results.summary.assign(is_healed=_mark_healed(results, measure))
+    values = cells.loc[~cells["is_healed"], measure.column]
     positive = values[values > 0]
     scale = (1.0, 10.0)
     if not positive.empty:
         # Outliers must not use up the scale, and small differences must not look large
         lightest = min(positive.quantile(0.1), positive.max() / 3)
         scale = (lightest, positive.max())
-    heat_map = HeatMap(results, read_cells(results.summary), sizes, measure, scale)
+    heat_map = HeatMap(results, read_cells(cells), sizes, measure, scale)
     for axis, (heading, rows) in zip(axes, panels.items(), strict=True):
         axis.set_title(heading)
         heat_map.draw(axis, rows)
     return figure
 
 
-def _list_marks(results: Results) -> list[str]:
+def _mark_healed(results: Results, measure: HeatMeasure) -> "pd.Series[bool]":
+    """Mark the cells whose failover time is only the length of their partition, and a bit more."""
+    lengths = dict.fromkeys(results.faults, math.inf)
+    for name in results.faults:
+        fault, length = split_duration(results.election(name).fault)
+        if measure is FAILOVER and length and fault.startswith(("partition:", "cut:")):
+            lengths[name] = seconds(length)
+    faults = results.summary.index.get_level_values("fault")
+    return results.summary["failover_time"] >= faults.map(lengths)
+
+
+def _list_marks(results: Results, measure: HeatMeasure) -> list[str]:
     """Explain the marks that occur in the cells."""
     cells = results.summary
     averaged = cells[~cells["fails"]]
     marks = []
     if (cells["overlap"] >= MIN_DISPLAYED_TIME_S).any():
-        marks.append("† split brain, or a stale leader if the algorithm needs a quorum")
+        marks.append(
+            "† two leaders: split brain, or a stale leader if the algorithm needs a quorum"
+        )
+    if _mark_healed(results, measure).any():
+        marks.append(f"{HEALED}: no successor before the partition healed")
+    if (averaged["finished"].gt(0) & averaged[measure.column].isna()).any():
+        marks.append(f"{KEPT}: no leader was replaced")
     if (averaged["elected"] < averaged["valid"]).any():
         marks.append("* some trials did not end with one leader")
     if (cells["fails"] & (cells["no_quorum"] == 0)).any():
@@ -230,31 +250,35 @@ class HeatMap(NamedTuple):
     def _compute_heat(self, cell: dict[Any, Any]) -> float:
         """Return the heat of a cell from 0 to 1, on a log scale; NaN if it has no value."""
         value = cell[self.measure.column]
-        if math.isnan(value):
+        if math.isnan(value) or cell["is_healed"]:
             return math.nan
         lightest, darkest = self.scale
         return math.log(max(value, lightest) / lightest) / math.log(darkest / lightest)
 
     def _format_cell(self, cell: dict[Any, Any], heat: float) -> tuple[str, str]:
         """Return the text of a cell and its colour."""
-        if math.isnan(heat):
+        if not cell["finished"]:
             return _explain_no_value(cell), "#D55E00"
         text = self.measure.format(cell[self.measure.column])
+        colour = LIGHT_TEXT if heat > 0.55 else DARK_TEXT
+        if math.isnan(heat):
+            text = HEALED if cell["is_healed"] else KEPT
+            colour = GREY
         if cell["overlap"] >= MIN_DISPLAYED_TIME_S:
             text += "†"
         if cell["elected"] < cell["valid"]:
             text += "*"
-        return text, LIGHT_TEXT if heat > 0.55 else DARK_TEXT
+        return text, colour
 
     def _format_tooltip(self, cell: dict[Any, Any]) -> str:
         text = f"{cell['elected']:,} of {cell['valid']:,} trials ended with one leader"
         if cell["overlap"] >= MIN_DISPLAYED_TIME_S:
-            text += f"; {format_ms(cell['overlap'])} ms of split brain"
+            text += f"; {format_ms(cell['overlap'])} ms with two leaders"
         return text
 
 
 def _explain_no_value(cell: dict[Any, Any]) -> str:
     """Return why a cell with trials has no median."""
-    if not cell["fails"]:
-        return "invalid" if not cell["valid"] else "—"
+    if not cell["valid"]:
+        return "invalid"
     return NO_QUORUM if cell["no_quorum"] else FAILS

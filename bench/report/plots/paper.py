@@ -31,7 +31,6 @@ from bench.report.plots.drawing.curves import dodge_factors, error_lengths
 from bench.report.plots.drawing.layout import set_node_axis, set_value_axis
 from bench.report.plots.drawing.style import LINE_STYLES, MARKERS, Style, algorithm_style
 from bench.trace.figure_style_and_save import FIGURE_STYLE, save_figure
-from bench.trace.format_names_and_units import fault_label
 
 WIDTH = 3.33  # inches: a column of ACM; one of IEEE has 3.5
 COLUMN_STYLE = FIGURE_STYLE | {
@@ -87,7 +86,9 @@ def write_paper(results: Results) -> Path:
 
 def _file_stem(fault: str) -> str:
     """Return a file name for a fault that LaTeX accepts."""
-    return re.sub(r"[^a-z0-9]+", "-", fault_label(fault).lower()).strip("-")
+    if fault == "none":  # papers include the files by this name
+        return "cold-start"
+    return re.sub(r"[^a-z0-9]+", "-", fault.lower()).strip("-")
 
 
 # -- figures -------------------------------------------------------------------------------------

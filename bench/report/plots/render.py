@@ -21,9 +21,10 @@ from bench.report.plots import (  # noqa: F401 (they register their figures)
     by_size,
     heatmaps,
     resource_costs,
+    trade_off,
 )
 from bench.report.plots.drawing.layout import Heading, ReportFigure, panel_box
-from bench.report.plots.drawing.style import FIGURES, ON_REQUEST, SIMULATION, FigureSpec
+from bench.report.plots.drawing.style import FIGURES, FOLDED, ON_REQUEST, SIMULATION, FigureSpec
 from bench.report.plots.drawing.svg_panels import FigurePanel, cut_panels
 from bench.report.plots.timeline import plot_leaders_by_time
 from bench.runs.storage.reader import read_events, stored_events
@@ -39,6 +40,7 @@ class RenderedFigure(NamedTuple):
     panels: list[FigurePanel]
     heading: Heading
     is_simulation: bool  # whether it shows the simulated trials beside measured ones
+    is_folded: bool = False
 
 
 Job = Callable[[], RenderedFigure | None]
@@ -49,7 +51,7 @@ def list_figures(results: Results) -> list[tuple[FigureSpec, Results]]:
     """List the figures that have data, most important first, each with its subset."""
     found = []
     for spec in sorted(FIGURES, key=lambda spec: spec.rank):
-        home = results.textbook.primary
+        home = results.textbook.primary.contest
         if spec.part in ("systems", "leases", "swept"):
             home = results
         elif spec.part.startswith("simulation"):
@@ -88,7 +90,9 @@ def _draw_figure(folder: Path, spec: FigureSpec, part: Results, every: bool) -> 
     assert isinstance(figure, ReportFigure)
     svg = _save_formats(folder, spec.stem, figure, every)
     panels = _cut_figure(figure, svg) if spec.rank < ON_REQUEST else []
-    return RenderedFigure(spec.stem, spec.caption, panels, figure.heading, spec.rank == SIMULATION)
+    is_simulation = spec.rank == SIMULATION
+    is_folded = spec.rank >= FOLDED
+    return RenderedFigure(spec.stem, spec.caption, panels, figure.heading, is_simulation, is_folded)
 
 
 def _draw_timeline(results: Results) -> None:

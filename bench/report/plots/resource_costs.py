@@ -9,6 +9,7 @@ from matplotlib.figure import Figure
 
 from bench.report.data.results import Results
 from bench.report.narrative import findings
+from bench.report.narrative.run_metadata import format_heartbeats
 from bench.report.plots.drawing.curves import CurvePanel, dodge_factors, last_value, panel_size
 from bench.report.plots.drawing.layout import (
     LineEnd,
@@ -18,7 +19,7 @@ from bench.report.plots.drawing.layout import (
     set_node_axis,
     set_value_axis,
 )
-from bench.report.plots.drawing.style import report_figure
+from bench.report.plots.drawing.style import FOLDED, report_figure
 
 QUANTILES = [0.5, 0.05, 0.95]
 WHISKERS = "median, whiskers from 5th to 95th percentile"
@@ -37,7 +38,7 @@ class Cost(NamedTuple):
     "Encoded payloads, without frames and heartbeats. Algorithms that send equally many messages "
     "differ in bytes if their messages grow with n.",
     needs="bytes",
-    rank=5,
+    rank=FOLDED,
 )
 def plot_bytes_by_n(results: Results) -> Figure:
     """Plot the bytes of an election and of a single message against n."""
@@ -56,7 +57,7 @@ def plot_bytes_by_n(results: Results) -> Figure:
     "idle",
     "What the whole cluster sends while it has a leader and nothing fails. Algorithms without "
     "heartbeats of their own share one failure detector, so their curves coincide.",
-    rank=5,
+    rank=FOLDED,
 )
 def plot_idle_traffic_by_n(results: Results) -> Figure:
     """Plot the heartbeat traffic of an idle cluster against n."""
@@ -72,8 +73,9 @@ def plot_idle_traffic_by_n(results: Results) -> Figure:
 @report_figure(
     "headline",
     "An algorithm with few messages may still make one node send most of them. Memory is the "
-    "unique set size (USS) of a newly forked node after one election: what it does not share.",
-    rank=6,
+    "unique set size (USS) of a newly forked node after one election: what it does not share. "
+    "An algorithm with heartbeats of its own also pays for those, until its trial has settled.",
+    rank=FOLDED,
 )
 def plot_cost_by_n(results: Results) -> Figure:
     """Plot the CPU time, memory, messages and context switches of a node against n."""
@@ -93,7 +95,9 @@ def _plot_costs(results: Results, title: str, fault: str, costs: Sequence[Cost])
     """Plot each cost that was measured under `fault` against n, in a panel of its own."""
     costs = [cost for cost in costs if cost.values.notna().any()]
     part = results.select(results.trials["fault"] == fault)
-    subtitle = describe_conditions(part, results.election(fault).label, WHISKERS)
+    subtitle = describe_conditions(
+        part, results.election(fault).title, WHISKERS, format_heartbeats(part)
+    )
     titles = [cost.title for cost in costs]
     figure, axes = make_panel_figure(title, subtitle, titles, panel_size(len(part.algorithms)))
     rows = part.finished

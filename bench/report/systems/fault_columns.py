@@ -29,7 +29,7 @@ TABLES = {  # by title, the heading of each fault, in their order
         f"delay:{delay}ms+leader-crash": f"crash at {delay} ms delay" for delay in (5, 50, 150, 300)
     },
     OTHER_TITLE: {
-        "none": "cold start",
+        "none": "first election",
         "rolling-update": "rolling update",
         "clock:all,ahead=1h": "all clocks jump ahead",
         "clock:leader,back=1h": "leader’s clock jumps back",

@@ -18,13 +18,14 @@ from bench.runs.storage.tolerant_csv_reader import read_file
 
 # Seconds for the simulations behind an estimate; the remaining cells get the mean of the others
 ESTIMATE_BUDGET = 1.0
+PRIOR_FRACTION = 0.6
 
 
 def read_pace(what: str, home: Path = Path("results"), usual: float = 1.0) -> float:
     """Return the ratio of actual to predicted time for an engine's trials.
 
-    For `report`, return its duration in seconds. The value comes from the newest run on this
-    machine that has one.
+    For `report` and `projection`, return its duration in seconds. The value comes from the newest
+    run on this machine that has one.
     """
     found = list[tuple[float, float]]()
     for path in home.glob("[!.]*/manifest.json"):
@@ -93,5 +94,7 @@ class Estimate:
 
     def remaining_seconds(self, elapsed: float) -> float:
         """Predict the seconds left, given that the finished trials took `elapsed`."""
-        # The earlier run's pace weighs as one second, which damps the first few trials
-        return self.left * (elapsed + self.pace) / (self.done + 1)
+        # The first trials also pay for starting processes. So the earlier run's pace weighs as much
+        # as a part of this run, until that part is over
+        weight = max(1.0, PRIOR_FRACTION * (self.left + self.done) - self.done)
+        return self.left * (elapsed + weight * self.pace) / (self.done + weight)

@@ -263,6 +263,7 @@ class Manifest(TypedDict, total=False):
     settings: Settings
     sources: Sources
     labels: dict[str, str]
+    needs: dict[str, list[str]]
     earlier: list[Earlier]
     revision: str
     machine: dict[str, Any]

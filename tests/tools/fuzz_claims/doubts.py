@@ -10,14 +10,12 @@ from typing import Any, NamedTuple
 from bench.report.data.grouping import ElectionKind
 from bench.report.diff.compare import Comparison
 from bench.report.narrative import checkable_statements
-from bench.report.narrative.cluster_projection import ClusterRanking
 from tests.tools.fuzz_claims.lines import Line, doubt_line
 from tests.tools.fuzz_claims.places import (
     LATENCY,
     Trials,
     doubt_places,
     find_places,
-    find_projected,
     measure,
     starts_alone,
 )
@@ -25,6 +23,7 @@ from tests.tools.fuzz_claims.rows import (
     Row,
     counts,
     elected_well,
+    elects_periodically,
     find,
     find_delay,
     find_median,
@@ -32,7 +31,6 @@ from tests.tools.fuzz_claims.rows import (
     is_unseated,
     list_values,
     name_one,
-    never_stops,
 )
 from tests.tools.fuzz_claims.sentences import Conditions, Sentence, doubt_conditions, doubt_sentence
 
@@ -80,7 +78,7 @@ def doubt_measured(claim: checkable_statements.Best, needs: checkable_statements
             yield "the median is another one"
         if claim.measure == "latency" and ("machine" in claim.place) == is_simulated(cell):
             yield "it ran elsewhere"
-        if claim.measure == "messages" and any(map(never_stops, cell)):
+        if claim.measure == "messages" and elects_periodically(cell):
             yield "the one with the fewest messages never stops to send"
 
     yield from doubt_places(find_places(mine, claim.election.name, claim.n), check)
@@ -113,15 +111,6 @@ def doubt_order(claim: checkable_statements.FaultRanking, rows: list[Row]) -> Do
     yield from doubt_places(find_book(rows, claim.election, claim.n), check)
     if claim.measure == "latency" and not claim.place:
         yield "a network may reverse it"
-
-
-def doubt_cluster(claim: ClusterRanking, rows: list[Row]) -> Doubts:
-    times = find_projected(rows, claim.deployment, claim.election.fault, claim.n)
-    said = [needs.value for needs in claim.algorithms]
-    if not all(is_near(needs.value, times[needs.variant.name]) for needs in claim.algorithms):
-        yield "the projection is another one"
-    if said != sorted(said):
-        yield "the order is another one"
 
 
 def is_simulated(*cells: list[Row]) -> bool:
@@ -482,7 +471,6 @@ def tell_order(row: Row) -> bool:
 DOUBTS: dict[type[Any], Callable[[Any, list[Row]], Doubts]] = {
     checkable_statements.Best: doubt_best,
     checkable_statements.FaultRanking: doubt_order,
-    ClusterRanking: doubt_cluster,
     checkable_statements.NoneReliable: doubt_none_always,
     checkable_statements.WaitsForTimeout: doubt_waits,
     checkable_statements.UnreliableFailover: doubt_not_always,

@@ -218,7 +218,6 @@ CHECKS: dict[str, Check] = {
     "Messages": is_median("messages", scale=1),
     "Min–max": is_spread("messages", scale=1),
     "Latency, ms": is_median(*LATENCY),
-    "Measured, ms": is_median(*LATENCY),
     "95 %": is_interval,
     "95% interval": is_interval,
     "No leader, ms": is_median("leaderless_s"),

@@ -1,15 +1,14 @@
 """Places: finds the trials that a printed sentence or line speaks of, by the words in it."""
 
-import csv
 import math
 import re
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator
-from pathlib import Path
 from statistics import median
 
 from algorithms import ALGORITHMS
-from tests.tools.fuzz_claims.rows import Row, elected_well, find, list_values, never_stops
+from bench.trace.format_names_and_units import fault_title
+from tests.tools.fuzz_claims.rows import Row, elected_well, elects_periodically, find, list_values, waits
 
 LATENCY = ("elect_s", "agree_s")
 FAILS = "fails"
@@ -37,7 +36,7 @@ def split_label(label: str) -> tuple[str, list[str]]:
     """The fault and the conditions that the label of an election names."""
     label = re.sub(r",\n +", ",", label)
     fault, *conditions = label.split(" · ")
-    return ("none" if fault == "cold start" else fault), conditions
+    return ("none" if fault == "first election" else fault), conditions
 
 
 def starts_alone(row: Row) -> bool:
@@ -57,7 +56,9 @@ def find_kind(row: Row) -> tuple[object, ...]:
 
 def find_places(rows: Iterable[Row], label: str, n: int | None = None) -> list[Trials]:
     """The trials that a label may mean, apart for each kind of election."""
+    rows = list(rows)
     fault, conditions = split_label(label)
+    fault = {fault_title(it): it for it in {row["fault"] for row in rows}}.get(fault, fault)
     kinds = defaultdict[tuple[object, ...], Trials](lambda: defaultdict(list))
     for row in find(rows, fault=fault):
         is_at = n is None or row["n"] == str(n)
@@ -128,18 +129,9 @@ def find_able(trials: Trials, *columns: str) -> dict[str, float]:
     sound = {name: rows for name, rows in trials.items() if all(map(elected_well, rows))}
     if columns == ("messages",):
         # One that never stops to send has no number of messages
-        ending = {name: rows for name, rows in sound.items() if not any(map(never_stops, rows))}
+        ending = {name: rows for name, rows in sound.items() if not elects_periodically(rows)}
         return measure_all(ending, *columns)
     times = measure_all(sound, *columns)
     # One that takes no time is the best only if there is no other
-    return {name: time for name, time in times.items() if time > 0} or times
-
-
-def find_projected(rows: list[Row], deployment: str, fault: str, n: int) -> dict[str, float]:
-    """Return the median latency (s) of each algorithm in the projection that is stored beside `rows`."""
-    trials = defaultdict[str, list[Row]](list)
-    with Path(rows[0]["folder"], "projections", deployment, "trials.csv").open(newline="") as file:
-        for row in csv.DictReader(file):
-            if row["n"] == str(n) and ("leader-crash" in row["fault"]) == (fault == "leader-crash"):
-                trials[row["algorithm"]].append(row)
-    return measure_all(trials, *LATENCY)
+    times = {name: time for name, time in times.items() if time > 0} or times
+    return {name: time for name, time in times.items() if not waits(sound[name])} or times

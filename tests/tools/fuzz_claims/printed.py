@@ -57,6 +57,8 @@ def list_heads(results: Results) -> Iterator[tuple[str, layout.Heading]]:
 
 def list_summary(results: Results) -> Iterator[Line]:
     """The lines of the table on the terminal. A title stands above the lines that it is for."""
+    if results.projections is not None:  # then it is the scorecard, whose values `list_bars` has
+        return
     with patch.object(brief, "_format_caption", return_value=""):  # the answers are read elsewhere
         table = brief.summary_table(results)
     heads = [str(column.header).replace("\n", " ") for column in table.columns]

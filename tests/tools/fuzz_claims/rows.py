@@ -41,8 +41,14 @@ def read(*folders: Path) -> list[Row]:
         row.update(dict.fromkeys((*TIMES, "failover_s"), ""))
     for row in rows:
         times = filter(None, (row["leaderless_s"], row.get("failover_s")))
-        row["failover_time_s"] = max(times, key=float, default="")
+        row["failover_time_s"] = max(times, key=float, default="") if has_failover(row) else ""
     return rows
+
+
+def has_failover(row: Row) -> bool:
+    """Return whether a leader was replaced. Rows without the availability columns tell that only of a crash."""
+    has_crashed = row["fault"] == "leader-crash" or re.search(r"crash \d+ \(leader", row["fault_log"])
+    return bool(row.get("failover_s") or is_real(row) or (has_crashed and not row.get("observed_s")))
 
 
 def count_planned(grid: dict[str, Any], not_applicable: list[dict[str, str]]) -> int:
@@ -63,7 +69,7 @@ def name_all(rows: list[Row]) -> None:
     for row in rows:
         settings = row["parameters"]
         if not is_real(row):  # an algorithm without others has its bare name
-            settings = (settings or "usual settings") if len(chosen[row["algorithm"]]) > 1 else ""
+            settings = settings if len(chosen[row["algorithm"]]) > 1 else ""
         row["algorithm"] = name_one(labels.get(row["algorithm"], row["algorithm"]), settings)
 
 
@@ -154,9 +160,15 @@ def find_delay(fault: str) -> float:
     return float(fault[6:-2]) / 1e3 if fault.startswith("delay:") and fault.endswith("ms") else float("nan")
 
 
-def never_stops(row: Row) -> bool:
-    """Whether the algorithm itself sends messages without end, which are not among those of its elections."""
-    return row["detector"] == "perfect" and int(row["detector_messages"] or 0) > 0
+def elects_periodically(rows: list[Row]) -> bool:
+    """Return whether an algorithm's periodic messages elect its leader: the others are too few to reach all nodes."""
+    never_stops = any(row["detector"] == "perfect" and int(row["detector_messages"] or 0) > 0 for row in rows)
+    return never_stops and not find_median(rows, "messages") >= int(rows[0]["n"]) - 1
+
+
+def waits(rows: list[Row]) -> bool:
+    """Return whether most of these elections include a timeout."""
+    return 2 * sum(float(row.get("waited_s") or row["timeouts"]) > 0 for row in rows) > len(rows)
 
 
 def is_unseated(row: Row) -> bool:

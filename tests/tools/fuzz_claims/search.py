@@ -14,6 +14,7 @@ from bench import BadInputError
 from bench.commands.run import RunVerdict
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
+from bench.report.data.scorecard import list_scorecards
 from bench.report.diff.compare import Comparison, compare_results, overlay_runs
 from bench.report.diff.output import describe_changes
 from bench.report.narrative import recipe_rating as recipes
@@ -21,8 +22,8 @@ from bench.report.narrative.checkable_statements import MEASURES, Claim, FaultRa
 from bench.report.narrative.findings import headline_faults, rank_algorithms
 from bench.report.narrative.headlines import answer_questions
 from bench.report.narrative.leaderless_time_panels import list_panels
+from bench.report.narrative.scorecard_table import compare_with_baseline
 from bench.report.systems.failover_matrix import list_matrices
-from bench.report.views_by_filter import add_baseline, list_views
 from bench.runs.storage.reader import read_rows
 from tests.tools.fuzz_claims.chosen import choose_run
 from tests.tools.fuzz_claims.doubts import Bar, Ended, Laid, doubt, doubt_change
@@ -74,14 +75,17 @@ def list_bars(book: Results) -> Iterator[tuple[str, Bar]]:
     """What the page draws of algorithms."""
     if book.trials["invalid"].all():
         return
-    for cell in list_views(book):
-        election = book.election(cell.fault)
-        for row in () if cell.estimate else cell.rows:
-            name = book.algorithms[row.place]
-            place = (name, election.fault, election.beats, cell.at[1])
-            said = f"{cell.at}: {row}"
-            yield said, Bar(*place, ("elect_s", "agree_s"), row.time.value, row.valid)
-            yield said, Bar(*place, ("messages",), row.messages.value, row.valid)
+    for card in list_scorecards(book.primary):
+        for score in card.scores:
+            name = score.variant.name
+            said = f"scorecard of {card.n} nodes: {name}"
+            if cell := score.election:
+                place = (name, card.election.fault, card.election.beats, card.n)
+                yield said, Bar(*place, ("elect_s", "agree_s"), cell["latency"], cell["valid"])
+                yield said, Bar(*place, ("messages",), cell["messages"], cell["valid"])
+            if score.failover:
+                place = (name, card.crash.fault, card.crash.beats, card.n)
+                yield said, Bar(*place, ("failover_time_s",), score.failover.total)
     for panel in list_panels(book.primary):
         election = book.election(panel.fault)
         for notice in panel.rows:
@@ -101,14 +105,12 @@ def list_changes(folder: Path, older: Path) -> Iterator[tuple[str, Comparison | 
         book = overlay_runs(results, past).textbook
         if book.before is None or book.trials.empty or book.before.finished.empty:
             return
-        cells = list_views(book)
-        add_baseline(cells, list_views(book.before), book.algorithms, book.before.algorithms)
-        for cell in cells:
-            for row in cell.rows:
-                if row.time.before:
-                    variant = book.variant(book.algorithms[row.place])
-                    laid = Laid(variant.name, book.election(cell.fault).fault, cell.at[1])
-                    yield f"{cell.at}: {variant.label} was {row.time.before}", laid
+        older_cards = {card.n: card for card in list_scorecards(book.before.primary)}
+        for card in list_scorecards(book.primary):
+            before = compare_with_baseline(card, older_cards[card.n]) if card.n in older_cards else {}
+            for (name, column), cell in before.items():
+                election = card.crash if column == "failover" else card.election
+                yield f"{card.n} nodes: {name} {cell.text}", Laid(name, election.fault, card.n)
 
 
 def examine(run: Run | Gate, examined: Counter[str] | None = None) -> Iterator[Finding]:

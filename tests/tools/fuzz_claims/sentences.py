@@ -20,7 +20,6 @@ from tests.tools.fuzz_claims.places import (
     find_able,
     find_kind,
     find_places,
-    find_projected,
     has_heartbeats,
     is_span,
     keep_elected,
@@ -87,21 +86,6 @@ def doubt_here(found: Found, rows: list[Row], check: Callable[[Trials], Doubts])
 # -- who is the best -----------------------------------------------------------------------------
 
 
-def doubt_ranking(values: dict[str, float], first: list[str], last: str, ratio: str) -> Doubts:
-    """Doubts about some that share the first place, and the last one, which needs so many times as much."""
-    if not {*first, last} <= values.keys():
-        yield "one of them cannot be compared"
-        return
-    shared = [values[name] for name in first]
-    if min(values.values()) < min(shared):
-        yield "another one needs less"
-    if max(values.values()) > values[last]:
-        yield "another one needs most"
-    times = values[last] / max(shared) if max(shared) else math.inf
-    if not stands_for(ratio, times):
-        yield "it is another number of times"
-
-
 def name_others(names: list[str], values: dict[str, float]) -> list[str]:
     """Replace the end of `Bully and 7 others` by the algorithms with the lowest values."""
     first, last = names[0], names[-1]
@@ -124,32 +108,27 @@ def find_able_times(trials: Trials) -> dict[str, float]:
     return {name: 1e3 * time for name, time in find_able(trials, *LATENCY).items()}
 
 
-@reads("(?P<names>.+?) sends? (?:at least )?#ratio times fewer messages than (?P<last>.+?) @")
+def doubt_first_place(values: dict[str, float], found: Found) -> Doubts:
+    """Doubts about those that share the first place, and the range of what they need."""
+    first = name_others(split_names(found["names"]), values)
+    if not {*first} <= values.keys():
+        yield "one of them cannot be compared"
+        return
+    shared = [values[name] for name in first]
+    if any(value < max(shared) for name, value in values.items() if name not in first):
+        yield "another one needs less"
+    if not is_span(found["low"], found["high"], shared):
+        yield "the median is another one"
+
+
+@reads("(?P<names>.+?) sends? the fewest messages @: #low(?: to #high)?")
 def read_fewest(found: Found, rows: list[Row]) -> Doubts:
-    first = split_names(found["names"])
-    last = name_algorithm(found["last"])
-
-    def check(trials: Trials) -> Doubts:
-        values = find_able(trials, "messages")
-        yield from doubt_ranking(values, name_others(first, values), last, found["ratio"])
-
-    yield from doubt_here(found, rows, check)
+    yield from doubt_here(found, rows, lambda it: doubt_first_place(find_able(it, "messages"), found))
 
 
-@reads(
-    "(?P<name>.+?) elects fastest, in #time ms @; (?P<last>.+) takes #ratio times as long",
-    "(?P<name>.+?) elects in #time ms @, .+ (is|are) not clearly slower; (?P<last>.+) takes #ratio times as long",
-)
+@reads("(?:Of those without a timeout, )?(?P<names>.+?) elects? fastest @: #low(?: to #high)? ms")
 def read_fastest(found: Found, rows: list[Row]) -> Doubts:
-    first = name_algorithm(found["name"])
-    last = name_algorithm(found["last"])
-
-    def check(trials: Trials) -> Doubts:
-        yield from doubt_ranking(find_able_times(trials), [first], last, found["ratio"])
-        if not stands_for(found["time"], 1e3 * measure(trials.get(first, []), *LATENCY)):
-            yield "the median is another one"
-
-    yield from doubt_here(found, rows, check)
+    yield from doubt_here(found, rows, lambda it: doubt_first_place(find_able_times(it), found))
 
 
 @reads("(?P<name>[^']+?) elects in #time ms @")
@@ -157,19 +136,9 @@ def read_only_time(found: Found, rows: list[Row]) -> Doubts:
     yield from doubt_here(found, rows, lambda it: doubt_only(find_able_times(it), found["name"], found["time"]))
 
 
-@reads("(?P<name>[^']+?) sends #count messages @")
+@reads("(?!The busiest node)(?P<name>[^']+?) sends #count messages @")
 def read_only_count(found: Found, rows: list[Row]) -> Doubts:
     yield from doubt_here(found, rows, lambda it: doubt_only(find_able(it, "messages"), found["name"], found["count"]))
-
-
-@reads("(?P<names>.+?) sends? no message @")
-def read_none(found: Found, rows: list[Row]) -> Doubts:
-    def check(trials: Trials) -> Doubts:
-        values = find_able(trials, "messages")
-        if any(values.get(name) != 0 for name in name_others(split_names(found["names"]), values)):
-            yield "it sends some"
-
-    yield from doubt_here(found, rows, check)
 
 
 @reads("No algorithm sends clearly fewer messages than the others @: #low(?: to #high)?")
@@ -181,7 +150,7 @@ def read_alike_counts(found: Found, rows: list[Row]) -> Doubts:
     yield from doubt_here(found, rows, check)
 
 
-@reads("No algorithm is clearly faster than the others @: #low to #high ms")
+@reads("(?:No algorithm|Of those without a timeout, none) is clearly faster than the others @: #low(?: to #high)? ms")
 def read_alike_times(found: Found, rows: list[Row]) -> Doubts:
     def check(trials: Trials) -> Doubts:
         if not is_span(found["low"], found["high"], find_able_times(trials).values()):
@@ -256,31 +225,24 @@ def read_most_often(found: Found, rows: list[Row]) -> Doubts:
 # -- the extremes --------------------------------------------------------------------------------
 
 
+def doubt_range(values: dict[str, float], found: Found) -> Doubts:
+    """Doubts about the lowest and the highest value of the algorithms."""
+    if not is_span(found["low"], found["high"], values.values()):
+        yield "the range is another one"
+
+
 def doubt_most(values: dict[str, float], label: str, said: str) -> Doubts:
     """Doubts about who needs most, and the number that is said of it."""
-    yield from doubt_extreme(values, max(values.values(), default=math.nan), label, said)
-
-
-def doubt_least(values: dict[str, float], label: str | None, said: str | None) -> Doubts:
-    """Doubts about who needs least, and the number that is said of it, if the sentence goes on to that."""
-    if label is not None and said is not None:
-        yield from doubt_extreme(values, min(values.values(), default=math.nan), label, said)
-
-
-def doubt_extreme(values: dict[str, float], extreme: float, label: str, said: str) -> Doubts:
     name = name_algorithm(label)
     if name not in values:
         yield "it has no such value"
-    elif not math.isclose(values[name], extreme, rel_tol=1e-9):
+    elif not math.isclose(values[name], max(values.values()), rel_tol=1e-9):
         yield "another one is the extreme"
     elif not stands_for(said, values[name]):
         yield "the number is another one"
 
 
-@reads(
-    "(?P<most>.+?)'s (?P<what>slowest trial|99th percentile) takes #more times its median time @"
-    "(?:, (?P<least>.+)'s #less times)?"
-)
+@reads("The (?P<what>slowest trial|99th percentile) takes #low(?: to #high)? times the median @")
 def read_tail(found: Found, rows: list[Row]) -> Doubts:
     def check(trials: Trials) -> Doubts:
         if found["what"] != "slowest trial":
@@ -289,13 +251,12 @@ def read_tail(found: Found, rows: list[Row]) -> Doubts:
         for name, middle in measure_all(trials, *LATENCY).items():
             slowest = max(list_values(keep_elected(trials[name]), *LATENCY))
             ratios[name] = slowest / middle if middle else 1.0
-        yield from doubt_most(ratios, found["most"], found["more"])
-        yield from doubt_least(ratios, found["least"], found["less"])
+        yield from doubt_range(ratios, found)
 
     yield from doubt_here(found, rows, check)
 
 
-@reads("#more% of (?P<most>.+?)'s messages announce the outcome(?:, (?:#less%|none) of (?P<least>.+?)'s)? @")
+@reads("#low(?: to #high)?% of the messages announce the outcome @")
 def read_announcements(found: Found, rows: list[Row]) -> Doubts:
     def check(trials: Trials) -> Doubts:
         shares = dict[str, float]()
@@ -304,8 +265,7 @@ def read_announcements(found: Found, rows: list[Row]) -> Doubts:
             sent = sum(list_values(elected, "messages"))
             if sent:
                 shares[name] = 100 * sum(list_values(elected, "announcements")) / sent
-        yield from doubt_most(shares, found["most"], found["more"])
-        yield from doubt_least(shares, found["least"], found["less"] or "0")
+        yield from doubt_range(shares, found)
 
     yield from doubt_here(found, rows, check)
 
@@ -363,20 +323,12 @@ def read_no_phase(found: Found, rows: list[Row]) -> Doubts:
     yield from doubt_here(found, rows, check)
 
 
-@reads("(?P<most>.+?)'s busiest node sends #more messages(?:, (?P<least>.+?)'s #less)? @")
+@reads("The busiest node sends #low(?: to #high)? messages @")
 def read_busiest(found: Found, rows: list[Row]) -> Doubts:
-    def check(trials: Trials) -> Doubts:
-        counts = measure_all(trials, "max_sent_by_node")
-        yield from doubt_most(counts, found["most"], found["more"])
-        yield from doubt_least(counts, found["least"], found["less"])
-
-    yield from doubt_here(found, rows, check)
+    yield from doubt_here(found, rows, lambda it: doubt_range(measure_all(it, "max_sent_by_node"), found))
 
 
-@reads(
-    "(?P<most>.+?) sends #more kB per election(?:, (?P<least>.+?) #less kB)? @",
-    "(?P<most>.+?) uses #more ms of CPU time per node(?:, (?P<least>.+?) #less ms)? @",
-)
+@reads("An election sends #low(?: to #high)? kB @", "A node uses #low(?: to #high)? ms of CPU time @")
 def read_costs(found: Found, rows: list[Row]) -> Doubts:
     column, scale = "bytes", 1e-3
     if " CPU time" in found[0]:
@@ -384,48 +336,29 @@ def read_costs(found: Found, rows: list[Row]) -> Doubts:
 
     def check(trials: Trials) -> Doubts:
         costs = {name: scale * cost for name, cost in measure_all(trials, column).items()}
-        yield from doubt_most(costs, found["most"], found["more"])
-        yield from doubt_least(costs, found["least"], found["less"])
+        yield from doubt_range(costs, found)
 
     yield from doubt_here(found, rows, check)
 
 
-@reads("An idle cluster of #n nodes sends #less messages/s with (?P<least>.+?)(?:, and up to #more with others)?")
+@reads("An idle cluster of #n nodes sends #low(?: to #high)? messages/s")
 def read_idle(found: Found, rows: list[Row]) -> Doubts:
     def check(trials: Trials) -> Doubts:
-        rates = measure_all(trials, "idle_messages_s")
-        yield from doubt_least(rates, found["least"], found["less"])
-        if not is_span(found["less"], found["more"], rates.values()):
-            yield "others send more or less"
+        yield from doubt_range(measure_all(trials, "idle_messages_s"), found)
 
     faults = {row["fault"] for row in rows if row.get("idle_messages_s")}
     yield from doubt_places([it for fault in faults for it in find_places(rows, fault, int(found["n"]))], check)
 
 
-@reads(
-    "(?P<name>.+?) has the slowest (?P<what>failover), #value ms, @",
-    "(?P<name>.+?) sends the most (?P<what>messages), #value, @",
-)
-def read_worst_cell(found: Found, rows: list[Row]) -> Doubts:
-    column, scale = ("failover_time_s", 1e3) if found["what"] == "failover" else ("messages", 1.0)
-
+@reads(r"At n = (?P<n>\d+), the fewest messages cost more message delays or a timeout")
+def read_trade_off(found: Found, rows: list[Row]) -> Doubts:
     def check(trials: Trials) -> Doubts:
-        values = {name: scale * value for name, value in measure_all(trials, column).items()}
-        yield from doubt_most(values, found["name"], found["value"])
+        counts = find_able(trials, "messages")
+        delays = find_able(trials, "message_delays")
+        if delays.get(min(counts, key=counts.__getitem__)) == min(delays.values()):
+            yield "one has both"
 
-    yield from doubt_here(found, rows, check)
-
-
-@reads(r"In a data centre \(projected, (?P<when>first election|after a leader crash), n = (?P<n>\d+)\), (?P<said>.+)")
-def read_projection(found: Found, rows: list[Row]) -> Doubts:
-    fault = "none" if found["when"] == "first election" else "leader-crash"
-    times = find_projected(rows, "data-centre", fault, int(found["n"]))
-    if best := re.match(r".+? (?:elects|tie) .*?(?:in|from) ([\d.]+) (m?s)", found["said"]):
-        scale = 1e3 if best[2] == "ms" else 1.0
-        if not stands_for(best[1], scale * min(times.values())):
-            yield "the fastest projection is another one"
-    elif not found["said"].startswith("no winner is named"):
-        yield "nobody knows how to read it"
+    yield from doubt_places(find_places(rows, "none", int(found["n"])), check)
 
 
 # -- faults --------------------------------------------------------------------------------------
@@ -469,7 +402,7 @@ def read_broken_promises(found: Found, rows: list[Row]) -> Doubts:
     if not any(stands_for(found["broken"], len(part)) for part in broken):
         yield "it was another number of trials"
     cells = {(row["algorithm"], row["fault"]) for part in broken for row in part}
-    # Such as "Bully under leader-crash, Ring under cold start and 2 more"
+    # Such as "Bully under leader-crash, Ring under first election and 2 more"
     where = re.sub(r" and \d+ more$", "", found["where"])
     for place in re.split(", (?=[A-Z])", where):
         label, _, election = place.partition(" under ")
@@ -478,13 +411,13 @@ def read_broken_promises(found: Found, rows: list[Row]) -> Doubts:
             yield "it broke none there"
 
 
-@reads(r"(?P<name>.+?) has the longest leaderless time under (?P<label>.+): #time ms at n = (?P<n>\d+) \(median\)")
+@reads("The median leaderless time reaches #time ms @")
 def read_leaderless(found: Found, rows: list[Row]) -> Doubts:
     def check(trials: Trials) -> Doubts:
-        times = {name: 1e3 * time for name, time in measure_all(trials, "leaderless_s").items()}
-        yield from doubt_most(times, found["name"], found["time"])
+        if not stands_for(found["time"], 1e3 * max(measure_all(trials, "leaderless_s").values(), default=math.nan)):
+            yield "the number is another one"
 
-    yield from doubt_places(find_places(find_shown(rows), found["label"], int(found["n"])), check)
+    yield from doubt_here(found, find_shown(rows), check)
 
 
 @reads("No trial measured leaderless time")
@@ -502,15 +435,14 @@ def find_shown(rows: list[Row]) -> list[Row]:
     return shown if any(map(keep_elected, cells.values())) else rows
 
 
-@reads(r"Split brain lasted up to #time ms: (?P<name>.+?) under (?P<label>.+) at n = (?P<n>\d+)")
+@reads("Two leaders overlapped for up to #time ms @")
 def read_overlap(found: Found, rows: list[Row]) -> Doubts:
     def check(trials: Trials) -> Doubts:
-        longest = dict[str, float]()
-        for name in measure_all(trials, "overlap_s"):
-            longest[name] = 1e3 * max(list_values(keep_elected(trials[name]), "overlap_s"))
-        yield from doubt_most(longest, found["name"], found["time"])
+        times = [time for mine in trials.values() for time in list_values(keep_elected(mine), "overlap_s")]
+        if not stands_for(found["time"], 1e3 * max(times, default=math.nan)):
+            yield "the number is another one"
 
-    yield from doubt_places(find_places(rows, found["label"], int(found["n"])), check)
+    yield from doubt_here(found, rows, check)
 
 
 @reads(r"Failure detection takes #detect ms, the election #elect ms \(medians, (?P<label>.+), n = (?P<n>\d+)\)")
@@ -524,7 +456,7 @@ def read_noticing(found: Found, rows: list[Row]) -> Doubts:
         if not stands_for(found["elect"], 1e3 * measure(elected, *LATENCY)):
             yield "the median is another one"
 
-    yield from doubt_places(find_places(rows, found["label"], int(found["n"])), check)
+    yield from doubt_here(found, rows, check)
 
 
 @reads(r"Failure detection takes #detect ms, the election #elect ms \(medians over all faults\)")
@@ -575,7 +507,12 @@ def read_swept_range(found: Found, rows: list[Row]) -> Doubts:
             yield "no cell has that median"
 
 
-@reads(r"Spurious elections by \w+")
+@reads(
+    r"Spurious elections by \w+",
+    "(Failover time|Messages) by size and failure pattern",
+    r"Messages against message delays at n = \d+",
+    "Projected election latency by size",
+)
 def read_without_number(_: Found, __: list[Row]) -> Doubts:
     yield from ()
 
@@ -583,12 +520,11 @@ def read_without_number(_: Found, __: list[Row]) -> Doubts:
 # -- slow links and short leases -----------------------------------------------------------------
 
 
-@reads(r"Each ms of delay on a link costs (?P<most>.+?) #more ms at n = (?P<n>\d+)(?:, (?P<least>.+) #less ms)?")
+@reads(r"Each ms of delay on a link costs #low(?: to #high)? ms at n = (?P<n>\d+)")
 def read_slopes(found: Found, rows: list[Row]) -> Doubts:
     def check(trials: Trials) -> Doubts:
         slopes = dict(find_slopes(trials[""], int(found["n"])))
-        yield from doubt_most(slopes, found["most"], found["more"])
-        yield from doubt_least(slopes, found["least"], found["less"])
+        yield from doubt_range(slopes, found)
 
     yield from doubt_places(group_slow(rows), check)
 
@@ -698,6 +634,7 @@ def count_elected(rows: list[Row]) -> Iterator[int]:
             for trials in find_places(rows, label, int(n)):
                 for mine in trials.values():
                     elected = [row for row in mine if row["verdict"] == "elected"]
+                    yield len(mine)  # a heat map shows those that failed, too
                     yield len(elected)
                     yield len(list_values(elected, *LATENCY))
 

@@ -1,7 +1,7 @@
 """Draw panels with one curve of points and error bars for each algorithm."""
 
 import math
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -12,8 +12,10 @@ from matplotlib.figure import Figure
 from bench.report.data.results import Results
 from bench.report.plots.drawing.layout import (
     ALGORITHM_GID_PREFIX,
+    MARGINS,
     PANEL,
     LineEnd,
+    Margins,
     Size,
     add_tooltips,
     label_line_ends,
@@ -78,6 +80,7 @@ class CurvePanel(NamedTuple):
         cells: pd.DataFrame,
         text: str,
         joined: bool = True,
+        write: Callable[[float], str] = format_value,
     ) -> None:
         """Draw markers with error bars against the index of `cells`.
 
@@ -85,6 +88,7 @@ class CurvePanel(NamedTuple):
             cells: three columns: centre, low and high.
             text: the tooltip of a marker, with placeholders for the index and the values.
             joined: whether a line joins the markers.
+            write: formats the values of a tooltip.
         """
         colour, marker, line = algorithm_style(name)
         emphasis = line_weight(name)
@@ -113,7 +117,7 @@ class CurvePanel(NamedTuple):
 
         label = self.results.variant(name).label
         texts = []
-        for place, mid, least, most in cells.map(format_value).itertuples():
+        for place, mid, least, most in cells.map(write).itertuples():
             texts.append(f"{label}, {text.format(place, f'{mid} ({least} to {most})')}")
         add_tooltips(self.axis, x, middle, texts, name)
 
@@ -196,6 +200,7 @@ def make_growth_panels(
     results: Results,
     title: str,
     subtitle: str,
+    margins: Margins = MARGINS,
 ) -> tuple[Figure, list[CurvePanel]]:
     """Create a figure with a panel for each fault that has finished trials.
 
@@ -213,10 +218,11 @@ def make_growth_panels(
         [fault for fault, _ in parts],
         panel_size(most),
         columns=max(3, len(groups)),
+        margins=margins,
     )
     made = []
     for axis, (fault, kind) in zip(axes, parts, strict=True):
-        label = results.election(fault).label
+        label = results.election(fault).title
         if kind:
             label += f", {kind}"
         axis.set_title(label)

@@ -40,6 +40,7 @@ class Margins(NamedTuple):
 
 
 MARGINS = Margins(left=0.75, below=0.5, right=1.85, above=0.36)  # lines are labelled on the right
+LABEL_CHARACTER = 0.073  # inches
 PANEL: Size = (4.6, 3.2)  # narrow enough to be legible on a phone
 
 # -- figures -------------------------------------------------------------------------------------
@@ -59,12 +60,12 @@ class ReportFigure(Figure):
     boxes: dict[Axes, Box]  # empty if the figure is shown whole
 
 
-def describe_conditions(results: Results, *words: str, delta: str | None = None) -> str:
+def describe_conditions(results: Results, *words: str, count: str = "finished") -> str:
     """Return the subtitle of a figure: what is drawn, δ, the trial count and the engine.
 
-    `delta` replaces the δ of the trials.
+    `count` is the column of the summary that counts the trials that are drawn.
     """
-    counts = results.summary["finished"]
+    counts = results.summary[count]
     counts = counts[counts > 0]
     least = f"{counts.min():,}"
     most = f"{counts.max():,}"
@@ -77,11 +78,17 @@ def describe_conditions(results: Results, *words: str, delta: str | None = None)
         engine += " (times of a network, not of a machine)"
     parts = [
         *words,
-        delta or format_delta(results.finished),
+        format_delta(results.finished),
         f"{trials} trial{plural} each",
         engine,
     ]
     return " · ".join(filter(None, parts))
+
+
+def fit_margins(labels: Iterable[str]) -> Margins:
+    """Return margins that leave as much of a panel as its lines' labels allow."""
+    needed = 0.45 + LABEL_CHARACTER * max(map(len, labels), default=0)
+    return MARGINS._replace(right=min(needed, MARGINS.right))
 
 
 def make_figure(
@@ -132,7 +139,7 @@ def make_panel_figure(  # noqa: PLR0913
     """
     columns = min(columns, len(labels))
     rows = math.ceil(len(labels) / columns)
-    width = max(7.2, columns * size[0])
+    width = columns * size[0]
     head = Heading(title, subtitle)
     figure, top = _start_figure(head, width, rows * size[1], gap=0.08)
     height = figure.get_figheight()

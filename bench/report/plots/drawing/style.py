@@ -174,6 +174,7 @@ class FigureSpec(NamedTuple):
 
 
 FIGURES: list[FigureSpec] = []
+FOLDED = 5  # from this rank on, a reader has to unfold a figure
 SIMULATION = 8  # the rank of figures of the simulated trials beside measured ones
 ON_REQUEST = 9  # the rank of figures that only `report --figures` draws
 
