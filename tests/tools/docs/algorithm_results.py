@@ -11,7 +11,10 @@ import pandas as pd
 
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
-from bench.runs.project_cluster_latency import ProjectedCell, Projections
+from bench.report.data.scorecard import default_scorecard, list_scorecards
+from bench.report.narrative.cluster_projection import describe_projections, list_projection_tables
+from bench.report.narrative.scorecard_table import list_columns
+from bench.report.narrative.trade_off import describe_failover, list_conditions, list_headlines
 from bench.trace.format_names_and_units import algorithm_label
 from tests import ROOT
 from tests.tools.docs.formatting import format_number, format_table
@@ -26,18 +29,6 @@ PATTERNS = {"crash": "leader-crash", "pause": "pause:leader", "partition": PARTI
 def reference() -> Results:
     """Load the trials of the reference run that ran on real processes."""
     return load_results(ROOT / "results" / "reference").textbook.primary
-
-
-def projections() -> Projections:
-    """Return the projections of the reference run."""
-    found = reference().projections
-    assert found is not None
-    return found
-
-
-def projected_cells(fault: str) -> list[ProjectedCell]:
-    """Return the projections at the largest size."""
-    return [cell for cell in projections().cells if (cell.fault, cell.n) == (fault, LARGEST)]
 
 
 def heartbeat_cells(prefix: str) -> pd.DataFrame:
@@ -63,12 +54,12 @@ def format_interval(cell: "pd.Series[float]", column: str) -> str:
     return f"{median} ({format_ms(cell[f'{column}_low'])}–{format_ms(cell[f'{column}_high'])})"
 
 
-def format_by_size(fault: str, format_cell: "Callable[[pd.Series[float]], str]") -> str:
-    """Tabulate a measure by algorithm and size."""
-    cells = [reference().at(fault, n) for n in SIZES]
+def format_by_size(format_cell: "Callable[[pd.Series[float]], str]") -> str:
+    """Tabulate a measure of the first election by algorithm and size."""
+    cells = [reference().contest.at("none", n) for n in SIZES]
     rows = []
     for name in cells[0].index:
-        rows.append([algorithm_label(name), *(format_cell(at_size.loc[name]) for at_size in cells)])
+        rows.append([reference().variant(name).label, *(format_cell(at_size.loc[name]) for at_size in cells)])
     return format_table(["algorithm", *(f"{n} nodes" for n in SIZES)], rows)
 
 
@@ -85,57 +76,43 @@ def format_method() -> str:
     )
 
 
-def format_projected(fault: str) -> str:
+def format_projected() -> str:
     """Tabulate the projected latencies at the largest size."""
+    (table,) = list_projection_tables(reference())
     rows = []
-    for cell in projected_cells(fault):
-        times = map(format_ms, (cell.data_centre_s, cell.regions_s))
-        rows.append([algorithm_label(cell.algorithm), *times, f"{cell.error:+.0%}"])
-    head = (f"{LARGEST} nodes", "data centre (ms)", "five regions (ms)", "model error on this machine")
-    return format_table(head, rows)
+    for row in table.rows:
+        label = f"{row.label} †" if row.waits else row.label
+        rows.append([label, *(f"{median} ({interval})" for median, interval in row.cells)])
+    head = [f"{LARGEST} nodes", *(f"{place} (ms)" for place in table.heads)]
+    projections = reference().projections
+    assert projections is not None
+    return f"{format_table(head, rows)}\n\n{' '.join(describe_projections(projections))}"
 
 
 def format_failover() -> str:
-    """Tabulate failover time by failure pattern, and split brain under a partition."""
+    """Tabulate failover time by failure pattern."""
     cells = {title: heartbeat_cells(prefix) for title, prefix in PATTERNS.items()}
-    partition = cells["partition"]
+    crash = cells["crash"]
     rows = []
-    for name in partition.index:
-        times = [format_interval(pattern.loc[name], "failover_time") for pattern in cells.values()]
-        rows.append([algorithm_label(name), *times, format_ms(partition.loc[name, "overlap"])])
-    head = ["algorithm", *(f"failover, {title}" for title in cells), "two leaders, partition"]
-    caption = f"Milliseconds at {partition['n'].max()} nodes; medians of {partition['trials'].min()} trials."
-    return f"{caption}\n\n{format_table(head, rows)}"
+    for name in crash.index:
+        times = [format_interval(it.loc[name], "failover_time") if name in it.index else "" for it in cells.values()]
+        rows.append([reference().variant(name).label, *times])
+    caption = f"Failover time in milliseconds at {crash['n'].max()} nodes; medians of {crash['trials'].min()} trials."
+    return f"{caption}\n\n{format_table(['algorithm', *cells], rows)}"
 
 
 def format_headline() -> str:
-    """State the findings of the README. The rows decide which algorithms are named."""
-    cells = reference().at("none", LARGEST).rename(index=algorithm_label)
-    messages = cells["messages"]
-    latency = cells["latency"]
-    projected = pd.Series({algorithm_label(it.algorithm): it.data_centre_s for it in projected_cells("none")})
-    failover = heartbeat_cells("leader-crash")
-    detection = (failover["detect"] / failover["failover_time"]).median()
-    split = heartbeat_cells(PARTITION).drop("raft")["overlap"]
-
-    def extremes(values: "pd.Series[float]", format_value: Callable[[float], str], unit: str = "") -> str:
-        low = f"{format_value(values.min())}{unit} ({values.idxmin()})"
-        return f"{low} to {format_value(values.max())}{unit} ({values.idxmax()})"
-
-    lines = (
-        f"**Messages** of one election among {LARGEST} nodes: from {extremes(messages, format_number)}.",
-        f"**Election latency** at that size, measured on {projections().cores} shared cores: "
-        f"from {extremes(latency, format_ms, ' ms')}.",
-        f"**Projected** onto a machine for each node in a data centre: from {extremes(projected, format_ms, ' ms')}. "
-        f"The model's error on this run is {projections().median_error:.0%} in the median, "
-        f"and {projections().worst_error:.0%} at worst.",
-        f"**Failover** after a leader crash among {failover['n'].max()} nodes takes "
-        f"{format_ms(failover['failover_time'].min())} to {format_ms(failover['failover_time'].max())} ms, "
-        f"typically {detection:.0%} of it for the heartbeat timeout.",
-        f"**Split brain:** when a network partition isolates the leader for 600 ms, the algorithms without a quorum "
-        f"have two leaders for {format_ms(split.min())} to {format_ms(split.max())} ms.",
-    )
-    return "\n".join(f"- {line}" for line in lines)
+    """State the findings of the README, which are the first screen of the report."""
+    card = default_scorecard(list_scorecards(reference()))
+    columns = [it for it in list_columns(reference(), card) if it.key not in ("latency", "needs")]
+    rows = []
+    for place, score in enumerate(card.scores):
+        cells = [column.cells[place] for column in columns]
+        rows.append([score.variant.label, *(f"**{it.text}**" if it.tone == "best" else it.text for it in cells)])
+    table = format_table([f"{card.n} nodes", *(column.head for column in columns)], rows)
+    findings = [*list_headlines(reference(), card), describe_failover(card)]
+    conditions = " ".join(list_conditions(reference(), card))
+    return "\n".join([*(f"- {line}" for line in findings), "", table, "", conditions])
 
 
 def format_classics() -> str:
@@ -158,12 +135,13 @@ def format_classics() -> str:
 
 PARTS: dict[str, Callable[..., str]] = {
     "method": format_method,
-    "messages": lambda fault: format_by_size(fault, lambda cell: f"{cell['messages']:,.0f}"),
-    "latency": lambda fault: format_by_size(fault, lambda cell: format_interval(cell, "latency")),
+    "messages": lambda: format_by_size(lambda cell: f"{cell['messages']:,.0f}"),
+    "latency": lambda: format_by_size(lambda cell: format_interval(cell, "latency")),
     "projected": format_projected,
     "failover": format_failover,
     "headline": format_headline,
     "classics": format_classics,
+    "rankings": lambda: (ROOT / "results" / "rankings.md").read_text().strip(),
 }
 
 
