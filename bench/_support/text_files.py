@@ -34,8 +34,10 @@ def to_utf8(data: bytes) -> bytes:
     return data.removeprefix(codecs.BOM_UTF8)
 
 
-def read_text(path: Path) -> str:
+def read_text(path: Path, fallback: str | None = None) -> str:
     """Read a text file, and normalize its line endings to LF.
+
+    `fallback` is the encoding of a file that is not in UTF-8 or UTF-16.
 
     Raises:
         ValueError: with the first line that is not UTF-8, or if the file is too large.
@@ -44,7 +46,7 @@ def read_text(path: Path) -> str:
         data = file.read(MAX_FILE_BYTES + 1)
     if len(data) > MAX_FILE_BYTES:
         raise ValueError(f"it is larger than {MAX_FILE_BYTES // 10**6} MB; keep a part")
-    return decode_text(data)
+    return decode_text(data, fallback)
 
 
 def check_nesting(text: str) -> None:
@@ -81,7 +83,7 @@ def explain_json(data: bytes, error: Exception) -> str:
     return f"line {line}: {reason.replace(found[0], '')}"
 
 
-def decode_text(data: bytes) -> str:
+def decode_text(data: bytes, fallback: str | None = None) -> str:
     """Decode the content of a file as `read_text` does."""
     for begin, what in BINARY_SIGNATURES.items():
         if data.startswith(begin):
@@ -90,6 +92,8 @@ def decode_text(data: bytes) -> str:
     try:
         text = data.decode()
     except UnicodeDecodeError as error:
+        if fallback:
+            return decode_text(data.decode(fallback).encode())
         lines = data[: error.start].splitlines()
         line = len(lines) or 1
         raise ValueError(f"line {line} is not in UTF-8; save it as UTF-8") from None

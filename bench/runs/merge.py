@@ -18,6 +18,7 @@ from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.start_or_resume import choose_folder
 from bench.runs.storage.reader import (
     check_readable,
+    list_changed_files,
     read_events,
     read_kinds,
     read_manifest,
@@ -121,11 +122,14 @@ def join_manifests(parts: Sequence[Part]) -> dict[str, Any]:
     for folder, manifest, _ in parts[1:]:
         sources = manifest.get("sources", {})
         changed = find_changed(joined.get("sources", {}), sources)
+        changed += list_changed_files(joined, manifest)
         if changed:
             raise BadInputError(
                 f"{changed[0]} differs between {parts[0].folder} and {folder}; compare them instead"
             )
         joined["sources"] = joined.get("sources", {}) | sources
+        if measurements := manifest.get("measurements"):
+            joined["measurements"] = joined.get("measurements", {}) | measurements
         if labels := manifest.get("labels"):
             joined["labels"] = joined.get("labels", {}) | labels
         # Use the timeouts of the slowest machine, as on a cluster

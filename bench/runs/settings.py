@@ -38,7 +38,13 @@ from bench.trial.faults import (
     parse_faults,
 )
 from bench.trial.loader.resolve import is_users_code
-from bench.trial.network.latency import measured_network, read_matrix
+from bench.trial.network.latency import (
+    forget_measurements,
+    measured_network,
+    read_matrix,
+    use_measurements,
+)
+from bench.trial.network.measurements import read_stored
 
 # The options that every engine supports
 COMMON_OPTIONS = {
@@ -180,6 +186,7 @@ def choose_settings(options: dict[str, Any], profile: str, spread: bool = False)
     Options that are not given come from the profile.
     """
     check_known(options, "run has been given")
+    forget_measurements()
     is_ad_hoc = bool(options) and not profile
     profile = profile or choose_profile(options.get("algorithms", ""))
     base = profile_defaults(profile, options)
@@ -323,6 +330,8 @@ def read_faults(options: Options, takes_latency: bool, chosen: bool = False) -> 
         link_faults.append(parse_fault(f"loss:{loss}"))
     # A simulation uses anything but a matrix as the latency of all links
     if latency and (not takes_latency or read_matrix(latency) is not None):
+        if set(latency) & set(",+="):
+            raise BadInputError(f"--latency: {latency!r} has one of , + = in its path; rename it")
         with reading("--latency"):
             link_faults.append(parse_fault(f"delay:{latency}"))
     measured = measured_network(latency)
@@ -369,6 +378,7 @@ def settings_of(manifest: Mapping[str, Any], named: str) -> Settings:
     if "settings" not in manifest:
         raise BadInputError("the run's manifest.json does not say what was run")
     settings = msgspec.convert(manifest["settings"], Settings)
+    use_measurements(read_stored(manifest))
     trusted = canonical_names(named.split(","))
     foreign = [
         name
@@ -385,7 +395,7 @@ def settings_of(manifest: Mapping[str, Any], named: str) -> Settings:
         make_settings(options_of(settings), settings.profile)
     except (BadInputError, ValueError) as error:
         # The user's file has changed; the manifest is not at fault
-        if "cannot load" in str(error):
+        if "cannot load" in str(error) or "no such file" in str(error):
             raise
         raise BadInputError(
             f"the run's manifest.json contains impossible settings: {error}"
@@ -424,6 +434,10 @@ def check_resumed(settings: Settings, options: dict[str, Any], profile: str | No
     )
     for field in settings.__struct_fields__:
         if getattr(asked, field) != getattr(settings, field):
+            # These fields are no options: a swept parameter makes further grids
+            option = field
+            if field in ("also", "parameters"):
+                option = "param" if "param" in options else next(iter(options), "profile")
             raise BadInputError(
-                f"--{field}: it differs from the run to resume; leave it out, or start a new run"
+                f"--{option}: it differs from the run to resume; leave it out, or start a new run"
             )

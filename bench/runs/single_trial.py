@@ -16,6 +16,7 @@ from bench.runs.run_warnings import explain_horizon
 from bench.runs.settings import make_settings, settings_of
 from bench.runs.storage.reader import read_manifest, read_rows
 from bench.trial.events import Log
+from bench.trial.network.latency import forget_measurements
 from bench.trial.row import Row
 from bench.trial.scenario import Scenario
 
@@ -47,6 +48,7 @@ def rerun_trial(folder: Path, trial: int, named: str) -> tuple[Row, Scenario]:
 
 def single_trial_settings(options: Mapping[str, Any]) -> Settings:
     """Return the settings of the one trial that the options describe."""
+    forget_measurements()
     usual = {"nodes": "5", "faults": "none", "trials": "1"}
     settings = make_settings({**usual, **options}, "")
     for option in ("algorithms", "nodes", "faults"):

@@ -5,6 +5,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from itertools import count
 from pathlib import Path
 from typing import Any
@@ -22,6 +23,7 @@ from bench.runs.storage.reader import read_manifest, read_rows
 from bench.runs.storage.writer import Run
 from bench.trial.loader.checksums import find_changed, hash_sources
 from bench.trial.loader.labels import declared_labels
+from bench.trial.network.latency import collect_measurements, get_measurement, read_measurement
 from bench.trial.row import SCHEMA
 
 PACKAGES = ("msgspec", "pandas", "matplotlib", "psutil")  # whose versions matter
@@ -50,6 +52,8 @@ def start_run(settings: Settings, out: str, command: str) -> Run:
     # A report never loads users' code
     if labels := declared_labels(settings.names):
         manifest["labels"] = labels
+    if measurements := collect_measurements(settings.latencies):
+        manifest["measurements"] = msgspec.to_builtins(measurements)
     if costs:
         manifest["cpu_costs"] = msgspec.to_builtins(costs)
     run = Run.create(folder, manifest)
@@ -108,12 +112,23 @@ def resume_run(settings: Settings, folder: Path, mixed: bool = False) -> Run:
         )
     run = Run.resume(folder)
     warn_of_other_machine(run, settings)
+    warn_of_changed_files(run)
     if before:
         run.manifest["sources"] = now
     if changed:
         earlier = {"trials": len(run.done), "sources": before}
         run.manifest["earlier"] = [*manifest.get("earlier", []), earlier]
     return run
+
+
+def warn_of_changed_files(run: Run) -> None:
+    """Warn if a latency file no longer holds what the run has stored of it."""
+    for name in run.manifest.get("measurements", {}):
+        with suppress(ValueError):
+            if Path(name).is_file() and read_measurement(name) != get_measurement(name):
+                kept = "the run continues with what it held then"
+                changed = f"{name!r} has changed since this run began"
+                print(f"election-bench: {changed}; {kept}", file=sys.stderr)
 
 
 def warn_of_other_machine(run: Run, settings: Settings) -> None:

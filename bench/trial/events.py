@@ -257,7 +257,7 @@ def make_log(events: Iterable[Event], execution: Execution, row: Trial, scenario
         engine=row.engine,
         run=row.run,
         trial=row.trial,
-        scenario=scenario,
+        scenario=msgspec.structs.replace(scenario, measurements=msgspec.UNSET),
         initiators=execution.initiators,
         began=execution.began - first,
         counted_from=execution.counted_from - first,

@@ -9,8 +9,8 @@ from algorithms.model import Position
 from bench.engines.base.interface import Settings
 from bench.trial.failure_detector import parse_detector
 from bench.trial.fault_plan import Crash
-from bench.trial.faults import parse_joined
-from bench.trial.network.latency import read_matrix, seconds
+from bench.trial.faults import list_delays, parse_joined
+from bench.trial.network.latency import collect_measurements, read_matrix, seconds
 from bench.trial.parameter_units import durations
 from bench.trial.scenario import Scenario, choose_ids, choose_initiators, find_algorithm, trial_seed
 
@@ -33,6 +33,8 @@ def make_grid_scenario(  # noqa: PLR0913
     ids, implied = choose_ids(settings.ids, find_algorithm(algorithm), n, seed)
     initiators = name_initiators(settings, algorithm, n, seed, implied)
     has_matrix = bool(read_matrix(settings.latency))
+    faults = parse_joined(fault)
+    measurements = collect_measurements([settings.latency, *list_delays(faults)])
     scenario = Scenario(
         algorithm=algorithm,
         parameters=settings.parameters.get(algorithm, {}),
@@ -40,12 +42,13 @@ def make_grid_scenario(  # noqa: PLR0913
         ids=ids,
         initiators=initiators,
         dead=settings.dead,
-        faults=parse_joined(fault),
+        faults=faults,
         detector=str(parse_detector(settings.detector, delta) or "perfect"),
         delta=delta,
         latency="0" if has_matrix else settings.latency,  # a matrix is among the faults, as `delay`
         horizon=0 if settings.horizon == "auto" else seconds(settings.horizon),
         seed=seed,
+        measurements=measurements or msgspec.UNSET,
     )
     choose_initiators(initiators, scenario.live, seed)
     if settings.horizon != "auto":

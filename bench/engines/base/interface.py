@@ -16,7 +16,7 @@ from bench.engines.base.parse_run_options import Options
 from bench.errors import BadInputError
 from bench.trial.events import Event, Log
 from bench.trial.fault_plan import Injection
-from bench.trial.faults import Faults
+from bench.trial.faults import Faults, list_delays, parse_joined
 from bench.trial.loader.resolve import is_users_code
 from bench.trial.row import KindCount, Row
 from bench.trial.scenario import Scenario
@@ -61,6 +61,15 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True):
     def names(self) -> tuple[str, ...]:
         """Return all algorithms of the run."""
         return tuple(dict.fromkeys(name for grid in self.grids for name in grid.algorithms))
+
+    @property
+    def latencies(self) -> list[str]:
+        """Return all latencies that the run names, as an option or in a fault."""
+        found = [grid.latency for grid in self.grids]
+        for grid in self.grids:
+            for fault in grid.faults:
+                found += list_delays(parse_joined(fault))
+        return found
 
     @property
     def algorithm_arguments(self) -> tuple[str, ...]:

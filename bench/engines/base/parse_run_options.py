@@ -14,11 +14,11 @@ from algorithms import ALGORITHMS
 from algorithms.model import Node
 from bench.errors import BadInputError, reading
 from bench.trial.failure_detector import parse_detector
-from bench.trial.faults import Faults, format_joined, parse_fault, parse_faults
+from bench.trial.faults import Faults, format_joined, list_delays, parse_fault, parse_faults
 from bench.trial.loader.infer_class_name import add_class_name
 from bench.trial.loader.resolve import Configurable
 from bench.trial.loader.user_classes import split_name
-from bench.trial.network.latency import make_link_sampler, seconds
+from bench.trial.network.latency import collect_measurements, make_link_sampler, seconds
 from bench.trial.network.topology import GRAPHS
 from bench.trial.scenario import is_program, parse_parameters
 
@@ -273,7 +273,10 @@ def _parse_dead(value: Any) -> tuple[int, ...]:
 
 
 def _parse_plans(value: Any) -> tuple[Faults, ...]:
-    return tuple(parse_faults(_parse_list(value)))
+    plans = tuple(parse_faults(_parse_list(value)))
+    for plan in plans:
+        collect_measurements(list_delays(plan))
+    return plans
 
 
 def _parse_topology(value: Any) -> str:

@@ -43,6 +43,7 @@ from bench.report.diff.significance import (
     paired_sign_test,
     rank_test,
 )
+from bench.runs.storage.reader import list_changed_files
 from bench.trace.format_names_and_units import format_ms
 from bench.trial.loader.checksums import find_changed
 from bench.trial.loader.labels import pair
@@ -277,6 +278,8 @@ def _note_conditions(before: Results, after: Results) -> list[str]:
     changed = _find_changed(before, after)
     if changed:
         notes.append(f"other code: {', '.join(changed)}")
+    if files := list_changed_files(before.manifest, after.manifest):
+        notes.append(f"another network under the same name: {', '.join(files)}")
     if _slowdown_margin(before, after) == MARGIN_IF_BUSY:
         factor = f"a factor of {MARGIN_IF_BUSY:g}"
         notes.append(f"the machine was busy: only times that differ by more than {factor} count")

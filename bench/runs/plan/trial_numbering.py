@@ -14,6 +14,8 @@ from typing import Any, NamedTuple, overload
 from bench.engines.base.interface import Planned, Settings
 from bench.errors import BadInputError
 from bench.runs.engine_registry import get_engine
+from bench.trial.network.latency import use_measurements
+from bench.trial.network.measurements import read_stored
 
 MAX_TRIALS = 5_000_000
 
@@ -61,6 +63,7 @@ class Schedule(Sequence[Planned]):
     def __init__(self, settings: Settings, manifest: Mapping[str, Any]) -> None:
         self.settings = settings
         self.manifest = manifest
+        self.measurements = read_stored(manifest)
         self.blocks = list[Block]()
         self.total = 0
         for grid in settings.grids:
@@ -113,6 +116,8 @@ class Schedule(Sequence[Planned]):
 
     def make(self, number: int) -> Planned:
         """Build the trial with this number."""
+        # A worker builds its trials itself, and may not have the latency files
+        use_measurements(self.measurements)
         cell = self.cell_of(number)
         _, grid, n, fault = self.blocks[cell.block]
         rep = self.repetition_of(number)

@@ -1,5 +1,6 @@
 """Read and validate the files of a run, which may be damaged or untrusted."""
 
+from collections.abc import Mapping
 from operator import attrgetter
 from pathlib import Path
 from typing import Annotated, Any, NotRequired, Required, TypedDict
@@ -23,6 +24,7 @@ from bench.runs.storage.tolerant_csv_reader import (
 from bench.trial.events import Log, decode_events
 from bench.trial.failure_detector import parse_detector
 from bench.trial.faults import FAULTS
+from bench.trial.network.measurements import Measurement
 from bench.trial.row import SCHEMA, KindCount, Row, SystemTrial, Trial
 
 Sources = dict[str, dict[str, str]]  # of each algorithm, the SHA-256 of its files
@@ -262,6 +264,7 @@ class Manifest(TypedDict, total=False):
     command: str
     settings: Settings
     sources: Sources
+    measurements: dict[str, Measurement]
     labels: dict[str, str]
     earlier: list[Earlier]
     revision: str
@@ -299,6 +302,12 @@ def read_manifest(folder: Path) -> dict[str, Any]:
         reason = explain_json(data, error)
         raise BadInputError(f"cannot read {str(path)!r}: {reason}") from None
     return found
+
+
+def list_changed_files(one: Mapping[str, Any], other: Mapping[str, Any]) -> list[str]:
+    """List the latency files that two manifests store under one name with different contents."""
+    theirs = other.get("measurements", {})
+    return [name for name, it in one.get("measurements", {}).items() if theirs.get(name, it) != it]
 
 
 def _check_schema(folder: Path, schema: object) -> None:

@@ -47,6 +47,8 @@ from bench.services.workload.server_observer import Ensemble
 from bench.services.workload.service_toml import Service
 from bench.trial.execution_record import FiredFault, StopReason
 from bench.trial.fault_plan import Plan
+from bench.trial.network.latency import collect_measurements, use_measurements
+from bench.trial.network.measurements import Measurement
 from bench.trial.row import CLOCK_SET, MACHINE_STALLED
 from bench.trial.scenario import Scenario
 
@@ -110,7 +112,9 @@ class Fixture:
         folder: Path,
         environment: Mapping[str, str] = {},
         latency: str = "",
+        files: Mapping[str, Measurement] = {},
     ) -> None:
+        use_measurements(files)
         adapter = load_adapter(name)
         self.recipe: type[Recipe] | None = None
         if issubclass(adapter, Recipe):
@@ -422,7 +426,8 @@ class TrialWorker(Supervisor):
         self, name: str, parameters: dict[str, Any], namespaces: int = 0, latency: str = ""
     ) -> None:
         self.name = name
-        open_fixture = partial(Fixture, name, parameters, namespaces, latency=latency)
+        files = collect_measurements([latency])
+        open_fixture = partial(Fixture, name, parameters, namespaces, latency=latency, files=files)
         super().__init__(partial(run_trials, open_fixture))
 
     def submit(self, request: TrialRequest) -> None:

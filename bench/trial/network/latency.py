@@ -1,10 +1,9 @@
 """Parse durations and latency models, and sample the delay of a hop."""
 
 import math
-import os
 import random
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from functools import cache
 from math import floor
@@ -14,9 +13,9 @@ from typing import Annotated
 from msgspec import Meta, Struct
 
 from algorithms.model import Position
-from bench._support.text_files import read_toml
+from bench._support.text_files import read_text, read_toml
 from bench._support.toml_schema import convert_table
-from bench.trial.network.ping_reader import RoundTrips, read_round_trips
+from bench.trial.network.measurements import Matrix, Measurement, RoundTrips
 
 Sampler = Callable[[], int]  # the delay of the next hop, in ns, at least 1
 LinkSampler = Callable[[Position, Position], int]  # the same, from one position to another
@@ -76,28 +75,24 @@ class LatencyTable(Struct):
             raise ValueError(f"round_trip_ms is not as wide as it is high; {hint}")
 
 
+@cache
 def matrix_names() -> list[str]:
     """Return the names of the bundled latency matrices."""
     return sorted(path.stem for path in MATRICES.glob("*.toml"))
 
 
-@cache
 def read_matrix(text: str) -> tuple[tuple[int, ...], ...] | None:
     """Return the one-way delays (ns) of a matrix, or None if `text` names no matrix.
 
-    `text` is one of `matrix_names`, or a TOML file with `places` and a square `round_trip_ms`. The
-    delays are half of the round trips. Any other file is a ValueError.
+    `text` is one of `matrix_names`, or a file. The delays are half of the round trips.
     """
-    is_ours = text in matrix_names()
-    if not is_ours and not text.lower().endswith(".toml"):
-        return None
-    path = MATRICES / f"{text}.toml" if is_ours else Path(text)
-    try:
-        table = convert_table(read_toml(path), LatencyTable)
-        table.check_square()
-    except (OSError, ValueError) as error:
-        raise ValueError(f"cannot read a matrix of latencies from {text!r}: {error}") from None
-    return tuple(map(one_way_delays, table.round_trip_ms))
+    measurement = get_measurement(text)
+    return halve_matrix(measurement) if isinstance(measurement, Matrix) else None
+
+
+@cache
+def halve_matrix(matrix: Matrix) -> tuple[tuple[int, ...], ...]:
+    return tuple(map(one_way_delays, matrix.round_trip_ms))
 
 
 def one_way_delays(row: Iterable[float]) -> tuple[int, ...]:
@@ -118,16 +113,76 @@ def make_link_sampler(text: str, delta: float, rng: random.Random) -> LinkSample
     return lambda source, target: rows[source % size][target % size]
 
 
-# -- models --------------------------------------------------------------------------------------
+# -- files ---------------------------------------------------------------------------------------
+
+# By name, what the files held when they were read. A run stores this, and its trials carry it
+_measurements: dict[str, Measurement] = {}
 
 
-@cache
+def is_model(text: str) -> bool:
+    """Return whether a latency is written as a model, and not as the name of a measurement."""
+    pattern = rf"0?|\s*({NUMBER_AND_UNIT})+|(uniform|exp|lognormal):.*"
+    return bool(re.fullmatch(pattern, text, re.IGNORECASE))
+
+
+def get_measurement(text: str) -> Measurement | None:
+    """Return what a file or a bundled matrix holds, or None for a model. Each is read once."""
+    if text not in _measurements and not is_model(text):
+        _measurements[text] = read_measurement(text)
+    return _measurements.get(text)
+
+
+def use_measurements(stored: Mapping[str, Measurement]) -> None:
+    """Let names stand for what was read earlier or elsewhere, whatever their files hold now."""
+    _measurements.update(stored)
+
+
+def forget_measurements() -> None:
+    """Let a new run read its files as they are now."""
+    _measurements.clear()
+
+
+def collect_measurements(latencies: Iterable[str]) -> dict[str, Measurement]:
+    """Return, by name, what those of the latencies hold that are files of the user."""
+    names = [text for text in latencies if text not in matrix_names()]
+    return {name: found for name in names if (found := get_measurement(name))}
+
+
+def read_measurement(name: str) -> Measurement:
+    """Read a matrix, the output of ping or a column, or raise ValueError with the reason."""
+    # Node processes never need them
+    from bench.trial.network.ping_reader import is_ping, parse_ping
+    from bench.trial.network.table_reader import parse_table
+
+    path = MATRICES / f"{name}.toml" if name in matrix_names() else Path(name)
+    is_toml = path.suffix.lower() == ".toml"
+    what = "a matrix of latencies" if is_toml else "round trips"
+    try:
+        if is_toml:
+            table = convert_table(read_toml(path), LatencyTable)
+            table.check_square()
+            return Matrix(tuple(map(tuple, table.round_trip_ms)))
+        # Windows saves ping in the code page of its language
+        text = read_text(path, fallback="latin-1")
+        return parse_ping(text) if is_ping(text) else parse_table(text)
+    except FileNotFoundError:
+        raise ValueError(f"unknown latency {name!r}: no such file; {suggest_latency()}") from None
+    except (OSError, ValueError) as error:
+        raise ValueError(f"cannot read {what} from {name!r}: {error}") from None
+
+
 def measured_network(text: str) -> RoundTrips | None:
     """Return the round trips in the file that `text` names, or None if it names no such file."""
-    is_model = re.fullmatch(rf"0?|({NUMBER_AND_UNIT})+|(uniform|exp|lognormal):.*", text)
-    if is_model or read_matrix(text) is not None or not os.path.isfile(text):
-        return None
-    return read_round_trips(text)
+    measurement = get_measurement(text)
+    return measurement if isinstance(measurement, RoundTrips) else None
+
+
+def suggest_latency() -> str:
+    models = "0, 5ms, uniform:1ms:9ms, exp:5ms, lognormal:5ms:0.5"
+    return f"write {models}, {', '.join(matrix_names())}, or a file of ping's output or a matrix"
+
+
+# -- models --------------------------------------------------------------------------------------
 
 
 def choose_delta(text: str) -> float:
@@ -198,6 +253,4 @@ def make_sampler(text: str, delta: float, rng: random.Random) -> Sampler:
                 median = seconds(word) * 1e9
                 sigma = float(number)
                 return lambda: max(1, int(median * math.exp(sigma * rng.gauss(0.0, 1.0))))
-    models = "0, 5ms, uniform:1ms:9ms, exp:5ms, lognormal:5ms:0.5"
-    known = f"{models}, {', '.join(matrix_names())}, a file of ping's output or a TOML file"
-    raise ValueError(f"unknown latency {text!r}; write {known}")
+    raise ValueError(f"unknown latency {text!r}; {suggest_latency()}")

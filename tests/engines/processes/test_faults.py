@@ -72,7 +72,7 @@ def test_a_plan_is_read_as_it_is_written(words: list[str]) -> None:
             "cascade:0",
             "pause:for=soon",
         ),
-        *("partition:thirds,for=1s", "loss:1.5", "loss", "delay:fast", "rolling:every=1", "none+loss:0.1", "churn"),
+        *("partition:thirds,for=1s", "loss:1.5", "loss", "delay:exp:fast", "rolling:every=1", "none+loss:0.1", "churn"),
     ],
 )
 def test_what_is_no_plan_is_refused(text: str) -> None:

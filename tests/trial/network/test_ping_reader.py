@@ -1,61 +1,111 @@
-"""A measured network: the output of ping, or a column of round trips."""
+"""Latency files: the output of ping, a column of round trips, or a matrix."""
 
+import json
 from random import Random
 
 import pytest
 
 from bench.runs.settings import make_settings
-from bench.trial.network.latency import choose_delta, make_link_sampler
-from bench.trial.network.ping_reader import read_round_trips
+from bench.runs.storage.reader import read_rows
+from bench.trial.network.latency import choose_delta, make_link_sampler, read_measurement
+from tests.helpers.commands import bench
+from tests.helpers.in_process import refusal
 
-REPLIES = [f"64 bytes from db2: icmp_seq={k} ttl=64 time={2 * k}.0 ms" for k in range(1, 26) if k not in range(3, 12)]
-WINDOWS = ["Reply from db2: bytes=32 time=4ms TTL=128"] * 16 + ["    Packets: Sent = 25, Received = 16, Lost = 9"]
+PROBES = [None if k in (3, 8, 9) else 18.0 + k * 7 % 5 for k in range(20)]
+LINUX = "64 bytes from 192.0.2.7: icmp_seq={k} ttl=64 time={t} ms"
+HEAD = "PING db2 (192.0.2.7) 56(84) bytes of data.\n"
+TAIL = "20 packets transmitted, 17 received, 15% packet loss, time 3800ms\n"
 
 
-def save(tmp_path, lines):
+def lines(reply, lost="", first=1):
+    forms = [(lost if trip is None else reply, trip or 0) for trip in PROBES]
+    return "".join(form.format(k=k % 65536, t=f"{t:g}") + "\n" for k, (form, t) in enumerate(forms, first) if form)
+
+
+def save(tmp_path, text):
     path = tmp_path / "ping.txt"
-    path.write_text("\n".join(lines))
+    path.write_bytes(text.encode("cp850"))
     return str(path)
 
 
-@pytest.mark.parametrize(
-    "lines",
-    [
-        [
-            "PING db2 56(84) bytes of data.",
-            *REPLIES,
-            "25 packets transmitted, 16 received, 36% packet loss, time 24034ms",
-        ],
-        REPLIES,  # killed before its summary
-        [*REPLIES, f"{REPLIES[0]} (DUP!)"],
-        WINDOWS,
-        ["rtt_ms", *["4.0"] * 8, "", *["4 ms"] * 8, *["lost"] * 9],
-    ],
-)
-def test_the_loss_of_round_trips_becomes_a_loss_each_way(tmp_path, lines):
-    measured = read_round_trips(save(tmp_path, lines))
-    assert (len(measured.delays_ns), measured.probes) == (16, 25)
-    assert measured.loss == pytest.approx(0.2)
+FORMS = {
+    "whole": HEAD + lines(LINUX) + TAIL,
+    "end of a long log": lines(LINUX, first=2981) + TAIL.replace("20 ", "3000 ").replace("17", "2940"),
+    "wrap": lines(LINUX, first=65530),
+    "duplicates": lines(f"{LINUX}\n{LINUX} (DUP!)"),
+    "German": lines("64 Bytes von db2: icmp_seq={k} ttl=61 Zeit={t},0 ms") + "20 Pakete übertragen, 17 empfangen",
+    "macOS": lines(LINUX, "Request timeout for icmp_seq {k}", first=0),
+    "Windows": lines("Antwort von 192.0.2.7: Bytes=32 Zeit={t}ms TTL=125", "Zeitüberschreitung der Anforderung."),
+    "fping": lines("db2 : [{k}], 64 bytes, {t} ms (20.0 avg, 0% loss)", "db2 : [{k}], timed out (20.0 avg, 2% loss)"),
+    "column": lines("{t} ms  # a note", "lost"),
+    "seconds": "rtt_seconds\n" + lines("0.0{t}", "#N/A"),
+    "quoted": '"Latency (us)"\n' + lines('"{t}000"', '""'),
+    "decimal comma": lines("{t},0", "lost"),
+    "second column": lines("{k},{t}", "{k},"),
+    "sequence column": "seq;ttl;rtt\n" + lines("{k};64;{t},0"),
+}
+
+
+@pytest.mark.parametrize("form", FORMS)
+def test_each_form_gives_the_same_probes_in_order(tmp_path, form):
+    assert read_measurement(save(tmp_path, FORMS[form])).in_order == pytest.approx(PROBES)
+
+
+@pytest.mark.parametrize("head", [HEAD, ""])
+def test_a_second_start_of_ping_is_no_loss(tmp_path, head):
+    assert read_measurement(save(tmp_path, 2 * (head + lines(LINUX)))).in_order == 2 * PROBES
+
+
+def test_the_summary_gives_the_interval_and_an_outage_at_the_end(tmp_path):
+    measured = read_measurement(save(tmp_path, lines(LINUX) + TAIL.replace("20 ", "39 ")))
+    assert (measured.in_order, measured.interval_s) == (PROBES + [None] * 19, 0.1)
+
+
+@pytest.mark.parametrize("text", [",a,b\na,0.2,60\nb,60,0.2", "0.2\t60\n60\t0.2", "us;a;b\na;200;\nb;60000;200"])
+def test_a_matrix_may_come_from_a_spreadsheet(tmp_path, text):
+    assert read_measurement(save(tmp_path, text)).round_trip_ms == ((0.2, 60), (60, 0.2))
 
 
 def test_a_hop_is_half_of_a_measured_round_trip(tmp_path):
-    path = save(tmp_path, ["2"] * 5 + ["0.03s"] * 5)
+    path = save(tmp_path, "2\n" * 5 + "0.03s\n" * 5)
     sample = make_link_sampler(path, 1.0, Random(1))
     assert {sample(0, 1) for _ in range(50)} == {1_000_000, 15_000_000}
     assert choose_delta(path) == 0.015
 
 
-def test_the_measured_loss_applies_unless_another_is_given(tmp_path):
+def test_the_measured_loss_applies_each_way_unless_another_is_given(tmp_path):
     options = {"algorithms": "raft", "nodes": 3, "engine": "simulate", "faults": "leader-crash"}
-    options["latency"] = save(tmp_path, REPLIES)
+    options["latency"] = save(tmp_path, "4\n" * 16 + "lost\n" * 9)
     assert make_settings(options, "").faults == ("leader-crash+loss:0.2",)
     assert make_settings(options | {"loss": 0.5}, "").faults == ("leader-crash+loss:0.5",)
 
 
 @pytest.mark.parametrize(
-    ("lines", "says"),
-    [(["1", "2", "-3"], "line 3"), (["1"] * 9, "9 replies"), (["5 packets transmitted"], "0 replies")],
+    ("text", "says"),
+    [
+        ("1\n2\n-3", "line 3"),
+        ("1\n#DIV/0!", "line 2"),
+        ("1\n" * 9, "9 replies"),
+        ("rtt (ticks)\n1", "unit 'ticks'"),
+        (lines("{t},{t},5"), "3 of its columns"),
+        (HEAD + TAIL, "without -q"),
+        (lines(LINUX) + lines(LINUX.replace("2.7", "2.8")), "several hosts"),
+    ],
 )
-def test_a_file_that_is_no_measurement_is_refused(tmp_path, lines, says):
-    with pytest.raises(ValueError, match=says):
-        read_round_trips(save(tmp_path, lines))
+def test_a_refusal_names_the_cause(tmp_path, text, says):
+    assert says in refusal("run", "-a", "bully", "-f", f"delay:{save(tmp_path, text)}", cwd=tmp_path)
+
+
+@pytest.mark.parametrize("engine", ["simulate", "processes"])
+def test_a_run_goes_on_with_what_its_file_held(tmp_path, engine):
+    save(tmp_path, "40\n" * 10)
+    words = ("-e", engine, "-a", "chang_roberts", "-n", "3", "-f", "none", "-t", "2", "--latency", "ping.txt")
+    bench("run", *words, "-o", "run", "--no-report", cwd=tmp_path)
+    manifest, table = tmp_path / "run/manifest.json", tmp_path / "run/trials.csv"
+    manifest.write_text(json.dumps(json.loads(manifest.read_text()) | {"finished": False}))
+    table.write_text("".join(table.read_text().splitlines(True)[:2]))
+    save(tmp_path, "0\n" * 10)
+    assert "'ping.txt' has changed" in bench("run", "--resume", "-o", "run", "--no-report", cwd=tmp_path).stderr
+    assert read_rows(tmp_path / "run")[1].elect_s >= 3 * 0.02
+    (tmp_path / "ping.txt").unlink()
+    assert "elected" in bench("replay", "run", "1", cwd=tmp_path).stdout

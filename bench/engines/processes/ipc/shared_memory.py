@@ -80,7 +80,8 @@ class SharedMemory:
     def __init__(self, n: int, capacity: int) -> None:
         self.capacity = capacity
         self.scenario = 8 * n  # where it is, after the ids
-        self.scenario_bytes = (1 << 14) + 16 * n
+        # With room for the longest latency file; pages that are never touched cost nothing
+        self.scenario_bytes = (1 << 24) + 16 * n
         self.blocks = align_to_cache_line(self.scenario + LENGTH_BYTES + self.scenario_bytes)
         self.logs = self.blocks + n * BLOCK_BYTES
         self.map = mmap.mmap(-1, self.logs + n * capacity * RECORD.size)

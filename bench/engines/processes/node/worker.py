@@ -49,6 +49,7 @@ from bench.trial.execution_record import FOREVER, name_kinds
 from bench.trial.failure_detector import Heartbeat, HeartbeatDetector, Reaction
 from bench.trial.fault_plan import cut_links
 from bench.trial.loader.handler_timeout import HandlerTimeoutError
+from bench.trial.network.latency import use_measurements
 from bench.trial.scenario import Scenario
 
 FD_SETSIZE = 1024  # select accepts only lower descriptors
@@ -144,6 +145,7 @@ class Worker(Journal):
         self.generation = generation
         self.incarnation = incarnation
         self.scenario: Scenario = self.memory.read_scenario()
+        use_measurements(self.scenario.measurements or {})
         self.delta_ns = int(self.scenario.delta * 1e9)
         self.codec: Codec = get_codec(self.scenario.algorithm)
         self.kind_of = self.codec.kind_of

@@ -1,0 +1,74 @@
+"""Define what a latency file holds, in the form in which a run stores it."""
+
+from collections.abc import Mapping
+from functools import lru_cache
+from math import sqrt
+from typing import Annotated, Any
+
+from msgspec import Meta, Struct, convert
+
+Probe = float | None  # a round trip in ms, or None if the probe was lost
+MIN_REPLIES = 10
+MAX_PROBES = 1_000_000
+MAX_TRIP_MS = 86_400e3
+
+
+class Matrix(Struct, frozen=True, tag=True):
+    """The round trips (ms) between places."""
+
+    round_trip_ms: tuple[tuple[Annotated[float, Meta(ge=0, le=MAX_TRIP_MS)], ...], ...]
+
+
+class RoundTrips(Struct, frozen=True, tag=True):
+    """Probes of one link, in the order in which they were sent. Both directions are alike."""
+
+    # Round trips in ms, and `-` for a lost probe. As text, they take one line of a manifest
+    text: Annotated[str, Meta(pattern=r"^(?=.*\d)(?:(?:\d{1,8}\.\d*+|-) )++$")]
+    interval_s: float | None = None  # between two probes, if the file says it
+    unplaced: Annotated[int, Meta(ge=0)] = 0  # lost probes that only a summary counts
+
+    @classmethod
+    def of(
+        cls, probes: list[Probe], interval_s: float | None = None, unplaced: int = 0
+    ) -> "RoundTrips":
+        """Store probes, or raise ValueError if they are no measurement."""
+        replies = [trip for trip in probes if trip is not None]
+        if len(replies) < MIN_REPLIES:
+            found = f"{len(replies)} replies to {len(probes) + unplaced} probes"
+            raise ValueError(f"it has {found}; measure at least {MIN_REPLIES} replies")
+        if len(probes) > MAX_PROBES:
+            raise ValueError(f"it has more than {MAX_PROBES:,} probes; keep a part")
+        words = ["-" if trip is None else f"{trip:.6f}".rstrip("0") for trip in probes]
+        return cls(" ".join(words) + " ", interval_s, unplaced)
+
+    @property
+    def in_order(self) -> list[Probe]:
+        return [None if word == "-" else float(word) for word in self.text.split()]
+
+    @property
+    def probes(self) -> int:
+        """Return the number of probes, including the lost ones."""
+        return self.text.count(" ") + self.unplaced
+
+    @property
+    def delays_ns(self) -> tuple[int, ...]:
+        """Return the one-way delays: half of each round trip, ascending."""
+        return _sort_delays(self)
+
+    @property
+    def loss(self) -> float:
+        """Return the one-way loss probability: a probe needs two messages to arrive."""
+        return 1 - sqrt(len(self.delays_ns) / self.probes)
+
+
+@lru_cache(maxsize=8)  # every trial asks
+def _sort_delays(trips: RoundTrips) -> tuple[int, ...]:
+    return tuple(sorted(max(1, round(trip * 5e5)) for trip in trips.in_order if trip is not None))
+
+
+Measurement = Matrix | RoundTrips
+
+
+def read_stored(manifest: Mapping[str, Any]) -> dict[str, Measurement]:
+    """Return what the latency files of a run held, by name."""
+    return convert(manifest.get("measurements", {}), dict[str, Measurement])
