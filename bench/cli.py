@@ -425,12 +425,19 @@ def play(
     short_help="Choose an election timeout for your network.",
 )
 @list_option(
-    "-a", "--algorithms", metavar="ALGORITHM", help="A name, or file.py:Class.  [default: raft]"
+    "-a",
+    "--algorithms",
+    metavar="ALGORITHM",
+    help="etcd, a name, or file.py:Class.  [default: raft]",
 )
 @list_option("-n", "--nodes", metavar="N", default="5", help="Number of nodes.")
 @one_option("--latency", help="One way, such as lognormal:5ms:0.8; or a file of ping's output.")
+@one_option("--interval", metavar="DURATION", help="Time between the probes of that file.")
 @one_option("--loss", help="Probability that a message is lost.  [default: 0, or ping's]")
-@one_option("--pauses", metavar="LENGTH/PERIOD", help="Pauses of each node, such as 200ms/5min.")
+@list_option(
+    "--pauses", metavar="LENGTH/PERIOD", help="Pauses of each node, or none.  [default: 500ms/1h]"
+)
+@one_option("--disk", metavar="DURATION", help="Time of a write to disk.  [default: 10ms]")
 @one_option("--target", metavar="RATE", default="1/day", help="Tolerated spurious elections.")
 @click.option("--confirm", is_flag=True, help="Simulate for as long as the target needs.")
 @list_option(
@@ -452,17 +459,18 @@ def play(
 )
 @one_option("-s", "--seed", help=SEED_HELP)
 @one_option("-o", "--out", metavar="DIR", help=RESULTS_HELP)
+@click.option("--resume", is_flag=True, help="Finish the run in --out (or results/latest).")
 @click.option("--no-report", is_flag=True, help="Write neither the plot nor a report.")
 @json_option("Print the candidates and the recommendation as a JSON object.")
 def tune(as_json: TextIO | None, **given: Any) -> None:
     """Simulate failover time and spurious elections for a range of timeouts, and recommend the
-    shortest timeout that meets a target, with its heartbeat interval.
+    shortest timeout that meets a target with a margin, and its heartbeat interval.
 
-    Example: election-bench tune -a raft -n 5 --latency lognormal:5ms:0.8 --loss 0.02
+    Example: election-bench tune -a etcd -n 3 --latency 1ms --pauses 2.7s/6h
     """
     from bench.tune.main import tune as run_tune
 
-    run_tune(given, typed_command(), as_json)
+    run_tune(given, list(filter(was_typed, given)), typed_command(), as_json)
 
 
 @cli.command(short_help="Measure the suite's overhead on this machine.")

@@ -105,7 +105,7 @@ def _heartbeats(arrangement: Arrangement) -> int:
 
 
 def _parse_heartbeat(text: str) -> float | None:
-    """Parse the heartbeat interval; None stands for half the timeout."""
+    """Parse an interval; None stands for half the timeout."""
     if text == "timeout/2":
         return None
     if not 0 < float(text) < float("inf"):
@@ -138,6 +138,12 @@ class Raft(Replica):
         "timeout/2",
         "a number > 0, such as 0.5",
         "the heartbeat interval, in delta",
+        _parse_heartbeat,
+    )
+    quorum_window: float | None = parameter(
+        "timeout/2",
+        "a number > 0, such as 5",
+        "a leader that checks its quorum resigns after one to two of these, in delta",
         _parse_heartbeat,
     )
     claims = Claims(
@@ -278,12 +284,13 @@ class Raft(Replica):
 
     def send_heartbeats(self) -> None:
         """Assert leadership, and again one heartbeat interval later."""
-        # Answers are counted in windows of half a timeout, however short the interval is
+        # Answers are counted in windows, however short the heartbeat interval is
         if "window" not in self.armed:
             self.before = self.heard
             self.heard = set()
-            if self.check_quorum and self.heartbeat and self.heartbeat < self.timeout / 2:
-                self.set_timer("window", self.timeout / 2)
+            window = self.quorum_window or self.timeout / 2
+            if self.check_quorum and (self.heartbeat or self.timeout / 2) < window:
+                self.set_timer("window", window)
         self.broadcast(Heartbeat(self.epoch))
         self.set_timer("heartbeat", self.heartbeat or self.timeout / 2)
 

@@ -6,7 +6,7 @@ Work is budgeted in simulated messages, not in wall time, so a seed always gives
 import time
 from collections import defaultdict
 from collections.abc import Callable, Iterable
-from math import ceil, log10
+from math import ceil, isfinite, log, log10
 
 import msgspec
 
@@ -14,45 +14,66 @@ from bench.engines.base.interface import Settings
 from bench.errors import AlgorithmError, BadInputError
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import make_settings
-from bench.runs.start_or_resume import start_run
+from bench.runs.storage.reader import read_rows
+from bench.runs.storage.writer import Run
 from bench.runs.sweep import sweep
 from bench.trial.execution_record import StopReason
-from bench.trial.faults import MAX_PAUSES
-from bench.trial.row import Trial
-from bench.tune.estimates import Candidate, estimate, recommend, seconds_to_confirm
+from bench.trial.row import Row, Trial
+from bench.tune.estimates import (
+    Candidate,
+    EventTrials,
+    Recommendation,
+    check_simulated,
+    estimate,
+    recommend,
+    seconds_to_confirm,
+)
+from bench.tune.limits import Objection, check_input, choose_timeouts, find_objection
 from bench.tune.options import LADDER_S, TuneOptions
-from bench.tune.timeout_run_parameters import Timing, format_ms
+from bench.tune.rare_events import Cause, RareEvent
+from bench.tune.timeout_run_parameters import Timing
+from bench.tune.units import format_ms
 
 PILOT_TRIALS = 4  # fault-free trials of every timeout, from which their cost is known
 ENOUGH_EVENTS = 30  # spurious elections that give a rate to within about 40%
 SCREEN_MESSAGES = 150_000  # for each timeout with fewer events
 FOCUS_MESSAGES = 500_000  # for each round on the shortest timeout that may meet the target
-FOCUS_ROUNDS = 3
+FOCUS_ROUNDS = 2
 MAX_EXTENSIONS = 4  # longer timeouts that are added if none will do
 MIN_TRIAL_TIMEOUTS = 50  # the length of a fault-free trial, so that its edges matter little
 HORIZON_TIMEOUTS = 60  # after which a trial that does not settle is given up
+EVENT_STEP = 1.15  # events whose lengths differ by less are simulated as the longest of them
+SHORT_EVENT = 0.4  # timeouts; so are all events up to this length
+LONGEST_EVENT = 3  # timeouts; a longer event does no more harm
+MIN_EVENT_TRIALS = 10
 
 
 class Experiment:
     """The run of one `tune` command.
 
+    Its plan depends only on the options and the rows, so it resumes by planning again.
+
     Attributes:
-        crashes, steady: by timeout, the rows with a leader crash and those without.
+        crashes, events, steady: by timeout, the trials with a leader crash, with a pause or an
+            outage, and with neither.
     """
 
-    def __init__(self, options: TuneOptions, out: str, command: str) -> None:
+    run: Run  # once `measure` has begun
+
+    def __init__(self, options: TuneOptions) -> None:
         self.options = options
         self.timing = Timing(options)
         self.grids = list[Settings]()
         self.rows_of_grid = list[list[Trial]]()
         self.crashes = defaultdict[float, list[Trial]](list)
+        self.events = defaultdict[float, list[EventTrials]](list)
         self.steady = defaultdict[float, list[Trial]](list)
         self.heartbeat_s = dict[float, float]()
-        self.messages_per_s = 0.0  # that this machine simulates
+        self.stored = dict[int, Row]()  # rows of an earlier command that are not yet in the plan
         # All options are validated before anything is written
-        for timeout in options.timeouts_s:
+        self.first_timeouts = choose_timeouts(options)
+        for timeout in self.first_timeouts:
             self.plan(timeout)
-        self.run = start_run(self.settings, out, command)
 
     @property
     def settings(self) -> Settings:
@@ -62,20 +83,39 @@ class Experiment:
     def candidates(self) -> list[Candidate]:
         """Return the estimates so far, by ascending timeout."""
         return [
-            estimate(timeout, heartbeat, self.crashes[timeout], self.steady[timeout])
+            estimate(
+                timeout,
+                heartbeat,
+                self.crashes[timeout],
+                self.steady[timeout],
+                self.events[timeout],
+            )
             for timeout, heartbeat in sorted(self.heartbeat_s.items())
         ]
 
+    def judge(self, candidate: Candidate) -> Objection | None:
+        """Return why a timeout is not recommended, or None."""
+        known = find_objection(self.options, candidate.timeout_s, candidate.heartbeat_s)
+        seen = check_simulated(candidate, self.options.target_per_hour)
+        return known._replace(verdict=seen.verdict) if known and seen else known or seen
+
+    def recommend(self) -> Recommendation | None:
+        candidates = self.candidates
+        objections = list(map(self.judge, candidates))
+        return recommend(candidates, objections, self.options.target_per_hour)
+
     # -- the strategy ------------------------------------------------------------------------------
 
-    def measure(self, announce: Callable[[str], None]) -> None:
+    def measure(self, run: Run, announce: Callable[[str], None]) -> None:
         """Screen all timeouts, then observe the decisive one for longer."""
         options = self.options
-        announce(f"simulating {len(options.timeouts_s)} timeouts")
-        self.screen(options.timeouts_s)
+        self.run = run
+        self.stored = {row.trial: row for row in read_rows(run.folder)}
+        announce(f"simulating {len(self.first_timeouts)} timeouts")
+        self.screen(self.first_timeouts)
         rounds = 0 if options.observe_s else FOCUS_ROUNDS
         while True:
-            found = recommend(self.candidates, options.target_per_hour)
+            found = self.recommend()
             if found and found.confirmed:
                 return
             if longer := self.next_timeout(found.candidate if found else None):
@@ -91,6 +131,8 @@ class Experiment:
             elif found and options.confirm:
                 candidate = found.candidate
                 needed = seconds_to_confirm(candidate, options.target_per_hour)
+                if not isfinite(needed):
+                    return
                 announce(f"confirming {format_ms(candidate.timeout_s)}: {self.progress(candidate)}")
                 # At most doubling, so that a timeout that misses the target is dropped early
                 missing = min(needed - candidate.observed_s, candidate.observed_s)
@@ -118,8 +160,10 @@ class Experiment:
     def next_timeout(self, recommended: Candidate | None) -> float | None:
         """Return a longer timeout to try, if the longest one leaves no margin."""
         longest = max(self.heartbeat_s)
-        added = len(self.heartbeat_s) - len(self.options.timeouts_s)
-        if not self.options.may_extend or added == MAX_EXTENSIONS:
+        added = len(self.heartbeat_s) - len(self.first_timeouts)
+        if self.options.timeouts_s or added == MAX_EXTENSIONS:
+            return None
+        if any(check_input(self.options)):
             return None
         if recommended and (recommended.timeout_s < longest or added):
             return None
@@ -136,13 +180,10 @@ class Experiment:
 
     def trial_seconds(self, timeout: float) -> float:
         """Return the length of a fault-free trial: a power of ten, so that timeouts share it."""
-        length = float(10 ** ceil(log10(MIN_TRIAL_TIMEOUTS * timeout)))
-        if pauses := self.options.pauses:
-            return min(length, MAX_PAUSES / 2 * pauses.every_s)
-        return length
+        return float(10 ** ceil(log10(MIN_TRIAL_TIMEOUTS * timeout)))
 
     def plan(self, timeout: float) -> None:
-        """Plan the leader crashes of a new timeout, and its first fault-free trials."""
+        """Plan the crashes and rare events of a new timeout, and its first fault-free trials."""
         horizon = HORIZON_TIMEOUTS * timeout
         grid = self.make_grid(timeout, "leader-crash", self.options.trials, horizon)
         self.add(grid, self.crashes[timeout])
@@ -150,8 +191,39 @@ class Experiment:
         heartbeats = scenario.own_heartbeat or scenario.detector_timing
         assert heartbeats is not None
         self.heartbeat_s[timeout] = round(heartbeats.period, 9)
+        for cause in Cause:
+            self.plan_events(timeout, cause)
         pilot = PILOT_TRIALS * self.trial_seconds(timeout)
         self.plan_steady(timeout, self.options.observe_s or pilot)
+
+    def plan_events(self, timeout: float, cause: Cause) -> None:
+        """Plan trials with one event each, to find the chance that it causes an election."""
+        options = self.options
+        heartbeat = self.heartbeat_s[timeout]
+        alike = defaultdict[int, list[tuple[float, RareEvent]]](list)
+        for event in options.events:
+            if event.cause == cause:
+                silence = min(options.silence(heartbeat, event), LONGEST_EVENT * timeout)
+                step = ceil(log(max(silence, SHORT_EVENT * timeout), EVENT_STEP))
+                alike[step].append((silence, event))
+        for group in alike.values():
+            silence, longest = max(group)
+            per_hour = sum(event.per_hour for _, event in group)
+            is_outlasted = options.outlasts(timeout, heartbeat, longest)
+            trials = 0 if is_outlasted else options.trials // 2 // len(alike)
+            # An isolated follower comes back with a later term, unless Pre-Vote prevents that
+            faults = {"pause:leader": 1}
+            if cause == Cause.OUTAGES:
+                faults = {"partition:leader-alone": 1, "cut:f1-all": options.n - 1}
+            for fault, nodes in faults.items():
+                if options.has_pre_vote and nodes > 1:
+                    continue
+                planned = EventTrials(cause, nodes * per_hour, is_outlasted, [])
+                self.events[timeout].append(planned)
+                timed = f"{fault},for={format_ms(round(silence, 6))}"
+                horizon = HORIZON_TIMEOUTS * timeout
+                grid = self.make_grid(timeout, timed, max(MIN_EVENT_TRIALS, trials), horizon)
+                self.add(grid, planned.rows)
 
     def plan_steady(self, timeout: float, observe_s: float) -> None:
         """Plan fault-free trials that observe a timeout for at least `observe_s` more."""
@@ -160,15 +232,13 @@ class Experiment:
         length = self.trial_seconds(timeout)
         fault = f"observe:for={length:g}s"
         horizon = length + HORIZON_TIMEOUTS * timeout
-        if pauses := self.options.pauses:
-            timing = f"length={format_ms(pauses.length_s)},every={pauses.every_s:g}s"
-            fault += f"+random-pauses:{timing},for={length:g}s"
-            horizon += pauses.length_s
         grid = self.make_grid(timeout, fault, ceil(observe_s / length), horizon)
         self.add(grid, self.steady[timeout])
 
     def make_grid(self, timeout: float, fault: str, trials: int, horizon_s: float) -> Settings:
         options = {**self.options.run, **self.timing.run_options(timeout)}
+        if self.options.disk_s:
+            fault += f"+write:{format_ms(self.options.disk_s)}"
         # Grids with equal seeds would repeat each other's trials
         seed = 1000 * self.options.run.get("seed", 1) + len(self.grids)
         options |= {"engine": "simulate", "faults": fault, "trials": trials, "seed": seed}
@@ -186,16 +256,24 @@ class Experiment:
         """Run and store the trials that are planned and missing."""
         settings = self.settings
         schedule = Schedule(settings, {})
-        if len(schedule) == len(self.run.done):
+        for number in [number for number in self.stored if number < len(schedule)]:
+            self.collect(schedule, self.stored.pop(number))
+        if all(number in self.run.done for number in schedule.numbers):
             return
         self.run.manifest["settings"] = msgspec.to_builtins(settings)
+        self.run.manifest["finished"] = False
         began = time.monotonic()
         sent = 0
-        for planned, row in sweep(self.run, settings, lambda missing: None):
-            assert isinstance(row, Trial)
-            if row.stop == StopReason.ERROR:
-                raise AlgorithmError(f"trial {row.trial} of {self.run.folder}: {row.error}")
-            # Each grid has one size and one fault, and so is one block
-            self.rows_of_grid[schedule.cell_of(planned.trial).block].append(row)
-            sent += row.sent
-        self.messages_per_s = sent / (time.monotonic() - began)
+        for _, row in sweep(self.run, settings, lambda missing: None):
+            sent += self.collect(schedule, row).sent
+        self.run.manifest["messages_per_s"] = sent / (time.monotonic() - began)
+        self.run.write_manifest()
+
+    def collect(self, schedule: Schedule, row: Row) -> Trial:
+        """Add a row to those of its grid."""
+        assert isinstance(row, Trial)
+        if row.stop == StopReason.ERROR:
+            raise AlgorithmError(f"trial {row.trial} of {self.run.folder}: {row.error}")
+        # Each grid has one size and one fault, and so is one block
+        self.rows_of_grid[schedule.cell_of(row.trial).block].append(row)
+        return row

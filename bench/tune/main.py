@@ -1,44 +1,104 @@
 """Run the `tune` command: simulate, recommend, plot and print."""
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from contextlib import closing
 from pathlib import Path
+from textwrap import fill
 from typing import Any, TextIO
 
 import click
 
 from bench._support.atomic_write import make_folder, replace_file
 from bench._support.fast_imports import load_matplotlib, load_pandas
+from bench._support.shell_commands import format_command
 from bench._support.text_tables import print_rows
-from bench.trace.format_names_and_units import algorithm_label
+from bench.errors import BadInputError
+from bench.runs.start_or_resume import resume_run, start_run
+from bench.runs.storage.reader import read_manifest
+from bench.trial.loader.resolve import is_users_code
+from bench.trial.network.latency import forget_measurements, use_measurements
+from bench.trial.network.measurements import read_stored
 from bench.tune import output
-from bench.tune.estimates import Recommendation, recommend
+from bench.tune.estimates import Recommendation
 from bench.tune.experiment import Experiment
 from bench.tune.options import parse_tune_options
 
+UNSTORED = ("out", "resume", "no_report")  # options that do not change the answer
 
-def tune(given: Mapping[str, Any], command: str, json_stream: TextIO | None) -> None:
+
+def restore_options(
+    given: Mapping[str, Any], typed: Collection[str], folder: Path
+) -> dict[str, Any]:
+    """Return the options with which a run began. Those that are `typed` again must agree."""
+    manifest = read_manifest(folder)
+    if "tune" not in manifest:
+        raise BadInputError(f"--resume: {str(folder)!r} has no options of tune; start a new run")
+    stored = {**given, **manifest["tune"]}
+    stored["confirm"] = stored["confirm"] or given["confirm"]
+    for name in typed:
+        if (list(given[name]) if name == "param" else given[name]) != stored[name]:
+            hint = "leave it out, or start a new run"
+            raise BadInputError(f"--{name}: it differs from the run to resume; {hint}")
+    algorithm = stored["algorithms"] or ""
+    if is_users_code(algorithm) and "algorithms" not in typed:
+        raise BadInputError(f"--resume: the run uses {algorithm!r}; if you trust it, add it as -a")
+    use_measurements(read_stored(manifest))
+    return stored
+
+
+def measure(given: Mapping[str, Any], typed: Collection[str], command: str) -> Experiment:
+    """Start or resume the experiment, and finish it."""
+    forget_measurements()
+    folder = Path(given["out"] or "results/latest").resolve()
+    if given["resume"]:
+        given = restore_options(given, typed, folder)
+    experiment = Experiment(parse_tune_options(given))
+    if given["resume"]:
+        run = resume_run(experiment.settings, folder)
+    else:
+        run = start_run(experiment.settings, given["out"] or "", command)
+    with closing(run):
+        try:
+            run.manifest["tune"] = {name: given[name] for name in given if name not in UNSTORED}
+            run.write_manifest()
+            experiment.measure(run, lambda step: click.echo(f"{run.folder.name}: {step}", err=True))
+        except KeyboardInterrupt:
+            named = experiment.settings.algorithm_arguments
+            again = format_command("tune", "--resume", "--out", run.folder, *named)
+            click.echo(f"to finish it: {again}", err=True)
+            raise
+    return experiment
+
+
+def tune(
+    given: Mapping[str, Any], typed: Collection[str], command: str, json_stream: TextIO | None
+) -> None:
     """Answer the options of the command, as text or on `json_stream`."""
-    options = parse_tune_options(given)
-    experiment = Experiment(options, given["out"] or "", command)
+    experiment = measure(given, typed, command)
     folder = experiment.run.folder
-    with closing(experiment.run):
-        experiment.measure(lambda step: click.echo(f"{folder.name}: {step}", err=True))
-    found = recommend(experiment.candidates, options.target_per_hour)
+    found = experiment.recommend()
     result = output.as_json(experiment, found)
     replace_file(folder / "tune.json", result)
 
-    label = algorithm_label(experiment.timing.algorithm)
-    conditions = f"{label}, {options.run['nodes'][0]} nodes, {output.describe_network(options)}"
+    conditions = output.describe_conditions(experiment)
     if json_stream:
         click.echo(result, file=json_stream)
     else:
-        click.echo(f"{conditions}; {options.trials:,} crashes each; 95% intervals")
-        print_rows(output.COLUMNS, map(output.format_row, experiment.candidates))
-        click.echo("\n".join(output.list_advice(experiment, found)))
-        click.echo("\nAssumptions:")
-        for assumption in output.list_assumptions(experiment):
-            click.echo(f"  - {assumption}.")
+        click.echo("\n".join(output.list_answer(experiment, found)))
+        click.echo(f"\n{conditions}.")
+        unit = experiment.options.unit
+        click.echo(f"Failover time (median, p99), and spurious elections per {unit} by cause:")
+        print_rows(output.COLUMNS, output.list_rows(experiment, found))
+        for note in (*output.list_notes(experiment, found), *output.list_assumptions(experiment)):
+            click.echo(
+                fill(
+                    f"{note}.",
+                    100,
+                    initial_indent="- ",
+                    subsequent_indent="  ",
+                    break_on_hyphens=False,
+                )
+            )
     if not given["no_report"]:
         plot, report = write_report(experiment, found, conditions)
         click.echo(f"plot: {plot}\nreport: {report}", err=json_stream is not None)
@@ -54,8 +114,7 @@ def write_report(
     from bench.trace.figure_style_and_save import save_figure
     from bench.tune.plot import plot_tradeoff
 
-    target = experiment.options.target_per_hour
-    figure = plot_tradeoff(experiment.candidates, found, target, conditions)
+    figure = plot_tradeoff(experiment.candidates, found, experiment.options, conditions)
     plot = make_folder(experiment.run.folder / "figures") / "timeout_tradeoff.png"
     save_figure(figure, plot)
     save_figure(figure, plot.with_suffix(".svg"))

@@ -1,126 +1,154 @@
-"""Present the result of `tune` as a table with advice, or as JSON."""
+"""Present the result of `tune` as an answer and a table, or as JSON."""
 
 import shlex
-from math import isfinite
+from collections.abc import Iterator
+from math import isfinite, nan
 from typing import Any
 
 import msgspec
 
-from bench.trace.format_names_and_units import format_time
-from bench.trial.network.latency import measured_network
-from bench.tune.estimates import Candidate, Recommendation, seconds_to_confirm
+from bench.trace.format_names_and_units import algorithm_label, format_time
+from bench.tune import etcd
+from bench.tune.estimates import STEADY, Candidate, Rate, Recommendation, seconds_to_confirm
 from bench.tune.experiment import Experiment
-from bench.tune.options import TuneOptions
+from bench.tune.options import HOURS_IN, TuneOptions
+from bench.tune.rare_events import Cause
+from bench.tune.units import HOUR_S, format_rate, format_setting, format_span
 
-HOUR_S = 3600.0
-COLUMNS = (
-    "timeout",
-    "heartbeat",
-    "failover, median",
-    "failover, p99",
-    "spurious elections an hour",
-    "observed",
-)
-ETCD_MAX_TIMEOUT_MS = 50_000
-ETCD_MIN_HEARTBEATS = 5  # etcd refuses a timeout of fewer heartbeat intervals
+COLUMNS = ("timeout", "failover", "p99", *map(str, Cause), STEADY, "verdict")
 
 
-def format_setting(duration_s: float) -> str:
-    """Format a timeout or an interval exactly."""
-    return f"{duration_s:g} s" if duration_s >= 1 else f"{duration_s * 1e3:g} ms"
-
-
-def format_span(duration_s: float) -> str:
-    """Format a long duration with two significant digits."""
-    for unit, length in (("days", 48 * HOUR_S), ("h", HOUR_S), ("min", 60)):
-        if duration_s >= length:
-            size = 24 * HOUR_S if unit == "days" else length
-            return f"{format_rate(duration_s / size)} {unit}"
-    return f"{format_rate(duration_s)} s"
-
-
-def format_rate(value: float) -> str:
-    """Format a number with two significant digits."""
-    return f"{float(f'{value:.2g}'):,.10g}"
-
-
-def _format_failover(value: float, interval: tuple[float, float]) -> str:
-    low, high = interval
-    if not isfinite(value):
-        return "no new leader"
-    if not low and not isfinite(high):
-        return format_time(value)
-    if not isfinite(high):
-        return f"{format_time(value)} (over {format_time(low)})"
-    return f"{format_time(value)} ({format_time(low)} to {format_time(high)})"
-
-
-def _format_spurious(candidate: Candidate) -> str:
-    upper = format_rate(candidate.spurious_per_hour_upper)
-    if not candidate.observed_s:
-        return "no stable leader"
-    if not candidate.spurious_elections:
-        return f"none seen: under {upper}"
-    lower = format_rate(candidate.spurious_per_hour_lower)
-    return f"{format_rate(candidate.spurious_per_hour)} ({lower} to {upper})"
-
-
-def format_row(candidate: Candidate) -> tuple[str, ...]:
-    """Return the cells of a candidate, for `COLUMNS`."""
-    return (
-        format_setting(candidate.timeout_s),
-        format_setting(candidate.heartbeat_s),
-        _format_failover(candidate.failover_p50_s, candidate.failover_p50_interval_s),
-        _format_failover(candidate.failover_p99_s, candidate.failover_p99_interval_s),
-        _format_spurious(candidate),
-        format_span(candidate.observed_s),
+def list_answer(experiment: Experiment, found: Recommendation | None) -> list[str]:
+    """Return three lines: the settings, what they gain, and what limits them."""
+    options = experiment.options
+    candidates = experiment.candidates
+    if found is None:
+        objection = experiment.judge(candidates[-1])
+        assert objection is not None
+        longest = format_setting(candidates[-1].timeout_s)
+        return [
+            f"No recommendation for at most {options.target}, among timeouts up to {longest}.",
+            f"Ruled out by {objection.reason}.",
+            f"Next: {objection.remedy}.",
+        ]
+    best = found.candidate
+    settings = (
+        f"timeout {format_setting(best.timeout_s)}, heartbeat {format_setting(best.heartbeat_s)}"
     )
+    first = f"Recommended for at most {options.target}: {settings}"
+    second = f"Simulated: {_describe_outcome(options, best)}"
+    if options.is_etcd:
+        flags = etcd.format_flags(best.timeout_s, best.heartbeat_s)
+        default = next(it for it in candidates if it.timeout_s == etcd.DEFAULT_TIMEOUT_S)
+        first = f"Keep etcd's default times: {flags}"
+        if best != default:
+            first = f"Recommended: {flags}"
+            second += f". etcd's defaults: {_describe_outcome(options, default)}"
+            if objection := experiment.judge(default):
+                second += f" ({objection.verdict})"
+    return [first, f"{second}.", f"Limited by {name_limit(experiment, found)}."]
 
 
-def etcd_flags(candidate: Candidate) -> str | None:
-    """Return etcd's flags for a candidate, or None if etcd cannot have these times."""
-    heartbeat = round(candidate.heartbeat_s * 1e3, 6)
-    timeout = round(candidate.timeout_s * 1e3, 6)
-    is_whole = heartbeat.is_integer() and timeout.is_integer()
-    if not is_whole or not ETCD_MIN_HEARTBEATS * heartbeat <= timeout <= ETCD_MAX_TIMEOUT_MS:
-        return None
-    return f"--heartbeat-interval={heartbeat:.0f} --election-timeout={timeout:.0f}"
+def _describe_outcome(options: TuneOptions, candidate: Candidate) -> str:
+    if not isfinite(candidate.failover_p50_s + candidate.spurious_per_hour):
+        return "no stable leader"
+    elections = "none seen"
+    if candidate.spurious_per_hour:
+        elections = options.format_rate(candidate.spurious_per_hour)
+    return f"failover {_format_failover(candidate.failover_p50_s)}, spurious elections {elections}"
+
+
+def name_limit(experiment: Experiment, found: Recommendation) -> str:
+    """Return what rules out the timeout before the recommended one."""
+    shorter = [it for it in experiment.candidates if it.timeout_s < found.candidate.timeout_s]
+    if not shorter:
+        return "the timeouts that were tried: none was shorter"
+    objection = experiment.judge(shorter[-1])
+    return objection.reason if objection else f"{STEADY}, by the trend of the shorter timeouts"
+
+
+def _format_failover(duration_s: float) -> str:
+    return format_setting(float(f"{duration_s:.2g}")) if isfinite(duration_s) else "no leader"
+
+
+def list_rows(experiment: Experiment, found: Recommendation | None) -> Iterator[list[str]]:
+    """Yield the cells of each candidate, for `COLUMNS`."""
+    options = experiment.options
+    hours = HOURS_IN[options.unit]
+    described = {event.cause for event in options.events}
+    for candidate in experiment.candidates:
+        cells = [format_setting(candidate.timeout_s)]
+        cells += map(_format_failover, (candidate.failover_p50_s, candidate.failover_p99_s))
+        for cause in Cause:
+            rate = candidate.causes[cause]
+            cells.append(_format_rate(rate, hours) if cause in described else "-")
+        cells.append(_format_rate(candidate.causes[STEADY], hours))
+        verdict = "no margin"
+        if objection := experiment.judge(candidate):
+            verdict = objection.verdict
+        elif found and candidate.timeout_s >= found.candidate.timeout_s:
+            verdict = "recommended" if candidate == found.candidate else "slower"
+        elif not found:
+            verdict = "a longer one fails"
+        yield [*cells, verdict]
+
+
+def _format_rate(rate: Rate, hours: float) -> str:
+    if not isfinite(rate.per_hour):
+        return "-"
+    if rate.upper and not rate.per_hour:
+        return f"none seen (<{format_rate(rate.upper * hours)})"
+    return format_rate(rate.per_hour * hours)
 
 
 def describe_network(options: TuneOptions) -> str:
     """Describe latency, loss and pauses in a phrase."""
-    latency = options.run.get("latency", "")
-    measured = measured_network(latency)
-    words = [f"latency {latency or 'uniform up to 1 ms'}"]
-    if "loss" not in options.run and measured and measured.loss:
-        words.append(f"loss {measured.loss:.3g} each way")
-    else:
-        words.append(f"loss {options.run.get('loss') or 0}")
-    if options.pauses:
-        length, every = map(format_setting, options.pauses)
-        words.append(f"pauses of {length} every {every}")
+    words = [f"latency {options.run.get('latency') or 'uniform up to 1 ms'}"]
+    words.append(f"loss {options.loss:g}")
+    for event in options.events:
+        if event.cause == Cause.PAUSES:
+            every = format_span(HOUR_S / event.per_hour)
+            words.append(f"pauses of {format_setting(event.length_s)} every {every}")
     return ", ".join(words)
+
+
+def describe_conditions(experiment: Experiment) -> str:
+    """Name the algorithm, its size and the network."""
+    options = experiment.options
+    label = "etcd" if options.is_etcd else algorithm_label(experiment.timing.algorithm)
+    return f"{label}, {options.n} nodes, {describe_network(options)}"
 
 
 def list_assumptions(experiment: Experiment) -> list[str]:
     """Return what the prediction takes for granted."""
     options = experiment.options
-    assumptions = [
-        experiment.timing.describe(),
-        "Losses and delays are independent: no bursts. Links keep their order, and a lost message "
-        "is not retransmitted",
-        "Handling a message and writing to disk take no time, and clocks do not drift",
-    ]
-    if measured := measured_network(options.run.get("latency", "")):
-        slowest = format_time(measured.delays_ns[-1] / 1e9)
+    assumptions = [experiment.timing.describe()]
+    if options.assumed_stall:
         assumptions.append(
-            f"A hop takes half of one of the {len(measured.delays_ns):,} measured round trips, so "
-            f"never more than {slowest}; all links are alike"
+            "Each node is assumed to stall for 500 ms once an hour: etcd's own alert on slow "
+            "disks begins only there. --pauses replaces that"
         )
-    if options.pauses:
-        assumptions.append("Each node pauses at random, independently, but not during a failover")
     else:
-        assumptions.append("No node pauses; --pauses adds garbage collection")
+        assumptions.append("No node stalls for longer than --pauses says, on its CPU or its disk")
+    disk = f"A write to disk takes {format_setting(options.disk_s)}"
+    if options.is_disk_assumed:
+        disk += ", the limit in etcd's FAQ. --disk replaces that"
+    assumptions.append(disk)
+    if measured := options.measured:
+        covered = f"{measured.probes:,} probes"
+        if options.interval_s:
+            covered += f" in {format_span(measured.probes * options.interval_s)}"
+        outages = [event.length_s for event in options.events if event.cause == Cause.OUTAGES]
+        seen = "no outage"
+        if outages:
+            seen = f"outages of up to {format_time(max(outages))}, each taken to isolate a node"
+        assumptions.append(
+            f"The file has {covered}, with {seen}. It cannot show what is rarer than that, or "
+            "shorter than two probes. All links are like this one"
+        )
+    else:
+        assumptions.append("The network has no outages. To find yours, give --latency a ping file")
+    assumptions.append("Other losses and delays are independent, and no message is retransmitted")
     return assumptions
 
 
@@ -128,40 +156,35 @@ def _confirmation_cost(experiment: Experiment, candidate: Candidate) -> tuple[fl
     """Return the simulated seconds that confirm the target, and the wall seconds still needed."""
     needed = seconds_to_confirm(candidate, experiment.options.target_per_hour)
     messages = (needed - candidate.observed_s) * experiment.message_rate(candidate.timeout_s)
-    return needed, max(0.0, messages / experiment.messages_per_s)
+    return needed, max(0.0, messages) / experiment.run.manifest.get("messages_per_s", nan)
 
 
-def list_advice(experiment: Experiment, found: Recommendation | None) -> list[str]:
-    """Return the lines that follow the table."""
-    target = experiment.options.target
+def list_notes(experiment: Experiment, found: Recommendation | None) -> Iterator[str]:
+    """Yield what follows the table: how sure the recommendation is, and how to use it."""
+    options = experiment.options
     if found is None:
-        longest = format_setting(max(experiment.heartbeat_s))
-        return [
-            f"No timeout up to {longest} meets {target}: try longer --timeouts, more --heartbeats"
-        ]
+        return
     candidate = found.candidate
-    timeout = format_setting(candidate.timeout_s)
-    lines = [
-        f"Recommended for a spurious election rate of at most {target}: "
-        f"timeout {timeout}, heartbeat {format_setting(candidate.heartbeat_s)}"
-    ]
-    if experiment.timing.algorithm == "raft":
-        refusal = f"no flags: it needs whole milliseconds, and {ETCD_MIN_HEARTBEATS} heartbeats"
-        lines.append(f"  etcd: {etcd_flags(candidate) or refusal}")
-    lines.append(f"  run: {_format_run_options(experiment, candidate)}")
-    bound = f"{format_rate(candidate.spurious_per_hour_upper)} an hour"
-    observed = format_span(candidate.observed_s)
+    bound = f"the rate below {options.format_rate(candidate.spurious_per_hour_upper)} (95%)"
+    observed = f"{format_span(candidate.observed_s)} of simulated time"
+    needed, wall = _confirmation_cost(experiment, candidate)
     if found.confirmed:
-        return [*lines, f"Confirmed: {observed} of simulated time bound the rate below {bound}."]
-    needed, wall = map(format_span, _confirmation_cost(experiment, candidate))
-    lines.append(
-        f"Not confirmed: {observed} of simulated time only bound the rate below {bound}.\n"
-        f"The target needs {needed}, which takes about {wall} on this machine: add --confirm."
-    )
-    if found.shortest is not candidate:
-        shortest = format_setting(found.shortest.timeout_s)
-        lines.append(f"{shortest} was not seen to miss it, but shorter timeouts suggest it may.")
-    return lines
+        yield f"Confirmed for this model: {observed} bound {bound}"
+    elif isfinite(wall):
+        cost = f"--confirm simulates {format_span(needed)}, in about {format_span(wall)}"
+        yield f"Not confirmed: {observed} only bound {bound}. {cost}"
+    else:
+        yield f"Not confirmed: the trials only bound {bound}. More --trials narrow that"
+    times = (candidate.timeout_s, candidate.heartbeat_s)
+    waited_out = [event for event in options.events if options.outlasts(*times, event)]
+    if any(event.length_s >= etcd.DEFAULT_TIMEOUT_S for event in waited_out):
+        yield (
+            "While the timeout waits out a pause or an outage, no leader serves either. "
+            "If you prefer an election then, raise --target"
+        )
+    if not options.is_etcd:
+        yield f"As options of run: {_format_run_options(experiment, candidate)}"
+        yield "These are no settings for etcd, which elects differently: use -a etcd"
 
 
 def _format_run_options(experiment: Experiment, candidate: Candidate) -> str:
@@ -176,22 +199,31 @@ def _format_run_options(experiment: Experiment, candidate: Candidate) -> str:
 
 def as_json(experiment: Experiment, found: Recommendation | None) -> bytes:
     """Return the whole result as one JSON object."""
+    options = experiment.options
     recommended: dict[str, Any] | None = None
     if found:
         needed, wall = _confirmation_cost(experiment, found.candidate)
-        is_raft = experiment.timing.algorithm == "raft"
+        flags = etcd.format_flags(found.candidate.timeout_s, found.candidate.heartbeat_s)
         recommended = msgspec.structs.asdict(found.candidate) | {
             "confirmed": found.confirmed,
             "simulated_s_to_confirm": None if found.confirmed else needed,
             "wall_s_to_confirm": None if found.confirmed else wall,
-            "etcd_flags": etcd_flags(found.candidate) if is_raft else None,
+            "etcd_flags": flags if options.is_etcd else None,
+            "limited_by": name_limit(experiment, found),
         }
     result = {
-        "algorithm": experiment.timing.algorithm,
-        "n": experiment.options.run["nodes"][0],
-        "network": describe_network(experiment.options),
-        "target_per_hour": experiment.options.target_per_hour,
-        "candidates": experiment.candidates,
+        "answer": list_answer(experiment, found),
+        "algorithm": "etcd" if options.is_etcd else experiment.timing.algorithm,
+        "n": options.n,
+        "network": describe_network(options),
+        "events": [event._asdict() for event in options.events],
+        "target_per_hour": options.target_per_hour,
+        "candidates": [
+            msgspec.structs.asdict(candidate) | {"verdict": cells[-1]}
+            for candidate, cells in zip(
+                experiment.candidates, list_rows(experiment, found), strict=True
+            )
+        ],
         "recommended": recommended,
         "assumptions": list_assumptions(experiment),
         "run": str(experiment.run.folder),

@@ -14,7 +14,8 @@ from bench.report.plots.drawing.layout import make_figure
 from bench.report.plots.drawing.style import COLOURS
 from bench.trace.figure_style_and_save import FIGURE_STYLE
 from bench.tune.estimates import Candidate, Recommendation
-from bench.tune.output import format_setting
+from bench.tune.options import TuneOptions
+from bench.tune.units import format_setting
 
 POINTS, TARGET = COLOURS[:2]
 Point = tuple[Candidate, float, tuple[float, float]]  # with a failover time and its interval (s)
@@ -24,20 +25,19 @@ Point = tuple[Candidate, float, tuple[float, float]]  # with a failover time and
 def plot_tradeoff(
     candidates: Sequence[Candidate],
     found: Recommendation | None,
-    target_per_hour: float,
+    options: TuneOptions,
     conditions: str,
 ) -> Figure:
     """Draw the trade-off. `conditions` names the algorithm and the network."""
-    title = "No timeout that was tried meets the target"
+    title = "No timeout that was tried is recommended"
     if found:
-        status = "meets" if found.confirmed else "is expected to meet"
-        title = f"A timeout of {format_setting(found.candidate.timeout_s)} {status} the target"
+        title = f"A timeout of {format_setting(found.candidate.timeout_s)} is recommended"
     handles: list[Artist] = [
         Line2D([], [], color=POINTS, marker="o", label="measured"),
         Line2D(
             [], [], color=POINTS, marker="v", mfc="white", ls="", label="none seen: upper bound"
         ),
-        Line2D([], [], color=TARGET, linestyle="dashed", label="target"),
+        Line2D([], [], color=TARGET, linestyle="dashed", label=f"target: {options.target}"),
     ]
     subtitle = f"{conditions} · labels: timeout · bars: 95% intervals · simulated"
     figure, (left, right) = make_figure(title, subtitle, handles, 2, (4.8, 4.2))
@@ -47,7 +47,7 @@ def plot_tradeoff(
     right.sharey(left)
     for axis, points, name in ((left, medians, "median"), (right, tails, "99th percentile")):
         axis.set(xscale="log", yscale="log", xlabel=f"failover time, {name} (ms)")
-        axis.axhline(target_per_hour, color=TARGET, linestyle="dashed")
+        axis.axhline(options.target_per_hour, color=TARGET, linestyle="dashed")
         _draw_points(axis, [point for point in points if isfinite(point[1])], found)
         axis.margins(x=0.15, y=0.08)
         axis.xaxis.set_major_locator(LogLocator(subs=(1, 2, 5)))
@@ -65,14 +65,14 @@ def _height(candidate: Candidate) -> float:
 
 def _draw_points(axis: Axes, points: Sequence[Point], found: Recommendation | None) -> None:
     """Draw one quantile of the failover time. Only measured rates are joined by a line."""
-    measured = [(time * 1e3, _height(one)) for one, time, _ in points if one.spurious_elections]
+    measured = [(time * 1e3, _height(one)) for one, time, _ in points if one.spurious_per_hour]
     if measured:
         axis.plot(*zip(*measured, strict=True), color=POINTS, marker="o", markersize=5)
     for one, time, (low, high) in points:
         height = _height(one)
         ends = (low or time, high if isfinite(high) else time)
         axis.hlines(height, ends[0] * 1e3, ends[1] * 1e3, color=POINTS, linewidth=1)
-        if one.spurious_elections:
+        if one.spurious_per_hour:
             bounds = (one.spurious_per_hour_lower, one.spurious_per_hour_upper)
             axis.vlines(time * 1e3, *bounds, color=POINTS, linewidth=1)
         else:

@@ -6,14 +6,11 @@ from bench.engines.base.parse_run_options import read_algorithms
 from bench.errors import BadInputError
 from bench.runs.engine_registry import load_algorithms
 from bench.trial.loader.resolve import parse_parameters
+from bench.tune import etcd
 from bench.tune.options import TuneOptions
+from bench.tune.units import format_ms
 
 HEARTBEAT_NAMES = ("heartbeat", "heartbeat_interval", "period")
-
-
-def format_ms(duration_s: float) -> str:
-    """Format a duration as options take it."""
-    return f"{duration_s * 1e3:.6f}".rstrip("0").rstrip(".") + "ms"
 
 
 class Timing:
@@ -24,11 +21,12 @@ class Timing:
     """
 
     def __init__(self, options: TuneOptions) -> None:
+        self.options = options
         self.heartbeats = options.heartbeats
         (self.algorithm,) = read_algorithms(options.run["algorithms"])
         self.node_class = load_algorithms([self.algorithm])[self.algorithm]
         self.pulse = self.node_class.model.pulse
-        self.fixed = options.run.get("param", ())
+        self.fixed = options.fixed
         self.parameter = self._find_timeout(options.vary)
         for assignment in self.fixed:
             if assignment.name == self.parameter or assignment.owner == "heartbeat":
@@ -66,7 +64,9 @@ class Timing:
         """Return the options of `run` that give the algorithm this timeout."""
         words = [str(assignment) for assignment in self.fixed]
         options: dict[str, Any] = {"algorithms": self.algorithm, "param": words}
-        if self.pulse is None:
+        if self.options.is_etcd:
+            words += etcd.raft_parameters(timeout_s, self.options.heartbeat_s(timeout_s))
+        elif self.pulse is None:
             period = format_ms(timeout_s / self.heartbeats)
             options["detector"] = f"heartbeat:period={period},timeout={format_ms(timeout_s)}"
         elif self.parameter is None:
@@ -79,6 +79,8 @@ class Timing:
 
     def describe(self) -> str:
         """Say what is varied."""
+        if self.options.is_etcd:
+            return "etcd is Raft with Pre-Vote and CheckQuorum, over the TCP of Linux"
         if self.pulse is None:
             return (
                 f"The timeout is the heartbeat detector's, with {self.heartbeats} heartbeats in it"

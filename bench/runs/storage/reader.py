@@ -279,6 +279,8 @@ class Manifest(TypedDict, total=False):
     not_applicable: list[Excluded]
     order: dict[str, int]
     other_load: float | None
+    tune: dict[str, str | bool | list[str] | None]  # the options of that command
+    messages_per_s: float
     continued: int
     finished: bool
     trials: int
