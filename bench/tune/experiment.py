@@ -237,7 +237,7 @@ class Experiment:
 
     def make_grid(self, timeout: float, fault: str, trials: int, horizon_s: float) -> Settings:
         options = {**self.options.run, **self.timing.run_options(timeout)}
-        if self.options.disk_s:
+        if self.options.disk_s and self.timing.writes:
             fault += f"+write:{format_ms(self.options.disk_s)}"
         # Grids with equal seeds would repeat each other's trials
         seed = 1000 * self.options.run.get("seed", 1) + len(self.grids)

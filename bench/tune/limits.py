@@ -20,7 +20,7 @@ class Objection(NamedTuple):
 
     verdict: str  # for the table
     reason: str  # a noun phrase
-    remedy: str = "try longer --timeouts, or a higher --target"
+    remedy: str = "remove the cause, or accept more elections with --target"
 
 
 def find_objection(options: TuneOptions, timeout_s: float, heartbeat_s: float) -> Objection | None:
@@ -61,8 +61,7 @@ def check_events(options: TuneOptions, timeout_s: float, heartbeat_s: float) -> 
         reason += f", with a margin of {MARGIN:g}"
         if options.is_etcd and event.cause == Cause.OUTAGES:
             reason += " and TCP's backoff"
-        remedy = "try longer --timeouts, remove the cause, or accept elections with --target"
-        yield Objection("no margin", reason, remedy)
+        yield Objection("no margin", reason)
 
 
 def check_etcd(options: TuneOptions, timeout_s: float, heartbeat_s: float) -> Iterator[Objection]:
@@ -72,10 +71,10 @@ def check_etcd(options: TuneOptions, timeout_s: float, heartbeat_s: float) -> It
     trip = format_setting(round(options.round_trip_s, 5))
     if timeout_s < etcd.MIN_ROUND_TRIPS * (options.round_trip_s + options.disk_s) - 1e-9:
         reason = f"etcd's tuning guide: ten round trips of {trip}, each with a disk write"
-        yield Objection("below etcd's guide", reason)
+        yield Objection("below etcd's guide", reason, "use faster links or disks")
     if heartbeat_s < max(etcd.MIN_HEARTBEAT_S, options.round_trip_s / 2):
         reason = f"the heartbeat: at least 10 ms, and half a round trip of {trip}"
-        yield Objection("below etcd's guide", reason, "try longer --timeouts or fewer --heartbeats")
+        yield Objection("below etcd's guide", reason, "try fewer --heartbeats")
     if options.loss and timeout_s - heartbeat_s < MARGIN * (etcd.MIN_RTO_S + options.round_trip_s):
         yield Objection("no margin", "TCP, which may wait 200 ms to retransmit a lost packet")
 
@@ -112,5 +111,5 @@ def choose_timeouts(options: TuneOptions) -> list[float]:
     # The two sides of the limit come first, and then whatever fills the widest gap
     chosen = {first, last, limit, max(first, limit - 1), *map(LADDER_S.index, default)}
     while len(chosen) < MIN_CANDIDATES:
-        chosen.add(max(range(first, last), key=lambda at: min(abs(at - it) for it in chosen)))
+        chosen.add(max(range(last, first, -1), key=lambda at: min(abs(at - it) for it in chosen)))
     return [LADDER_S[at] for at in sorted(chosen)]

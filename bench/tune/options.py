@@ -123,7 +123,7 @@ def parse_tune_options(given: Mapping[str, Any]) -> TuneOptions:
     run = _parse_run(given, is_etcd)
     measured = measured_network(run.get("latency", ""))
     interval = measured.interval_s if measured else None
-    if given["interval"]:
+    if given["interval"] is not None:
         if measured is None:
             raise BadInputError("--interval: it describes a file of probes; give one as --latency")
         interval = _parse_duration("interval", given["interval"])
@@ -132,24 +132,31 @@ def parse_tune_options(given: Mapping[str, Any]) -> TuneOptions:
         outages, loss = _split_losses(measured, interval)
         run.setdefault("loss", f"{loss:.3g}" if loss else "")
 
-    pauses = [ASSUMED_STALL] if given["pauses"] is None else _parse_pauses(given["pauses"])
+    target = parse_rate(given["target"])
+    pauses = [] if given["pauses"] is None else _parse_pauses(given["pauses"])
+    # Pauses that the target tolerates say nothing about the everyday stalls that limit a timeout
+    are_tolerated = 0 < MARGIN * sum(pause.per_hour for pause in pauses) <= target
+    is_stall_assumed = given["pauses"] is None or are_tolerated
+    if is_stall_assumed:
+        pauses.append(ASSUMED_STALL)
+    timeouts = () if given["timeouts"] is None else _parse_timeouts(given["timeouts"], is_etcd)
     disk = ASSUMED_DISK_S
-    if text := given["disk"]:
+    if (text := given["disk"]) is not None:
         disk = 0 if re.fullmatch(NOTHING, text) else _parse_duration("disk", text)
     typical_hop, round_trip = _measure_links(run.get("latency", ""), run["nodes"][0])
     return TuneOptions(
         run=run,
         is_etcd=is_etcd,
         events=(*pauses, *outages),
-        assumed_stall=ASSUMED_STALL if given["pauses"] is None else None,
+        assumed_stall=ASSUMED_STALL if is_stall_assumed else None,
         disk_s=disk,
         is_disk_assumed=given["disk"] is None,
         interval_s=interval,
         typical_hop_s=typical_hop,
         round_trip_s=round_trip,
         target=given["target"],
-        target_per_hour=parse_rate(given["target"]),
-        timeouts_s=_parse_timeouts(given["timeouts"], is_etcd) if given["timeouts"] else (),
+        target_per_hour=target,
+        timeouts_s=timeouts,
         heartbeats=parse_int(
             "heartbeats", given["heartbeats"], etcd.MIN_HEARTBEATS if is_etcd else 2
         ),

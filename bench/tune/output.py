@@ -11,6 +11,7 @@ from bench.trace.format_names_and_units import algorithm_label, format_time
 from bench.tune import etcd
 from bench.tune.estimates import STEADY, Candidate, Rate, Recommendation, seconds_to_confirm
 from bench.tune.experiment import Experiment
+from bench.tune.limits import check_input
 from bench.tune.options import HOURS_IN, TuneOptions
 from bench.tune.rare_events import Cause
 from bench.tune.units import HOUR_S, format_rate, format_setting, format_span
@@ -26,10 +27,11 @@ def list_answer(experiment: Experiment, found: Recommendation | None) -> list[st
         objection = experiment.judge(candidates[-1])
         assert objection is not None
         longest = format_setting(candidates[-1].timeout_s)
+        can_be_longer = options.timeouts_s and not any(check_input(options))
         return [
             f"No recommendation for at most {options.target}, among timeouts up to {longest}.",
             f"Ruled out by {objection.reason}.",
-            f"Next: {objection.remedy}.",
+            f"Next: {'leave out --timeouts' if can_be_longer else objection.remedy}.",
         ]
     best = found.candidate
     settings = (
@@ -46,7 +48,11 @@ def list_answer(experiment: Experiment, found: Recommendation | None) -> list[st
             second += f". etcd's defaults: {_describe_outcome(options, default)}"
             if objection := experiment.judge(default):
                 second += f" ({objection.verdict})"
-    return [first, f"{second}.", f"Limited by {name_limit(experiment, found)}."]
+    third = f"Limited by {name_limit(experiment, found)}"
+    if best.timeout_s < etcd.DEFAULT_TIMEOUT_S:
+        tolerated = format_setting(best.timeout_s - best.heartbeat_s)
+        third += f". Any stall or outage of {tolerated} that the input omits may depose the leader"
+    return [first, f"{second}.", f"{third}."]
 
 
 def _describe_outcome(options: TuneOptions, candidate: Candidate) -> str:
@@ -126,14 +132,15 @@ def list_assumptions(experiment: Experiment) -> list[str]:
     if options.assumed_stall:
         assumptions.append(
             "Each node is assumed to stall for 500 ms once an hour: etcd's own alert on slow "
-            "disks begins only there. --pauses replaces that"
+            "disks begins only there. --pauses replaces that, unless the target tolerates them"
         )
     else:
-        assumptions.append("No node stalls for longer than --pauses says, on its CPU or its disk")
+        assumptions.append("No node stalls on its CPU or its disk beyond what --pauses says")
     disk = f"A write to disk takes {format_setting(options.disk_s)}"
     if options.is_disk_assumed:
         disk += ", the limit in etcd's FAQ. --disk replaces that"
-    assumptions.append(disk)
+    if experiment.timing.writes:
+        assumptions.append(disk)
     if measured := options.measured:
         covered = f"{measured.probes:,} probes"
         if options.interval_s:

@@ -84,5 +84,6 @@ def _draw_points(axis: Axes, points: Sequence[Point], found: Recommendation | No
             xytext=(4, 5),
             textcoords="offset points",
             fontsize=8,
+            rotation=45,
             fontweight="bold" if is_recommended else "normal",
         )

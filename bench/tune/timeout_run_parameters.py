@@ -3,6 +3,7 @@
 from typing import Any
 
 from bench.engines.base.parse_run_options import read_algorithms
+from bench.engines.base.validate_grid import uses_stable_storage
 from bench.errors import BadInputError
 from bench.runs.engine_registry import load_algorithms
 from bench.trial.loader.resolve import parse_parameters
@@ -26,6 +27,7 @@ class Timing:
         (self.algorithm,) = read_algorithms(options.run["algorithms"])
         self.node_class = load_algorithms([self.algorithm])[self.algorithm]
         self.pulse = self.node_class.model.pulse
+        self.writes = uses_stable_storage(self.node_class)
         self.fixed = options.fixed
         self.parameter = self._find_timeout(options.vary)
         for assignment in self.fixed:

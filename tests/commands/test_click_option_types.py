@@ -69,6 +69,7 @@ VALUES = {
     "--timeouts": ("90ms", "20ms"),
     "--heartbeats": ("3", "4"),
     "--observe": ("90s", "20s"),
+    "--disk": ("90ms", "20ms"),
 }
 CHOICES = {("verify", "--engine"), ("try", "--as")}  # one of a few words
 PATHS = ("--out", "--against", "--baseline", "--junit", "--bench-json", "--markdown", "--profile", "--conformance")
@@ -126,9 +127,10 @@ OPTIONS = {
     if isinstance(option, click.Option) and not option.is_flag
     if (name, option.opts[-1]) != ("trace", "--for")  # which is always refused
     if (name, option.opts[-1]) != ("tune", "--detector")  # which has only one value
+    if (name, option.opts[-1]) != ("tune", "--interval")  # which needs a file
     if (name, option.opts[-1]) != ("tune", "--param")  # which is merged later, by the code of `run`
 }
-LISTS = ("--algorithms", "--nodes", "--faults", "--ids", "--initiators", "--dead", "--timeouts")
+LISTS = ("--algorithms", "--nodes", "--faults", "--ids", "--initiators", "--dead", "--timeouts", "--pauses")
 
 
 @pytest.fixture

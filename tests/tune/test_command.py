@@ -37,7 +37,8 @@ def tune(tmp_path, monkeypatch, capfd):
 
 @pytest.mark.costly
 def test_a_longer_timeout_trades_failover_time_for_fewer_spurious_elections(tune, tmp_path):
-    result = tune("--latency", "lognormal:5ms:0.8", "--loss", "0.02", "--timeouts", "30ms,500ms", "--observe", "20s")
+    network = ("--latency", "lognormal:5ms:0.8", "--loss", "0.02", "--pauses", "none", "--disk", "0")
+    result = tune(*network, "--timeouts", "30ms,500ms", "--observe", "20s")
     short, long = result["candidates"]
     assert short["spurious_per_hour_lower"] > 1000
     assert (long["spurious_elections"], long["heartbeat_s"]) == (0, 0.05)
@@ -46,17 +47,40 @@ def test_a_longer_timeout_trades_failover_time_for_fewer_spurious_elections(tune
     recommended = result["recommended"]
     assert (recommended["timeout_s"], recommended["confirmed"]) == (0.5, False)
     assert recommended["simulated_s_to_confirm"] == pytest.approx(3 * 86400, rel=0.01)
-    assert recommended["etcd_flags"] == "--heartbeat-interval=50 --election-timeout=500"
     # It is an ordinary run
     rows = read_rows(tmp_path / result["run"])
     assert sum(row.spurious_elections for row in rows if "observe" in row.fault) == short["spurious_elections"]
     assert "stored" not in bench("replay", result["run"], "0", cwd=tmp_path).stdout
 
 
-def test_a_pause_longer_than_the_timeout_unseats_the_leader(tune):
-    short, long = tune("--pauses", "300ms/5s", "--timeouts", "100ms,500ms", "--observe", "100s")["candidates"]
-    assert short["spurious_per_hour_lower"] < 3600 / 5 < short["spurious_per_hour_upper"] * 1.5
-    assert long["spurious_elections"] == 0
+def test_a_pause_that_no_simulation_would_meet_decides(tune):
+    result = tune("-a", "etcd", "--pauses", "2.7s/6h", "--timeouts", "3s,5s", "--observe", "1s")
+    default, _, long = result["candidates"]
+    assert default["causes"]["pauses"]["per_hour"] == pytest.approx(1 / 6)
+    assert long["spurious_per_hour"] == 0
+    flags, gain, limit = result["answer"]
+    assert flags == "Recommended: --heartbeat-interval=500 --election-timeout=5000 --pre-vote=true"
+    assert "defaults" in gain and "4/day" in gain and "pauses of 2.7 s" in limit
+
+
+def test_an_outage_of_a_file_counts_once_in_the_time_that_the_file_covers(tune, tmp_path):
+    (tmp_path / "ping.txt").write_text("2\n" * 1000 + "lost\n" * 40 + "2\n" * 760)
+    words = ("--latency", "ping.txt", "--timeouts", "1s", "--observe", "1s")
+    assert "--interval" in refusal("tune", *words, cwd=tmp_path)
+    # Without Pre-Vote, each of the three nodes deposes the leader when it comes back
+    for algorithm, nodes in (("etcd", 1), ("raft", 3)):
+        result = tune("-a", algorithm, *words, "--interval", "1s", "-o", algorithm)
+        assert 2 * nodes <= result["candidates"][0]["causes"]["outages"]["per_hour"] < 2 * nodes * 1.9
+        assert result["recommended"] is None and "outages of 40 s" in result["answer"][1]
+
+
+def test_a_resumed_run_gives_the_same_answer(tune, tmp_path):
+    whole = tune("--timeouts", "100ms,1s", "--observe", "100s", "--target", "60/hour", "--confirm", "-o", "run")
+    manifest, table = tmp_path / "run/manifest.json", tmp_path / "run/trials.csv"
+    manifest.write_text(json.dumps(json.loads(manifest.read_text()) | {"finished": False}))
+    table.write_text("".join(table.read_text().splitlines(True)[:15]))
+    assert refusal("tune", "--resume", "-o", "run", "-n", "5", cwd=tmp_path).startswith("--nodes: it differs")
+    assert tune("--resume", "-o", "run") == whole | {"run": str(tmp_path / "run")}
 
 
 def test_confirm_simulates_until_the_bound_meets_the_target(tune):
@@ -65,13 +89,13 @@ def test_confirm_simulates_until_the_bound_meets_the_target(tune):
     assert 540 <= result["recommended"]["observed_s"] < 800
 
 
-@pytest.mark.parametrize("algorithm", ["omega", "bully", "paxos", "own.py:Mine", "own.py:Fixed"])
+@pytest.mark.parametrize("algorithm", ["raft", "omega", "bully", "paxos", "own.py:Mine", "own.py:Fixed"])
 def test_failover_time_follows_the_timeout_of_any_algorithm(tune, tmp_path, algorithm):
     (tmp_path / "own.py").write_text(OWN)
-    result = tune("-a", algorithm, "--latency", "1ms", "--timeouts", "100ms,1s", "--observe", "1s")
+    result = tune("-a", algorithm, "--latency", "1ms", "--timeouts", "100ms,1s", "--observe", "1s", "--pauses", "none")
     for candidate in result["candidates"]:
         assert 0.5 < candidate["failover_p50_s"] / candidate["timeout_s"] < 2
-    assert result["recommended"]["etcd_flags"] is None, "only Raft has them"
+    assert result["recommended"]["etcd_flags"] is None, "only the model of etcd has them"
 
 
 def test_no_two_observations_share_a_seed(tune, tmp_path):
@@ -81,7 +105,7 @@ def test_no_two_observations_share_a_seed(tune, tmp_path):
 
 
 def test_longer_timeouts_are_added_if_none_meets_the_target(tune, monkeypatch):
-    monkeypatch.setattr("bench.tune.options.choose_timeouts", lambda *network: (0.1,))
+    monkeypatch.setattr("bench.tune.experiment.choose_timeouts", lambda options: [0.1])
     result = tune("--pauses", "300ms/2s", "--observe", "10s", "--target", "400/hour")
     assert result["candidates"][0]["timeout_s"] == 0.1
     assert result["recommended"]["timeout_s"] > 0.1
@@ -89,8 +113,10 @@ def test_longer_timeouts_are_added_if_none_meets_the_target(tune, monkeypatch):
 
 @pytest.mark.costly
 def test_the_text_gives_bounds_flags_assumptions_and_a_plot(tmp_path):
-    text = bench("tune", "-t", "5", "--timeouts", "100ms,200ms", "--observe", "1s", "-o", "run", cwd=tmp_path).stdout
-    for words in ("none seen: under", "--election-timeout=100", "Not confirmed", "3 days", "independent"):
+    words = ("-a", "etcd", "-t", "5", "--timeouts", "200ms", "--observe", "1s", "-o", "run")
+    text = bench("tune", *words, cwd=tmp_path).stdout
+    assert text.startswith("Keep etcd's default")
+    for words in ("none seen (<", "misses the target", "Not confirmed", "3 days", "assumed to stall"):
         assert words in text
     assert (tmp_path / "run/figures/timeout_tradeoff.png").exists()
     assert "by_parameter" in (tmp_path / "run/report.html").read_text()
@@ -100,7 +126,11 @@ def test_the_text_gives_bounds_flags_assumptions_and_a_plot(tmp_path):
     "words",
     [
         "-a raft,bully",
-        "-a etcd",
+        "-a zookeeper",
+        "--interval 1s",
+        "--disk fast",
+        "--timeouts 60s -a etcd",
+        "--heartbeats 4 -a etcd",
         "-n 2",
         "--target 0/day",
         "--pauses 200ms",

@@ -7,27 +7,18 @@ import pytest
 from scipy import stats
 
 from bench._support.stats import poisson_interval, quantile_with_interval, rate_per_hour
-from bench.tune.estimates import Candidate, recommend, seconds_to_confirm
-from bench.tune.options import Pauses, choose_timeouts, parse_rate
-from bench.tune.output import etcd_flags
+from bench.tune.estimates import check_simulated, estimate, recommend, seconds_to_confirm
+from bench.tune.options import parse_rate
+from tests.helpers.fake_runs import make_trial
 
 
-def candidate(timeout, events, hours=1.0, failover=1.0, heartbeats=10):
-    rate, lower, upper = rate_per_hour([events], [hours * 3600])
-    return Candidate(
-        timeout_s=timeout,
-        heartbeat_s=timeout / heartbeats,
-        crashes=1,
-        failover_p50_s=failover,
-        failover_p50_interval_s=(0, inf),
-        failover_p99_s=failover,
-        failover_p99_interval_s=(0, inf),
-        observed_s=hours * 3600,
-        spurious_elections=events,
-        spurious_per_hour=rate,
-        spurious_per_hour_lower=lower,
-        spurious_per_hour_upper=upper,
-    )
+def candidate(timeout, events, hours=1.0, failover=1.0):
+    steady = make_trial(1, observed_s=hours * 3600, availability=1.0, spurious_elections=events)
+    return estimate(timeout, timeout / 10, [make_trial(0, failover_s=failover)], [steady])
+
+
+def choose(candidates, target):
+    return recommend(candidates, [check_simulated(one, target) for one in candidates], target)
 
 
 @pytest.mark.parametrize("count", [0.4, 1, 7, 300, 50_000])
@@ -75,25 +66,9 @@ def test_none_seen_is_a_bound_and_three_days_confirm_one_a_day():
     ],
 )
 def test_the_shortest_timeout_that_meets_the_target_is_recommended(events, target, expected):
-    found = recommend([candidate(2**k, count) for k, count in enumerate(events)], target)
+    found = choose([candidate(2**k, count) for k, count in enumerate(events)], target)
     assert (found and (found.candidate.timeout_s, found.confirmed)) == expected
 
 
 def test_a_timeout_without_a_failover_is_not_recommended():
-    assert recommend([candidate(1, 0, failover=inf)], 100) is None
-
-
-def test_etcd_gets_only_flags_that_it_accepts():
-    assert etcd_flags(candidate(0.3, 0)) == "--heartbeat-interval=30 --election-timeout=300"
-    assert etcd_flags(candidate(0.3, 0, heartbeats=2)) is None
-    assert etcd_flags(candidate(0.015, 0)) is None
-
-
-@pytest.mark.parametrize(
-    ("latency", "pauses", "reaches"),
-    [("", None, 0.1), ("lognormal:5ms:0.8", None, 0.18), ("five-regions", None, 1), ("", Pauses(2, 60), 4)],
-)
-def test_eight_timeouts_span_the_network(latency, pauses, reaches):
-    timeouts = choose_timeouts(latency, 5, pauses)
-    assert len(set(timeouts)) == 8
-    assert timeouts[-1] >= reaches
+    assert choose([candidate(1, 0, failover=inf)], 100) is None

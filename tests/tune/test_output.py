@@ -1,4 +1,4 @@
-"""From rows to the estimates, the table and etcd's flags."""
+"""From rows to the estimates."""
 
 from math import inf
 
@@ -6,7 +6,6 @@ import pytest
 
 from bench.tune.estimates import estimate
 from bench.tune.options import parse_rate
-from bench.tune.output import COLUMNS, etcd_flags, format_row
 from tests.helpers.fake_runs import make_trial
 
 CRASHES = [make_trial(number, failover_s=(number + 1) / 100) for number in range(100)]
@@ -26,16 +25,6 @@ def test_a_crash_without_a_new_leader_counts_as_an_endless_failover() -> None:
 def test_time_without_any_leader_is_no_observation() -> None:
     leaderless = make_trial(1, observed_s=3600.0, availability=0.0, spurious_elections=0)
     assert estimate(1, 0.1, CRASHES, [QUIET_HOUR, leaderless]).observed_s == 3600
-
-
-def test_the_table_shows_none_seen_as_an_upper_bound() -> None:
-    cells = dict(zip(COLUMNS, format_row(estimate(1, 0.1, CRASHES, [QUIET_HOUR])), strict=True))
-    assert cells["spurious elections an hour"] == "none seen: under 3"
-
-
-def test_etcd_gets_no_timeout_above_its_maximum() -> None:
-    assert etcd_flags(estimate(50, 5, CRASHES, [QUIET_HOUR])) == "--heartbeat-interval=5000 --election-timeout=50000"
-    assert etcd_flags(estimate(60, 6, CRASHES, [QUIET_HOUR])) is None
 
 
 @pytest.mark.parametrize(("text", "per_hour"), [("1/minute", 60), ("3/h", 3), ("24/day", 1), ("168/week", 1)])

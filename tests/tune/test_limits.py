@@ -1,0 +1,45 @@
+"""The timeouts that the input of `tune` rules out."""
+
+from random import Random
+
+import pytest
+
+from bench.cli import tune
+from bench.tune.limits import choose_timeouts, find_objection
+from bench.tune.options import parse_tune_options
+from bench.tune.rare_events import Outage, find_outages
+
+
+@pytest.mark.parametrize(
+    ("words", "shortest", "limit"),
+    [
+        ("-a etcd --latency one-region", 1, "assumed stall"),
+        ("-a etcd --pauses 10s/week", 1, "assumed stall"),
+        ("-a etcd --latency five-regions", 3, "ten round trips of 243.5 ms"),
+        ("-a etcd --pauses 20ms/1min,2.7s/6h,30s/month", 5, "pauses of 2.7 s"),
+        ("-a etcd --pauses none --disk 40ms", 0.5, "disk write"),
+        ("-a etcd --pauses none --loss 1%", 0.5, "retransmit"),
+        ("-a etcd --pauses none --latency outage --interval 100ms", 2, "TCP's backoff"),
+        ("-a raft --pauses none --latency outage --interval 100ms", 1.5, "outages of 700 ms"),
+        ("-a raft --loss 30%", 30, "10 heartbeats in a row"),
+        ("-a etcd --loss 30%", None, "loss above 5%"),
+        ("-a etcd --latency short", None, "only 20 probes"),
+    ],
+)
+def test_the_candidates_lie_on_both_sides_of_the_limit(tmp_path, monkeypatch, words, shortest, limit):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "outage").write_text("2\n" * 500 + "lost\n" * 7)
+    (tmp_path / "short").write_text("2\n" * 20)
+    options = parse_tune_options(tune.make_context("tune", words.split()).params)
+    objections = {it: find_objection(options, it, options.heartbeat_s(it)) for it in choose_timeouts(options)}
+    assert len(objections) == 8
+    assert next((it for it, objection in objections.items() if not objection), None) == shortest
+    assert limit in [objection for objection in objections.values() if objection][-1].reason
+
+
+@pytest.mark.parametrize("loss", [0.001, 0.04, 0.2])
+def test_independent_losses_are_no_outages_but_a_burst_and_a_spike_are(loss):
+    rng = Random(1)
+    probes = [None if rng.random() < loss else 10.0 for _ in range(20_000)]
+    assert find_outages(probes) == []
+    assert find_outages([*[None] * 12, 10, 910, 810, 10, *probes]) == [Outage(12, 0), Outage(0, 0.9)]
