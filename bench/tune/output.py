@@ -52,6 +52,9 @@ def list_answer(experiment: Experiment, found: Recommendation | None) -> list[st
     if best.timeout_s < etcd.DEFAULT_TIMEOUT_S:
         tolerated = format_setting(best.timeout_s - best.heartbeat_s)
         third += f". Any stall or outage of {tolerated} that the input omits may depose the leader"
+    elif options.loss and options.interval_s and 2 * options.interval_s > best.timeout_s:
+        hidden = format_setting(round(2 * options.interval_s, 1))
+        third += f". Each lost probe may hide an outage of up to {hidden}: repeat with ping -i 0.2"
     return [first, f"{second}.", f"{third}."]
 
 
@@ -61,7 +64,7 @@ def _describe_outcome(options: TuneOptions, candidate: Candidate) -> str:
     elections = "none seen"
     if candidate.spurious_per_hour:
         elections = options.format_rate(candidate.spurious_per_hour)
-    return f"failover {_format_failover(candidate.failover_p50_s)}, spurious elections {elections}"
+    return f"failover {_format_failover(candidate.failover_p50_s)}, spurious elections: {elections}"
 
 
 def name_limit(experiment: Experiment, found: Recommendation) -> str:

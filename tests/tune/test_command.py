@@ -60,7 +60,9 @@ def test_a_pause_that_no_simulation_would_meet_decides(tune):
     assert long["spurious_per_hour"] == 0
     flags, gain, limit = result["answer"]
     assert flags == "Recommended: --heartbeat-interval=500 --election-timeout=5000 --pre-vote=true"
-    assert "defaults" in gain and "4/day" in gain and "pauses of 2.7 s" in limit
+    assert "defaults" in gain
+    assert "4/day" in gain
+    assert "pauses of 2.7 s" in limit
 
 
 def test_an_outage_of_a_file_counts_once_in_the_time_that_the_file_covers(tune, tmp_path):
@@ -71,7 +73,8 @@ def test_an_outage_of_a_file_counts_once_in_the_time_that_the_file_covers(tune, 
     for algorithm, nodes in (("etcd", 1), ("raft", 3)):
         result = tune("-a", algorithm, *words, "--interval", "1s", "-o", algorithm)
         assert 2 * nodes <= result["candidates"][0]["causes"]["outages"]["per_hour"] < 2 * nodes * 1.9
-        assert result["recommended"] is None and "outages of 40 s" in result["answer"][1]
+        assert result["recommended"] is None
+        assert "outages of 40 s" in result["answer"][1]
 
 
 def test_a_resumed_run_gives_the_same_answer(tune, tmp_path):

@@ -24,6 +24,7 @@ MS_IN = {
 LOST_WORDS = ("", "-", "*", "lost", "timeout", "nan", "na", "n/a", "#n/a", "null")
 NUMBER = re.compile(rf"(\d+[.,]?\d*(?:e[-+]?\d\d?)?|\.\d+) ?({'|'.join(MS_IN)})?", re.IGNORECASE)
 COMMENT = re.compile(r"#(?![A-Z/0]+[!?]|N/A).*")  # not an error of a spreadsheet, such as #REF!
+NO_UNIT = re.compile(r"(-|\bto |\bfrom )us\b|\bus-|'s\b", re.IGNORECASE)  # as in us-east
 TRIP_TITLE = re.compile("rtt|round|latency|delay|ping", re.IGNORECASE)
 EXPECTED = "write one round trip in ms per line, or `lost`, or save the output of ping"
 
@@ -84,7 +85,7 @@ def is_counter(cells: list[str]) -> bool:
 
 def find_unit(title: str) -> float | None:
     """Return the ms in the unit that a title names, such as `rtt_seconds`, or None."""
-    for word in reversed(re.findall(r"[A-Z]?[a-zµμ]+|[A-Z]+", title)):
+    for word in reversed(re.findall(r"[A-Z]?[a-zµμ]+|[A-Z]+", NO_UNIT.sub("", title))):
         for pattern, factor in MS_IN.items():
             if re.fullmatch(pattern, word.lower()):
                 return factor
@@ -127,7 +128,7 @@ def read_square(rows: list[Row], titles: list[str], is_labelled: bool, unit: flo
 def read_column(rows: list[Row], titles: list[str], unit: float) -> RoundTrips:
     """Read the one column that holds round trips."""
     columns = [list(it) for it in zip_longest(*(cells for _, cells in rows), fillvalue="")]
-    titles = titles + [""] * len(columns)
+    titles = [",".join(titles)] if len(columns) == 1 else titles + [""] * len(columns)
     chosen = choose_column(columns, titles)
     named = find_unit(titles[chosen])
     if named is None and (unknown := re.search(r"[(\[](.+)[)\]]", titles[chosen])):

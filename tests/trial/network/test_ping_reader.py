@@ -39,6 +39,8 @@ FORMS = {
     "fping": lines("db2 : [{k}], 64 bytes, {t} ms (20.0 avg, 0% loss)", "db2 : [{k}], timed out (20.0 avg, 2% loss)"),
     "column": lines("{t} ms  # a note", "lost"),
     "seconds": "rtt_seconds\n" + lines("0.0{t}", "#N/A"),
+    "unit after a comma": "rtt, s\n" + lines("0.0{t}", "lost"),
+    "region": "ping to us-east\n" + lines("{t}", "lost"),
     "quoted": '"Latency (us)"\n' + lines('"{t}000"', '""'),
     "decimal comma": lines("{t},0", "lost"),
     "second column": lines("{k},{t}", "{k},"),
