@@ -1,5 +1,6 @@
 """Summarise a run for the terminal, by the same rules as the HTML report."""
 
+from itertools import accumulate, pairwise
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -272,8 +273,10 @@ def _format_score(key: str, cell: Cell, score: Score) -> Text:
     text = cell.text
     parts = list_parts(score.failover)
     if key == "failover" and parts and not cell.tone:
-        terms = [round(1e3 * part) for part in parts]
-        text = f"{sum(terms)} = {'+'.join(map(str, terms))}"
+        # Rounding the ends of the parts keeps their sum the same as on the page
+        ends = [round(1e3 * end) for end in accumulate(parts, initial=0.0)]
+        terms = [str(end - begin) for begin, end in pairwise(ends)]
+        text = f"{ends[-1]} = {'+'.join(terms)}"
     return Text(text, TONES.get(cell.tone, ""))
 
 
