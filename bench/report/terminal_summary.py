@@ -61,7 +61,7 @@ SUMMARY_HEADERS = (
     "Latency,\nms",
     "95 %",
     "No\nleader,\nms",
-    "Split\nbrain,\nms",
+    "Two\nleaders,\nms",
     "Elected",
 )
 SCORECARD_HEADS = {
@@ -224,8 +224,13 @@ def _list_notes(results: Results) -> list[str]:
 
 
 def _list_warnings(results: Results) -> list[str]:
-    """List the lines about a busy machine and about cells that were left out."""
+    """List the lines about failed trials, a busy machine and cells that were left out."""
     lines = []
+    valid = results.textbook.trials[~results.textbook.trials["invalid"]]
+    if failed := (~valid["elected"]).sum():
+        lines.append(
+            f"[bold red]{failed:,} of {len(valid):,} trials did not end with one leader.[/]"
+        )
     if busy := format_busy_machine(results):
         lines.append(f"[bold red]{busy}[/]")
     if excluded := len(list_exclusions(results)):
@@ -242,7 +247,7 @@ def _scorecard_table(results: Results, card: Scorecard) -> Table:
     """
     book = results.textbook.primary
     table = Table(box=rich.box.SIMPLE_HEAD, padding=0, show_edge=False, caption_justify="left")
-    table.min_width = 78  # the sentences wrap at the same width
+    table.min_width = 72  # the sentences wrap at the same width
     table.title = escape(" ".join(list_headlines(book, card))) + "\n"
     table.title_style = "bold"
     table.title_justify = "left"
@@ -255,16 +260,16 @@ def _scorecard_table(results: Results, card: Scorecard) -> Table:
     table.caption_style = "none"
 
     columns = [column for column in list_columns(book, card) if column.key != "needs"]
-    table.add_column(f"{card.n} nodes", overflow="fold", min_width=15)
+    labels = [f"  {it.variant.settings}" if it.is_aside else it.variant.label for it in card.scores]
+    table.add_column(f"{card.n} nodes", overflow="fold", no_wrap=max(map(len, labels)) <= 15)
     for column in columns:
         is_text = column.key in ("growth", "failover", "partition")
         head = SCORECARD_HEADS.get(column.key, column.head)
         justify: JustifyMethod = "left" if is_text else "right"
         table.add_column(head, justify=justify, no_wrap=column.key != "partition")
     for place, score in enumerate(card.scores):
-        label = f"  {score.variant.settings}" if score.is_aside else score.variant.label
         cells = [_format_score(column.key, column.cells[place], score) for column in columns]
-        table.add_row(Text(label), *cells)
+        table.add_row(Text(labels[place]), *cells)
     return table
 
 

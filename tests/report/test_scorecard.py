@@ -9,6 +9,7 @@ from bench.report.data.load import load_results
 from bench.report.data.scorecard import default_scorecard, list_scorecards
 from bench.report.html_report import build_report
 from bench.report.narrative.findings import describe_fastest
+from bench.report.narrative.leaderless_time_panels import list_panels
 from bench.report.narrative.scorecard_table import list_columns, list_parts
 from bench.report.narrative.trade_off import describe_failover, list_conditions, list_headlines
 from tests import ROOT
@@ -109,6 +110,14 @@ def test_a_partition_passes_only_with_evidence(tmp_path, name, changes, text):
     assert any("avoids split brain" in sentence for sentence in shown.headlines) == text.startswith("✓")
 
 
+def test_split_brain_in_some_trials_says_in_how_many(tmp_path):
+    trials = [*isolations("bully")[:2], *isolations("bully", overlap_s=0.0, failover_s=1.0)[:3]]
+    results = results_of(tmp_path / "r", trials)
+    assert Shown(results).columns["partition"] == ["✗ split brain in 2 of 5 trials"]
+    (panel,) = list_panels(results.textbook)
+    assert panel.rows[0].flaw == "3 of 5 trials: no successor before the partition healed"
+
+
 def test_only_means_that_all_others_were_seen_to_fail(tmp_path):
     tested = [isolations("bully"), isolations("raft")]
     untested = isolations("ring", overlap_s=0.0, failover_s=None)
@@ -119,6 +128,11 @@ def test_only_means_that_all_others_were_seen_to_fail(tmp_path):
 def simulate(folder, **options):
     usual = {"engine": "simulate", "delta": "50ms", "latency": "uniform:0.1ms:1ms", "nodes": 8, "trials": 5}
     return api.run(**usual | options, out=folder)
+
+
+def test_the_share_of_detection_names_those_that_detect(tmp_path):
+    card = Shown(simulate(tmp_path / "r", algorithms="bully,raft", faults="leader-crash")).card
+    assert describe_failover(card).startswith("Raft spends 9")
 
 
 def test_unequal_heartbeats_are_printed_and_not_compared(tmp_path):

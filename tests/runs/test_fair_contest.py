@@ -88,6 +88,12 @@ def test_leaderless_time_does_not_stand_in_for_a_failover(run):
     assert trials["failover_time_s"].isna().all()
 
 
+def test_later_elections_under_loss_do_not_lengthen_a_failover(run):
+    trials = run(algorithms="bully", nodes=16, faults="leader-crash+loss:0.05")
+    assert (trials["leaderless_s"] > trials["failover_s"]).any()
+    assert trials["failover_time_s"].equals(trials["failover_s"])
+
+
 def test_crashes_are_spread_evenly_over_the_heartbeat_period(run):
     phases = [even_phase(rep) for rep in range(15)]
     assert sorted(phases) == [k / 16 for k in range(1, 16)]

@@ -6,6 +6,7 @@ fault says how. All code that works on rows thus treats `leader-crash · dead 0`
 as two faults.
 """
 
+import math
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any, TypeVar
@@ -24,7 +25,9 @@ from bench.trace.format_names_and_units import (
     algorithm_label,
     fault_label,
     fault_title,
+    split_duration,
 )
+from bench.trial.network.latency import seconds
 from bench.trial.network.topology import GRAPHS
 
 CELL_COLUMNS = ["algorithm", "parameters", "n", "fault"]
@@ -270,3 +273,9 @@ def needs_quorum(name: str) -> bool:
         return issubclass(ALGORITHMS[name], Replica)
     adapter = services.get_adapter(name)
     return adapter is not None and adapter.needs_quorum
+
+
+def partition_length(fault: str) -> float:
+    """Return the seconds after which a network partition heals; infinite for any other fault."""
+    kind, length = split_duration(fault)
+    return seconds(length) if length and kind.startswith(("partition:", "cut:")) else math.inf

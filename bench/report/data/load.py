@@ -140,7 +140,10 @@ def _failover_times(trials: pd.DataFrame) -> "pd.Series[float]":
     lost_leader |= trials["fault"] == "leader-crash"
     is_older = trials["observed_s"].isna() & lost_leader
     has_failover = trials["failover_s"].notna() | is_older | trials["real"]
-    return trials[["leaderless_s", "failover_s"]].max(axis="columns").where(has_failover)
+    longer = trials[["leaderless_s", "failover_s"]].max(axis="columns").where(has_failover)
+    # After a single fault, any further time without a leader has another cause, such as loss
+    is_single = trials["fault_log"].str.count(r": (?:crash|pause|cut) [^;]*\(leader\)") == 1
+    return trials["failover_s"].where(is_single & ~trials["real"]).fillna(longer)
 
 
 def _mark_cpu_bound(trials: pd.DataFrame, manifest: Mapping[str, Any]) -> "pd.Series[bool]":

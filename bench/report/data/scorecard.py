@@ -11,19 +11,25 @@ from typing import Any, NamedTuple
 import pandas as pd
 
 from algorithms import ALGORITHMS
-from bench.report.data.grouping import ElectionKind, Variant, needs_quorum, pick, read_cells
+from bench.report.data.grouping import (
+    ElectionKind,
+    Variant,
+    needs_quorum,
+    partition_length,
+    pick,
+    read_cells,
+)
 from bench.report.data.growth import describe_growth
 from bench.report.data.results import Results
 from bench.trace.format_names_and_units import MIN_DISPLAYED_TIME_S, link_delay, split_duration
 from bench.trial.loader.labels import MAJORITY, list_needs
-from bench.trial.network.latency import seconds
 
 LEADER_ISOLATED = "partition:leader-alone"
 UNTIL_HEALED = 0.95  # a split brain that lasts to this fraction of a partition ends only with it
 
 
 class Failover(NamedTuple):
-    """The median trial after a leader crash. Its parts are NaN if the run lacks them."""
+    """The median failover after a leader crash. Its parts are NaN if the run lacks them."""
 
     total: float
     detection: float
@@ -50,6 +56,7 @@ class Partition(NamedTuple):
 
     outcome: Isolation
     overlap: float = math.nan  # the median time with two leaders; infinite if until it heals
+    rarely: str = ""  # in how many of the trials there was split brain, unless in all
 
 
 class Score(NamedTuple):
@@ -166,16 +173,15 @@ def _find_needs(results: Results, variant: Variant) -> list[str] | None:
 def _split_failover(trials: pd.DataFrame) -> Failover | None:
     """Split the median failover time into its parts; None if no trial has one.
 
-    The parts are those of the median trial, because the medians of parts do not add up.
+    Medians need not add up, so the time for messages is what the other two leave.
     """
     timed = trials[trials["finished"]].dropna(subset="failover_time_s")
     if timed.empty:
         return None
-    ordered = timed.sort_values("failover_time_s")
-    middle = ordered.iloc[(len(ordered) - 1) // 2 : len(ordered) // 2 + 1]
-    total = middle["failover_time_s"].mean()
-    detection = middle["detect_s"].mean()
-    timeouts = middle["waited_s"].where(middle["waits"], 0.0).mean(skipna=False)
+    total = timed["failover_time_s"].median()
+    detection = timed["detect_s"].median()
+    timeouts = timed["waited_s"].where(timed["waits"], 0.0).median(skipna=False)
+    timeouts = min(timeouts, max(total - detection, 0.0))
     return Failover(
         total=total,
         detection=detection,
@@ -196,18 +202,19 @@ def _judge_partition(
         return None
     if not trials["elected"].all():
         return Partition(Isolation.NO_AGREEMENT)
-    _, duration = split_duration(results.election(trials["fault"].iloc[0]).fault)
-    healed = seconds(duration) if duration else math.inf
+    healed = partition_length(results.election(trials["fault"].iloc[0]).fault)
     two = trials[trials["overlap_anywhere"] >= MIN_DISPLAYED_TIME_S]
     if two.empty:
         is_replaced = (trials["failover_s"] < healed).all()
         return Partition(Isolation.STEPS_DOWN if is_replaced else Isolation.NOT_TESTED)
 
     overlap = two["overlap_anywhere"].median()
-    if (two["failover_s"] + two["overlap_anywhere"] >= UNTIL_HEALED * healed).all():
+    lasts = two["failover_s"] + two["overlap_anywhere"] >= UNTIL_HEALED * healed
+    if (lasts & (two["failover_s"] < healed)).all():
         overlap = math.inf
     if trials["violations"].any() or MAJORITY not in needs:
-        return Partition(Isolation.SPLIT_BRAIN, overlap)
+        rarely = f"{len(two)} of {len(trials)}" if len(two) < len(trials) else ""
+        return Partition(Isolation.SPLIT_BRAIN, overlap, rarely)
     if needs_quorum(variant.algorithm):
         return Partition(Isolation.STALE_LEADER, overlap)
     return Partition(Isolation.DECLARED_STALE, overlap)

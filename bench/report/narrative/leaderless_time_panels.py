@@ -5,7 +5,7 @@ from typing import Any, NamedTuple
 import numpy as np
 import pandas as pd
 
-from bench.report.data.grouping import has_heartbeats, needs_quorum, read_cells
+from bench.report.data.grouping import has_heartbeats, needs_quorum, partition_length, read_cells
 from bench.report.data.results import Results, outages_by_fault, outcomes_by_fault
 from bench.trace.format_names_and_units import (
     FAILS,
@@ -146,6 +146,7 @@ def _make_panel(
     is_hit = trials["fault"] == fault
     n = int(trials.loc[is_hit, "n"].iloc[0])
     affected = part.election(fault).fault
+    late = trials.loc[is_hit & (trials["failover_s"] >= partition_length(affected)), "algorithm"]
     rows = []
     for (_, name), cell in read_cells(ends).items():
         nobody = cell["leaderless"]
@@ -156,7 +157,7 @@ def _make_panel(
             before = ""
         variant = part.variant(name)
         idle = two >= MIN_DISPLAYED_TIME_S and _is_stale_leader(variant.algorithm, affected)
-        flaws = _format_failures(cell)
+        flaws = _format_failures(cell, int((late == name).sum()))
         rows.append(OutageRow(name, variant.label, nobody, two, now, flaws, before, idle))
 
     def worst_first(row: OutageRow) -> tuple[bool, float]:
@@ -185,8 +186,11 @@ def _is_stale_leader(algorithm: str, fault: str) -> bool:
     return kind == "partition:leader-alone" and needs_quorum(algorithm)
 
 
-def _format_failures(cell: dict[Any, Any]) -> str:
-    """Format how many trials failed and how, or return an empty string if none did."""
+def _format_failures(cell: dict[Any, Any], late: int) -> str:
+    """Format how many trials failed and how, or return an empty string if none did.
+
+    In `late` of them, a partition healed before there was a successor.
+    """
     valid = cell["valid"]
     parts = []
     two_led = cell["two_led"]
@@ -195,4 +199,6 @@ def _format_failures(cell: dict[Any, Any]) -> str:
     failed = valid - cell["elected"]
     if failed:
         parts.append(f"{failed:,} of {valid:,} trials: did not end with one leader")
+    if late:
+        parts.append(f"{late:,} of {valid:,} trials: no successor before the partition healed")
     return "; ".join(parts)

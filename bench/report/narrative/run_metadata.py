@@ -188,7 +188,9 @@ def format_delta(trials: pd.DataFrame) -> str | None:
 
 
 def format_heartbeats(results: Results) -> str:
-    """Give the range of the heartbeat periods and shortest timeouts; an empty string if none."""
+    """Give the range of the heartbeat periods and shortest timeouts, if all trials have them."""
+    if results.trials["heartbeat_s"].isna().any():
+        return ""
     parts = []
     for column, words in (("heartbeat_s", "heartbeat period"), ("timeout_s", "shortest timeout")):
         times = 1e3 * results.trials[column].dropna()

@@ -126,6 +126,8 @@ def _format_partition(score: Score) -> Cell:
 
 
 def _format_overlap(partition: Partition) -> str:
+    if partition.rarely:
+        return f"in {partition.rarely} trials"
     if math.isinf(partition.overlap):
         return "until healed"
     return f"for {format_time(partition.overlap)}"

@@ -129,12 +129,15 @@ def _describe_partition(card: Scorecard) -> Iterator[str]:
 
 def describe_failover(card: Scorecard) -> str | None:
     """Say how much of the failover time is detection, if heartbeats detect the crash."""
-    failovers = [it.failover for it in card.scores if it.failover and it.failover.is_detected]
+    detected = [it for it in card.scores if it.failover and it.failover.is_detected]
+    failovers = [it.failover for it in detected if it.failover]
     percent = [100 * it.detection / it.total for it in failovers if it.detection < it.total]
     if not percent:
         return None
     # Rounded down, because the election takes some time, too
     fraction = f"{format_range(percent, lambda value: str(math.floor(value)))}%"
+    if len(detected) < sum(it.failover is not None for it in card.scores):
+        return f"{_say(detected, 'spends', 'spend')} {fraction} of the failover time on detection."
     if min(percent) > 50:
         return f"The heartbeat timeout decides the failover time: detection takes {fraction} of it."
     return f"Detection takes {fraction} of the failover time."
@@ -148,6 +151,8 @@ def list_conditions(results: Results, card: Scorecard) -> list[str]:
     shown = [card.election.name, card.crash.name if card.crash else ""]
     trials = pick(results.trials, n=card.n)
     notes = [*_describe_heartbeats(card)]
+    if set(pick(trials, fault=card.election.name)["starts"]) == {"all"}:
+        notes.insert(0, "All nodes start the first election at once.")
     if delta := format_delta(trials[trials["fault"].isin(shown)]):
         notes.append(f"Timeouts are multiples of {delta}, the assumed bound on a message's delay.")
     if not results.simulated and any(it.failover and it.failover.is_detected for it in card.scores):
@@ -179,7 +184,7 @@ def _format_detection(score: Score) -> str:
     every = f"by heartbeats every {1e3 * failover.heartbeat:.4g} ms"
     if math.isnan(failover.timeout):
         return f"{every}, with a timeout of its own"
-    return f"{every}, with a shortest timeout of {1e3 * failover.timeout:.4g} ms"
+    return f"{every}, with a shortest timeout of {1e3 * failover.timeout:.4g} ms since the last"
 
 
 def _describe_costs(card: Scorecard) -> Iterator[str]:
@@ -191,6 +196,10 @@ def _describe_costs(card: Scorecard) -> Iterator[str]:
     if 0 < len(waiting) < len(scores):
         includes = "first waits for a timeout, so its", "first wait for a timeout, so their"
         yield f"{_say(waiting, *includes)} times are not ranked."
+    if agreed := [score for score in scores if score.election["latency"] == 0 and card.n > 1]:
+        yield f"{_say(agreed, 'needs', 'need')} no first election: the nodes agree from the start."
+    if any(score.variant.name == "bully [suspects=skip]" for score in card.scores):
+        yield "With suspects=skip, Bully does not wait for the crashed leader to answer."
     if any(score.election["cpu_bound"] for score in scores):
         yield "Latencies with * are CPU-bound: all nodes share this machine's cores."
 
@@ -199,7 +208,7 @@ def describe_announcement(card: Scorecard) -> str | None:
     """Say that Bully's single message delay is no election, if the scorecard shows it."""
     for score in card.scores:
         if score.variant.algorithm == "bully" and score.election.get("message_delays") == 1:
-            return "Bully's first election is only an announcement by a node that knows all ids."
+            return "Bully's winner knows all ids, so its single delay is only an announcement."
     return None
 
 

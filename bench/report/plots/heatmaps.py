@@ -10,7 +10,7 @@ from matplotlib.axes import Axes
 from matplotlib.colors import LinearSegmentedColormap
 from matplotlib.figure import Figure
 
-from bench.report.data.grouping import read_cells
+from bench.report.data.grouping import partition_length, read_cells
 from bench.report.data.results import Results
 from bench.report.data.skipped_cells import exclusion_reason
 from bench.report.narrative.run_metadata import format_heartbeats
@@ -31,9 +31,7 @@ from bench.trace.format_names_and_units import (
     format_count,
     format_ms,
     pattern_name,
-    split_duration,
 )
-from bench.trial.network.latency import seconds
 
 HEAT = LinearSegmentedColormap.from_list("heat", ["#F1F5F9", "#9CC3DF", "#2F6DA3", "#12304F"])
 # Not pure black and white, which the page would replace with the colours of its theme
@@ -51,11 +49,12 @@ FAILOVER_CAPTION = (
     "When the winner of the first election crashes, Bully's own timeout of 2δ notices that before "
     "any heartbeat. An algorithm that needs all nodes must wait until the detector has suspected "
     "those behind a partition, one after the other. Only algorithms for lossy links promise to "
-    "survive loss."
+    "survive loss. With more nodes, the first of Raft's random timeouts comes sooner."
 )
 MESSAGES_CAPTION = (
-    "All messages of the elections that follow the fault. Heartbeats are not counted. An empty row "
-    "says why the algorithm was left out."
+    "All messages of the elections that follow the fault. Heartbeats are not counted. Loss can "
+    "lower a count, because nobody forwards a lost message. An empty cell was not run, and an "
+    "empty row says why."
 )
 
 
@@ -171,10 +170,8 @@ def _plot_heat_maps(results: Results, title: str, measure: HeatMeasure) -> Figur
 def _mark_healed(results: Results, measure: HeatMeasure) -> "pd.Series[bool]":
     """Mark the cells whose failover time is only the length of their partition, and a bit more."""
     lengths = dict.fromkeys(results.faults, math.inf)
-    for name in results.faults:
-        fault, length = split_duration(results.election(name).fault)
-        if measure is FAILOVER and length and fault.startswith(("partition:", "cut:")):
-            lengths[name] = seconds(length)
+    if measure is FAILOVER:
+        lengths = {name: partition_length(results.election(name).fault) for name in lengths}
     faults = results.summary.index.get_level_values("fault")
     return results.summary["failover_time"] >= faults.map(lengths)
 
@@ -185,9 +182,8 @@ def _list_marks(results: Results, measure: HeatMeasure) -> list[str]:
     averaged = cells[~cells["fails"]]
     marks = []
     if (cells["overlap"] >= MIN_DISPLAYED_TIME_S).any():
-        marks.append(
-            "† two leaders: split brain, or a stale leader if the algorithm needs a quorum"
-        )
+        two = f"† two leaders for at least {format_ms(MIN_DISPLAYED_TIME_S)} ms"
+        marks.append(f"{two}: split brain, or a stale leader if the algorithm needs a quorum")
     if _mark_healed(results, measure).any():
         marks.append(f"{HEALED}: no successor before the partition healed")
     if (averaged["finished"].gt(0) & averaged[measure.column].isna()).any():

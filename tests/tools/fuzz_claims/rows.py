@@ -42,6 +42,9 @@ def read(*folders: Path) -> list[Row]:
     for row in rows:
         times = filter(None, (row["leaderless_s"], row.get("failover_s")))
         row["failover_time_s"] = max(times, key=float, default="") if has_failover(row) else ""
+        hits = re.findall(r": (?:crash|pause|cut) \d+ \(leader\)", row.get("fault_log", ""))
+        if len(hits) == 1 and row.get("failover_s") and not is_real(row):
+            row["failover_time_s"] = row["failover_s"]
     return rows
 
 
