@@ -84,9 +84,9 @@ def restart_with_fixed_hash_seed() -> None:
     """Re-execute with PYTHONHASHSEED=0, which all worker processes use.
 
     This is needed only if this process may run a user's algorithm, whose name contains a colon.
-    `run` always leaves those to workers.
+    `run` always leaves those to workers, and `try` passes its environment on to the replicas.
     """
-    if os.environ.get("PYTHONHASHSEED") == "0" or sys.argv[1:2] == ["run"]:
+    if os.environ.get("PYTHONHASHSEED") == "0" or sys.argv[1:2] in (["run"], ["try"]):
         return
     if any(":" in word for word in sys.argv):
         command = [sys.executable, *sys.orig_argv[1:]]

@@ -170,6 +170,7 @@ def try_service(  # noqa: PLR0913 (the options of the command)
     init: str | None = None,
     after_start: str | None = None,
     config: str | None = None,
+    prepare: str | None = None,
 ) -> "Tried":
     """Inject faults into replicas of an unmodified program, and check for split brain and failover.
 
@@ -179,8 +180,8 @@ def try_service(  # noqa: PLR0913 (the options of the command)
     Parameters:
         command: the program's command line, as a string or a list of arguments.
         through, leads, stops, ask, nodes, patience, at_most, as_, for_, at, faults, max_overlap,
-            operation, init, after_start, config: the long options of `election-bench try`, with
-            the same defaults.
+            operation, init, after_start, config, prepare: the long options of `election-bench try`,
+            with the same defaults.
 
     Raises:
         BadInputError: if an option is wrong, or the program could not be tested.
@@ -204,4 +205,5 @@ def try_service(  # noqa: PLR0913 (the options of the command)
         init=init,
         after_start=after_start,
         config=config,
+        prepare=prepare,
     )

@@ -42,7 +42,7 @@ from bench.commands.click_option_types import json_option, one_option, was_typed
     empty=True,
     default="",
     metavar="REGEX",
-    help="The log line of a leader that steps down.",
+    help="The log line of a leader that steps down, or of a job's end.",
 )
 @one_option(
     "--ask",
@@ -94,6 +94,7 @@ from bench.commands.click_option_types import json_option, one_option, was_typed
 @one_option(
     "--config", metavar="FILES", help="Templates to fill in and copy into each replica's {dir}."
 )
+@one_option("--prepare", metavar="COMMAND", help="Run before the replicas start, as to apply CRDs.")
 @one_option(
     "--init",
     metavar="COMMAND",

@@ -172,6 +172,10 @@ class System(Adapter):
         """Ask a server who leads; any exception means that it is unreachable."""
         raise NotImplementedError
 
+    def write_client_config(self, server: Server, variable: str) -> dict[str, str]:
+        """Write the files that clients need besides a URL; return the variables that name them."""
+        return {}
+
     def is_ready(self, server: Server) -> bool:
         """Return whether a server that has a leader is also ready for a failover.
 

@@ -7,10 +7,10 @@ exits, all other processes of its container are killed.
 import ctypes
 import os
 import subprocess
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
-from tempfile import TemporaryDirectory
+from tempfile import TemporaryDirectory, mkdtemp
 from typing import Any
 
 from bench._support.host.fork import die_with_parent
@@ -26,14 +26,22 @@ MS_BIND = 0x1000
 MS_REC = 0x4000
 MS_PRIVATE = 0x40000
 HOSTS = Path("/etc/hosts")
+RUN = Path("/var/run")
+SERVICE_ACCOUNT = "secrets/kubernetes.io/serviceaccount"  # where a pod has it, below `RUN`
 OUTER_PARENT = 0  # the PID of a parent outside the namespace
 
 # PyDLL keeps the GIL, which a cloned process could not reacquire
 _libc = ctypes.PyDLL(None, use_errno=True)
 
 
-def spawn_as_init(
-    command: Sequence[str], name: str, folder: Path, before: Callable[[], None], **options: Any
+def spawn_as_init(  # noqa: PLR0913 (what makes a container)
+    command: Sequence[str],
+    name: str,
+    folder: Path,
+    before: Callable[[], None],
+    aliases: Mapping[str, str] = {},
+    account: str | None = None,
+    **options: Any,
 ) -> int:
     """Start a program like `spawn`, but as PID 1; return its PID in the outer namespace.
 
@@ -42,11 +50,15 @@ def spawn_as_init(
             is 1 in every container.
         folder: where to put the hosts file that resolves this name.
         before: runs in the new process first, outside the container.
+        aliases: host names, each with the address that it has in the container.
+        account: the directory that it sees as its Kubernetes service account.
     """
     hosts = folder / f"hosts-{name}"
     known = HOSTS.read_text(errors="replace") if HOSTS.exists() else ""
-    hosts.write_text(f"{known}\n127.0.0.1 {name}\n")
+    first = "".join(f"{address} {alias}\n" for alias, address in aliases.items())
+    hosts.write_text(f"{first}{known}\n127.0.0.1 {name}\n")
     hosts.chmod(0o644)
+    run = mirror_run(folder, account) if account else None
     source, sink = os.pipe()
 
     def enter() -> None:
@@ -69,6 +81,9 @@ def spawn_as_init(
         mount("proc", "/proc", "proc")
         if known:
             mount(str(hosts), str(HOSTS), "", MS_BIND)
+        if run is not None:
+            mount(str(RUN), str(run / ".host"), "", MS_BIND | MS_REC)
+            mount(str(run), str(RUN), "", MS_BIND | MS_REC)
 
     try:
         helper = spawn(command, preexec_fn=enter, **options)
@@ -78,6 +93,21 @@ def spawn_as_init(
         with open(source) as file:
             reply = file.read()
     return int(reply)
+
+
+def mirror_run(folder: Path, account: str) -> Path:
+    """Return a directory to mount over `RUN`, which adds a service account to what is there.
+
+    The other entries are links into `.host`, where the container mounts the original.
+    """
+    run = Path(mkdtemp(prefix="run-", dir=folder))
+    run.chmod(0o755)
+    (run / ".host").mkdir()
+    (run / SERVICE_ACCOUNT).parent.mkdir(parents=True)
+    (run / SERVICE_ACCOUNT).symlink_to(account)
+    for name in {*os.listdir(RUN)} - {*os.listdir(run)}:
+        (run / name).symlink_to(f".host/{name}")
+    return run
 
 
 def fork_sibling() -> int:

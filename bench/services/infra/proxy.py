@@ -55,6 +55,7 @@ class Proxy:
     Parameters:
         endpoints: for each address that a replica gets, the host and port of its servers.
         keepalive_timeout: seconds for which the backend keeps a partitioned connection.
+        hidden: addresses (`host:port`) of servers that replies must not reveal.
 
     Attributes, each indexed by replica:
         ports: the listening port for each endpoint, after `open`.
@@ -79,6 +80,7 @@ class Proxy:
         endpoints: Sequence[list[tuple[str, int]]],
         log: Path,
         keepalive_timeout: float = inf,
+        hidden: Sequence[str] = (),
     ) -> None:
         words = memoryview(mmap.mmap(-1, 8 * n * (8 + len(endpoints)))).cast("q")
         columns = [words[at : at + n] for at in range(0, len(words), n)]
@@ -96,6 +98,7 @@ class Proxy:
         self.ports: list[list[int]] = [[] for _ in range(n)]
         self.endpoints = endpoints
         self.keepalive_timeout = keepalive_timeout
+        self.hidden = [address.encode() for address in hidden]
         self.connections: list[ref[Connection]] = []
         self.pipe, there = socket.socketpair()
         self.pid = self.start(there, log)
@@ -243,12 +246,24 @@ class Proxy:
                     time.sleep(REPLY_DROP_DELAY)
                     break
                 connection.awaits_reply = is_request
-                sink.sendall(data)
+                sink.sendall(data if is_request else self.hide_servers(data, connection))
         self.wait_for_heal(connection)
         for end in (source, sink):
             shutdown_socket(end)
         if is_request:
             self.count_connection(connection.replica, -1)
+
+    def hide_servers(self, reply: bytes, connection: Connection) -> bytes:
+        """Replace the hidden addresses in a reply by that of the proxy.
+
+        A client that asks for the members of a cluster would bypass the proxy from then on.
+        """
+        for address in self.hidden:
+            if address in reply:
+                own = "{}:{}".format(*connection.client.getsockname()).encode()
+                if len(own) == len(address):  # so that the message keeps its framing
+                    reply = reply.replace(address, own)
+        return reply
 
     def count_connection(self, who: int, change: int) -> None:
         """Update the number of open connections of a replica."""
@@ -307,9 +322,10 @@ class TapProxy(Proxy):
         endpoints: Sequence[list[tuple[str, int]]],
         log: Path,
         tell: Callable[[Connection, bytes, bool], None],
+        hidden: Sequence[str] = (),
     ) -> None:
         self.on_data = tell
-        super().__init__(n, endpoints, log)
+        super().__init__(n, endpoints, log, hidden=hidden)
 
     def start(self, there: socket.socket, log: Path) -> int:
         Thread(target=self.serve, args=(there,), daemon=True).start()

@@ -30,7 +30,7 @@ from bench.services.probe.fault_names import (
     SHUTDOWN,
     UPDATE,
 )
-from bench.services.workload.endpoint_variables import endpoint_variables
+from bench.services.workload.endpoint_variables import backend_variables
 from bench.services.workload.program_replicas import (
     ACT_VARIABLE,
     BACKEND_DOWN,
@@ -38,6 +38,7 @@ from bench.services.workload.program_replicas import (
     format_last_output,
 )
 from bench.services.workload.program_spec import Program
+from bench.services.workload.replica_setup import run_shell
 from bench.trial.execution_record import FiredFault, StopReason
 from bench.trial.fault_plan import (
     NO_NODE,
@@ -65,6 +66,7 @@ MIN_OUTPUT_TIMEOUT = 5.0  # seconds without new kinds of output before giving up
 # ns within which the backend has received whatever a replica sent before the fault
 IN_TRANSIT_NS = 1_000_000_000
 MAX_INJECTION_ATTEMPTS = 3  # the target may exit by itself just before the injection
+PREPARE_TIMEOUT = 120.0  # seconds
 SHOWN_LAST_LINES = 3  # of a replica's output, if no pattern matched
 MIN_TURNS = 3  # leaders in a row that show that replicas take the lock for each job
 SHOWN_ANSWER_LENGTH = 200  # characters of an answer that did not match
@@ -341,8 +343,12 @@ def start_backends(  # noqa: PLR0913 (what to start, for whom, and how)
     Parameters:
         network: the network for a cluster that will be partitioned.
         few: whether to start a single server where that suffices.
+
+    Raises:
+        SetupError: if a backend does not start, or the program's `prepare` step fails.
     """
     environment = {TRIAL_VARIABLE: str(folder), **program.environment}
+    hidden = []
     for name, service in through.items():
         if service:
             system = get_backend(service)
@@ -353,8 +359,14 @@ def start_backends(  # noqa: PLR0913 (what to start, for whom, and how)
             servers = Servers(system({}), count, folder, joined)
             services.append(servers)
             servers.wait_for_leader()
-            environment |= endpoint_variables(name, servers.url)
-    return msgspec.structs.replace(program, environment=environment)
+            environment |= backend_variables(name, servers.system, servers.all[0], servers.url)
+            hidden += [f"{server.host}:{server.ports[0]}" for server in servers.all]
+    if program.prepare:
+        succeeded, output = run_shell(program.prepare, environment, PREPARE_TIMEOUT)
+        if not succeeded:
+            last = format_last_output(output.strip().rpartition("\n")[2])
+            raise SetupError(f"--prepare: the command did not succeed; {last}")
+    return msgspec.structs.replace(program, environment=environment, hidden=hidden)
 
 
 def measure_without_fault(

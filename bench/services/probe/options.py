@@ -53,6 +53,7 @@ def plan_probe(  # noqa: PLR0913 (the options of the command)
     init: str | None = None,
     after_start: str | None = None,
     config: str | None = None,
+    prepare: str | None = None,
 ) -> ProbeSettings:
     """Validate the options, which override the keys of a `service.toml`; return the settings."""
     typed = {
@@ -62,6 +63,7 @@ def plan_probe(  # noqa: PLR0913 (the options of the command)
         "--stops": stops,
         "--ask": ask,
         "--operation": operation,
+        "--prepare": prepare,
         "--init": init,
         "--after-start": after_start,
         "--config": config,
@@ -80,6 +82,7 @@ def plan_probe(  # noqa: PLR0913 (the options of the command)
         stops=options.get("--stops", ""),
         ask=options.get("--ask", ""),
         operation=options.get("--operation"),
+        prepare=options.get("--prepare"),
         init=options.get("--init"),
         after_start=options.get("--after-start"),
         files=keys.get("files", {}) | read_config_files(config),

@@ -1,15 +1,27 @@
 """Parse and rewrite the environment variables that point a program at its backend."""
 
+import os
 import re
 import socket
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 
+from bench.services.adapters.servers.kubernetes import ACCOUNT_VARIABLE
 from bench.services.catalogue import BACKENDS, format_missing, get_backend
+from bench.services.model import Server, System
 
 # Groups: scheme and credentials, the servers, and the rest
 URL_PARTS = re.compile(r"((?:[\w+.:-]*://)?(?:[^/]*@)?)([^/?#]*)(.*)", re.DOTALL)
+# The same groups in the DSN of Go's MySQL driver
+TCP_PARTS = re.compile(r"((?:.*@)?tcp\()([^)]*)(\).*)", re.DOTALL)
+# The values in `host=db port=5432` and in `Server=db;Port=5432`
+HOST_KEY = re.compile(r"((?:^|[\s;])(?:host|server) *= *)([\w.-]+)", re.IGNORECASE)
+PORT_KEY = re.compile(r"((?:^|[\s;])port *= *)(\d+)", re.IGNORECASE)
+USES_TLS = re.compile(
+    r"^(https|rediss|amqps|tls)://|\b(ssl|tls|encrypt)[ _-]?(mode)?=(?!false|disable|no|0)", re.I
+)
+IN_CLUSTER = "KUBERNETES_SERVICE_HOST:KUBERNETES_SERVICE_PORT"
 SERVER = re.compile(r"(\[[\da-fA-F:.%]+\]|[^:,\s]+)(?::(\d+))?")
 SERVER_LINE = re.compile(r"^( *)server: *[\"']?([^\s\"']+).*$", re.MULTILINE)
 DEFAULT_PORTS = {  # by scheme, for an address without a port
@@ -34,13 +46,16 @@ class Endpoint:
 
     Attributes:
         servers: host and port of each.
+        tls_name: the host name that a client expects in the server's certificate, if any.
 
     Raises:
         ValueError: if it names no server.
     """
 
     def __init__(self, name: str, value: str) -> None:
-        found = URL_PARTS.fullmatch(value)
+        if "+srv://" in value:
+            raise ValueError(f"{name} finds its servers in DNS; write their hosts and ports in it")
+        found = TCP_PARTS.fullmatch(value) or URL_PARTS.fullmatch(value)
         assert found is not None
         self.name = name
         self.prefix, servers, self.suffix = found.groups()
@@ -52,10 +67,11 @@ class Endpoint:
             if server:
                 port = int(server[2] or DEFAULT_PORTS.get(scheme, 0))
             if server is None or not 0 < port < 1 << 16:
-                right = "it must be like host:port or redis://host:port/0"
+                right = "it must be like host:port, redis://host:port/0 or host=db port=5432"
                 two = f"if two variables have them, write {guess_host_port_names(name)}"
                 raise ValueError(f"{name} names no host and port; {right}; {two}")
             self.servers.append((server[1].strip("[]"), port))
+        self.tls_name = find_tls_name(value, self.servers[0][0])
 
     def with_address(self, address: str) -> str:
         """Return the value with its servers replaced by `address` (`host:port`)."""
@@ -72,8 +88,7 @@ class Endpoint:
                 socket.create_connection(server, timeout=3).close()
                 return None
         where = ", ".join(f"{host}:{port}" for host, port in self.servers)
-        others = ", ".join(name for name in BACKENDS if name != "redis")
-        how = f"start it, or write {self.name}=redis to have one for the trial (or {others})"
+        how = f"start it{suggest_backend(self.name)}"
         return f"no server answers at {where}, as {self.name} says; {how}"
 
 
@@ -83,6 +98,20 @@ class HostPortEndpoint(Endpoint):
     def assign(self, address: str) -> dict[str, str]:
         values = address.rpartition(":")[::2]
         return dict(zip(self.name.split(":"), values, strict=True))
+
+
+class KeywordEndpoint(Endpoint):
+    """A connection string with the keywords `host` or `server`, and `port`."""
+
+    def __init__(self, name: str, value: str, host: str, port: str) -> None:
+        super().__init__(name, f"{host}:{port}")
+        self.value = value
+        self.tls_name = find_tls_name(value, host)
+
+    def with_address(self, address: str) -> str:
+        host, _, port = address.rpartition(":")
+        value = HOST_KEY.sub(lambda found: found[1] + host, self.value, count=1)
+        return PORT_KEY.sub(lambda found: found[1] + port, value, count=1)
 
 
 class FileEndpoint(Endpoint):
@@ -100,6 +129,7 @@ class FileEndpoint(Endpoint):
             raise ValueError(f"the file in {name} names {len(found)} servers; {how}")
         ((self.indent, self.url),) = found
         super().__init__(name, self.url)
+        self.tls_name = None  # the copies name it
 
     def with_address(self, address: str) -> str:
         """Write a copy of the file that points at `address`, and return its path.
@@ -115,6 +145,27 @@ class FileEndpoint(Endpoint):
         return str(path)
 
 
+class PodEndpoint(FileEndpoint):
+    """The kubeconfig of an API server that was started for the trial, and a pod's variables."""
+
+    def assign(self, address: str) -> dict[str, str]:
+        return super().assign(address) | HostPortEndpoint(IN_CLUSTER, address).assign(address)
+
+
+def find_tls_name(value: str, host: str) -> str | None:
+    """Return `host` if it is a name and the connection string `value` asks for TLS."""
+    is_name = ":" not in host and not host.replace(".", "").isdigit()
+    return host if is_name and USES_TLS.search(value) else None
+
+
+def suggest_backend(name: str) -> str:
+    """Return the end of a hint: how to have a backend started for the variable `name`."""
+    fitting = [backend for backend in BACKENDS if backend[:4].upper() in name.upper()]
+    if fitting:
+        return f", or write {name}={fitting[0]} to have one started"
+    return f", or write {name}=BACKEND to have one started: {', '.join(BACKENDS)}"
+
+
 def guess_host_port_names(name: str) -> str:
     """Guess the names of a host and a port variable from `name`, as `HOST:PORT`."""
     if "HOST" not in name:
@@ -128,9 +179,14 @@ def make_endpoint(name: str, environment: Mapping[str, str], folder: Path) -> En
         value = ":".join(environment.get(one, "") for one in name.split(":"))
         return HostPortEndpoint(name, value)
     value = environment.get(name, "")
+    host = HOST_KEY.search(value)
+    port = PORT_KEY.search(value)
+    if host and port:
+        return KeywordEndpoint(name, value, host[2], port[2])
     path = Path(value).expanduser()
-    if value and path.is_file():
-        return FileEndpoint(name, path, folder)
+    if os.path.isfile(path):
+        is_ours = environment.get(ACCOUNT_VARIABLE) == str(path.with_name("serviceaccount"))
+        return (PodEndpoint if is_ours else FileEndpoint)(name, path, folder)
     if value.startswith(("/", "./", "~/")):
         raise ValueError(f"{name} names a file that is not there")
     return Endpoint(name, value)
@@ -142,6 +198,11 @@ def endpoint_variables(name: str, url: str) -> dict[str, str]:
         return {name: url}
     host, port = Endpoint(name, url).servers[0]
     return HostPortEndpoint(name, url).assign(f"{host}:{port}")
+
+
+def backend_variables(name: str, system: System, server: Server, url: str) -> dict[str, str]:
+    """Return the variables for a started backend: those of its own files, or else its URL."""
+    return system.write_client_config(server, name) or endpoint_variables(name, url)
 
 
 def parse_through(text: str) -> dict[str, str]:
@@ -157,7 +218,10 @@ def parse_through(text: str) -> dict[str, str]:
         name, equals, service = word.partition("=")
         if equals and service not in BACKENDS:
             names = ", ".join(BACKENDS)
-            raise ValueError(f"{word!r} names no backend to start; choose from {names}")
+            own = f"start your own server, set {name} to its address, and write only {name}"
+            raise ValueError(f"{word!r} names no backend to start; choose from {names}, or {own}")
+        if service == "kubernetes" and ":" in name:  # replicas get both kinds of configuration
+            name = "KUBECONFIG"
         if service and name.endswith("HOST"):
             how = f"write {guess_host_port_names(name)}={service}, with the variable of the port"
             raise ValueError(f"{name} holds a host and no port; {how}")
@@ -174,7 +238,7 @@ def find_unreachable(through: Mapping[str, str], environment: Mapping[str, str])
             continue
         for one in name.split(":"):
             if not environment.get(one):
-                how = f"set it, or write {name}=redis to have a server"
+                how = f"set it to the address of your own server{suggest_backend(name)}"
                 return f"the variable {one} is not set; {how}"
         try:
             if closed := make_endpoint(name, environment, Path()).unreachable_reason():

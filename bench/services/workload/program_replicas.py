@@ -20,6 +20,7 @@ from threading import Event, Thread
 import msgspec
 
 from bench._support.host.fork import die_with_parent
+from bench.services.adapters.servers.kubernetes import ACCOUNT_VARIABLE
 from bench.services.infra.netns import OUTSIDE, VirtualNetwork
 from bench.services.infra.pid_namespace import spawn_as_init
 from bench.services.infra.process_groups import (
@@ -179,11 +180,16 @@ class Replicas(ProcessGroup):
         """Create the proxy between the replicas and their backends."""
         # Stored runs never expire connections, to stay comparable with earlier runs
         keepalive_timeout = inf if self.program.stored else KEEPALIVE_TIMEOUT
-        return Proxy(n, [endpoint.servers for endpoint in self.endpoints], log, keepalive_timeout)
+        servers = [endpoint.servers for endpoint in self.endpoints]
+        return Proxy(n, servers, log, keepalive_timeout, self.program.hidden)
 
     def make_output(self, who: int) -> Output:
         """Create the reader of a replica's output."""
         program = self.program
+        if program.logs_jobs:
+            return Output(
+                str(program.operation), program.stops, partial(self.detector.on_claim, who)
+            )
         return Output(
             program.leads if program.logs_leadership else "",
             program.stops,
@@ -192,12 +198,16 @@ class Replicas(ProcessGroup):
             partial(self.detector.on_operation, who),
         )
 
-    def make_environment(self, who: int) -> dict[str, str]:
-        """Return the environment of a replica, which points it at its proxy ports."""
+    def make_environment(self, who: int, contained: bool = False) -> dict[str, str]:
+        """Return the environment of a replica, which points it at its proxy ports.
+
+        If it is `contained`, a TLS server keeps its name, which leads to the proxy there.
+        """
         host, port = self.act_sockets[who].getsockname()
         own = {ACT_VARIABLE: f"{host}:{port}"}
         for endpoint, port in zip(self.endpoints, self.proxy.ports[who], strict=True):
-            own |= endpoint.assign(f"{self.host}:{port}")
+            name = endpoint.tls_name if contained else None
+            own |= endpoint.assign(f"{name or self.host}:{port}")
         return {"PYTHONUNBUFFERED": "1", **self.program.environment, **own}
 
     def poll_http(self, who: int, environment: Mapping[str, str]) -> None:
@@ -221,11 +231,11 @@ class Replicas(ProcessGroup):
         interval = POLL_INTERVAL if self.program.asks_url else COMMAND_POLL_INTERVAL
         self.detector.poll_http(who, ask, self.program.leads, self.stopped, interval)
 
-    def run_steps(self, who: int, pid: int, environment: Mapping[str, str]) -> None:
+    def run_steps(self, who: int, pid: int) -> None:
         """Run the steps that follow the start of a replica, in its network namespace."""
         if self.network is not None:
             self.network.enter(who)
-        self.setup.run_steps(who, environment, lambda: self.pids.get(who) == pid)
+        self.setup.run_steps(who, self.make_environment(who), lambda: self.pids.get(who) == pid)
 
     def monitor_cpu(self) -> None:
         """Start sampling the replicas' CPU activity, which costs some CPU time itself."""
@@ -278,7 +288,7 @@ class Replicas(ProcessGroup):
             signal.signal(signal.SIGINT, signal.SIG_DFL)
             die_with_parent(parent)
 
-        environment = self.make_environment(who)
+        environment = self.make_environment(who, self.program.contained)
         self.setup.write_files(who, environment)
         values = self.setup.list_values(who, environment)
         command = fill_command(self.program.command, who, self.addresses, values)
@@ -292,7 +302,10 @@ class Replicas(ProcessGroup):
         }
         try:
             if self.program.contained:
-                pid = spawn_as_init(command, f"copy-{who + 1}", self.folder, become, **options)
+                aliases = {it.tls_name: self.host for it in self.endpoints if it.tls_name}
+                account = environment.get(ACCOUNT_VARIABLE)
+                name = f"copy-{who + 1}"
+                pid = spawn_as_init(command, name, self.folder, become, aliases, account, **options)
             else:
                 pid = spawn(command, preexec_fn=become, **options)
         except OSError as error:
@@ -312,7 +325,7 @@ class Replicas(ProcessGroup):
         )
         self.readers[who].start()
         if self.program.init or self.program.after_start:
-            Thread(target=self.run_steps, args=(who, pid, environment), daemon=True).start()
+            Thread(target=self.run_steps, args=(who, pid), daemon=True).start()
 
     def supervise(self) -> None:
         """Reap replicas that exited, and schedule a restart unless they were shut down.

@@ -78,15 +78,18 @@ class Program(msgspec.Struct, frozen=True, kw_only=True):
     command: Sequence[str]
     # the pattern of lines that report gaining the leadership; with `ask`, of a leader's answer
     leads: str = ""
-    stops: str = ""  # the pattern of lines that report losing it
+    stops: str = ""  # the pattern of lines that report losing it; with `operation`, the end of one
     ask: str = ""  # a URL that answers 200, or a shell command that succeeds, while a replica leads
     operation: str | None = None  # the pattern of lines that each report an operation as leader
+    prepare: str | None = None  # a shell command that runs once the backend does, before replicas
     init: str | None = None  # a shell command that runs once, after the first replica's first start
     after_start: str | None = None  # a shell command that runs after each start of each replica
     files: dict[str, str] = {}  # name and text of the files to write into each replica's directory
     # whether each replica is PID 1, as in a container; otherwise it runs like a systemd service
     contained: bool = False
     environment: dict[str, str] = {}  # the whole environment; it may contain passwords
+    # `host:port` of the servers that were started for it, which it must not learn from replies
+    hidden: Sequence[str] = ()
     # whether error messages are stored, and so must not quote the program's output
     stored: bool = False
 
@@ -102,6 +105,11 @@ class Program(msgspec.Struct, frozen=True, kw_only=True):
     def logs_leadership(self) -> bool:
         """Return whether log lines say when a replica gains and loses the leadership."""
         return bool(self.leads) and not self.ask
+
+    @property
+    def logs_jobs(self) -> bool:
+        """Return whether log lines say when each operation begins and ends."""
+        return bool(self.operation and self.stops)
 
     @property
     def sends_datagrams(self) -> bool:
@@ -130,8 +138,8 @@ class Program(msgspec.Struct, frozen=True, kw_only=True):
             return "operation: operations already show who leads; leave out leads and ask"
         if self.stops and self.ask:
             return "stops: with ask, the answer shows when a replica steps down; leave stops out"
-        if self.stops and not self.leads:
-            return "stops: it needs leads, the pattern of the log line of a new leader"
+        if self.stops and not (self.leads or self.operation):
+            return "stops: it needs leads or operation, the pattern of the line that it follows"
         if self.stops and self.stops == self.leads:
             return "stops: it equals leads; write the pattern of the line of a leader stepping down"
         for name in self.files:
@@ -152,6 +160,9 @@ class Program(msgspec.Struct, frozen=True, kw_only=True):
 
     def skip_reason(self) -> str | None:
         """Return why this machine cannot run the program, or None if it can."""
+        if self.command[0].endswith((".yml", ".yaml")):
+            how = "write the command of one replica, and name its backend with --through"
+            return f"{self.command[0]!r} is a compose file or a manifest, not a program; {how}"
         if shutil.which(self.command[0], path=self.environment.get("PATH")) is None:
             if Path(self.command[0]).is_file():
                 how = f"chmod +x {shlex.quote(self.command[0])}"

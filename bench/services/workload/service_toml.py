@@ -29,7 +29,7 @@ from bench._support.toml_schema import convert_table
 from bench.services.catalogue import get_backend
 from bench.services.model import Recipe, System, first_line
 from bench.services.workload.endpoint_variables import (
-    endpoint_variables,
+    backend_variables,
     find_unreachable,
     parse_through,
 )
@@ -74,6 +74,7 @@ class ServiceFile(msgspec.Struct, forbid_unknown_fields=True):
     after_start: OptionalText = None
     files: Files = {}
     # Only `try` reads these
+    prepare: OptionalText = None
     timeout: Duration = None
     max_failover: Duration = None
     max_overlap: Duration = None
@@ -131,7 +132,7 @@ class Service(Recipe):
         started: dict[str, str] = {}
         for name, ours in cls.through.items():
             if ours and servers:
-                started |= endpoint_variables(name, servers.url)
+                started |= backend_variables(name, servers.system, servers.all[0], servers.url)
         program = msgspec.structs.replace(
             cls.program,
             contained=contained or cls.program.contained,

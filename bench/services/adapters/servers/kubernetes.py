@@ -10,7 +10,7 @@ from contextlib import closing
 from copy import copy
 from http.client import HTTPSConnection
 from shlex import join
-from shutil import which
+from shutil import copyfile, which
 
 from bench.services import STAND_IN
 from bench.services.adapters.servers.etcd import Etcd
@@ -19,6 +19,21 @@ from bench.services.model import Server, System, View, ask, first_line
 API = "bench.services.infra.fake_kube_apiserver"
 INSTALL = "micromamba install -c conda-forge kubernetes-server"
 TOKEN = "election-bench"  # of the only user; the server listens on loopback, and lasts for one run
+# Set to the directory that replicas see as the service account of a pod
+ACCOUNT_VARIABLE = "ELECTION_BENCH_SERVICE_ACCOUNT"
+PROXY_HOST = "10.78.0.1"  # for replicas that have their own network; the certificate must name it
+KUBECONFIG = """\
+apiVersion: v1
+kind: Config
+current-context: bench
+contexts: [{{name: bench, context: {{cluster: bench, user: bench, namespace: default}}}}]
+users: [{{name: bench, user: {{token: {token}}}}}]
+clusters:
+- name: bench
+  cluster:
+    certificate-authority: {account}/ca.crt
+    server: https://{address}
+"""
 
 
 def has_real_server() -> bool:
@@ -55,7 +70,7 @@ class Kubernetes(System):
         return [
             "kube-apiserver",
             f"--bind-address={server.host}",
-            f"--advertise-address={server.host}",
+            f"--advertise-address={PROXY_HOST}",
             f"--secure-port={server.ports[0]}",
             f"--etcd-servers=http://{server.host}:{server.ports[1]}",
             "--cert-dir=certificates",
@@ -64,7 +79,7 @@ class Kubernetes(System):
             "--service-account-key-file=certificates/apiserver.key",
             "--service-account-signing-key-file=certificates/apiserver.key",
             "--service-cluster-ip-range=10.96.0.0/24",
-            "--endpoint-reconciler-type=none",  # the default rejects a loopback address
+            "--endpoint-reconciler-type=none",  # nothing listens at the advertised address
         ]
 
     def view(self, server: Server) -> View:
@@ -80,6 +95,30 @@ class Kubernetes(System):
         if has_real_server():
             api = kubernetes_version("kube-apiserver")
         return f"{api}, {Etcd({}).version()}"
+
+
+class RealKubernetes(Kubernetes):
+    """A user's controller needs more than Leases, so there is no stand-in."""
+
+    name = "kubernetes"
+    serves_programs = True
+    elects = False
+    programs = {"kube-apiserver": INSTALL, **Etcd.programs}
+
+    def write_client_config(self, server: Server, variable: str) -> dict[str, str]:
+        account = server.folder / "serviceaccount"
+        account.mkdir(exist_ok=True)
+        copyfile(server.folder / "certificates" / "apiserver.crt", account / "ca.crt")
+        (account / "token").write_text(TOKEN)
+        (account / "namespace").write_text("default")
+        path = server.folder / "kubeconfig"
+        address = f"{server.host}:{server.ports[0]}"
+        path.write_text(KUBECONFIG.format(token=TOKEN, account=account, address=address))
+        return {
+            variable: str(path),
+            ACCOUNT_VARIABLE: str(account),
+            "KUBECACHEDIR": str(server.folder / "cache"),  # or kubectl fills the home directory
+        }
 
 
 def accepts_leases(address: str) -> bool:

@@ -92,7 +92,8 @@ def serve_pool(
     services: list[Servers] = []
     found: Program | str = program
     while True:
-        is_clean = bool(services) and all(servers.wipe() for servers in services)
+        can_wipe = bool(services) and not program.prepare  # a wipe would undo that step
+        is_clean = can_wipe and all(servers.wipe() for servers in services)
         if not is_clean:
             while services:
                 services.pop().close()

@@ -88,9 +88,8 @@ class TappedReplicas(Replicas):
             self.target: Connection | None = None  # the connection whose next reply gets the fault
 
     def make_proxy(self, n: int, log: Path) -> TapProxy:
-        self.tap = TapProxy(
-            n, [endpoint.servers for endpoint in self.endpoints], log, self.intercept
-        )
+        servers = [endpoint.servers for endpoint in self.endpoints]
+        self.tap = TapProxy(n, servers, log, self.intercept, self.program.hidden)
         return self.tap
 
     def role_of(self, who: int) -> Role:
