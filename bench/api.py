@@ -162,7 +162,7 @@ def try_service(  # noqa: PLR0913 (the options of the command)
     patience: str | None = None,
     at_most: str | None = None,
     as_: str | None = None,
-    for_: str = "2m",
+    for_: str | None = None,
     at: str | None = None,
     faults: str | None = None,
     max_overlap: str | None = None,

@@ -81,14 +81,13 @@ from bench.commands.click_option_types import json_option, one_option, was_typed
     "patience",
     default="30s",
     metavar="DURATION",
-    help="How long to wait for a leader.",
+    help="How long to wait for a leader; doubled once.",
 )
 @one_option(
     "--for",
     "for_",
-    default="2m",
     metavar="DURATION",
-    help="Time for injection points; under 10s, -f basic.",
+    help="Limit for injection points; under 10s, -f basic.  [default: 10m]",
 )
 @one_option("--at", metavar="POINT", help="Test only this injection point, as a run printed it.")
 @one_option(

@@ -73,6 +73,8 @@ def probe_program(**options: Any) -> "Tried":
 
     report = main.run_probe(main.plan_probe(**options))
     main.print_report(report)
+    if report.is_interrupted:
+        raise KeyboardInterrupt
     return result.make_result(report)
 
 

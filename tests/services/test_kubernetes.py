@@ -10,7 +10,8 @@ import pytest
 from bench.services.adapters.servers.kubernetes import has_real_server
 from bench.services.harness.options_and_rows import SystemWorker, make_system_scenario
 from tests import ROOT
-from tests.helpers.needs import need_system
+from tests.helpers.commands import bench
+from tests.helpers.needs import need_containers, need_networks, need_system
 
 REQUESTS = """
 import http.client, json, pathlib, ssl, sys
@@ -70,3 +71,14 @@ def test_client_go_leads_on_after_a_pause() -> None:
     assert seen.fired[0].position not in seen.leaders
     assert seen.measures.failover_s < 8, "the pause reached the program, not only the process that started it"
     assert seen.measures.overlap_s > 0
+
+
+@pytest.mark.slow
+def test_try_gives_a_controller_the_configuration_of_a_pod(tmp_path: Path) -> None:
+    need_system("kube-scheduler")
+    need_containers()
+    need_networks()
+    options = ("--through", "KUBECONFIG=kubernetes", "--prepare", f"cp $KUBECONFIG {tmp_path}/seen", "-n", "2")
+    scheduler = ("env", "-u", "KUBECONFIG", "SELF={address}", "kube-scheduler", "--secure-port=0")
+    bench("try", *options, "--leads", "(?i)successfully acquired lease", "-f", "shutdown", "--", *scheduler)
+    assert "server: https://" in (tmp_path / "seen").read_text()

@@ -6,13 +6,14 @@ from itertools import combinations
 import msgspec
 
 from algorithms.model import Position
-from bench.services.probe.fault_names import CUT, RESTART
+from bench.services.probe.effects import Effect
+from bench.services.probe.fault_names import CUT
 from bench.services.workload.cpu_activity import Interval, find_gaps
-from bench.services.workload.leader_observer import MAX_IDLE_NS
+from bench.services.workload.leader_observer import MAX_IDLE_NS, Pace
 from bench.services.workload.leader_operations import Operation
 from bench.services.workload.program_replicas import Exit, Replicas
-from bench.services.workload.program_spec import Program
 from bench.trial.execution_record import (
+    FOREVER,
     FiredFault,
     LeadershipInterval,
     PauseInterval,
@@ -22,7 +23,7 @@ from bench.trial.execution_record import (
 
 
 class SkippedFault(msgspec.Struct, frozen=True):
-    """A fault that was not injected, and why."""
+    """A fault that was not injected or had no effect, and why."""
 
     fault: str
     reason: str
@@ -34,6 +35,13 @@ class Evidence(msgspec.Struct, frozen=True, kw_only=True):
     connections: dict[str, list[int]]  # by variable, how often each replica connected through it
     stopped: bool  # whether any log line reported stepping down
     skipped: list[SkippedFault]
+
+    def add(self, other: "Evidence") -> "Evidence":
+        """Return this evidence together with that of further replicas."""
+        connections = {**other.connections}
+        for name, joined in self.connections.items():
+            connections[name] = [sum(both) for both in zip(joined, connections[name], strict=True)]
+        return Evidence(connections=connections, stopped=self.stopped or other.stopped, skipped=[])
 
 
 def collect_evidence(replicas: Replicas, skipped: Sequence[SkippedFault]) -> Evidence:
@@ -47,7 +55,7 @@ def collect_evidence(replicas: Replicas, skipped: Sequence[SkippedFault]) -> Evi
     )
 
 
-def missing_evidence(evidence: Evidence, program: Program) -> str | None:
+def missing_evidence(evidence: Evidence) -> str | None:
     """Return why the observations prove nothing, or None if they suffice."""
     for name, joined in evidence.connections.items():
         if not any(joined):
@@ -55,14 +63,13 @@ def missing_evidence(evidence: Evidence, program: Program) -> str | None:
         if 0 in joined:
             who = joined.index(0) + 1
             return f"replica {who} never connected through {name}, so no fault could reach it there"
-    if program.stops and not evidence.stopped:
-        how = "correct the pattern, or leave it out if replicas never log stepping down"
-        return f"--stops: no replica printed a line that matches {program.stops!r}; {how}"
     return None
 
 
 # Time before a fault in which the leader's normal CPU activity is observed
 BASELINE_NS = 2_000_000_000
+# The line that ends a job may be read this much later than the one that begins the next
+READ_JITTER_NS = 20_000_000
 
 
 class LogLine(msgspec.Struct, frozen=True):
@@ -83,8 +90,7 @@ class SplitBrain(msgspec.Struct, frozen=True, kw_only=True):
     until: float | None  # when the old one stepped down; None if it never did
     claimed: float  # how long both claimed to lead
     worked: bool = True  # whether the old one certainly worked during the overlap
-    # whether using no CPU shows that it was blocked: it was busy before, or it has a single thread,
-    # which cannot work while it waits
+    # whether using no CPU shows that it was blocked: it was busy before
     idle_means_blocked: bool = True
     stale: int = 0  # operations of the old one after the first of the new one, if they are reported
     # how many of these a store that checks fencing tokens would accept; None without tokens
@@ -138,7 +144,8 @@ class Finding(msgspec.Struct, frozen=True, kw_only=True):
     victim: Position  # the target; it was the leader, except in a rolling update
     overlap: float  # duration of split brain; in a rolling update, at the worst step
     gap: float  # the longest continuous leaderless time
-    # the same, counting a leader that only wakes up to retry as absent; 0 if unknown
+    final_gap: float = 0  # the leaderless time that lasted until the observation ended
+    # the same as `gap`, counting a leader that only wakes up to retry as absent; 0 if unknown
     pause: float = 0
     failover: float | None  # when another replica took over; None if none did
     ended: float | None  # when the fault ended; None if no replica took over
@@ -147,8 +154,10 @@ class Finding(msgspec.Struct, frozen=True, kw_only=True):
     exits: list[Exit]  # exits of replicas that were not the target
     never_logged_stop: bool  # whether no line of any replica ever matched the `--stops` pattern
     log_lines: list[LogLine]  # output around the fault
-    # whether the fault took effect: the victim's process stopped, or its connections were cut
-    reached: bool = True
+    missing: Effect | None = None  # what the fault should have caused, but did not
+    bypasses: list[str] = []  # servers to which the victim was connected without the proxy
+    observed: float = 0  # when the observation ended
+    pace: Pace = Pace()
     split_brain: SplitBrain | None = None  # the pair that overlapped longest
     ignores_sigterm: bool = False  # whether replicas were seen not to handle SIGTERM as PID 1
     reused: ReusedToken | None = None  # the first such token, if this fault caused it
@@ -160,7 +169,6 @@ class Finding(msgspec.Struct, frozen=True, kw_only=True):
     outdated: OutdatedToken | None = None  # the longest run of such operations
     leaderships: list[Leadership] = []
     unconfirmed_exits: list[Exit] = []  # those that did not recur when the fault was rerun
-    after: str | None = None  # in a fault-free period, the fault that preceded it
 
 
 def measure_fault(replicas: Replicas, fault: str, fired: list[FiredFault], over: int) -> Finding:
@@ -174,7 +182,6 @@ def measure_fault(replicas: Replicas, fault: str, fired: list[FiredFault], over:
     taken = None
     ended = None
     waited = 0
-    exits = []
     intervals = [turn for turn in replicas.detector.list_turns() if turn.end > began]
     if others := [it for it in intervals if it.position != victim and it.begin > began]:
         taken = seconds(others[0].begin)
@@ -182,13 +189,13 @@ def measure_fault(replicas: Replicas, fault: str, fired: list[FiredFault], over:
         ended = seconds(fired[1].time)
     if fault == CUT:
         waited = replicas.proxy.max_wait_ns[victim]
-    if fault != RESTART:
-        exits = [end for end in replicas.exits if end.time > began and end.who != victim]
+    exits = [end for end in replicas.exits if end.time > began and end.who != victim]
 
     waits = blocked_intervals(replicas, intervals, over)
     overlap = measure_overlap(intervals, waits, began, over)
     spans = count_leaders(intervals, began, over, waits)
     gaps = [right - left for left, right, leaders in spans if not leaders]
+    last_led = max((interval.end for interval in intervals), default=began)
     stalls = [replicas.cpu.step_down_delay(interval) for interval in intervals]
     stalls.append(replicas.cpu.longest_stall(began, over))
 
@@ -197,6 +204,9 @@ def measure_fault(replicas: Replicas, fault: str, fired: list[FiredFault], over:
         victim=victim,
         overlap=overlap / 1e9,
         gap=max(gaps, default=0) / 1e9,
+        final_gap=max(0, over - last_led) / 1e9,
+        observed=seconds(over),
+        pace=replicas.detector.pace,
         pause=measure_pause(replicas, intervals, fired, over) / 1e9,
         failover=taken,
         ended=ended,
@@ -311,6 +321,9 @@ def blocked_intervals(
 
     This correction is only needed when leadership is read from log lines.
     """
+    if replicas.program.logs_jobs:
+        ended = [it for it in intervals if it.end != FOREVER]
+        return [PauseInterval(it.position, it.end - READ_JITTER_NS, it.end) for it in ended]
     if not replicas.program.logs_leadership:
         return []
     waits = [replicas.cpu.final_blocked_interval(interval) for interval in intervals]
@@ -405,10 +418,7 @@ def classify_activity(
     if old.begin < began:
         fault_free = began
     begin = max(old.begin, fault_free - BASELINE_NS)
-    nap = still.longest_idle(old.position, begin, fault_free)
-    is_alone = still.threads[old.position] == 1 and until - since > 2 * nap
-    tells = is_alone or bool(still.work_intervals(old.position, begin, fault_free, background))
-    return worked, tells
+    return worked, bool(still.work_intervals(old.position, begin, fault_free, background))
 
 
 def count_stale(

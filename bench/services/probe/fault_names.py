@@ -17,6 +17,7 @@ MAJORITY_LOSS = "majority-loss"
 STAGGERED_START = "staggered-start"
 CLOCK_FORWARD = "clock-forward"
 CLOCK_BACK = "clock-back"
+LATE_CRASH = "late-crash"
 REQUEST_FAULTS = "chosen moments"  # all faults at injection points
 # Stands in for a fault when there is not exactly one leader in a fault-free period
 NO_FAULT = "no fault"
@@ -30,7 +31,8 @@ class FaultKind(NamedTuple):
     seconds: float  # and how much time besides
 
 
-# In the order of injection. Clock faults come last, because libfaketime stays loaded
+STARTUP_TIME = 2.0  # seconds that the fresh replicas of each fault typically need
+# In the order of injection
 FAULTS = {
     CRASH: FaultKind("crash", 1, 3),
     PAUSE: FaultKind("pause", 2, 3),
@@ -47,6 +49,7 @@ FAULTS = {
     STAGGERED_START: FaultKind(STAGGERED_START, 3, 4),
     CLOCK_FORWARD: FaultKind(CLOCK_FORWARD, 2.5, 6),
     CLOCK_BACK: FaultKind(CLOCK_BACK, 2, 6),
+    LATE_CRASH: FaultKind(LATE_CRASH, 3, 12),
     REQUEST_FAULTS: FaultKind("requests", 0, 0),  # `--for` sets their duration
 }
 BASIC_FAULTS = (CRASH, PAUSE, CUT, SHUTDOWN, RESTART, UPDATE)
@@ -87,6 +90,13 @@ def parse_faults(text: str) -> tuple[str, ...]:
     return tuple(fault for fault in FAULTS if fault in chosen)
 
 
+def list_named(text: str | None) -> list[str]:
+    """Return the faults that such a list names one by one, and not as `basic` or `all`."""
+    words = {word.strip() for word in (text or "").split(",")}
+    return [fault for fault, kind in FAULTS.items() if words & {fault, kind.name}]
+
+
 def estimate_seconds(faults: Collection[str], failover: float) -> float:
     """Return how long `faults` take if a failover takes `failover` seconds."""
-    return sum(FAULTS[fault].failovers * failover + FAULTS[fault].seconds for fault in faults)
+    kinds = [FAULTS[fault] for fault in faults]
+    return sum(STARTUP_TIME + kind.failovers * failover + kind.seconds for kind in kinds)

@@ -1,22 +1,41 @@
-"""Run the chosen faults one after the other, on one set of replicas."""
+"""Run the chosen faults one after the other, each on fresh replicas and backends.
+
+No fault inherits anything from another, so its outcome does not depend on which were chosen.
+"""
 
 import signal
-import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
 from functools import partial
 from multiprocessing.connection import Connection
 from pathlib import Path
+from typing import Any
 
 import msgspec
 
 import bench.services.probe.fault_names as faults
+from bench.errors import BadInputError
 from bench.services.harness.trial_worker import scrub_environment
 from bench.services.infra.process_groups import Servers, SetupError
-from bench.services.model import wait_until
-from bench.services.probe.failover_measurements import Finding, SkippedFault, collect_evidence
+from bench.services.probe.at_requests.parallel_runner import ProbeSettings
+from bench.services.probe.effects import Effect
+from bench.services.probe.failover_measurements import (
+    Evidence,
+    Finding,
+    SkippedFault,
+    collect_evidence,
+)
+from bench.services.probe.fault_free_start import observe_start
+from bench.services.probe.judge_findings import (
+    Judgement,
+    format_missed,
+    judge,
+    judge_safety,
+    severity,
+    stays_leaderless,
+)
 from bench.services.probe.leader_faults import (
-    SURVIVABLE_FAULTS,
-    leads_again,
+    PATIENCE_FACTOR,
     measure_without_fault,
     run_fault,
     start_backends,
@@ -26,127 +45,231 @@ from bench.services.workload.program_replicas import Replicas
 from bench.services.workload.program_spec import Program
 
 NO_BACKEND = "--through names no backend"
-ASSUMED_FAILOVER = 3.0  # seconds, until one has been measured
+ASSUMED_FAILOVER = 3.0  # seconds, if none has been measured
 EXIT_RERUNS = 2
-RECOVERY_TIME = 5.0  # seconds, on top of twice the failover time, to recover from having no leader
+JOB_RERUNS = 2  # of a fault that came between two jobs
+LEAD_IN = 1.0  # seconds for which the replicas run before a fault
+MIN_LONG_LEAD_IN = 15.0  # the same before a late crash
+
+Work = Callable[[Connection, Path], None]
 
 
-def probe(  # noqa: PLR0913 (the options of `try`, and what a supervisor passes)
-    program: Program,
-    n: int,
-    through: Mapping[str, str],
-    timeout: float,
-    pipe: Connection,
-    folder: Path,
-    chosen: Sequence[str] = faults.BASIC_FAULTS,
-) -> None:
-    """Inject the `chosen` faults into `n` replicas.
+class Attempt(msgspec.Struct, frozen=True, kw_only=True):
+    """One injection of a fault. Times are in seconds."""
 
-    Send each finding through `pipe`, and finally None or an error message.
+    fault: str
+    lead_in: float
+    ttl: float  # the failover time after a silent leader
+    has_ever_led: bool  # whether a replica of an earlier attempt did
+
+
+def probe(trial: ProbeSettings, attempt: Attempt, pipe: Connection, folder: Path) -> None:
+    """Start replicas and their backends, and inject one fault.
+
+    Send the outcome and the evidence through `pipe`, and finally None or an error message.
     """
     scrub_environment()
     replicas = None
     backends: list[Servers] = []
     try:
-        program = start_backends(program, through, folder, backends)
-        replicas = Replicas(program, n, through, folder)
+        program = start_backends(trial.program, trial.through, folder, backends)
+        replicas = Replicas(program, trial.n, trial.through, folder)
         replicas.backends = backends
+        replicas.has_ever_led = attempt.has_ever_led
         replicas.monitor_cpu()
-        run_all_faults(replicas, bool(through), timeout, pipe, chosen)
-        pipe.send(None)
+        pipe.send((inject(replicas, trial, attempt), collect_evidence(replicas, [])))
+        ending = None
     except SetupError as error:
-        hint = "" if replicas is None else format_unused_endpoints(replicas, through)
-        pipe.send(f"{error}{hint}")
+        ending = f"{error}{format_unused_endpoints(replicas, trial.through)}"
     finally:
         signal.signal(signal.SIGTERM, signal.SIG_IGN)
         if replicas is not None:
             replicas.close()
         for servers in backends:
             servers.close()
+    pipe.send(ending)
 
 
-def run_all_faults(
-    replicas: Replicas,
-    has_backend: bool,
-    timeout: float,
-    pipe: Connection,
-    chosen: Sequence[str] = faults.BASIC_FAULTS,
-) -> None:
-    """Inject each chosen fault in turn; send each finding, and then the evidence."""
-    skipped = []
-    max_failover = 0.0  # failover time so far
-    previous: str | None = None
-    reason: str | None = None  # for skipping the remaining faults
-    for fault in chosen:
-        if reason:
-            skipped.append(SkippedFault(fault, reason))
-            continue
-        since = time.monotonic_ns()
+def inject(replicas: Replicas, trial: ProbeSettings, attempt: Attempt) -> Finding | SkippedFault:
+    """Inject a fault and measure the outcome, or that of the start if it had no single leader."""
+    limits = trial.limits
+    observe_start(replicas, limits.patience, attempt.lead_in)
+    start = measure_without_fault(replicas)
+    if start.pace.is_ambiguous and start.pace.takes_turns:
+        return msgspec.structs.replace(start, overlap=0, split_brain=None)
+    if start.split_brain and judge_safety(start, trial.program, limits).wrong:
+        return start
+    if attempt.fault not in SCRIPTS:
+        return run_fault(replicas, attempt.fault, limits) or measure_without_fault(replicas)
+    try:
+        found = run_script(replicas, attempt.fault, PATIENCE_FACTOR * limits.patience, attempt.ttl)
+    except FaultNotInjectedError as error:
+        return SkippedFault(attempt.fault, str(error))
+    return found or measure_without_fault(replicas)
+
+
+class FaultRunner:
+    """Run faults, and rerun those whose outcome may be an accident.
+
+    Parameters:
+        receive: runs some work under a supervisor, and yields what it sends.
+
+    Attributes:
+        evidence: of all attempts so far.
+        failovers: by fault, the last finding in which another replica took over.
+    """
+
+    def __init__(self, trial: ProbeSettings, receive: Callable[[Work], Iterator[Any]]) -> None:
+        self.trial = trial
+        self.receive = receive
+        self.evidence = Evidence(connections={}, stopped=False, skipped=[])
+        self.failovers: dict[str, Finding] = {}
+        self.tried: set[str] = set()
+
+    def calibrate(self) -> Finding | None:
+        """Return the failover after a silent leader, which stands in for the TTL; None if none is.
+
+        Its fault runs now if it was not chosen.
+        """
+        # A lock that lasts as long as its connection survives a pause, but not a partition
+        silencing = [faults.PAUSE, faults.CUT] if self.trial.through else [faults.PAUSE]
+        for fault in silencing:
+            if fault not in self.tried:
+                with suppress(FaultNotInjectedError):
+                    self.run(fault)
+            if fault in self.failovers:
+                return self.failovers[fault]
+        return None
+
+    @property
+    def ttl(self) -> float:
+        """Return the failover time after a silent leader, in seconds."""
+        found = self.calibrate()
+        return found.failover if found and found.failover else ASSUMED_FAILOVER
+
+    def attempt(self, fault: str, lead_in: float) -> Finding:
+        """Inject a fault once, after `lead_in` seconds without one.
+
+        Raises:
+            BadInputError: if no replica of the program has ever led.
+            FaultNotInjectedError: if this attempt failed for another reason.
+        """
+        ttl = self.ttl if fault in SCRIPTS else 0
+        attempt = Attempt(fault=fault, lead_in=lead_in, ttl=ttl, has_ever_led=bool(self.tried))
         try:
-            finding = confirm_exits(partial(inject, replicas, fault, timeout, max_failover))
-        except FaultNotInjectedError as error:
-            skipped.append(SkippedFault(fault, str(error)))
-            continue
-        if finding is None:
-            pipe.send(measure_without_fault(replicas, timeout, since, previous))
-            reason = "there was no single leader to begin with"
-            skipped.append(SkippedFault(fault, reason))
-            continue
-        pipe.send(finding)
-        previous = fault
-        if fault not in SCRIPTS:
-            max_failover = max(max_failover, finding.failover or 0)
-        if has_backend and not any(map(any, replicas.proxy.accepted)):
-            reason = "no replica used the backend"
-        elif not finding.reached:
-            reason = f"{faults.name_fault(fault)} did not reach the leader"
-        elif fault != chosen[-1] and stays_leaderless(replicas, finding, timeout, max_failover):
-            reason = f"there was no leader any more after {faults.name_fault(fault)}"
-    pipe.send(collect_evidence(replicas, skipped))
+            [(found, evidence)] = self.receive(partial(probe, self.trial, attempt))
+        except BadInputError as error:
+            if not attempt.has_ever_led:
+                raise
+            raise FaultNotInjectedError(str(error)) from None
+        finally:
+            self.tried.add(fault)
+        self.evidence = self.evidence.add(evidence)
+        if isinstance(found, SkippedFault):
+            raise FaultNotInjectedError(found.reason)
+        finding: Finding = found
+        if finding.fault == fault and finding.failover:
+            self.failovers[fault] = finding
+        return finding
+
+    def judge_attempt(self, fault: str, lead_in: float) -> tuple[Finding, Judgement]:
+        """Inject a fault, again if it comes between two jobs or a bystander exits, and judge it."""
+        for _ in range(1 + JOB_RERUNS):
+            finding = confirm_exits(partial(self.attempt, fault, lead_in))
+            verdict = judge(finding, self.trial.program, self.trial.limits)
+            if verdict != Judgement() or finding.missing != Effect.IN_JOB:
+                break
+        return finding, verdict
+
+    def run(self, fault: str) -> tuple[Finding, Judgement]:
+        """Test a fault.
+
+        Raises:
+            FaultNotInjectedError: if nothing was found, and the fault did not take effect.
+        """
+        lead_in = LEAD_IN
+        if fault == faults.LATE_CRASH:
+            lead_in = max(MIN_LONG_LEAD_IN, 2 * self.ttl)
+        finding, verdict = self.judge_attempt(fault, lead_in)
+        if verdict == Judgement() and finding.missing and not finding.exits:
+            raise FaultNotInjectedError(format_missed(finding))
+        is_split_brain, *_ = severity((finding, verdict))
+        if verdict.wrong and stays_leaderless(finding, self.trial.limits) and not is_split_brain:
+            return self.confirm_no_leader(fault, lead_in, (finding, verdict))
+        is_late = finding.fault == faults.LATE_CRASH and not verdict.wrong
+        if is_late and finding.gap > self.ttl + lead_in / 2:
+            return self.confirm_growth(lead_in, finding) or (finding, verdict)
+        return finding, verdict
+
+    def confirm_no_leader(
+        self, fault: str, lead_in: float, first: tuple[Finding, Judgement]
+    ) -> tuple[Finding, Judgement]:
+        """Rerun a fault that left no leader, with more time for the standbys to get ready."""
+        lead_in += self.trial.limits.patience / 2
+        again, verdict = self.judge_attempt(fault, lead_in)
+        if verdict.wrong:
+            return max(first, (again, verdict), key=severity)
+        finding, verdict = first
+        rerun = f"a rerun after {lead_in:.0f} s without faults was leaderless for {again.gap:.1f} s"
+        how = "if standbys need time to get ready, wait for them with --after-start"
+        return finding, Judgement(doubt=f"{verdict.wrong.removesuffix('.')}, but {rerun}; {how}.")
+
+    def confirm_growth(self, lead_in: float, first: Finding) -> tuple[Finding, Judgement] | None:
+        """Crash a leader twice as late; return a violation if the failover is slower again."""
+        again, verdict = self.judge_attempt(faults.LATE_CRASH, 2 * lead_in)
+        if again.gap <= first.gap + lead_in / 2:
+            return (again, verdict) if verdict.wrong else None
+        early = f"{first.gap:.1f} s after {lead_in:.0f} s as leader"
+        late = f"{again.gap:.1f} s after {2 * lead_in:.0f} s"
+        seen = f"The failover time grows with the time for which the leader led: {early}, {late}."
+        return again, Judgement(wrong=f"{seen}\nDoes each renewal add to the lock's TTL?")
 
 
-def confirm_exits(run: Callable[[], Finding | None]) -> Finding | None:
+def run_all_faults(runner: FaultRunner) -> Iterator[tuple[Finding, Judgement] | SkippedFault]:
+    """Test each chosen fault of the leader in turn, and yield its outcome."""
+    reason: str | None = None  # for skipping the remaining faults
+    for fault in runner.trial.faults:
+        if reason:
+            yield SkippedFault(fault, reason)
+        elif fault != faults.REQUEST_FAULTS:
+            try:
+                finding, verdict = runner.run(fault)
+            except FaultNotInjectedError as error:
+                yield SkippedFault(fault, str(error))
+            else:
+                yield finding, verdict
+                if finding.fault == faults.NO_FAULT:
+                    reason = "there was no single leader to begin with"
+                    yield SkippedFault(fault, reason)
+            if runner.trial.through and not any(map(any, runner.evidence.connections.values())):
+                reason = "no replica used the backend"
+
+
+def confirm_exits(run: Callable[[], Finding]) -> Finding:
     """Run a fault, and rerun it if a bystander exits; that counts only if it happens again.
 
     On a busy machine, a replica may exit because one of its own timeouts expires.
     """
     finding = run()
-    if finding is None or not finding.exits:
+    if not finding.exits:
         return finding
     worst = finding
     for _ in range(EXIT_RERUNS):
         again = run()
-        if again is None or again.exits:
+        if again.exits:
             return finding
         worst = max(worst, again, key=lambda it: it.overlap)
     return msgspec.structs.replace(worst, exits=[], unconfirmed_exits=finding.exits)
 
 
-def inject(replicas: Replicas, fault: str, timeout: float, max_failover: float) -> Finding | None:
-    """Inject one fault and measure the outcome; return None if there was no single leader."""
-    if fault in SCRIPTS:
-        return run_script(replicas, fault, timeout, max_failover or ASSUMED_FAILOVER)
-    finding = run_fault(replicas, fault, timeout, max_failover)
-    if finding is None or fault not in SURVIVABLE_FAULTS:
-        return finding
-    if not finding.failover or replicas.program.needs_addresses:
-        return finding
-    returned = leads_again(replicas, finding.victim, timeout)
-    return msgspec.structs.replace(finding, returned=returned)
-
-
-def stays_leaderless(
-    replicas: Replicas, finding: Finding, timeout: float, max_failover: float
-) -> bool:
-    """Return whether a fault left no leader, and none emerges now that it has ended."""
-    if finding.gap <= timeout / 2 or finding.failover is not None:
-        return False
-    recovery_time = min(timeout, 2 * max_failover + RECOVERY_TIME)
-    return not wait_until(lambda: bool(replicas.poll_leaders()), recovery_time)
-
-
-def format_unused_endpoints(replicas: Replicas, through: Mapping[str, str]) -> str:
-    """Describe the variables for our backends that no replica used; empty if all were."""
+def format_unused_endpoints(replicas: Replicas | None, through: Mapping[str, str]) -> str:
+    """Describe what may have kept the replicas from their backends; empty if nothing is known."""
+    if replicas is None:
+        return ""
+    names = [it.tls_name for it in replicas.endpoints if it.tls_name]
+    if names and not replicas.program.contained:
+        why = "only --as container can lead that name to the proxy"
+        return f"; the certificate of {names[0]} cannot match {replicas.host}, and {why}"
     unused = [
         f"; no replica connected through {endpoint.name}, "
         f"whose value is like {endpoint.with_address('host:port')!r}"

@@ -16,6 +16,7 @@ from bench._support.text_files import escape_controls
 from bench._support.text_tables import as_markdown, make_table
 from bench.services.infra.process_groups import SHUTDOWN_GRACE
 from bench.services.probe import injection_points
+from bench.services.probe.effects import Effect
 from bench.services.probe.failover_measurements import (
     Finding,
     OutdatedToken,
@@ -40,7 +41,7 @@ FAULT_PHRASES = {
     faults.PAUSE: PAUSED,
     CUT: ISOLATED,
     faults.SHUTDOWN: TERMINATED,
-    RESTART: ("lost the backend for a second", "reached the backend again"),
+    RESTART: ("lost the backend briefly", "reached the backend again"),
     UPDATE: TERMINATED,
     faults.LONG_PAUSE: ("was paused for its successor's whole turn", "had its peers back"),
     faults.FOLLOWER_CRASH: KILLED,
@@ -51,6 +52,7 @@ FAULT_PHRASES = {
     faults.STAGGERED_START: ("was killed with all others", "had all its peers back"),
     faults.CLOCK_FORWARD: ("had its clock set 10 min ahead", "kept that clock"),
     faults.CLOCK_BACK: ("was killed as all clocks were set 10 min back", "was restarted"),
+    faults.LATE_CRASH: KILLED,
     NO_FAULT: ("", ""),
     injection_points.PAUSE_BEFORE: PAUSED,
     injection_points.PAUSE_AFTER: PAUSED,
@@ -77,6 +79,11 @@ TERM_HINT = (
     "If the old leader cannot commit, as in Raft, capture its term with (?P<term>\\d+) in --leads, "
     "or tolerate the overlap with --max-overlap."
 )
+AMBIGUOUS_TURNS = (
+    "Several replicas perform operations, which may be turns with a lock for each or split brain; "
+    "log the start and the end of each job for --operation START --stops END, or a fencing token."
+)
+SPLIT_BRAIN = "Split brain"  # how such a violation begins
 TIMELINE_COLUMNS = ("fault", "time_s", "replica", "event", "term")
 
 # Code that reports an operation, by a pattern for the program's command line
@@ -96,7 +103,7 @@ ACT_SNIPPETS = {
 class Limits(msgspec.Struct, frozen=True):
     """The thresholds for a verdict, in seconds."""
 
-    patience: float  # how long the trial waited for a leader
+    patience: float  # how long to wait for a leader; a fault that leaves none gets longer
     leaderless: float  # the longest acceptable leaderless time
     resolution: float  # the shortest split brain that can be detected
     # the longest acceptable overlap; None accepts no split brain, and any stale leader that ends
@@ -113,29 +120,41 @@ class Judgement(msgspec.Struct, frozen=True):
 Judged = Sequence[tuple[Finding, Judgement]]
 
 
+def severity(judged: tuple[Finding, Judgement]) -> tuple[bool, bool, bool, float, float]:
+    """Return a sort key that ranks outcomes by severity."""
+    finding, verdict = judged
+    is_split_brain = verdict.wrong.startswith(SPLIT_BRAIN)
+    return is_split_brain, bool(verdict.wrong), bool(verdict.doubt), finding.overlap, finding.gap
+
+
 def judge(finding: Finding, program: Program, limits: Limits) -> Judgement:
     """Judge a finding, and explain the cause where it is known."""
     happened, _ = FAULT_PHRASES[finding.fault]
     what = GLOBAL_FAULT_PHRASES.get(finding.fault, f"Replica {finding.victim + 1} {happened}")
-    if finding.after is not None:
-        what = f"The fault {name_fault(finding.after)} had ended"
+    safety = judge_safety(finding, program, limits)
+    if safety.wrong:
+        return safety
     if finding.force_killed:
         late = f"but still ran {SHUTDOWN_GRACE:g} s later, and was killed"
         return Judgement(wrong=f"Replica {finding.victim + 1} {happened}, {late}.")
-    safety = judge_safety(finding, program, limits)
-    if safety != Judgement():
+    if finding.missing == Effect.STOPPED:  # so the victim may legitimately still lead
         return safety
-    if not finding.reached:  # so the victim may legitimately still lead
-        return Judgement()
-    return judge_liveness(finding, program, limits, what)
+    liveness = judge_liveness(finding, program, limits, what)
+    return safety if safety.doubt and not liveness.wrong else liveness
 
 
 def judge_safety(finding: Finding, program: Program, limits: Limits) -> Judgement:
     """Judge whether two replicas led at once, and whether their tokens protect a store."""
     tolerated = limits.overlap or 0
     split_brain = finding.split_brain
+    if finding.pace.is_ambiguous and finding.pace.takes_turns:
+        return Judgement(doubt=AMBIGUOUS_TURNS)
     if split_brain is not None:
         if split_brain.worked and finding.overlap >= max(limits.resolution, tolerated):
+            # Only an isolated replica certainly cannot have taken the lock again in between
+            was_isolated = finding.fault == CUT and split_brain.victim_kept_leading
+            if finding.pace.is_ambiguous and not was_isolated:
+                return Judgement(doubt=AMBIGUOUS_TURNS)
             return Judgement(wrong=explain_overlap(finding, program, split_brain))
         # A busy machine alone can cause a shorter overlap
         least = max(effective_resolution([finding], program, limits.resolution), tolerated)
@@ -165,19 +184,23 @@ def is_too_stale(stale: StaleLeader, limits: Limits) -> bool:
     return stale.duration > limits.overlap
 
 
+def stays_leaderless(finding: Finding, limits: Limits) -> bool:
+    """Return whether the wait for a leader was in vain."""
+    return finding.final_gap > limits.patience / 2 or not finding.returned
+
+
 def judge_liveness(finding: Finding, program: Program, limits: Limits, what: str) -> Judgement:
     """Judge whether a leader emerged soon enough after the fault that `what` describes."""
     if not finding.returned:
         return Judgement(wrong=f"{what}, and never led again, even as the only running replica.")
     lacking = f"{what}, and there was no leader for {finding.gap:.1f} s"
-    if finding.fault == NO_FAULT and finding.gap < limits.resolution:
-        return Judgement(wrong=f"{what}, but the leader kept changing.")
-    never = finding.failover is None and finding.gap > limits.patience / 2
-    if never or finding.fault == NO_FAULT:
+    if stays_leaderless(finding, limits):
         return Judgement(wrong=f"{lacking}, until the observation ended.")
     limit = f"--max-failover is {limits.leaderless:g} s"
     if finding.gap > limits.leaderless:
         return Judgement(wrong=f"{lacking}; {limit}.")
+    if finding.fault == NO_FAULT:
+        return Judgement(doubt=f"{what}, but no leader stayed long enough to inject one.")
     if finding.pause > limits.leaderless:
         seen = f"{what}, and the leader used almost no CPU time for {finding.pause:.1f} s; {limit}."
         unknown = "Its log does not show whether it worked then, or only retried a request."
@@ -186,19 +209,17 @@ def judge_liveness(finding: Finding, program: Program, limits: Limits, what: str
 
 
 def format_missed(finding: Finding) -> str:
-    """Explain that a fault proves nothing, because it did not reach the real leader."""
+    """Explain that a fault proves nothing because an effect is missing, and what would help."""
+    assert finding.missing is not None
+    route = "does the program also reach the backend at another address?"
+    lease = "if its lease is longer, raise --timeout"
+    if finding.bypasses:
+        direct = f"it bypasses the proxy to reach {', '.join(finding.bypasses)}"
+        route = f"{direct}, so give it that address in a variable of --through"
+        lease = f"{route}; {lease}"
     victim = f"replica {finding.victim + 1}"
-    name = name_fault(finding.fault)
-    if finding.fault in (CUT, RESTART):
-        who = "the replicas" if finding.fault == RESTART else victim
-        return (
-            f"{name}: {who} needed no connection meanwhile; "
-            "does the program also reach the backend at another address?"
-        )
-    happened, _ = FAULT_PHRASES[finding.fault]
-    return (
-        f"{name}: {victim} {happened}, but kept sending requests to the backend; "
-        "run the program itself, not a launcher that starts it elsewhere"
+    return finding.missing.value.format(
+        victim=victim, waited=finding.observed, route=route, lease=lease
     )
 
 
@@ -226,10 +247,11 @@ def effective_resolution(findings: Sequence[Finding], program: Program, resoluti
     """Return the shortest split brain that these findings would show, in seconds.
 
     On a busy machine, log lines and HTTP answers are read late. Datagrams have kernel timestamps.
+    A split brain can also fit between two rare operations.
     """
-    if program.sends_datagrams:
-        return resolution
-    return resolution + max((finding.max_stall for finding in findings), default=0)
+    if not program.sends_datagrams:
+        resolution += max((finding.max_stall for finding in findings), default=0)
+    return max([resolution, *(finding.pace.period_ns / 1e9 for finding in findings)])
 
 
 def format_resolution_warning(least: float, resolution: float) -> list[str]:
@@ -237,7 +259,7 @@ def format_resolution_warning(least: float, resolution: float) -> list[str]:
     if least < 1.5 * resolution:
         return []
     missed = f"a split brain shorter than {least:.1f} s may have been missed"
-    return [f"This machine was busy: {missed}."]
+    return [f"This machine was busy, or operations were rare: {missed}."]
 
 
 def format_split_brain(finding: Finding, split_brain: SplitBrain) -> str:
@@ -288,7 +310,7 @@ def format_outdated_token(outdated: OutdatedToken) -> str:
 def explain_overlap(finding: Finding, program: Program, split_brain: SplitBrain) -> str:
     """Describe a split brain, and its cause where that is known."""
     seen = format_split_brain(finding, split_brain)
-    reasons: list[str | None] = [f"Split brain for {finding.overlap:.2f} s. {seen}"]
+    reasons: list[str | None] = [f"{SPLIT_BRAIN} for {finding.overlap:.2f} s. {seen}"]
     if split_brain.victim_kept_leading:
         reasons.append(explain_cause(finding, program, split_brain))
     if split_brain.stale:
@@ -331,7 +353,8 @@ def explain_doubt(finding: Finding, program: Program, split_brain: SplitBrain) -
     seen = f"{old} used CPU time only in short bursts, so it may have been retrying a request"
     if not split_brain.idle_means_blocked:
         seen = f"{old} was mostly idle even before the fault, so its CPU time does not show work"
-    both = f"Two replicas claimed to lead for {split_brain.claimed:.1f} s."
+    unknown = "only --operation can show whether both worked"
+    both = f"Two replicas claimed to lead for {split_brain.claimed:.1f} s; {unknown}."
     lines = (
         f"{both} {format_split_brain(finding, split_brain)}",
         cause,
@@ -345,6 +368,7 @@ def format_act_hint(program: Program) -> list[str]:
     """Return hints on how to get a verdict; the first ones need no change to the program."""
     hints = [
         "If it logs each operation as leader, use --operation PATTERN instead of --leads.",
+        "If it logs the start and the end of each job, use --operation START --stops END.",
         f"Or leave out --leads, and send a datagram to {ACT_VARIABLE} for each operation:",
         f"    {act_snippet(program.command)}",
     ]
@@ -430,12 +454,17 @@ def write_timeline(path: Path, named: Sequence[tuple[str, Finding]]) -> None:
                 writer.writerow((name, f"{when:.3f}", who + 1, event, term))
 
 
-def write_try_junit(path: Path, judged: Judged) -> None:
-    """Write JUnit XML with a test case for each fault; inconclusive ones fail too."""
+def write_try_junit(path: Path, judged: Judged, unsettled: str | None = None) -> None:
+    """Write JUnit XML with a test case for each fault; inconclusive ones fail too.
+
+    `unsettled` says what else keeps the run from passing, if anything does.
+    """
     cases = []
     for finding, verdict in judged:
         reason = verdict.wrong or verdict.doubt
         cases.append(ci.JUnitCase("leader", finding.fault, reason.splitlines()))
+    if unsettled:
+        cases.append(ci.JUnitCase("leader", "coverage", [unsettled]))
     ci.write_junit(path, "election-bench try", cases)
 
 

@@ -1,7 +1,7 @@
 """Inject each kind of fault into a program's leader, and measure failover and split brain."""
 
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from pathlib import Path
 
 import msgspec
@@ -13,9 +13,9 @@ from bench.services.harness.cluster_control import STABLE_LEADER_TIME, GroupCont
 from bench.services.harness.trial_worker import DetectorlessScenario
 from bench.services.infra.netns import VirtualNetwork
 from bench.services.infra.process_groups import SHUTDOWN_GRACE, Servers, SetupError
-from bench.services.infra.proxy import KEEPALIVE_TIMEOUT
 from bench.services.infra.supervisor import TRIAL_VARIABLE
 from bench.services.model import wait_until
+from bench.services.probe.effects import Effect, EffectObserver
 from bench.services.probe.failover_measurements import (
     Finding,
     find_reused_token,
@@ -24,16 +24,16 @@ from bench.services.probe.failover_measurements import (
 from bench.services.probe.fault_names import (
     CRASH,
     CUT,
+    LATE_CRASH,
     NO_FAULT,
     PAUSE,
-    RESTART,
     SHUTDOWN,
     UPDATE,
 )
+from bench.services.probe.judge_findings import Limits, judge, severity
 from bench.services.workload.endpoint_variables import backend_variables
 from bench.services.workload.program_replicas import (
     ACT_VARIABLE,
-    BACKEND_DOWN,
     Replicas,
     format_last_output,
 )
@@ -56,15 +56,10 @@ from bench.trial.fault_plan import (
 )
 
 STARTUP_TIMEOUT_FACTOR = 2  # the first election may take this many times as long as a failover
-# seconds, on top of twice the longest failover so far, after which an unrenewed lock counts as held
-# forever; some locks expire only with their connection
-LOCK_HELD_MARGIN = KEEPALIVE_TIMEOUT + 2
+PATIENCE_FACTOR = 2  # a fault that has left no leader by `--timeout` gets this many times as long
 SPLIT_BRAIN_WINDOW = 10.0  # seconds for which the old leader is observed after a new one emerges
 SETTLE_TIME = 1.0  # seconds without a leader change after which a fault is over
-BACKEND_DOWNTIME = 1.0  # seconds that a backend restart takes
-MIN_OUTPUT_TIMEOUT = 5.0  # seconds without new kinds of output before giving up on a first leader
-# ns within which the backend has received whatever a replica sent before the fault
-IN_TRANSIT_NS = 1_000_000_000
+FRESH_TURN_NS = 50_000_000  # for this long after it began, a job is unlikely to be over
 MAX_INJECTION_ATTEMPTS = 3  # the target may exit by itself just before the injection
 PREPARE_TIMEOUT = 120.0  # seconds
 SHOWN_LAST_LINES = 3  # of a replica's output, if no pattern matched
@@ -76,8 +71,8 @@ FAULT_ACTIONS: dict[str, Callable[[Target], Action]] = {
     PAUSE: Pause,
     CUT: lambda target: Cut(target, links=""),
     SHUTDOWN: Leave,
-    RESTART: lambda target: Cut(target, links=BACKEND_DOWN),
     UPDATE: Leave,
+    LATE_CRASH: Crash,
 }
 SURVIVABLE_FAULTS = (PAUSE, CUT)  # the old leader survives these, and should be able to lead again
 
@@ -90,44 +85,30 @@ class ProbeControl(GroupControl):
 
     Parameters:
         timeout: how long to wait for a leader after the fault, in seconds.
-        max_failover: the longest failover time so far, in seconds.
-        restarts: whether the fault restarts the backend instead of a replica. The backend soon
-            returns, but may have lost the lock.
         target: the target.
+        fault: the fault whose effects to observe, if any.
     """
 
     def __init__(
-        self,
-        replicas: Replicas,
-        timeout: float,
-        max_failover: float,
-        restarts: bool,
-        target: Target,
+        self, replicas: Replicas, timeout: float, target: Target, fault: str | None = None
     ) -> None:
-        settle_time = SETTLE_TIME
-        if restarts:
-            settle_time += max_failover
-        super().__init__(replicas, settle_time, timeout)
+        super().__init__(replicas, SETTLE_TIME, timeout)
         self.replicas = replicas
         self.timeout = timeout
-        self.deadline_ns = self.clock + round(STARTUP_TIMEOUT_FACTOR * timeout * 1e9)
+        self.deadline_ns = self.clock + round(timeout * 1e9)
         # A new replica needs time before it can lead
         self.warmup = 0
         if replicas.detector.intervals:
             self.warmup = replicas.detector.intervals[0].begin - replicas.began
         self.ready = max(replicas.starts.values()) + self.warmup
-        # seconds after which a partitioned leader counts as holding its lock forever
-        self.lock_held_timeout = 2 * max_failover + LOCK_HELD_MARGIN
         self.victim = NO_NODE
-        self.restarts = restarts
+        self.fault = fault
         self.target = target
         self.fault_active = False
         self.since = 0  # when another leader appeared during the fault; later, when the fault ended
         self.injected = FiredFault("", "rest", NO_NODE, 0)  # the fault itself, not its end
-        # Whether the affected replicas had a connection at the injection
-        self.was_connected = False
-        self.accepted_before = 0  # their number of connections until then
-        self.reached = True  # whether the fault was seen to take effect
+        self.effects: EffectObserver | None = None
+        self.missing: Effect | None = None  # what the fault has not caused
         self.turns: list[Position] = []  # the sole leaders since the fault began or ended
 
     def begin(self) -> int:
@@ -153,72 +134,39 @@ class ProbeControl(GroupControl):
     def mark_injection(self, fired: FiredFault, first: bool) -> None:
         self.fired = fired
         self.turns.clear()
-        self.fault_active = first and not self.restarts
+        self.fault_active = first
         if first:
             self.since = 0
             self.victim = fired.position
             self.replicas.fault_free = False
             self.injected = fired
-            self.was_connected = any(
-                self.replicas.proxy.open_connections[who] for who in self.affected
-            )
-            self.accepted_before = self.count_accepted()
+            assert self.fault is not None
+            self.effects = EffectObserver(self.replicas, self.fault)
         else:
             self.since = self.clock
-            self.reached = self.has_reached()
+            self.observe_effects()
         timeout = self.timeout
         if fired.what == "leave":  # a graceful shutdown may be slow
             timeout += SHUTDOWN_GRACE
         self.deadline_ns = self.clock + round(timeout * 1e9)
 
-    @property
-    def affected(self) -> Sequence[Position]:
-        """Return the replicas whose connections the fault cuts."""
-        if self.restarts:
-            return range(len(self.replicas.outputs))
-        return [self.victim]
-
-    def count_accepted(self) -> int:
-        """Return how many connections the affected replicas have opened so far."""
-        return sum(joined[who] for joined in self.replicas.proxy.accepted for who in self.affected)
-
-    def has_reached(self) -> bool:
-        """Return whether the fault reached the real leader, judging by its connections."""
-        proxy = self.replicas.proxy
-        if not proxy.accepted:
-            return True
-        if self.injected.what == "cut":
-            return self.was_connected or self.count_accepted() > self.accepted_before
-        if self.injected.what in ("crash", "pause"):
-            # A replica that still sends requests is still running
-            return proxy.last_sent_ns[self.victim] < self.injected.time + IN_TRANSIT_NS
-        return True
+    def observe_effects(self) -> None:
+        """Note what the fault has not caused, now that it ends."""
+        assert self.effects is not None
+        self.missing = self.effects.find_missing(self.victim, self.injected.time)
 
     def poll_leaders(self) -> set[Position]:
         found = super().poll_leaders()
         if len(found) == 1 and {*self.turns[-1:]} != found:
             self.turns += found
-        if not self.replicas.detector.intervals and self.replicas.program.logs_leadership:
-            self.check_output_progress()
         return found
 
     @property
     def takes_turns(self) -> bool:
         """Return whether the replicas pass the lock around, so that no leader will be stable."""
-        return len(self.turns) >= MIN_TURNS and bool(self.replicas.detector.operations)
-
-    def check_output_progress(self) -> None:
-        """Give up if no replica has ever led and their output only repeats itself.
-
-        Raises:
-            SetupError: if the `--leads` pattern is unlikely ever to match.
-        """
-        news = max(output.last_new_template_ns for output in self.replicas.outputs)
-        timeout = max(self.timeout / 2, MIN_OUTPUT_TIMEOUT)
-        if news and self.clock > news + timeout * 1e9:
-            raise SetupError(
-                explain_no_leader(self.replicas, (self.clock - self.replicas.began) / 1e9)
-            )
+        detector = self.replicas.detector
+        has_changed = len(self.turns) >= MIN_TURNS and bool(detector.operations)
+        return detector.pace.takes_turns or has_changed
 
     def agreed_leader(self) -> Position | None:
         if self.fault_active:
@@ -234,14 +182,13 @@ class ProbeControl(GroupControl):
             # The next fault must hit a replica that holds the lock
             if any(map(self.replicas.detector.is_resting, self.leaders)):
                 return False
-            return super().is_settled(self.since if self.takes_turns else since)
+            is_fresh_turn = self.takes_turns and now < since + FRESH_TURN_NS
+            return super().is_settled(self.since if is_fresh_turn else since)
 
         leads_on = self.victim in self.leaders
         leaves = self.fired.what == "leave"
-        others = self.leaders - {self.victim}
-        if not others:
-            # It may keep the lock despite the partition
-            return leads_on and not leaves and now > self.fired.time + self.lock_held_timeout * 1e9
+        if not self.leaders - {self.victim}:
+            return False
         self.since = self.since or now
         if leaves and self.victim in self.replicas.pids:  # it may still be finishing its work
             return False
@@ -250,10 +197,9 @@ class ProbeControl(GroupControl):
         return is_stable and (window_over or not leads_on)
 
 
-def run_fault(
-    replicas: Replicas, fault: str, timeout: float, max_failover: float
-) -> Finding | None:
+def run_fault(replicas: Replicas, fault: str, limits: Limits) -> Finding | None:
     """Inject one fault and measure the outcome; return None if there was no single leader."""
+    timeout = PATIENCE_FACTOR * limits.patience
     began = time.monotonic_ns()
     turns: list[Finding] = []
     targets: list[Target] = [Leader()]
@@ -264,16 +210,22 @@ def run_fault(
         order = sorted(range(len(replicas.outputs)), key=lambda who: who in leaders)
         targets = [NodeAt(position) for position in order]
     for target in targets:
-        finding = run_fault_on(replicas, fault, target, timeout, max_failover)
+        finding = run_fault_on(replicas, fault, target, timeout)
         if finding is None:
             break
         turns.append(finding)
     if not turns:
         return None
-    worst = max(turns, key=lambda it: (it.force_killed, it.overlap, it.gap))
+    worst, _ = max(((it, judge(it, replicas.program, limits)) for it in turns), key=severity)
+    missing = turns[-1].missing if len(turns) == len(targets) else Effect.SUCCESSOR
     exits = [end for it in turns for end in it.exits]
     reused = find_reused_token(sorted([*replicas.detector.operations]), began)
-    return msgspec.structs.replace(worst, exits=exits, reused=reused)
+    returned = True
+    if fault in SURVIVABLE_FAULTS and worst.failover and not replicas.program.needs_addresses:
+        returned = leads_again(replicas, worst.victim, timeout)
+    return msgspec.structs.replace(
+        worst, exits=exits, reused=reused, missing=missing, returned=returned
+    )
 
 
 def leads_again(replicas: Replicas, who: int, timeout: float) -> bool:
@@ -281,26 +233,18 @@ def leads_again(replicas: Replicas, who: int, timeout: float) -> bool:
 
     Its election thread may have died of an exception while the program kept running.
     """
-    others = [other for other in replicas.pids if other != who]
     if who not in replicas.poll_leaders():
-        for other in others:
-            replicas.crash(other)
-    returned = wait_until(lambda: who in replicas.poll_leaders(), timeout)
-    if not returned:
-        replicas.recover(who)
-    replicas.restore()
-    return returned
+        for other in {*range(len(replicas.outputs))} - {who}:
+            replicas.restart_at.pop(other, None)
+            if other in replicas.pids:
+                replicas.crash(other)
+    return wait_until(lambda: who in replicas.poll_leaders(), timeout)
 
 
-def run_fault_on(
-    replicas: Replicas, fault: str, target: Target, timeout: float, max_failover: float
-) -> Finding | None:
+def run_fault_on(replicas: Replicas, fault: str, target: Target, timeout: float) -> Finding | None:
     """Inject a fault into one target; return None if there was no single leader."""
     action = FAULT_ACTIONS[fault](target)
-    if fault == RESTART:
-        end = Injection(fault, end_of(action), at=BACKEND_DOWNTIME)
-    else:
-        end = Injection(fault, end_of(action), waits=True)
+    end = Injection(fault, end_of(action), waits=True)
     scenario = DetectorlessScenario(
         algorithm=replicas.program.command[0],
         ids=tuple(range(1, len(replicas.outputs) + 1)),
@@ -310,7 +254,7 @@ def run_fault_on(
     )
     plan = Plan((Injection(fault, action), end), settled=True)
     for _ in range(MAX_INJECTION_ATTEMPTS):
-        control = ProbeControl(replicas, timeout, max_failover, fault == RESTART, target)
+        control = ProbeControl(replicas, timeout, target, fault)
         injector = FaultInjector(scenario, plan, control)
         stop = injector.run()
         has_leader = stop != StopReason.HORIZON and control.agreed_leader() is not None
@@ -319,11 +263,13 @@ def run_fault_on(
     if not injector.fired:
         return None
     if len(injector.fired) == 1:  # otherwise this was checked before the fault ended
-        control.reached = control.has_reached()
+        control.observe_effects()
     finding = measure_fault(replicas, fault, injector.fired, time.monotonic_ns())
-    finding = msgspec.structs.replace(finding, reached=control.reached)
+    assert control.effects is not None
+    bypasses = control.effects.bypasses
+    finding = msgspec.structs.replace(finding, missing=control.missing, bypasses=bypasses)
     replicas.restore()
-    if len(replicas.poll_leaders()) > 1:  # the next fault must not start in a split brain
+    if len(replicas.poll_leaders()) > 1:  # the next step must not start in a split brain
         replicas.recover(finding.victim)
     return finding
 
@@ -369,22 +315,11 @@ def start_backends(  # noqa: PLR0913 (what to start, for whom, and how)
     return msgspec.structs.replace(program, environment=environment, hidden=hidden)
 
 
-def measure_without_fault(
-    replicas: Replicas, timeout: float, since: int, after: str | None = None
-) -> Finding:
-    """Measure a fault-free period since `since` (ns) that had no leader or several.
-
-    It follows the fault `after`, if any.
-
-    Raises:
-        SetupError: if there has never been a leader; the message explains why.
-    """
-    if not replicas.detector.intervals or replicas.setup.pending:
-        raise SetupError(explain_no_leader(replicas, STARTUP_TIMEOUT_FACTOR * timeout))
+def measure_without_fault(replicas: Replicas) -> Finding:
+    """Measure what the replicas have done since the first of them led."""
     leaders = sorted(replicas.poll_leaders()) or [replicas.detector.intervals[-1].position]
-    fired = FiredFault(NO_FAULT, "rest", leaders[0], since)
-    finding = measure_fault(replicas, NO_FAULT, [fired], time.monotonic_ns())
-    return msgspec.structs.replace(finding, after=after)
+    fired = FiredFault(NO_FAULT, "rest", leaders[0], replicas.detector.intervals[0].begin)
+    return measure_fault(replicas, NO_FAULT, [fired], time.monotonic_ns())
 
 
 def explain_no_leader(replicas: Replicas, waited: float) -> str:

@@ -24,8 +24,9 @@ from bench.errors import BadInputError, HarnessError
 from bench.services.infra import pid_namespace
 from bench.services.infra.netns import namespace_hint
 from bench.services.infra.supervisor import Supervisor
-from bench.services.probe.at_requests.inject import NO_SUCCESSOR
 from bench.services.probe.at_requests.parallel_runner import (
+    OUT_OF_TIME,
+    POINT_MISSED,
     PointResult,
     ProbeSettings,
     find_suspects,
@@ -45,30 +46,30 @@ from bench.services.probe.failover_measurements import (
 )
 from bench.services.probe.fault_names import (
     CLOCK_FAULTS,
+    NO_FAULT,
     PAUSE,
     REQUEST_FAULTS,
     estimate_seconds,
     name_fault,
 )
-from bench.services.probe.fault_sequence import ASSUMED_FAILOVER, probe
+from bench.services.probe.fault_sequence import ASSUMED_FAILOVER, FaultRunner, run_all_faults
 from bench.services.probe.judge_findings import (
     Judged,
     Judgement,
     Limits,
     effective_resolution,
-    format_missed,
     format_resolution_warning,
     format_skipped,
     format_success,
     format_timeline,
-    judge,
     list_cells,
     list_columns,
+    severity,
     write_timeline,
     write_try_junit,
     write_try_summary,
 )
-from bench.services.probe.multi_step_faults import SCRIPTS
+from bench.services.probe.leader_faults import PATIENCE_FACTOR
 from bench.services.probe.options import plan_probe as plan_probe
 from bench.services.workload.program_replicas import Exit, format_last_output
 from bench.services.workload.program_spec import Program
@@ -107,6 +108,8 @@ def report_disk_full(
 SHOWN_COMMAND_LENGTH = 200  # characters
 EXIT_CODES = {Outcome.PASS: 0, Outcome.FAIL: 1, Outcome.INCONCLUSIVE: 3}
 NO_EVIDENCE = Evidence(connections={}, stopped=False, skipped=[])
+INTERRUPTED = "the run was interrupted"
+TYPICAL_SEARCH_FAILOVERS = 40  # how many failover times the injection points take
 SIGTERM_IGNORED_NOTE = """
 The program did not react to SIGTERM: it has no handler, and Linux drops such signals for PID 1 of a
 container. Docker would kill it after 10 s and Kubernetes after 30 s; here it was killed at once.
@@ -146,7 +149,8 @@ class ProbeReport(msgspec.Struct, frozen=True):
     @property
     def verdict(self) -> Verdict:
         """Return the outcome, and the first finding that decides it."""
-        judged = [(name_fault(finding.fault), verdict) for finding, verdict in self.judged]
+        split_brain_first = sorted(self.judged, key=lambda it: not severity(it)[0])
+        judged = [(name_fault(finding.fault), verdict) for finding, verdict in split_brain_first]
         wrong = [(name, verdict.wrong) for name, verdict in judged if verdict.wrong]
         if wrong:
             return Verdict(Outcome.FAIL, format_reason(wrong))
@@ -160,42 +164,84 @@ class ProbeReport(msgspec.Struct, frozen=True):
 
     def find_open_question(self) -> str | None:
         """Return why the absence of a violation is not a pass, or None if it is one."""
-        for result in self.points:
-            point = result.point.describe()
-            if result.is_unresolved:
-                return f"a failure was not rerun before --for ran out: {point}"
-            if result.is_essential and result.skip_reason == NO_SUCCESSOR:
-                return f"{NO_SUCCESSOR}: {point}"
         for it in self.evidence.skipped:
-            # Clock faults depend on an optional library
-            is_expected = it in self.trial.inapplicable or it.fault in CLOCK_FAULTS
-            if not is_expected or not self.judged:
-                return f"{name_fault(it.fault)} was not injected: {it.reason}"
+            # Clock faults depend on an optional library, and on the program's language
+            is_optional = it in self.trial.inapplicable or it.fault in CLOCK_FAULTS
+            is_excused = is_optional and it.fault not in self.trial.named and self.judged
+            if not is_excused or it.reason == INTERRUPTED:
+                return f"{name_fault(it.fault)} was not tested: {it.reason}"
+        for result in self.points:
+            if result.is_unresolved:
+                return f"a failure was not rerun before --for ran out: {result.point.describe()}"
+        # A request that is sent only once, as in a handshake, is no point that could be tested
+        required = [it for it in self.points if it.is_required and it.skip_reason != POINT_MISSED]
+        if self.points and not required:
+            return f"no injection point was tested: {POINT_MISSED}"
+        for result in required:
+            if result.skip_reason:
+                how = (
+                    "raise --for" if result.skip_reason == OUT_OF_TIME else result.point.describe()
+                )
+                return f"no violation {self.format_coverage()}, but {result.skip_reason}: {how}"
         return None
+
+    @property
+    def coverage(self) -> dict[str, dict[str, int]]:
+        """Return how many faults and injection points were tested, and how many there are."""
+        tested = sum(finding.fault != NO_FAULT for finding, _ in self.faults)
+        skipped = sum(it.fault != REQUEST_FAULTS for it in self.evidence.skipped)
+        reached = sum(bool(result.judged) for result in self.points)
+        return {
+            "faults": {"tested": tested, "total": tested + skipped},
+            "injection_points": {"tested": reached, "total": len(self.points)},
+        }
+
+    def format_coverage(self) -> str:
+        """Format these numbers as a part of a sentence."""
+        faults, points = self.coverage.values()
+        where = []
+        if faults["total"]:
+            where.append(f"in {faults['tested']} of {pluralize(faults['total'], 'fault')}")
+        if points["total"]:
+            where.append(
+                f"at {points['tested']} of {pluralize(points['total'], 'injection point')}"
+            )
+        return " and ".join(where)
 
     def format_pass(self) -> str:
         """Format what a pass rests on."""
-        tested = sum(bool(result.judged) for result in self.points)
-        where = []
-        if self.faults:
-            where.append(f"in {pluralize(len(self.faults), 'fault')}")
-        if self.points:
-            where.append(f"at {tested} of {pluralize(len(self.points), 'injection point')}")
         findings = [finding for finding, _ in self.judged]
         limits = self.trial.limits
         what = "no split brain"
         if limits.overlap and any(it.overlap >= limits.resolution for it in findings):
             what = f"no overlap above {limits.overlap:g} s"
-        longest = max((finding.gap for finding in findings), default=0)
-        reason = f"{what} {' and '.join(where)}; longest leaderless time {longest:.1f} s"
+        elif any(finding.pace.period_ns for finding in findings):
+            what += f" above {self.resolution:.1f} s"
+        longest = max_failover_time(self.judged)
+        reason = f"{what} {self.format_coverage()}; longest leaderless time {longest:.1f} s"
+        return "; ".join([reason, *self.list_caveats()])
+
+    def list_caveats(self) -> Iterator[str]:
+        """Yield what a pass has tolerated, and what it has left out."""
+        findings = [finding for finding, _ in self.judged]
+        limits = self.trial.limits
         stale = max((it.stale_leader.duration for it in findings if it.stale_leader), default=0)
         if stale >= limits.resolution:
-            reason += f", longest stale leader {stale:.1f} s"
+            yield f"longest stale leader {stale:.1f} s"
+        claims = [it.split_brain.claimed - it.overlap for it in findings if it.split_brain]
+        if max(claims, default=0) >= self.resolution:
+            yield f"a blocked leader logged its end up to {max(claims):.1f} s late"
         if flukes := find_suspects(self.points):
-            reason += f"; {pluralize(len(flukes), 'failure')} did not reproduce"
+            yield f"{pluralize(len(flukes), 'failure')} did not reproduce"
         if exits := [end for finding, _ in self.faults for end in finding.unconfirmed_exits]:
-            reason += f"; {pluralize(len(exits), 'unexpected exit')} did not reproduce"
-        return reason
+            yield f"{pluralize(len(exits), 'unexpected exit')} did not reproduce"
+        if self.evidence.skipped:
+            yield f"not tested: {', '.join(name_fault(it.fault) for it in self.evidence.skipped)}"
+
+    @property
+    def is_interrupted(self) -> bool:
+        """Return whether the user ended the run."""
+        return any(it.reason == INTERRUPTED for it in self.evidence.skipped)
 
     @property
     def exit_code(self) -> int:
@@ -228,6 +274,7 @@ class ProbeReport(msgspec.Struct, frozen=True):
         skipped |= {it.point.describe(): it.skip_reason for it in self.points if it.skip_reason}
         return {
             **self.verdict.as_json(),
+            "coverage": self.coverage,
             "faults": faults,
             "injection_points": points,
             "not_tested": skipped,
@@ -279,7 +326,7 @@ def try_service(
             check_writable(option, Path(file))
     report = run_probe(trial)
     if junit:
-        write_try_junit(Path(junit), report.judged)
+        write_try_junit(Path(junit), report.judged, report.find_open_question())
     if markdown:
         write_try_summary(Path(markdown), report.judged, trial.limits.resolution)
     if out:
@@ -287,40 +334,42 @@ def try_service(
     print_report(report)
     if as_json is not None:
         click.echo(json.dumps(report.as_json(), indent=2), as_json)
+    if report.is_interrupted:
+        raise KeyboardInterrupt
     return report.exit_code
 
 
 def run_probe(trial: ProbeSettings) -> ProbeReport:
-    """Inject every chosen fault, and print a table row for each."""
+    """Inject every chosen fault, and print a table row for each.
+
+    An interrupt ends it with the findings so far.
+    """
     trial = msgspec.structs.replace(trial, program=fall_back_to_service(trial.program))
     click.echo(describe_trial(trial.program, trial.n, trial.through))
     click.echo(format_estimate(trial))
     print_cells(list_columns(trial.program.reports_terms))
     began = time.monotonic()
-    judged: Judged = []
-    evidence = NO_EVIDENCE
-    if chosen := [fault for fault in trial.faults if fault != REQUEST_FAULTS]:
-        timeout = trial.limits.patience
-        work = partial(probe, trial.program, trial.n, trial.through, timeout, chosen=chosen)
-        judged, evidence = run_leader_faults(work, trial.program, trial.limits)
-        if PAUSE not in chosen:  # only that fault certainly makes a running leader step down
-            evidence = msgspec.structs.replace(evidence, stopped=True)
-        check_evidence(judged, evidence, trial.program)
-    skipped = [*trial.inapplicable, *evidence.skipped]
+    runner = FaultRunner(trial, receive)
+    judged: list[tuple[Finding, Judgement]] = []
+    skipped: list[SkippedFault] = []
     results: Sequence[PointResult] = []
-    reason = None
-    before = time.monotonic() - began
-    if REQUEST_FAULTS in trial.faults:
-        reason = search_skip_reason(trial, judged)
-        if not reason:
-            results, reason = run_request_faults(trial, judged)
+    before = 0.0
+    try:
+        run_leader_faults(runner, judged, skipped)
+        check_evidence(judged, runner.evidence)
+        before = time.monotonic() - began
+        if REQUEST_FAULTS in trial.faults and REQUEST_FAULTS not in {it.fault for it in skipped}:
+            results, reason = run_request_faults(runner)
+            if reason:
+                skipped.append(SkippedFault(REQUEST_FAULTS, reason))
+    except KeyboardInterrupt:
+        done = {finding.fault for finding, _ in judged} | {it.fault for it in skipped}
+        skipped += [SkippedFault(it, INTERRUPTED) for it in trial.faults if it not in done]
     if not any(verdict.wrong for _, verdict in [*judged, *summarize_points(results)]):
-        check_disk_space([reason, *(result.skip_reason for result in results)])
-    if reason and trial.at is not None:
-        raise BadInputError(f"--at: {reason}")
-    if reason:
-        skipped.append(SkippedFault(REQUEST_FAULTS, reason))
-    evidence = msgspec.structs.replace(evidence, skipped=skipped)
+        check_disk_space([*(it.reason for it in skipped), *(it.skip_reason for it in results)])
+    if trial.at is not None and skipped and skipped[0].reason != INTERRUPTED:
+        raise BadInputError(f"--at: {skipped[0].reason}")
+    evidence = msgspec.structs.replace(runner.evidence, skipped=[*trial.inapplicable, *skipped])
     took = time.monotonic() - began - before
     return ProbeReport(trial, judged, results, evidence, before, took)
 
@@ -339,9 +388,13 @@ def format_estimate(trial: ProbeSettings) -> str:
         parts.append(f"{format_duration(10 * failover + 10)} for one injection point")
     elif REQUEST_FAULTS in trial.faults:
         # The essential points and the reruns of a failure are not limited by `--for`
-        duration = format_duration(trial.search_time + 10 * failover)
+        search_time = trial.search_time
+        if not trial.deep:
+            search_time = min(search_time, TYPICAL_SEARCH_FAILOVERS * failover)
+        duration = format_duration(search_time + 10 * failover)
         parts.append(f"{duration} for injection points")
-    slower = f"a fault that leaves no leader adds {trial.limits.patience:g} s"
+    in_vain = 2 * PATIENCE_FACTOR * trial.limits.patience  # it is rerun
+    slower = f"a fault that leaves no leader adds {format_duration(in_vain)}"
     return f"Expect about {' and '.join(parts)} if a failover takes {failover:g} s; {slower}."
 
 
@@ -364,6 +417,9 @@ def print_report(report: ProbeReport) -> None:
         *format_longer_search(report.trial, report.points, report.points_s),
         *format_skipped(report.evidence.skipped),
     ]
+    stops = report.trial.program.stops
+    if stops and report.faults and not report.evidence.stopped:
+        notes.append(f"No replica printed a line that matches --stops {stops!r}.")
     if report.exit_code == 0:
         notes += format_success(report.trial.program, bool(report.trial.through)).splitlines()
         notes += format_resolution_warning(report.resolution, report.trial.limits.resolution)
@@ -373,18 +429,15 @@ def print_report(report: ProbeReport) -> None:
 
 
 def run_leader_faults(
-    work: Callable[[Connection, Path], None], program: Program, limits: Limits
-) -> tuple[Judged, Evidence]:
-    """Run the leader faults, printing a row as each ends; return findings and evidence."""
-    judged = []
-    evidence = NO_EVIDENCE
-    for found in receive(work):
-        if isinstance(found, Evidence):
-            evidence = found
-            continue
-        print_row(found, program, limits)
-        judged.append((found, judge(found, program, limits)))
-    return judged, evidence
+    runner: FaultRunner, judged: list[tuple[Finding, Judgement]], skipped: list[SkippedFault]
+) -> None:
+    """Run the leader faults; as each ends, append its outcome to a list and print its row."""
+    for found in run_all_faults(runner):
+        if isinstance(found, SkippedFault):
+            skipped.append(found)
+        else:
+            judged.append(found)
+            print_row(found[0], runner.trial.program, runner.trial.limits)
 
 
 def print_row(finding: Finding, program: Program, limits: Limits) -> None:
@@ -398,33 +451,34 @@ def print_cells(cells: Sequence[str]) -> None:
     click.echo(f"{name:<18}" + "".join(f"{time:>14}" for time in times))
 
 
-def search_skip_reason(trial: ProbeSettings, judged: Judged) -> str | None:
+def search_skip_reason(runner: FaultRunner) -> str | None:
     """Return why faults cannot be injected at requests, or None if they can."""
-    if judged and not max_failover_time(judged) and any(verdict.wrong for _, verdict in judged):
-        return "no failover succeeded"
+    if runner.trial.at is None and runner.calibrate() is None:
+        return "no replica took over from a paused or partitioned leader"
     return None
 
 
 def max_failover_time(judged: Judged) -> float:
-    """Return the longest failover time after a fault of the leader, in seconds."""
-    times = [finding.failover or 0 for finding, _ in judged if finding.fault not in SCRIPTS]
-    return max(times, default=0)
+    """Return the longest leaderless time, in seconds."""
+    return max((finding.gap for finding, _ in judged), default=0)
 
 
-def run_request_faults(
-    trial: ProbeSettings, judged: Judged
-) -> tuple[Sequence[PointResult], str | None]:
+def run_request_faults(runner: FaultRunner) -> tuple[Sequence[PointResult], str | None]:
     """Inject faults at each kind of request, and print the worst outcomes.
 
     Return the results, and the reason if the search was skipped.
     """
-    pauses = (finding.failover is not None for finding, _ in judged if finding.fault == PAUSE)
-    trial = msgspec.structs.replace(
-        trial,
-        end=time.monotonic() + trial.search_time,
-        longest=max_failover_time(judged),
-        pause_fails_over=next(pauses, None),
-    )
+    if reason := search_skip_reason(runner):
+        return [], reason
+    trial = runner.trial
+    if trial.at is None and (failover := runner.calibrate()):
+        trial = msgspec.structs.replace(
+            trial,
+            longest=runner.ttl,
+            pace=failover.pace,
+            pause_fails_over=failover.fault == PAUSE,
+        )
+    trial = msgspec.structs.replace(trial, end=time.monotonic() + trial.search_time)
     results: Sequence[PointResult] = []
     for found in receive(partial(search_points, trial)):
         if isinstance(found, SkippedFault):
@@ -462,15 +516,11 @@ def print_sigterm_note(judged: Judged) -> None:
         click.echo(SIGTERM_IGNORED_NOTE)
 
 
-def check_evidence(judged: Judged, evidence: Evidence, program: Program) -> None:
+def check_evidence(judged: Judged, evidence: Evidence) -> None:
     """Refuse to pass a program when the observations prove nothing."""
     if any(verdict.wrong for _, verdict in judged):
         return
-    for finding, verdict in judged:
-        # A replica may also need no connection because it leads on regardless of the others
-        if not finding.reached and not verdict.doubt:
-            raise BadInputError(format_missed(finding))
-    lack = missing_evidence(evidence, program)
+    lack = missing_evidence(evidence)
     if lack:
         raise BadInputError(lack)
 

@@ -1,7 +1,7 @@
 """Inject the faults of `try` that take several steps, or that hit others than the leader."""
 
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable
 from math import inf
 
 from msgspec.structs import replace
@@ -11,28 +11,29 @@ from bench.errors import ElectionBenchError
 from bench.services.infra.process_groups import SHUTDOWN_GRACE
 from bench.services.infra.proxy import BLACKHOLED
 from bench.services.model import wait_until
+from bench.services.probe.effects import Effect, EffectObserver
 from bench.services.probe.failover_measurements import Finding, find_reused_token, measure_fault
-from bench.services.probe.leader_faults import SETTLE_TIME, STARTUP_TIMEOUT_FACTOR, ProbeControl
-from bench.services.workload.program_replicas import Replicas
+from bench.services.probe.leader_faults import SETTLE_TIME, ProbeControl
+from bench.services.workload.program_replicas import BACKEND_DOWN, Replicas
 from bench.services.workload.replica_setup import prepare_libfaketime
 from bench.trial.execution_record import FiredFault, StopReason, count_leaders
 from bench.trial.fault_plan import Leader
 
 CLOCK_JUMP = 600.0  # seconds
-MAX_CLOCK_READ_TIME = 3.0  # seconds within which a replica must read its clock after a jump
-CLOCK_NOT_READ = "the program did not read the wall clock, or not through the C library"
+BACKEND_DOWNTIME = 1.0  # seconds that a backend restart takes
+EFFECT_POLL_INTERVAL = 0.2  # seconds
 NO_LIBFAKETIME = (
     "they need libfaketime, and cc with its release 0.9.10: apt install libfaketime gcc"
 )
 
 
 class FaultNotInjectedError(ElectionBenchError):
-    """A fault did not take effect as planned; the message says why."""
+    """A fault could not be injected; the message says why."""
 
 
 def await_leader(replicas: Replicas, timeout: float, settle_time: float) -> int | None:
     """Return the leader once it has been alone for `settle_time` seconds, or None if none is."""
-    control = ProbeControl(replicas, timeout, 0, False, Leader())
+    control = ProbeControl(replicas, timeout, Leader())
     control.settle_time = settle_time
     control.deadline_ns = control.clock + round((timeout + settle_time) * 1e9)
     if control.wait(None, for_quiet=True) != StopReason.SETTLED:
@@ -45,7 +46,7 @@ class FaultScript:
 
     Parameters:
         timeout: how long to wait for a leader, in seconds.
-        max_failover: the longest failover time so far, in seconds; it stands in for the TTL.
+        ttl: the failover time after a silent leader, in seconds.
 
     Attributes:
         expiry: seconds after which an unrenewed lock has certainly expired.
@@ -55,11 +56,12 @@ class FaultScript:
     """
 
     def __init__(
-        self, replicas: Replicas, leader: int, timeout: float, max_failover: float
+        self, replicas: Replicas, fault: str, leader: int, timeout: float, ttl: float
     ) -> None:
         self.replicas = replicas
         self.timeout = timeout
-        self.expiry = 1.5 * max_failover + 1
+        self.effects = EffectObserver(replicas, fault)
+        self.expiry = 1.5 * ttl + 1
         self.everyone = range(len(replicas.outputs))
         self.victim = leader
         self.began = time.monotonic_ns()
@@ -73,6 +75,17 @@ class FaultScript:
     def watch(self, seconds: float, until: Callable[[set[int]], object] = lambda _: False) -> bool:
         """Supervise the replicas for `seconds`; return True once the leaders satisfy `until`."""
         return wait_until(lambda: bool(until(self.replicas.poll_leaders())), seconds)
+
+    def find_missing_effect(self) -> Effect | None:
+        """Return what the fault has not caused yet, or None if it has taken effect."""
+        return self.effects.find_missing(self.victim, self.began)
+
+    def hold(self, seconds: float) -> None:
+        """Keep the fault active for `seconds`, and longer if it has not taken effect by then."""
+        self.watch(seconds)
+        end = time.monotonic() + self.timeout
+        while self.find_missing_effect() and time.monotonic() < end:
+            self.watch(EFFECT_POLL_INTERVAL)
 
     def crash(self, targets: Iterable[int]) -> None:
         """Kill replicas, and keep them down."""
@@ -94,7 +107,7 @@ class FaultScript:
 
         A leader that is paused at the end of its job has no work left with which to do harm.
         """
-        if self.replicas.detector.operations:
+        if self.replicas.detector.operations or self.replicas.detector.pace.takes_turns:
             self.watch(self.expiry, lambda leaders: leaders - {self.victim})
             self.victim = min(self.replicas.poll_leaders() - {self.victim}, default=self.victim)
 
@@ -103,13 +116,19 @@ class FaultScript:
         worked = self.replicas.detector.last_operation_ns
         return [who for who in leaders - {self.victim} if worked.get(who, inf) > self.began]
 
+    def backend_restart(self) -> None:
+        """Close all connections to the backend, and refuse new ones for a moment."""
+        self.due = self.began
+        self.replicas.cut(self.victim, BACKEND_DOWN)
+        self.hold(BACKEND_DOWNTIME)
+
     def long_pause(self) -> None:
         """Pause the leader until its successors have come and gone, and the lock is free again."""
         self.target_fresh_leader()
         self.replicas.pause(self.victim)
         self.began = self.replicas.signalled_ns
         if not self.watch(self.timeout, self.list_successors):
-            raise FaultNotInjectedError("no other replica took over from the paused leader")
+            return
         self.watch(SETTLE_TIME / 2)
         for who in self.others:
             if who in self.replicas.pids:
@@ -136,13 +155,13 @@ class FaultScript:
         """Isolate a follower for longer than the TTL."""
         self.target_follower()
         self.replicas.cut(self.victim, "")
-        self.watch(self.expiry)
+        self.hold(self.expiry)
 
     def backend_outage(self) -> None:
         """Let the backend answer no replica for longer than the TTL, as if it had no quorum."""
         for who in self.everyone:
             self.replicas.proxy.cut[who] = BLACKHOLED
-        self.watch(self.expiry)
+        self.hold(self.expiry)
 
     def majority_loss(self) -> None:
         """Kill so many followers that the leader has no quorum, for longer than a failover."""
@@ -160,16 +179,21 @@ class FaultScript:
         """Step the wall clock of a follower forward."""
         self.load_libfaketime()
         self.target_follower()
-        self.jump([self.victim], CLOCK_JUMP)
+        self.replicas.setup.set_clock(self.victim, CLOCK_JUMP)
         self.watch(self.expiry)
+        if self.find_missing_effect() and not self.replicas.program.needs_addresses:
+            # A standby may read the clock only once it leads
+            self.crash(self.others)
+            self.watch(self.timeout, lambda leaders: self.victim in leaders)
 
     def clock_back(self) -> None:
         """Kill the leader, and step all wall clocks back before its lease expires."""
         self.load_libfaketime()
         self.crash([self.victim])
         self.due = self.replicas.signalled_ns
-        self.jump(self.everyone, -CLOCK_JUMP)
-        self.watch(self.timeout, lambda leaders: leaders)
+        for who in self.everyone:
+            self.replicas.setup.set_clock(who, -CLOCK_JUMP)
+        self.watch(self.timeout, self.list_successors)
 
     def load_libfaketime(self) -> None:
         """Restart all replicas with wall clocks of their own, and wait for a leader."""
@@ -187,16 +211,9 @@ class FaultScript:
         self.victim = leader
         self.began = time.monotonic_ns()
 
-    def jump(self, targets: Sequence[int], shift: float) -> None:
-        """Step wall clocks by `shift` seconds, and wait until a replica has noticed."""
-        setup = self.replicas.setup
-        for who in targets:
-            setup.set_clock(who, shift)
-        if not self.watch(MAX_CLOCK_READ_TIME, lambda _: any(map(setup.has_read_clock, targets))):
-            raise FaultNotInjectedError(CLOCK_NOT_READ)
-
 
 SCRIPTS: dict[str, Callable[[FaultScript], None]] = {
+    faults.RESTART: FaultScript.backend_restart,
     faults.LONG_PAUSE: FaultScript.long_pause,
     faults.FOLLOWER_CRASH: FaultScript.follower_crash,
     faults.FOLLOWER_PAUSE: FaultScript.follower_pause,
@@ -209,28 +226,26 @@ SCRIPTS: dict[str, Callable[[FaultScript], None]] = {
 }
 
 
-def run_script(
-    replicas: Replicas, fault: str, timeout: float, max_failover: float
-) -> Finding | None:
+def run_script(replicas: Replicas, fault: str, timeout: float, ttl: float) -> Finding | None:
     """Inject a fault of `SCRIPTS` and measure the outcome; return None if there was no leader.
 
     Raises:
-        FaultNotInjectedError: if the fault did not take effect.
+        FaultNotInjectedError: if the fault could not be injected.
     """
-    leader = await_leader(replicas, STARTUP_TIMEOUT_FACTOR * timeout, SETTLE_TIME / 2)
+    leader = await_leader(replicas, timeout, SETTLE_TIME / 2)
     if leader is None:
         return None
     replicas.fault_free = False
-    script = FaultScript(replicas, leader, timeout, max_failover)
-    try:
-        SCRIPTS[fault](script)
-    finally:
-        ended = time.monotonic_ns()
-        replicas.restore()
+    script = FaultScript(replicas, fault, leader, timeout, ttl)
+    SCRIPTS[fault](script)
+    missing = script.find_missing_effect()
+    ended = time.monotonic_ns()
+    replicas.restore()
     due = script.due or ended
     # A restarted replica needs this long before it can do harm
     warmup = min(script.expiry, (replicas.detector.intervals[0].begin - replicas.began) / 1e9)
-    script.watch(warmup)
+    # After a restart, a backend may have lost the lock, which shows when it would have expired
+    script.watch(max(warmup, ttl) if fault == faults.RESTART else warmup)
     waited = (time.monotonic_ns() - due) / 1e9
     await_leader(replicas, max(script.expiry, timeout - waited), SETTLE_TIME)
     over = time.monotonic_ns()
@@ -241,14 +256,13 @@ def run_script(
     ]
     spans = count_leaders(replicas.detector.list_turns(), due, over)
     gap = max((right - left for left, right, leaders in spans if not leaders), default=0) / 1e9
-    finding = replace(
+    return replace(
         measure_fault(replicas, fault, fired, over),
         gap=gap,
         pause=0,
+        missing=missing,
+        bypasses=script.effects.bypasses,
         failover=gap if gap < timeout else None,
         exits=[],  # a replica may well exit when it loses its peers or its backend
         reused=find_reused_token(sorted([*replicas.detector.operations]), script.began),
     )
-    if len(replicas.poll_leaders()) > 1:  # the next fault must not start in a split brain
-        replicas.recover(script.victim)
-    return finding

@@ -15,6 +15,7 @@ from bench.services.probe.fault_names import (
     BASIC_FAULTS,
     FAULTS,
     REQUEST_FAULTS,
+    list_named,
     name_fault,
     parse_faults,
 )
@@ -30,7 +31,8 @@ from bench.trial.network.latency import seconds
 OUTPUT_RESOLUTION = 0.2
 # the same if replicas send a datagram for each operation
 DATAGRAM_RESOLUTION = 0.05
-DEFAULT_SEARCH_TIME = 120.0  # seconds; a longer search adds less promising injection points
+DEFAULT_SEARCH_TIME = 600.0  # seconds; the search ends sooner once it has tested every point
+DEEP_SEARCH_TIME = 120.0  # seconds; a longer `--for` adds less promising injection points
 MIN_SEARCH_TIME = 10.0  # seconds; with a shorter `--for`, only the basic faults are injected
 DEFAULT_OPTIONS = {"--replicas": "3", "--as": "container", "--timeout": "30s"}
 
@@ -45,7 +47,7 @@ def plan_probe(  # noqa: PLR0913 (the options of the command)
     patience: str | None,
     at_most: str | None,
     as_: str | None = None,
-    for_: str = "2m",
+    for_: str | None = None,
     at: str | None = None,
     faults: str | None = None,
     max_overlap: str | None = None,
@@ -93,7 +95,7 @@ def plan_probe(  # noqa: PLR0913 (the options of the command)
         raise BadInputError(f"--replicas: with {nodes}, no replica can take over; use at least 2")
     check_program(program)
     limits = read_limits(options, program)
-    search_time = read_seconds("for", for_)
+    search_time = DEFAULT_SEARCH_TIME if for_ is None else read_seconds("for", for_)
     with reading("--at"):
         point = None if at is None else parse_injection_point(at)
     backends = parse_backends(options.get("--through", ""), program)
@@ -117,8 +119,9 @@ def plan_probe(  # noqa: PLR0913 (the options of the command)
         limits,
         end=math.inf,
         at=point,
-        deep=search_time > DEFAULT_SEARCH_TIME,
+        deep=for_ is not None and search_time > DEEP_SEARCH_TIME,
         faults=chosen,
+        named=list_named(faults),
         inapplicable=inapplicable,
         search_time=search_time,
         expected_failover=keys.get("ttl", 0),

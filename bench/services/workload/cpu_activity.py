@@ -52,14 +52,12 @@ class CpuMonitor:
 
     Attributes:
         bursts: for each replica, when it ran.
-        threads: for each replica, its latest number of threads.
         stalls: when this process itself was not scheduled, as on a busy machine.
     """
 
     def __init__(self, n: int, find: Callable[[int], Sequence[int]]) -> None:
         self.list_pids = find
         self.bursts: list[list[CpuBurst]] = [[] for _ in range(n)]
-        self.threads = [0] * n
         self.stalls: list[Interval] = []
         self.process_trees: list[Sequence[int]] = []  # the PIDs of each replica
         # The last schedstat of each thread, by its directory: run time (ns), run queue wait (ns)
@@ -76,8 +74,8 @@ class CpuMonitor:
             if now - before > MAX_BURST_GAP_NS:
                 self.stalls.append((before, now))
             for who, family in enumerate(self.process_trees):
-                threads = sum(self.sample(who, f"/proc/{pid}/task", before, now) for pid in family)
-                self.threads[who] = threads or self.threads[who]
+                for pid in family:
+                    self.sample(who, f"/proc/{pid}/task", before, now)
             before = now
 
     def scan_processes(self, over: Event) -> None:
@@ -85,12 +83,10 @@ class CpuMonitor:
         while not over.wait(PROCESS_SCAN_INTERVAL):
             self.process_trees = [self.list_pids(who) for who in range(len(self.bursts))]
 
-    def sample(self, who: int, folder: str, before: int, now: int) -> int:
-        """Record which threads of a process ran since the last sample; return their total."""
-        threads: list[str] = []
+    def sample(self, who: int, folder: str, before: int, now: int) -> None:
+        """Record which threads of a process ran since the last sample."""
         with suppress(OSError):  # it may exit meanwhile
-            threads = os.listdir(folder)
-            for thread in threads:
+            for thread in os.listdir(folder):
                 path = f"{folder}/{thread}"
                 with open(f"{path}/schedstat") as file:
                     used = [int(word) for word in file.read().split()]
@@ -100,7 +96,6 @@ class CpuMonitor:
                     ran = used[0] - known[0]
                     queued = used[1] - known[1]
                     self.record(who, path, before, now, ran, queued)
-        return len(threads)
 
     def record(  # noqa: PLR0913 (what the kernel says, and when)
         self, who: int, path: str, before: int, now: int, ran: int, queued: int

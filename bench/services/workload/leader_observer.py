@@ -16,6 +16,8 @@ from struct import Struct
 from threading import Event, Lock
 from urllib.parse import urlsplit
 
+import msgspec
+
 from bench.services.workload.leader_operations import MAX_GAP_NS, Operation
 from bench.services.workload.program_spec import read_term
 from bench.trial.execution_record import FOREVER, LeadershipInterval
@@ -33,15 +35,26 @@ SO_TIMESTAMPNS = 35  # missing from Python's socket module; equals SCM_TIMESTAMP
 TIMESPEC = Struct("ll")
 
 
+class Pace(msgspec.Struct, frozen=True, kw_only=True):
+    """How replicas lead while no fault is active."""
+
+    takes_turns: bool = False  # whether the leader keeps changing, as with a lock for each job
+    period_ns: int = 0  # the longest time between a sole leader's operations, if these are rare
+    # whether each operation may have a lock of its own, so that interleaving proves nothing
+    is_ambiguous: bool = False
+
+
 class LeaderDetector:
     """Combine the evidence on replicas into leadership intervals.
 
     Attributes:
         intervals: who led, and when.
         operations: of leaders, if replicas report them.
+        pace: of the replicas, once it is known.
     """
 
     def __init__(self) -> None:
+        self.pace = Pace()
         self.intervals: list[LeadershipInterval] = []
         self.operations = deque[Operation](maxlen=MAX_OPERATIONS)
         self.open_intervals: dict[int, LeadershipInterval] = {}  # by replica
@@ -134,13 +147,20 @@ class LeaderDetector:
         """Return the replicas that lead now."""
         now = time.monotonic_ns()
         for who in [*self.open_intervals]:
-            if now - self.last_operation_ns.get(who, now) > MAX_IDLE_NS:
+            if now - self.last_operation_ns.get(who, now) > self.max_idle_ns:
                 self.on_claim(who, self.last_operation_ns[who], leads=False)
         return {*self.open_intervals}
 
     @property
+    def max_idle_ns(self) -> int:
+        """Return the time without an operation after which a replica no longer leads."""
+        return max(MAX_IDLE_NS, 2 * self.pace.period_ns)
+
+    @property
     def turn_gap_ns(self) -> int:
         """Return the time without an operation after which a replica has finished its turn."""
+        if self.pace.period_ns:
+            return self.max_idle_ns
         usual = median_low([*self.spacings] or [0])
         return min(MAX_IDLE_NS, max(MIN_TURN_GAP_NS, TURN_GAP_FACTOR * usual))
 
@@ -148,6 +168,12 @@ class LeaderDetector:
         """Return whether a replica that reports operations has finished its turn."""
         now = time.monotonic_ns()
         return now - self.last_operation_ns.get(who, now) > self.turn_gap_ns
+
+    def was_in_turn(self, who: int, when: int) -> bool:
+        """Return whether a replica led at `when` (ns), or had only just performed an operation."""
+        slack = self.turn_gap_ns if self.operations else 0
+        own = [turn for turn in self.list_turns() if turn.position == who]
+        return any(turn.begin <= when <= turn.end + slack for turn in own)
 
     def working_leaders(self) -> set[int]:
         """Return the current leaders, without those whose turn has passed to another replica."""
@@ -174,7 +200,7 @@ class LeaderDetector:
         def continues(before: Operation, after: Operation) -> bool:
             gap = after.time - before.time
             stops = (when for who, when in self.stops if who == after.who)
-            if gap > MAX_IDLE_NS or any(before.time < when < after.time for when in stops):
+            if gap > self.max_idle_ns or any(before.time < when < after.time for when in stops):
                 return False
             others_worked = bisect_right(times, before.time) < bisect_left(times, after.time)
             if not others_worked:

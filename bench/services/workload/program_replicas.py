@@ -132,9 +132,11 @@ class Replicas(ProcessGroup):
         starts: when each was last started (ns).
         ignores_sigterm: whether they were seen not to handle SIGTERM as PID 1.
         backends: the servers that were started for them, which must not exit.
+        has_ever_led: whether earlier replicas of the program did; their lock may still be held.
     """
 
     backends: Sequence[Servers] = ()
+    has_ever_led = False
 
     def __init__(self, program: Program, n: int, through: Iterable[str], folder: Path) -> None:
         super().__init__()
@@ -370,7 +372,7 @@ class Replicas(ProcessGroup):
         end = Exit(who, self.signalled_ns, format_status(status), self.outputs[who].last_error())
         self.exits.append(end)
         times = sum(it.who == who for it in self.exits)
-        if times < MAX_STARTUP_EXITS or self.detector.intervals:
+        if times < MAX_STARTUP_EXITS or self.detector.intervals or self.has_ever_led:
             return
         last = format_last_output(end.last)
         if self.program.stored:
@@ -390,19 +392,42 @@ class Replicas(ProcessGroup):
         rest = {*self.process_tree(who)} - {self.pids[who]}
         return rest | strangers
 
-    def listens_on_fixed_port(self) -> bool:
-        """Return whether a replica listens on a fixed port, which others would conflict with."""
+    def list_sockets(self, who: int) -> tuple[set[int], list[tuple[int, str, int]]]:
+        """Return the ports on which a replica listens, and its TCP connections.
+
+        A connection is its local port, and its remote host and port.
+        """
         import psutil
 
-        if self.network is not None:
-            return False
-        first, _ = map(int, EPHEMERAL_PORT_RANGE.read_text().split())
-        ports = set[int]()
-        for pid in [pid for who in self.pids for pid in self.live_process_tree(who)]:
+        found = []
+        for pid in self.live_process_tree(who):
             with suppress(psutil.Error):  # it may exit meanwhile
-                found = psutil.Process(pid).net_connections("tcp")
-                ports |= {it.laddr.port for it in found if it.status == psutil.CONN_LISTEN}
-        return any(port < first for port in ports)
+                found += psutil.Process(pid).net_connections("tcp")
+        ports = {it.laddr.port for it in found if it.status == psutil.CONN_LISTEN}
+        return ports, [(it.laddr.port, it.raddr.ip, it.raddr.port) for it in found if it.raddr]
+
+    def list_listening_ports(self) -> set[int]:
+        """Return the ports on which any replica listens."""
+        return {port for who in [*self.pids] for port in self.list_sockets(who)[0]}
+
+    def listens_on_fixed_port(self) -> bool:
+        """Return whether a replica listens on a fixed port, which others would conflict with."""
+        first, _ = map(int, EPHEMERAL_PORT_RANGE.read_text().split())
+        return self.network is None and any(port < first for port in self.list_listening_ports())
+
+    def list_bypasses(self, who: int) -> list[str]:
+        """Return the servers (`host:port`) to which a replica is connected without the proxy."""
+        if self.network is not None:  # it has no route to the outside
+            return []
+        known = {*self.proxy.ports[who], *self.list_listening_ports()}
+        _, connections = self.list_sockets(who)
+        return sorted(
+            {f"{host}:{port}" for own, host, port in connections if not known & {own, port}}
+        )
+
+    def count_accepted(self, who: int) -> int:
+        """Return how many connections a replica has opened to the proxy so far."""
+        return sum(joined[who] for joined in self.proxy.accepted)
 
     # -- fault injection ---------------------------------------------------------------------------
 
@@ -519,10 +544,11 @@ class Replicas(ProcessGroup):
         """Stop all replicas, with SIGTERM first so that they can release a lock."""
         self.stopped.set()
         self.heal()
+        reacting = [who for who in self.pids if not self.drops_sigterm(who)]
         for who in [*self.pids]:
             self.send_signals(who, signal.SIGCONT)
             self.send_sigterm(who)
-        wait_until(lambda: all(map(self.has_exited, self.pids)), TEARDOWN_GRACE)
+        wait_until(lambda: all(map(self.has_exited, reacting)), TEARDOWN_GRACE)
         for who in [*self.pids]:
             self.crash(who)
         for here in self.act_sockets:

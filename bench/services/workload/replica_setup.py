@@ -104,6 +104,7 @@ class ReplicaSetup:
         pending: the replicas whose steps have never succeeded.
         failing: the last output of each step that has not succeeded yet, by its option.
         libfaketime: the libraries to preload into replicas that start from now on, if any.
+        shifted: the replicas whose wall clock has jumped.
     """
 
     def __init__(self, program: Program, n: int, addresses: Sequence[str], folder: Path) -> None:
@@ -118,6 +119,7 @@ class ReplicaSetup:
         self.pending = {*range(n)} if program.init or program.after_start else set()
         self.failing: dict[str, str] = {}
         self.libfaketime: str | None = None
+        self.shifted: set[int] = set()
 
     def list_values(self, who: int, environment: Mapping[str, str]) -> dict[str, str]:
         """Return the values of a replica's `{dir}`, `{shared}` and `{env:NAME}`."""
@@ -168,6 +170,8 @@ class ReplicaSetup:
         draft.write_text(f"{shift:+.0f}\n")
         os.utime(draft, (0, time.time()))  # for `has_read_clock`
         draft.replace(self.clock_file(who))
+        if shift:
+            self.shifted.add(who)
 
     def has_read_clock(self, who: int) -> bool:
         """Return whether a replica has seen its last `set_clock`; Go bypasses libfaketime."""

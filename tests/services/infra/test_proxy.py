@@ -42,3 +42,15 @@ def test_a_service_gives_up_who_is_cut_off_and_who_hears_of_it_afterwards(
     finally:
         proxy.close()
         proxy.pipe.close()
+
+
+def test_a_reply_does_not_reveal_the_address_of_a_server(service: socket.socket, tmp_path: Path) -> None:
+    real = "{}:{}".format(*service.getsockname())
+    proxy = Proxy(1, [[service.getsockname()]], tmp_path / "log", hidden=[real])
+    proxy.open()
+    try:
+        with socket.create_connection(("127.0.0.1", proxy.ports[0][0]), 10) as client, service.accept()[0] as server:
+            server.sendall(f"members: {real}".encode())
+            assert client.recv(99).decode() == f"members: 127.0.0.1:{proxy.ports[0][0]}"
+    finally:
+        proxy.close()

@@ -16,11 +16,11 @@ from bench import BadInputError
 from bench.services.infra.process_groups import wait_until
 from bench.services.infra.supervisor import TRIAL_VARIABLE
 from bench.services.probe.at_requests.inject import NO_SUCCESSOR, ObservedRequest, Recording
-from bench.services.probe.at_requests.parallel_runner import OUT_OF_TIME, PointResult, ProbeSettings
+from bench.services.probe.at_requests.parallel_runner import OUT_OF_TIME, POINT_MISSED, PointResult, ProbeSettings
 from bench.services.probe.at_requests.search import PRIORITY_ORDER, list_deep_points, list_points
 from bench.services.probe.at_requests.summary import format_coverage, format_longer_search, summarize_points
 from bench.services.probe.failover_measurements import Evidence, SkippedFault
-from bench.services.probe.fault_names import CLOCK_BACK, REQUEST_FAULTS
+from bench.services.probe.fault_names import CLOCK_BACK, CLOCK_FORWARD, REQUEST_FAULTS
 from bench.services.probe.injection_points import (
     LATE_REPLY,
     LOST_REPLY,
@@ -200,7 +200,9 @@ def test_a_result_in_python_says_everything() -> None:
 @pytest.mark.parametrize(
     ("points", "skipped", "code"),
     [
-        ([make_strike(0), make_strike()], [], 0),
+        ([make_strike(0), make_strike()], [], 3),
+        ([make_strike(0), msgspec.structs.replace(make_strike(), is_required=False)], [], 0),
+        ([make_strike(0), msgspec.structs.replace(make_strike(), skip_reason=POINT_MISSED)], [], 0),
         (
             [PointResult(InjectionPoint(PAUSE_AFTER, "leader", "GET"), skip_reason=NO_SUCCESSOR, is_essential=True)],
             [],
@@ -208,12 +210,21 @@ def test_a_result_in_python_says_everything() -> None:
         ),
         ([], [SkippedFault(REQUEST_FAULTS, "redis-0 exited")], 3),
         ([], [SkippedFault(CLOCK_BACK, "no libfaketime")], 0),
+        ([], [SkippedFault(CLOCK_FORWARD, "no libfaketime")], 3),  # it was named
     ],
 )
 def test_an_injection_that_did_not_land_is_not_a_pass(points: list, skipped: list, code: int) -> None:
-    trial = ProbeSettings(Program(command=["worker"]), 3, {"REDIS_URL": "redis"}, LIMITS, end=0)
+    trial = ProbeSettings(Program(command=["worker"]), 3, {"REDIS_URL": "redis"}, LIMITS, end=0, named=[CLOCK_FORWARD])
     evidence = Evidence(connections={}, stopped=True, skipped=skipped)
     assert ProbeReport(trial, [(SOUND, Judgement())], points, evidence).exit_code == code
+
+
+@pytest.mark.quick
+def test_the_last_line_names_split_brain_first() -> None:
+    trial = ProbeSettings(Program(command=["worker"]), 3, {}, LIMITS, end=0)
+    crash = msgspec.structs.replace(SOUND, fault="crash")
+    judged = [(crash, Judgement(wrong="No leader.")), (SOUND, Judgement(wrong="Split brain for 2 s."))]
+    assert ProbeReport(trial, judged, [], NO_EVIDENCE).verdict.reason == "partition: split brain for 2 s (also: crash)"
 
 
 @pytest.mark.quick

@@ -8,6 +8,7 @@ from xml.etree import ElementTree
 import msgspec
 import pytest
 
+from bench.services.probe.effects import Effect
 from bench.services.probe.failover_measurements import OutdatedToken, ReusedToken, SplitBrain, StaleLeader
 from bench.services.probe.fault_names import NO_FAULT
 from bench.services.probe.judge_findings import (
@@ -50,18 +51,17 @@ def two(**changes: Any) -> dict[str, Any]:
         (two(stale=7), "7 operations after replica 2 took over."),  # it sends no tokens
         (two(old=1, new=0, victim_kept_leading=False), "replica 1 led again from 3.0 s on"),
         ({"fault": "rolling update", "gap": 3.0}, ""),
-        ({"gap": 9.0, "reached": False}, ""),  # the real leader may still lead
-        (two() | {"reached": False}, "Split brain for 2.00 s"),
+        ({"gap": 9.0, "missing": Effect.STOPPED}, ""),  # the real leader may still lead
+        (two() | {"missing": Effect.STOPPED}, "Split brain for 2.00 s"),
         ({"gap": 5.1}, "no leader for 5.1 s; --max-failover is 5 s"),
-        ({"failover": None, "gap": 30.0}, "no leader for 30.0 s, until"),
+        ({"gap": 30.0, "final_gap": 30.0}, "no leader for 30.0 s, until"),
         ({"failover": None, "gap": 0.0}, ""),  # it keeps its lock, and nothing is wrong with that
         ({"fault": "SIGTERM", "force_killed": True}, "still ran 10 s later"),
         ({"returned": False}, "never led again"),
         ({"reused": ReusedToken(1, 3, 0, 5)}, "would reject the operations of replica 2"),
         ({"reused": ReusedToken(1, 5, 0, 5)}, "could not tell them apart"),
-        ({"fault": NO_FAULT}, "the leader kept changing"),
+        (two() | {"force_killed": True}, "Split brain"),
         ({"fault": NO_FAULT, "gap": 9.0}, "No fault had been injected"),
-        ({"fault": NO_FAULT, "gap": 9.0, "after": "hang"}, "The fault pause had ended"),
         (two() | {"fault": NO_FAULT}, "with no fault active"),
         ({"stale_leader": STALE}, ""),
         ({"stale_leader": msgspec.structs.replace(STALE, stepped_down=False)}, "Stale leader for 2.0 s"),

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from bench.errors import BadInputError
 from bench.services.probe.failover_measurements import Finding
-from bench.services.probe.fault_names import BASIC_FAULTS, CUT, FAULTS, PAUSE, REQUEST_FAULTS, parse_faults
+from bench.services.probe.fault_names import BASIC_FAULTS, CUT, FAULTS, LATE_CRASH, PAUSE, REQUEST_FAULTS, parse_faults
 from bench.services.probe.fault_sequence import confirm_exits
 from bench.services.probe.judge_findings import FAULT_PHRASES
 from bench.services.probe.multi_step_faults import SCRIPTS, FaultScript
@@ -38,7 +38,7 @@ def try_lease(bug: str, faults: str, code: int, *options: str) -> dict:
 
 @pytest.mark.quick
 def test_every_fault_has_a_name_a_phrase_and_steps() -> None:
-    assert FAULTS.keys() == {*BASIC_FAULTS, *SCRIPTS, REQUEST_FAULTS}
+    assert FAULTS.keys() == {*BASIC_FAULTS, *SCRIPTS, LATE_CRASH, REQUEST_FAULTS}
     assert FAULTS.keys() - FAULT_PHRASES.keys() == {REQUEST_FAULTS}
     assert parse_faults("partition, hang") == (PAUSE, CUT)
     assert parse_faults("basic,crash") == BASIC_FAULTS
@@ -77,7 +77,9 @@ def test_a_long_pause_waits_for_the_start_of_a_job() -> None:
     turns = iter([{0}, {0}, set(), {2}, {2}])
     detector = SimpleNamespace(operations=["some"])
     replicas = SimpleNamespace(outputs=[None] * 3, detector=detector, poll_leaders=lambda: next(turns))
-    script = FaultScript(replicas, leader=0, timeout=60, max_failover=60)
+    replicas.proxy = SimpleNamespace(open_connections=[])
+    replicas.count_accepted = int
+    script = FaultScript(replicas, "long-pause", leader=0, timeout=60, ttl=60)
     script.target_fresh_leader()
     assert script.victim == 2
 

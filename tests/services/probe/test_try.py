@@ -46,7 +46,7 @@ def test_a_sound_service_has_always_one_leader_again(tmp_path: Path) -> None:
     assert [line.split()[0] for line in rows] == ["crash", "pause", "shutdown", "rolling-update"]
     assert all(line.endswith("—") for line in rows)
     assert "\nNot tested: partition, backend-restart; " in told
-    assert told.splitlines()[-1].startswith("PASS: no split brain in 4 faults")
+    assert told.splitlines()[-1].startswith("PASS: no split brain in 4 of 6 faults")
 
 
 @pytest.mark.parametrize(
@@ -76,21 +76,23 @@ def test_a_worker_whose_client_waits_longer_than_its_lock_holds_leads_beside_ano
 
 
 @pytest.mark.parametrize(
-    ("how", "says"),
+    ("how", "code", "says"),
     [
-        ("", "no replica connected through URL"),
-        pytest.param("visits", r"partition: replica \d needed no connection", marks=pytest.mark.slow),
+        ("", 2, "no replica connected through URL"),
+        pytest.param("visits", 3, r"partition was not tested: replica \d did not need", marks=pytest.mark.slow),
     ],
 )
-def test_a_service_that_elects_in_another_way_is_not_called_sound(how: str, says: str, tmp_path: Path) -> None:
+def test_a_service_that_elects_in_another_way_is_not_called_sound(
+    how: str, code: int, says: str, tmp_path: Path
+) -> None:
     (tmp_path / "leases").mkdir()
     program = (sys.executable, str(PROGRAMS / "leases.py"), how)
     with socket.create_server(("127.0.0.1", 0)) as server:
         given = {"LEASES": str(tmp_path / "leases"), "URL": f"127.0.0.1:{server.getsockname()[1]}"}
-        words = ("election-bench", "try", "--through", "URL", *SIGNS, "-f", "crash,partition", "--", *program)
-        done = run_command(*words, environment=given)
-    assert done.returncode == 2, done.stdout
-    assert re.match(f"election-bench: {says}", done.stderr)
+        words = ("election-bench", "try", "--through", "URL", *SIGNS, "-f", "crash,partition", "--timeout", "4s")
+        done = run_command(*words, "--", *program, environment=given, together=True)
+    assert done.returncode == code, done.stdout
+    assert re.search(says, done.stdout.splitlines()[-1])
 
 
 @pytest.mark.slow
@@ -98,8 +100,8 @@ def test_a_program_that_runs_elsewhere_is_not_reached(tmp_path: Path) -> None:
     need_system("redis-lock")
     away = f"(setsid {sys.executable} {WORKER} &); sleep 99"
     words = ("--as", "service", "--through", "REDIS_URL=redis", *SIGNS, "--", "sh", "-c", away)
-    told = bench("try", *words, code=2).stderr
-    assert re.search(r"crash: replica \d was killed, but kept sending requests", told)
+    told = bench("try", "-f", "crash", "--timeout", "3s", *words, code=3).stdout
+    assert "crash was not tested: a killed or paused replica kept sending requests" in told
 
 
 @pytest.mark.costly
@@ -223,7 +225,8 @@ def test_programs_in_any_language_and_of_any_kind(words: tuple, program: tuple, 
         need_networks()
     own = ("{id}", "{address}", "{peers:7000}") if "--ask" in words else ()
     command = (program[0], str(PROGRAMS / program[1]), *own, *program[2:])
-    told = bench("try", "-f", "crash,partition,backend-restart", *words, "--", *command, code=int(overlap)).stdout
+    faults = "crash,partition,backend-restart" if "--through" in words else "crash,partition"
+    told = bench("try", "-f", faults, *words, "--", *command, code=int(overlap)).stdout
     assert (re.search(r"\npartition .*—\n", told) is None) == overlap, told
     assert ("\nbackend-restart " in told) == ("--through" in words), told
 
@@ -290,6 +293,12 @@ def test_nothing_remains_of_a_trial_that_is_ended(victim: str, tmp_path: Path) -
     assert wait_until(lambda: not find_marked(str(tmp_path)) and not folder.exists(), 10)
 
 
+def test_the_replicas_have_the_environment_of_the_user() -> None:
+    show = "echo seed: ${PYTHONHASHSEED-unset}; exit 1"
+    command = ["env", "-u", "PYTHONHASHSEED", sys.executable, "-m", "bench", "try", "--", "sh", "-c", show]
+    assert "seed: unset" in subprocess.run(command, cwd=ROOT, capture_output=True, text=True).stderr
+
+
 def test_a_program_that_is_not_executable_is_named_with_the_cure(tmp_path: Path) -> None:
     (tmp_path / "run").write_text("#!/bin/sh")
     told = bench("try", "--leads", "x", "--", "./run", cwd=tmp_path, code=2).stderr
@@ -321,6 +330,7 @@ def test_bad_input_is_refused_before_anything_starts() -> None:
         "--leads x -f requests -- true": "--faults: requests does not apply",
         "--leads x --config none.conf -- true": "--config: 'none.conf' is not a readable",
         "--leads x -o no/where -- true": "--out: ",
+        "compose.yaml": "'compose.yaml' is a compose file",
         "none.toml": "cannot load 'none.toml'",
         "none.toml -f crash": "write options before it",
         "--ask http://127.0.0.1/ -- true": "--ask: 'http://127.0.0.1/' is not like http://{address}:8080/leader",

@@ -24,10 +24,13 @@ pytestmark = pytest.mark.quick
         ("jdbc:postgresql://one,two:6/db", [("one", 5432), ("two", 6)], "jdbc:postgresql://here:9/db"),
         ("cache:80", [("cache", 80)], "here:9"),
         ("http://[::1]:2379", [("::1", 2379)], "http://here:9"),
+        ("me:p/w@tcp(db:3306)/app?x=1", [("db", 3306)], "me:p/w@tcp(here:9)/app?x=1"),
+        ("port=5 host=db dbname=app", [("db", 5)], "port=9 host=here dbname=app"),
+        ("Server=db;Port=5;Uid=me", [("db", 5)], "Server=here;Port=9;Uid=me"),
     ],
 )
 def test_a_copy_gets_the_same_value_with_another_server(value: str, servers: list, written: str) -> None:
-    way = Endpoint("URL", value)
+    way = make_endpoint("URL", {"URL": value}, Path())
     assert (way.servers, way.with_address("here:9")) == (servers, written)
 
 
@@ -44,20 +47,37 @@ def test_a_server_must_be_there() -> None:
         given = {"URL": f"redis://me:secret@127.0.0.1:{port}/0"}
         assert find_unreachable({"URL": ""}, given) is None
     closed = find_unreachable({"URL": ""}, given)
-    assert all(part in closed for part in (f"127.0.0.1:{port}", "URL=redis"))
+    assert all(part in closed for part in (f"127.0.0.1:{port}", "URL=BACKEND"))
     assert "secret" not in closed
     unset = find_unreachable({"URL": ""}, {})
-    assert all(part in unset for part in ("URL is not set", "URL=redis"))
+    assert all(part in unset for part in ("URL is not set", "URL=BACKEND"))
+
+
+@pytest.mark.parametrize(
+    ("value", "name"),
+    [
+        ("rediss://cache:1", "cache"),
+        ("host=db port=1 sslmode=verify-full", "db"),
+        ("postgres://db/app?sslmode=disable", None),
+        ("https://10.0.0.1", None),
+    ],
+)
+def test_a_tls_server_keeps_its_name(value: str, name: str | None) -> None:
+    assert make_endpoint("URL", {"URL": value}, Path()).tls_name == name
 
 
 def test_a_service_that_is_not_installed_is_named_with_its_package(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PATH", "")
     assert find_unreachable({"URL": "redis"}, {}).startswith("redis-server not installed; apt install redis-server")
+    assert "conda-forge kubernetes-server" in find_unreachable({"KUBECONFIG": "kubernetes"}, {})
+    assert "KUBECONFIG=kubernetes" in find_unreachable({"KUBECONFIG": ""}, {})
 
 
 def test_a_list_of_variables_says_which_servers_to_start() -> None:
     assert parse_through("URL,OTHER=etcd") == {"URL": "", "OTHER": "etcd"}
-    with pytest.raises(ValueError, match="'URL=oracle' names no backend to start; choose from etcd, nats"):
+    with pytest.raises(
+        ValueError, match=r"'URL=oracle' names no backend to start; choose from etcd, .* your own server"
+    ):
         parse_through("URL=oracle")
 
 

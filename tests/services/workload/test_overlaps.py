@@ -36,11 +36,9 @@ def look(
     acts: Sequence[Operation] = (),
     sure: float = 10,
     pause: bool = False,
-    threads: int = 1,
 ) -> Any:
     """Who led beside whom after a fault that struck copy 0 at 10 s, and was over when that is `sure`."""
     still = CpuMonitor(3, lambda who: [])
-    still.threads = [threads] * 3
     for who, begin, end in ran:
         still.bursts[who].append(
             CpuBurst("main", round(begin * S), round(end * S), round((end - begin) / SAMPLE_INTERVAL))
@@ -92,12 +90,11 @@ def test_two_that_worked_are_named_before_two_that_said_so_for_longer() -> None:
     assert (found.old, found.new, found.worked, found.claimed) == (0, 1, False, 8)
 
 
-def test_stillness_says_nothing_of_a_leader_without_work_whose_other_threads_may_get_some() -> None:
+def test_stillness_says_nothing_of_a_leader_that_mostly_sleeps() -> None:
     reigns = [reign(0, 1, 20), reign(1, 12, 25)]
     idle = [(0, 8 + second, 8.02 + second) for second in range(3)]  # it renews its lock
-    assert look(reigns, [(0, 1, 11)], threads=5).idle_means_blocked
-    assert look(reigns, idle, threads=1).idle_means_blocked
-    assert not look(reigns, idle, threads=2).idle_means_blocked
+    assert look(reigns, [(0, 1, 11)]).idle_means_blocked
+    assert not look(reigns, idle).idle_means_blocked
 
 
 def test_acts_are_counted_from_the_first_one_of_the_next_leader() -> None:

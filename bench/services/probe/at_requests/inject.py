@@ -21,7 +21,7 @@ from bench.services.probe.injection_points import (
     InjectionPoint,
     Role,
 )
-from bench.services.probe.leader_faults import STARTUP_TIMEOUT_FACTOR
+from bench.services.probe.leader_faults import PATIENCE_FACTOR, STARTUP_TIMEOUT_FACTOR
 from bench.services.workload.program_replicas import Replicas
 from bench.services.workload.program_spec import Program
 from bench.trial.execution_record import FiredFault
@@ -248,7 +248,7 @@ def run_injection_point(
         pause_fails_over: whether a paused leader gets a successor; None if that is unknown.
 
     Raises:
-        SetupError: if a pause ended before the expected successor emerged.
+        SetupError: if a paused leader got no successor.
     """
     first = replicas.point
     assert first is not None
@@ -331,7 +331,7 @@ def await_successor(
     `required` says whether a paused leader gets a successor; None if that is unknown.
 
     Raises:
-        SetupError: if a `required` successor does not emerge within `timeout` seconds.
+        SetupError: if no successor emerges within `timeout` seconds.
     """
 
     def other_has_led() -> bool:
@@ -339,10 +339,11 @@ def await_successor(
         return any(interval.end > replicas.injected_ns for interval in others)
 
     assert replicas.point is not None
-    if not replicas.point.pauses_leader or required is False or other_has_led():
+    if not replicas.point.pauses_leader or other_has_led():
         return
-    replicas.supervise_until(has_successor, timeout)
-    if required and not other_has_led():
+    if required is not False:
+        replicas.supervise_until(has_successor, timeout)
+    if not other_has_led():
         raise SetupError(NO_SUCCESSOR)
 
 
@@ -386,8 +387,7 @@ def settle(
             return
         if leaders and now > began + 2 * max_failover + SETTLE_TIME_AFTER_FAULT:
             return
-        # By then it is clear that no replica will lead again
-        if now > changed + timeout / 2 + 1:
+        if now > changed + PATIENCE_FACTOR * timeout:
             return
 
 

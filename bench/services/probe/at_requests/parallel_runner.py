@@ -32,7 +32,9 @@ from bench.services.probe.failover_measurements import Finding, SkippedFault
 from bench.services.probe.fault_names import BASIC_FAULTS
 from bench.services.probe.injection_points import TERMINATING, InjectionPoint
 from bench.services.probe.judge_findings import Judgement, Limits, judge
+from bench.services.probe.judge_findings import severity as severity
 from bench.services.probe.leader_faults import STARTUP_TIMEOUT_FACTOR, start_backends
+from bench.services.workload.leader_observer import Pace
 from bench.services.workload.program_spec import Program
 
 MIN_REPLICAS = 2  # for each injection: a leader and its successor
@@ -62,12 +64,13 @@ class ProbeSettings(msgspec.Struct, frozen=True):
     through: Mapping[str, str]  # each endpoint variable, with the backend to start for it
     limits: Limits
     end: float  # deadline of the search, in seconds of `time.monotonic`; set when it begins
-    # the longest failover time so far, in seconds; 0 if unknown
-    longest: float = 0
+    longest: float = 0  # the failover time after a silent leader, in seconds; 0 if unknown
+    pace: Pace = Pace()  # of the replicas, if it is known
     at: InjectionPoint | None = None  # the only injection point to test, if any
     deep: bool = False  # whether to continue after each fault was injected at each kind of request
     listens: bool = False  # whether replicas listen on fixed ports, which would conflict
     faults: Sequence[str] = BASIC_FAULTS  # to inject, in this order
+    named: Sequence[str] = ()  # those that `-f` names one by one, and that a pass must include
     inapplicable: Sequence[SkippedFault] = ()  # faults that were asked for, but do not apply
     search_time: float = 0  # seconds for the injection points
     expected_failover: float = 0  # seconds, for the time estimate; 0 if unknown
@@ -90,6 +93,7 @@ class PointResult(msgspec.Struct):
     skip_reason: str | None = None  # why there is no outcome
     seconds: float = 0  # duration of the last attempt
     is_essential: bool = False  # whether it is tested even if the time has run out
+    is_required: bool = True  # whether a pass must include it; those of a deep search need not
 
     def count_suspect(self) -> int:
         """Return how many attempts failed or were inconclusive."""
@@ -111,12 +115,6 @@ class PointResult(msgspec.Struct):
     def worst(self) -> tuple[Finding, Judgement]:
         """Return the most severe outcome."""
         return max(self.judged, key=severity)
-
-
-def severity(judged: tuple[Finding, Judgement]) -> tuple[bool, bool, float, float]:
-    """Return a sort key that ranks outcomes by severity."""
-    finding, verdict = judged
-    return bool(verdict.wrong), bool(verdict.doubt), finding.overlap, finding.gap
 
 
 def count_servers(through: Mapping[str, str]) -> int:
@@ -142,6 +140,7 @@ def tapped_replicas(
     if program.needs_addresses:
         n = trial.n  # they may need a quorum
     replicas = TappedReplicas(program, n, trial.through, folder, point, services)
+    replicas.detector.pace = trial.pace
     replicas.monitor_cpu()
     try:
         yield replicas

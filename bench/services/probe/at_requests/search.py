@@ -128,12 +128,15 @@ def search_points(trial: ProbeSettings, pipe: Connection, folder: Path) -> None:
         pipe.send(None)
         return
     points = list_points(recording.requests, PRIORITY_ORDER)
+    required = len(points)
     if trial.deep:
         clustered = count_servers(trial.through) > 1 and VirtualNetwork.is_allowed()
         points += list_deep_points(recording, points, clustered)
     if trial.at is not None:
         points = [trial.at]
     results = [PointResult(point) for point in points]
+    for result in results[max(1, required) :]:
+        result.is_required = False
     for result in results[:MAX_ESSENTIAL_POINTS]:
         kind = result.point.role, result.point.fault
         result.is_essential = kind in ESSENTIAL_KINDS or trial.at is not None
@@ -162,7 +165,7 @@ def explain_missed_point(
 def run_and_confirm(scheduler: InjectionScheduler, results: Sequence[PointResult]) -> None:
     """Run injections while there is time, then rerun the suspicious ones."""
     scheduler.run(results, MAX_CONCURRENT)
-    missed = [result for result in results if result.is_essential and not result.judged]
+    missed = [result for result in results if result.is_required and not result.judged]
     scheduler.run(missed, MAX_CONCURRENT)
     again = sorted(find_suspects(results), key=lambda it: severity(it.worst()), reverse=True)
     if scheduler.trial.at is not None:

@@ -1,0 +1,82 @@
+"""Watch fresh replicas before their fault, and learn whether one leads or they take turns."""
+
+import time
+from collections.abc import Callable
+from itertools import pairwise
+from statistics import median
+
+from bench.services.infra.process_groups import SetupError
+from bench.services.model import wait_until
+from bench.services.probe.leader_faults import MIN_TURNS, STARTUP_TIMEOUT_FACTOR, explain_no_leader
+from bench.services.workload.leader_observer import MAX_IDLE_NS, MIN_TURN_GAP_NS, Pace
+from bench.services.workload.program_replicas import Replicas
+from bench.trial.execution_record import measure_leadership
+
+MIN_OUTPUT_TIMEOUT = 5.0  # seconds without new kinds of output before giving up on a first leader
+TURN_TAKING_TIME = 2.0  # further seconds of watching if the leader has changed by itself
+REQUESTS_PER_LOCK = 2  # one to take it, and one to release it
+
+
+def observe_start(replicas: Replicas, timeout: float, lead_in: float) -> None:
+    """Wait for a leader and its standbys, let them run for `lead_in` seconds, and set their pace.
+
+    Raises:
+        SetupError: if no replica leads.
+    """
+    detector = replicas.detector
+
+    def watch(seconds: float, until: Callable[[], object] = lambda: False) -> bool:
+        def poll() -> bool:
+            replicas.poll_leaders()
+            return bool(until())
+
+        return wait_until(poll, seconds)
+
+    def has_led() -> bool:
+        return bool(detector.intervals) and not replicas.setup.pending
+
+    def has_stalled() -> bool:
+        """Return whether the output only repeats itself, so that `--leads` will hardly match."""
+        if detector.intervals or replicas.has_ever_led or not replicas.program.logs_leadership:
+            return False
+        news = max(output.last_new_template_ns for output in replicas.outputs)
+        return 0 < news < time.monotonic_ns() - max(timeout / 2, MIN_OUTPUT_TIMEOUT) * 1e9
+
+    watch(STARTUP_TIMEOUT_FACTOR * timeout, lambda: has_led() or has_stalled())
+    if not has_led():
+        raise SetupError(explain_no_leader(replicas, (time.monotonic_ns() - replicas.began) / 1e9))
+    if replicas.endpoints:
+        everyone = range(len(replicas.outputs))
+        watch(timeout / 2, lambda: all(map(replicas.count_accepted, everyone)))
+    watch(lead_in)
+    if detector.operations:  # the wait for the next one shows how rare they can be
+        now = time.monotonic_ns()
+        watch(STARTUP_TIMEOUT_FACTOR * timeout, lambda: detector.operations[-1].time > now)
+    if len({it.position for it in detector.intervals}) > 1 or not detector.open_intervals:
+        watch(TURN_TAKING_TIME)
+    detector.pace = measure_pace(replicas)
+
+
+def measure_pace(replicas: Replicas) -> Pace:
+    """Describe how the replicas have led so far."""
+    turns = replicas.detector.list_turns()
+    operations = sorted([*replicas.detector.operations])
+    if not operations:
+        return Pace(takes_turns=replicas.program.logs_jobs or len(turns) >= MIN_TURNS)
+    has_tokens = any(operation.token for operation in operations)
+    workers = {operation.who for operation in operations}
+    requests = sum(replicas.proxy.requests[who] for who in workers)
+    if len(workers) == 1:
+        period = max((two.time - one.time for one, two in pairwise(operations)), default=0)
+        is_rare = period > MAX_IDLE_NS / 2
+        may_lock_each = is_rare or requests >= REQUESTS_PER_LOCK * len(operations)
+        return Pace(
+            period_ns=period if is_rare else 0, is_ambiguous=may_lock_each and not has_tokens
+        )
+
+    _, overlap = measure_leadership(turns, operations[0].time, operations[-1].time)
+    if overlap:
+        may_lock_each = not 0 < requests < len(operations)
+    else:  # single operations cannot overlap, whatever the replicas do
+        may_lock_each = median(turn.end - turn.begin for turn in turns) < MIN_TURN_GAP_NS
+    return Pace(takes_turns=True, is_ambiguous=may_lock_each and not has_tokens)

@@ -1,0 +1,111 @@
+"""A verdict needs evidence: that each fault took effect, and that a violation was no accident."""
+
+import json
+import re
+import signal
+import subprocess
+import sys
+from collections.abc import Iterator
+from functools import partial
+
+import pytest
+from msgspec.structs import replace
+
+from bench.services.probe.at_requests.parallel_runner import ProbeSettings
+from bench.services.probe.effects import REQUIRED_EFFECTS, Effect
+from bench.services.probe.failover_measurements import Finding
+from bench.services.probe.fault_names import BACKEND_OUTAGE, CRASH, CUT, FAULTS, LATE_CRASH, PAUSE, REQUEST_FAULTS
+from bench.services.probe.fault_sequence import Attempt, FaultRunner
+from bench.services.probe.main import NO_EVIDENCE
+from bench.services.probe.multi_step_faults import FaultNotInjectedError
+from bench.services.workload.program_spec import Program
+from tests import ROOT
+from tests.helpers.commands import bench
+from tests.helpers.needs import need_system
+from tests.helpers.try_commands import PROGRAMS
+from tests.helpers.try_results import LIMITS, SOUND
+
+SIGNS = ("--through", "REDIS_URL=redis", "--operation", "operation")
+HABITS = ("--", sys.executable, str(PROGRAMS / "habits.py"))
+NO_LEADER = replace(SOUND, failover=None, gap=60, final_gap=60)
+
+
+def make_runner(*findings: Finding) -> tuple[FaultRunner, list[Attempt]]:
+    """Return a runner whose attempts have these outcomes, and the list of its attempts."""
+    attempts = []
+
+    def receive(work: partial) -> Iterator[tuple]:
+        attempts.append(work.args[1])
+        yield replace(findings[len(attempts) - 1], fault=attempts[-1].fault), NO_EVIDENCE
+
+    trial = ProbeSettings(Program(command=["x"]), 3, {"URL": ""}, replace(LIMITS, leaderless=99), end=0)
+    return FaultRunner(trial, receive), attempts
+
+
+@pytest.mark.quick
+def test_a_fault_without_its_effect_is_not_tested() -> None:
+    assert FAULTS.keys() - REQUIRED_EFFECTS.keys() == {REQUEST_FAULTS}
+    runner, _ = make_runner(replace(SOUND, missing=Effect.SUCCESSOR, bypasses=["db:1"]))
+    with pytest.raises(FaultNotInjectedError, match=r"no other replica took over.* db:1.* --timeout"):
+        runner.run(CUT)
+
+
+@pytest.mark.quick
+@pytest.mark.parametrize("chosen", [(), (CRASH,), (PAUSE,)])
+def test_the_length_of_a_fault_does_not_depend_on_the_others(chosen: tuple) -> None:
+    crash = [replace(SOUND, failover=1)] * (CRASH in chosen)
+    runner, attempts = make_runner(*crash, replace(SOUND, failover=17), SOUND)
+    for fault in (*chosen, BACKEND_OUTAGE):
+        runner.run(fault)
+    assert attempts[-1].ttl == 17
+
+
+@pytest.mark.quick
+def test_no_leader_fails_only_if_a_rerun_has_none_either() -> None:
+    runner, attempts = make_runner(NO_LEADER, NO_LEADER, NO_LEADER, SOUND)
+    assert "no leader for 60.0 s" in runner.run(CRASH)[1].wrong
+    assert attempts[1].lead_in > attempts[0].lead_in
+    assert "--after-start" in runner.run(CRASH)[1].doubt
+
+
+@pytest.mark.quick
+@pytest.mark.parametrize(("gaps", "fails"), [((4,), False), ((20, 20), False), ((20, 35), True)])
+def test_a_late_crash_fails_if_the_failover_time_keeps_growing(gaps: tuple, fails: bool) -> None:
+    runner, _ = make_runner(SOUND, *(replace(SOUND, gap=gap) for gap in gaps))
+    assert bool(runner.run(LATE_CRASH)[1].wrong) == fails
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("habit", "options", "code", "says"),
+    [
+        ("long-lease", "-f partition", 1, "partition: split brain"),
+        ("long-lease", "-f crash --timeout 10s", 0, r"in 1 of 1 fault; longest leaderless time 1\d"),
+        ("discovers", "-f partition --timeout 3s", 3, "bypasses the proxy to reach 127.0.0.1"),
+        ("discovers", "-f backend-restart,follower-partition,backend-outage --timeout 3s", 3, "bypasses"),
+        ("scans", "-f basic", 3, "--operation START --stops END"),
+        ("jobs", "-f crash,partition,rolling-update --stops done", 0, "in 3 of 3 faults"),
+        ("unlocked-jobs", "-f crash --stops done", 1, "no fault: split brain"),
+        ("rare", "-f partition", 1, "partition: split brain"),
+        ("adds", "-f late-crash --timeout 60s", 1, "failover time grows"),
+        ("renews", "-f late-crash", 0, "in 1 of 1 fault"),
+    ],
+)
+def test_the_last_line_on_a_program_with_a_habit(habit: str, options: str, code: int, says: str) -> None:
+    need_system("redis-lock")
+    found = json.loads(bench("try", "--json", *SIGNS, *options.split(), *HABITS, habit, code=code).stdout)
+    assert re.search(says, found["reason"])
+    assert code != 3 or found["coverage"]["faults"]["tested"] == 0
+
+
+@pytest.mark.slow
+def test_an_interrupted_run_explains_its_rows() -> None:
+    need_system("redis-lock")
+    command = [sys.executable, "-m", "bench", "try", *SIGNS, "-f", "partition,late-crash", *HABITS, "renews"]
+    with subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, text=True) as harness:
+        assert any(line.startswith("partition ") for line in harness.stdout)
+        harness.send_signal(signal.SIGTERM)
+        told = harness.stdout.read()
+    assert harness.returncode == 130
+    assert "Not tested: late-crash; the run was interrupted" in told
+    assert told.splitlines()[-1].startswith("FAIL: partition: split brain")

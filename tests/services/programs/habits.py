@@ -1,0 +1,40 @@
+"""Elects by a lock in Redis, and logs each operation. The first argument names one habit of real programs."""
+
+import os
+import signal
+import sys
+import time
+from contextlib import suppress
+from threading import Thread
+
+import redis
+
+habit = sys.argv[1]
+signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
+client = redis.Redis.from_url(os.environ["REDIS_URL"], socket_timeout=30)
+if habit == "discovers":  # asks for the real address, and leaves the first connection idle
+    directory = client
+    client = redis.Redis("127.0.0.1", int(directory.config_get("port")["port"]))
+lock = client.lock("leader", timeout=15 if habit == "long-lease" else 1, sleep=0.05)
+
+
+def work() -> None:
+    while True:
+        print("operation")
+        time.sleep(1.5 if habit == "rare" else 0.05)
+
+
+while habit in ("scans", "jobs", "unlocked-jobs"):
+    with suppress(redis.RedisError):
+        if lock.acquire(blocking=False) or habit == "unlocked-jobs":
+            print("operation")
+            time.sleep(0.01 if habit == "scans" else 0.15)
+            print("done")
+            lock.release()
+    time.sleep(0.2)
+
+lock.acquire()
+Thread(target=work, daemon=True).start()  # goes on while Redis does not answer
+while True:
+    time.sleep(0.3)
+    lock.extend(1) if habit == "adds" else lock.reacquire()
