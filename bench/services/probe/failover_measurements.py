@@ -189,6 +189,8 @@ def measure_fault(replicas: Replicas, fault: str, fired: list[FiredFault], over:
         ended = seconds(fired[1].time)
     if fault == CUT:
         waited = replicas.proxy.max_wait_ns[victim]
+        if replicas.detector.pace.has_sole_worker:
+            intervals = join_jobs(intervals, victim, fired[1].time if ended else over)
     exits = [end for end in replicas.exits if end.time > began and end.who != victim]
 
     waits = blocked_intervals(replicas, intervals, over)
@@ -222,6 +224,20 @@ def measure_fault(replicas: Replicas, fault: str, fired: list[FiredFault], over:
         outdated=find_outdated_token(sorted([*replicas.detector.operations]), began),
         leaderships=[describe_leadership(interval, began, over) for interval in intervals],
     )
+
+
+def join_jobs(
+    intervals: Sequence[LeadershipInterval], victim: Position, healed: int
+) -> list[LeadershipInterval]:
+    """Join the jobs that an isolated replica began before `healed` (ns) into one interval.
+
+    It cannot have taken the lock anew, so it has considered itself the leader throughout.
+    """
+    own = [it for it in intervals if it.position == victim and it.begin < healed]
+    if not own:
+        return [*intervals]
+    joined = LeadershipInterval(victim, own[0].key, own[0].begin, own[-1].end)
+    return [joined, *(it for it in intervals if it not in own)]
 
 
 def describe_leadership(interval: LeadershipInterval, began: int, over: int) -> Leadership:
@@ -414,11 +430,21 @@ def classify_activity(
     # A leader that never steps down is not blocked on a reply
     worked = old.end > over or bool(still.work_intervals(old.position, since, until, background))
 
+    if has_fallen_silent(replicas, old.position, since):
+        return False, False
+
     fault_free = since  # end of its fault-free period
     if old.begin < began:
         fault_free = began
     begin = max(old.begin, fault_free - BASELINE_NS)
     return worked, bool(still.work_intervals(old.position, begin, fault_free, background))
+
+
+def has_fallen_silent(replicas: Replicas, who: Position, since: int) -> bool:
+    """Return whether leaders keep repeating their claim, but `who` has not after `since` (ns)."""
+    claims = [[line for line in output.changes if line.leads] for output in replicas.outputs]
+    repeats = sum(map(len, claims)) > len(replicas.detector.intervals)
+    return repeats and never_logs_stop(replicas) and all(it.time < since for it in claims[who])
 
 
 def count_stale(

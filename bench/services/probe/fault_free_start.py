@@ -1,7 +1,7 @@
 """Watch fresh replicas before their fault, and learn whether one leads or they take turns."""
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sized
 from itertools import pairwise
 from statistics import median
 
@@ -17,43 +17,57 @@ TURN_TAKING_TIME = 2.0  # further seconds of watching if the leader has changed 
 REQUESTS_PER_LOCK = 2  # one to take it, and one to release it
 
 
-def observe_start(replicas: Replicas, timeout: float, lead_in: float) -> None:
-    """Wait for a leader and its standbys, let them run for `lead_in` seconds, and set their pace.
+def watch(replicas: Replicas, seconds: float, until: Callable[[], bool] = lambda: False) -> bool:
+    """Supervise the replicas for `seconds`; return True as soon as `until` holds."""
 
-    Raises:
-        SetupError: if no replica leads.
-    """
-    detector = replicas.detector
+    def poll() -> bool:
+        replicas.poll_leaders()
+        return until()
 
-    def watch(seconds: float, until: Callable[[], object] = lambda: False) -> bool:
-        def poll() -> bool:
-            replicas.poll_leaders()
-            return bool(until())
+    return wait_until(poll, seconds)
 
-        return wait_until(poll, seconds)
+
+def await_first_leader(replicas: Replicas, timeout: float) -> None:
+    """Wait until a replica has led and the setup steps have run; raise SetupError otherwise."""
+    intervals = replicas.detector.intervals
 
     def has_led() -> bool:
-        return bool(detector.intervals) and not replicas.setup.pending
+        return bool(intervals) and not replicas.setup.pending
 
     def has_stalled() -> bool:
         """Return whether the output only repeats itself, so that `--leads` will hardly match."""
-        if detector.intervals or replicas.has_ever_led or not replicas.program.logs_leadership:
+        if intervals or replicas.has_ever_led or not replicas.program.logs_leadership:
             return False
         news = max(output.last_new_template_ns for output in replicas.outputs)
         return 0 < news < time.monotonic_ns() - max(timeout / 2, MIN_OUTPUT_TIMEOUT) * 1e9
 
-    watch(STARTUP_TIMEOUT_FACTOR * timeout, lambda: has_led() or has_stalled())
+    watch(replicas, STARTUP_TIMEOUT_FACTOR * timeout, lambda: has_led() or has_stalled())
     if not has_led():
         raise SetupError(explain_no_leader(replicas, (time.monotonic_ns() - replicas.began) / 1e9))
+
+
+def observe_start(replicas: Replicas, timeout: float, lead_in: float) -> None:
+    """Wait for a leader and its standbys, let them run for `lead_in` seconds, and set their pace.
+
+    Raises:
+        SetupError: if no replica leads, or none reports a second operation.
+    """
+    detector = replicas.detector
+    await_first_leader(replicas, timeout)
     if replicas.endpoints:
         everyone = range(len(replicas.outputs))
-        watch(timeout / 2, lambda: all(map(replicas.count_accepted, everyone)))
-    watch(lead_in)
-    if detector.operations:  # the wait for the next one shows how rare they can be
-        now = time.monotonic_ns()
-        watch(STARTUP_TIMEOUT_FACTOR * timeout, lambda: detector.operations[-1].time > now)
+        watch(replicas, timeout / 2, lambda: all(map(replicas.count_accepted, everyone)))
+    watch(replicas, lead_in)
+    if detector.operations or replicas.program.logs_jobs:
+        # The wait for the next one shows how rare they can be
+        record: Sized = detector.operations or detector.intervals
+        seen = len(record)
+        patience = STARTUP_TIMEOUT_FACTOR * timeout
+        if not watch(replicas, patience, lambda: len(record) > seen) and seen == 1:
+            how = "use --leads for a line that announces a leader, or raise --timeout"
+            raise SetupError(f"there was only one operation in {patience:g} s; {how}")
     if len({it.position for it in detector.intervals}) > 1 or not detector.open_intervals:
-        watch(TURN_TAKING_TIME)
+        watch(replicas, TURN_TAKING_TIME)
     detector.pace = measure_pace(replicas)
 
 
@@ -61,10 +75,12 @@ def measure_pace(replicas: Replicas) -> Pace:
     """Describe how the replicas have led so far."""
     turns = replicas.detector.list_turns()
     operations = sorted([*replicas.detector.operations])
+    workers = {turn.position for turn in turns}
+    if replicas.program.logs_jobs:
+        return Pace(takes_turns=True, has_sole_worker=len(workers) == 1)
     if not operations:
-        return Pace(takes_turns=replicas.program.logs_jobs or len(turns) >= MIN_TURNS)
+        return Pace(takes_turns=len(turns) >= MIN_TURNS)
     has_tokens = any(operation.token for operation in operations)
-    workers = {operation.who for operation in operations}
     requests = sum(replicas.proxy.requests[who] for who in workers)
     if len(workers) == 1:
         period = max((two.time - one.time for one, two in pairwise(operations)), default=0)

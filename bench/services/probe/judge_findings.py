@@ -310,7 +310,10 @@ def format_outdated_token(outdated: OutdatedToken) -> str:
 def explain_overlap(finding: Finding, program: Program, split_brain: SplitBrain) -> str:
     """Describe a split brain, and its cause where that is known."""
     seen = format_split_brain(finding, split_brain)
-    reasons: list[str | None] = [f"{SPLIT_BRAIN} for {finding.overlap:.2f} s. {seen}"]
+    unless = ""
+    if finding.never_logged_stop and split_brain.until is None:
+        unless = f", unless replica {split_brain.old + 1} stepped down without a --stops line"
+    reasons: list[str | None] = [f"{SPLIT_BRAIN} for {finding.overlap:.2f} s{unless}. {seen}"]
     if split_brain.victim_kept_leading:
         reasons.append(explain_cause(finding, program, split_brain))
     if split_brain.stale:

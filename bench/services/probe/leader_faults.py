@@ -92,7 +92,10 @@ class ProbeControl(GroupControl):
     def __init__(
         self, replicas: Replicas, timeout: float, target: Target, fault: str | None = None
     ) -> None:
-        super().__init__(replicas, SETTLE_TIME, timeout)
+        period = replicas.detector.pace.period_ns / 1e9  # rare operations take longer to show
+        timeout += 2 * period
+        super().__init__(replicas, max(SETTLE_TIME, period), timeout)
+        self.window_ns = max(SPLIT_BRAIN_WINDOW, 2 * period) * 1e9
         self.replicas = replicas
         self.timeout = timeout
         self.deadline_ns = self.clock + round(timeout * 1e9)
@@ -178,21 +181,23 @@ class ProbeControl(GroupControl):
         if not self.fault_active:
             self.since = self.since or now
             if len(self.leaders) > 1:
-                return now > self.since + SPLIT_BRAIN_WINDOW * 1e9
+                return now > self.since + self.window_ns
             # The next fault must hit a replica that holds the lock
             if any(map(self.replicas.detector.is_resting, self.leaders)):
                 return False
             is_fresh_turn = self.takes_turns and now < since + FRESH_TURN_NS
             return super().is_settled(self.since if is_fresh_turn else since)
 
-        leads_on = self.victim in self.leaders
+        # A sole worker may only be between two jobs
+        may_rest = self.fault == CUT and self.replicas.detector.pace.has_sole_worker
+        leads_on = self.victim in self.leaders or may_rest
         leaves = self.fired.what == "leave"
         if not self.leaders - {self.victim}:
             return False
         self.since = self.since or now
         if leaves and self.victim in self.replicas.pids:  # it may still be finishing its work
             return False
-        window_over = now > self.since + SPLIT_BRAIN_WINDOW * 1e9
+        window_over = now > self.since + self.window_ns
         is_stable = self.takes_turns or now > since + STABLE_LEADER_TIME * 1e9
         return is_stable and (window_over or not leads_on)
 

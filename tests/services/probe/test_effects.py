@@ -87,7 +87,8 @@ def test_a_late_crash_fails_if_the_failover_time_keeps_growing(gaps: tuple, fail
         ("jobs", "-f crash,partition,rolling-update --stops done", 0, "in 3 of 3 faults"),
         ("unlocked-jobs", "-f crash --stops done", 1, "no fault: split brain"),
         ("rare", "-f partition", 1, "partition: split brain"),
-        ("adds", "-f late-crash --timeout 60s", 1, "failover time grows"),
+        ("rare", "-f partition --stops done", 1, "partition: split brain"),
+        ("adds", "-f late-crash", 1, "failover time grows"),
         ("renews", "-f late-crash", 0, "in 1 of 1 fault"),
     ],
 )

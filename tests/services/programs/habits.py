@@ -21,7 +21,9 @@ lock = client.lock("leader", timeout=15 if habit == "long-lease" else 1, sleep=0
 def work() -> None:
     while True:
         print("operation")
-        time.sleep(1.5 if habit == "rare" else 0.05)
+        time.sleep(0.05)
+        print("done")
+        time.sleep(1.5 if habit == "rare" else 0)
 
 
 while habit in ("scans", "jobs", "unlocked-jobs"):
@@ -37,4 +39,4 @@ lock.acquire()
 Thread(target=work, daemon=True).start()  # goes on while Redis does not answer
 while True:
     time.sleep(0.3)
-    lock.extend(1) if habit == "adds" else lock.reacquire()
+    lock.extend(0.6) if habit == "adds" else lock.reacquire()

@@ -45,6 +45,7 @@ def look(
         )
     sight = SimpleNamespace(intervals=reigns, operations=acts)
     copies: Any = SimpleNamespace(program=Program(command=["x"], leads="x" * bool(ran)), detector=sight, cpu=still)
+    copies.outputs = []
     fired = [
         FiredFault("cut off", "cut", 0, 10 * S, sure=10 * S),
         FiredFault("cut off", "heal", 0, 10 * S, sure=round(sure * S)),
