@@ -229,15 +229,17 @@ def measure_fault(replicas: Replicas, fault: str, fired: list[FiredFault], over:
 def join_jobs(
     intervals: Sequence[LeadershipInterval], victim: Position, healed: int
 ) -> list[LeadershipInterval]:
-    """Join the jobs that an isolated replica began before `healed` (ns) into one interval.
+    """Join the jobs of an isolated replica, and those of its successor, if they alternate.
 
-    It cannot have taken the lock anew, so it has considered itself the leader throughout.
+    It cannot have taken the lock anew before `healed` (ns), so it has led throughout.
     """
     own = [it for it in intervals if it.position == victim and it.begin < healed]
-    if not own:
+    successor = next((it for it in intervals if it.position != victim), None)
+    if not own or successor is None or own[-1].begin < successor.begin:
         return [*intervals]
-    joined = LeadershipInterval(victim, own[0].key, own[0].begin, own[-1].end)
-    return [joined, *(it for it in intervals if it not in own)]
+    end = own[-1].end
+    joined = [msgspec.structs.replace(it, end=end) for it in (own[0], successor)]
+    return [*joined, *(it for it in intervals if it.begin > end)]
 
 
 def describe_leadership(interval: LeadershipInterval, began: int, over: int) -> Leadership:
