@@ -222,7 +222,8 @@ class FaultRunner:
         early = f"{first.gap:.1f} s after {lead_in:.0f} s as leader"
         late = f"{again.gap:.1f} s after {2 * lead_in:.0f} s"
         seen = f"The failover time grows with the time for which the leader led: {early}, {late}."
-        return again, Judgement(wrong=f"{seen}\nDoes each renewal add to the lock's TTL?")
+        cause = "Does each renewal add to the lock's TTL, or do standbys back off without a limit?"
+        return again, Judgement(wrong=f"{seen}\n{cause}")
 
 
 def run_all_faults(runner: FaultRunner) -> Iterator[tuple[Finding, Judgement] | SkippedFault]:

@@ -174,10 +174,11 @@ class ProbeReport(msgspec.Struct, frozen=True):
             if result.is_unresolved:
                 return f"a failure was not rerun before --for ran out: {result.point.describe()}"
         # A request that is sent only once, as in a handshake, is no point that could be tested
-        required = [it for it in self.points if it.is_required and it.skip_reason != POINT_MISSED]
-        if self.points and not required:
-            return f"no injection point was tested: {POINT_MISSED}"
-        for result in required:
+        required = [it for it in self.points if it.is_required]
+        recurring = [it for it in required if it.skip_reason != POINT_MISSED]
+        if 2 * len(recurring) < len(required):
+            return f"no violation {self.format_coverage()}, but most requests did not recur"
+        for result in recurring:
             if result.skip_reason:
                 how = (
                     "raise --for" if result.skip_reason == OUT_OF_TIME else result.point.describe()
@@ -231,6 +232,8 @@ class ProbeReport(msgspec.Struct, frozen=True):
         claims = [it.split_brain.claimed - it.overlap for it in findings if it.split_brain]
         if max(claims, default=0) >= self.resolution:
             yield f"a blocked leader logged its end up to {max(claims):.1f} s late"
+        if any(finding.pace.takes_turns for finding in findings):
+            yield "the replicas took turns"
         if flukes := find_suspects(self.points):
             yield f"{pluralize(len(flukes), 'failure')} did not reproduce"
         if exits := [end for finding, _ in self.faults for end in finding.unconfirmed_exits]:

@@ -34,8 +34,8 @@ class FaultNotInjectedError(ElectionBenchError):
 def await_leader(replicas: Replicas, timeout: float, settle_time: float) -> int | None:
     """Return the leader once it has been alone for `settle_time` seconds, or None if none is."""
     control = ProbeControl(replicas, timeout, Leader())
-    control.settle_time = settle_time
-    control.deadline_ns = control.clock + round((timeout + settle_time) * 1e9)
+    control.settle_time = max(settle_time, replicas.detector.pace.period_ns / 1e9)
+    control.deadline_ns = control.clock + round((control.timeout + settle_time) * 1e9)
     if control.wait(None, for_quiet=True) != StopReason.SETTLED:
         return None
     return control.agreed_leader()

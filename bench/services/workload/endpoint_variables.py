@@ -149,7 +149,8 @@ class PodEndpoint(FileEndpoint):
     """The kubeconfig of an API server that was started for the trial, and a pod's variables."""
 
     def assign(self, address: str) -> dict[str, str]:
-        return super().assign(address) | HostPortEndpoint(IN_CLUSTER, address).assign(address)
+        files = dict.fromkeys((self.name, "KUBECONFIG"), self.with_address(address))
+        return files | HostPortEndpoint(IN_CLUSTER, address).assign(address)
 
 
 def find_tls_name(value: str, host: str) -> str | None:

@@ -203,6 +203,7 @@ def test_a_result_in_python_says_everything() -> None:
         ([make_strike(0), make_strike()], [], 3),
         ([make_strike(0), msgspec.structs.replace(make_strike(), is_required=False)], [], 0),
         ([make_strike(0), msgspec.structs.replace(make_strike(), skip_reason=POINT_MISSED)], [], 0),
+        ([msgspec.structs.replace(make_strike(), skip_reason=POINT_MISSED)], [], 3),
         (
             [PointResult(InjectionPoint(PAUSE_AFTER, "leader", "GET"), skip_reason=NO_SUCCESSOR, is_essential=True)],
             [],

@@ -116,6 +116,7 @@ class RealKubernetes(Kubernetes):
         path.write_text(KUBECONFIG.format(token=TOKEN, account=account, address=address))
         return {
             variable: str(path),
+            "KUBECONFIG": str(path),  # so that no step reaches the user's own cluster
             ACCOUNT_VARIABLE: str(account),
             "KUBECACHEDIR": str(server.folder / "cache"),  # or kubectl fills the home directory
         }
