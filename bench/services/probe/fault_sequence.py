@@ -193,8 +193,8 @@ class FaultRunner:
         finding, verdict = self.judge_attempt(fault, lead_in)
         if verdict == Judgement() and finding.missing and not finding.exits:
             raise FaultNotInjectedError(format_missed(finding))
-        is_split_brain, *_ = severity((finding, verdict))
-        if verdict.wrong and stays_leaderless(finding, self.trial.limits) and not is_split_brain:
+        is_liveness_failure = verdict.wrong and not verdict.is_split_brain
+        if is_liveness_failure and stays_leaderless(finding, self.trial.limits):
             return self.confirm_no_leader(fault, lead_in, (finding, verdict))
         is_late = finding.fault == faults.LATE_CRASH and not verdict.wrong
         if is_late and finding.gap > self.ttl + lead_in / 2:

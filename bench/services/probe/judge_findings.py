@@ -116,6 +116,11 @@ class Judgement(msgspec.Struct, frozen=True):
     wrong: str = ""
     doubt: str = ""
 
+    @property
+    def is_split_brain(self) -> bool:
+        """Return whether the violation is a split brain."""
+        return self.wrong.startswith(SPLIT_BRAIN)
+
 
 Judged = Sequence[tuple[Finding, Judgement]]
 
@@ -123,8 +128,8 @@ Judged = Sequence[tuple[Finding, Judgement]]
 def severity(judged: tuple[Finding, Judgement]) -> tuple[bool, bool, bool, float, float]:
     """Return a sort key that ranks outcomes by severity."""
     finding, verdict = judged
-    is_split_brain = verdict.wrong.startswith(SPLIT_BRAIN)
-    return is_split_brain, bool(verdict.wrong), bool(verdict.doubt), finding.overlap, finding.gap
+    kind = verdict.is_split_brain, bool(verdict.wrong), bool(verdict.doubt)
+    return *kind, finding.overlap, finding.gap
 
 
 def judge(finding: Finding, program: Program, limits: Limits) -> Judgement:

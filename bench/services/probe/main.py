@@ -64,7 +64,6 @@ from bench.services.probe.judge_findings import (
     format_timeline,
     list_cells,
     list_columns,
-    severity,
     write_timeline,
     write_try_junit,
     write_try_summary,
@@ -148,9 +147,9 @@ class ProbeReport(msgspec.Struct, frozen=True):
 
     @property
     def verdict(self) -> Verdict:
-        """Return the outcome, and the first finding that decides it."""
-        split_brain_first = sorted(self.judged, key=lambda it: not severity(it)[0])
-        judged = [(name_fault(finding.fault), verdict) for finding, verdict in split_brain_first]
+        """Return the outcome, and the longest split brain or else the first finding."""
+        ordered = sorted(self.judged, key=lambda it: -it[0].overlap if it[1].is_split_brain else 0)
+        judged = [(name_fault(finding.fault), verdict) for finding, verdict in ordered]
         wrong = [(name, verdict.wrong) for name, verdict in judged if verdict.wrong]
         if wrong:
             return Verdict(Outcome.FAIL, format_reason(wrong))
