@@ -626,6 +626,16 @@ def shared_segments(pid: int) -> set[tuple[int, str]]:
     return found
 
 
+def list_segment_inodes() -> set[int]:
+    """Return the inodes of all shared memory segments, as `shared_segments` gives them."""
+    found = set[int]()
+    with suppress(OSError):
+        found |= {entry.inode() for entry in os.scandir("/dev/shm")}
+        _, *rows = Path("/proc/sysvipc/shm").read_text().splitlines()
+        found |= {int(row.split()[1]) for row in rows}
+    return found
+
+
 def remove_segments(segments: set[tuple[int, str]]) -> None:
     """Remove shared memory segments whose processes were killed."""
     for inode, name in segments:

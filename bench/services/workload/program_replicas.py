@@ -31,7 +31,10 @@ from bench.services.infra.process_groups import (
     SetupError,
     exit_status,
     format_status,
+    list_segment_inodes,
     read_process_table,
+    remove_segments,
+    shared_segments,
     spawn,
 )
 from bench.services.infra.proxy import KEEPALIVE_TIMEOUT, Proxy, shutdown_socket
@@ -163,6 +166,8 @@ class Replicas(ProcessGroup):
         self.last_answer: str | None = None  # to a poll of any replica
         self.stopped = Event()
         self.prior_children = find_children()
+        self.prior_segments = list_segment_inodes()
+        self.segments: set[tuple[int, str]] = set()  # the shared memory of killed replicas
         self.act_sockets = [socket.socket(type=socket.SOCK_DGRAM) for _ in range(n)]
         self.receivers: list[Thread] = []  # read these sockets
         for who, here in enumerate(self.act_sockets):
@@ -496,7 +501,12 @@ class Replicas(ProcessGroup):
             super().force_kill(who)
 
     def crash(self, who: int) -> None:
+        self.send_signals(who, signal.SIGSTOP)
+        signalled_ns = self.signalled_ns
+        for pid in self.process_tree(who):
+            self.segments |= shared_segments(pid)
         super().crash(who)
+        self.signalled_ns = signalled_ns
         self.detector.on_stop(who, self.signalled_ns, permanently=True)
 
     def recover(self, who: int) -> None:
@@ -551,6 +561,7 @@ class Replicas(ProcessGroup):
         wait_until(lambda: all(map(self.has_exited, reacting)), TEARDOWN_GRACE)
         for who in [*self.pids]:
             self.crash(who)
+        remove_segments({it for it in self.segments if it[0] not in self.prior_segments})
         for here in self.act_sockets:
             shutdown_socket(here)
         # Join before closing: a closed socket's descriptor may be reused while a thread reads it

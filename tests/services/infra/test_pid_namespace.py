@@ -84,6 +84,21 @@ def test_a_container_gets_sigterm_for_process_1_alone_and_ends_with_it(contained
         assert heard.exists() != contained
 
 
+def test_killed_replicas_leave_only_the_shared_memory_that_was_there(tmp_path: Path) -> None:
+    old, new = (Path(f"/dev/shm/election-bench-{os.getpid()}-{age}") for age in ("old", "new"))
+    old.touch()
+    maps = """
+import mmap, sys, time
+files = [open(name, "w+b") for name in sys.argv[1:]]
+kept = [mmap.mmap(file.fileno(), file.truncate(1)) for file in files]
+print("ready")
+time.sleep(99)"""
+    with run_copy(tmp_path, True, sys.executable, "-c", maps, str(old), str(new)) as copies:
+        assert wait_until(lambda: bool(copies.poll_leaders()), 10)
+    assert not new.exists()
+    old.unlink()
+
+
 def test_a_program_that_does_not_handle_sigterm_is_killed_at_once(tmp_path: Path) -> None:
     with run_copy(tmp_path, True, "sh", "-c", "echo ready; sleep 9") as copies:
         assert wait_until(lambda: bool(copies.poll_leaders()), 10)
