@@ -178,7 +178,7 @@ def test_a_copy_that_ends_just_before_an_update_reaches_it_is_replaced_all_the_s
     monkeypatch.setattr(ProbeControl, "begin", begin_late)
     script = "trap exit TERM; [ {id} = 1 ] && echo ready; while :; do sleep 0.02; done"
     with run_copy(tmp_path, True, "sh", "-c", script, n=2) as copies:
-        finding = run_fault_on(copies, UPDATE, NodeAt(1), timeout=20, max_failover=0)
+        finding = run_fault_on(copies, UPDATE, NodeAt(1), timeout=20)
         assert finding is not None
         assert finding.victim == 1
         assert [end.who for end in copies.exits] == [1]
