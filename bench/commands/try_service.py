@@ -42,7 +42,7 @@ from bench.commands.click_option_types import json_option, one_option, was_typed
     empty=True,
     default="",
     metavar="REGEX",
-    help="The log line of a leader that steps down.",
+    help="The log line of a leader that steps down, or of a job's end.",
 )
 @one_option(
     "--ask",
@@ -81,19 +81,19 @@ from bench.commands.click_option_types import json_option, one_option, was_typed
     "patience",
     default="30s",
     metavar="DURATION",
-    help="How long to wait for a leader.",
+    help="How long to wait for a leader; doubled once.",
 )
 @one_option(
     "--for",
     "for_",
-    default="2m",
     metavar="DURATION",
-    help="Time for injection points; under 10s, -f basic.",
+    help="Limit for injection points; under 10s, -f basic.  [default: 10m]",
 )
 @one_option("--at", metavar="POINT", help="Test only this injection point, as a run printed it.")
 @one_option(
     "--config", metavar="FILES", help="Templates to fill in and copy into each replica's {dir}."
 )
+@one_option("--prepare", metavar="COMMAND", help="Run before the replicas start, as to apply CRDs.")
 @one_option(
     "--init",
     metavar="COMMAND",

@@ -20,6 +20,7 @@ from threading import Event, Thread
 import msgspec
 
 from bench._support.host.fork import die_with_parent
+from bench.services.adapters.servers.kubernetes import ACCOUNT_VARIABLE
 from bench.services.infra.netns import OUTSIDE, VirtualNetwork
 from bench.services.infra.pid_namespace import spawn_as_init
 from bench.services.infra.process_groups import (
@@ -30,7 +31,10 @@ from bench.services.infra.process_groups import (
     SetupError,
     exit_status,
     format_status,
+    list_segment_inodes,
     read_process_table,
+    remove_segments,
+    shared_segments,
     spawn,
 )
 from bench.services.infra.proxy import KEEPALIVE_TIMEOUT, Proxy, shutdown_socket
@@ -131,9 +135,11 @@ class Replicas(ProcessGroup):
         starts: when each was last started (ns).
         ignores_sigterm: whether they were seen not to handle SIGTERM as PID 1.
         backends: the servers that were started for them, which must not exit.
+        has_ever_led: whether earlier replicas of the program did; their lock may still be held.
     """
 
     backends: Sequence[Servers] = ()
+    has_ever_led = False
 
     def __init__(self, program: Program, n: int, through: Iterable[str], folder: Path) -> None:
         super().__init__()
@@ -160,6 +166,8 @@ class Replicas(ProcessGroup):
         self.last_answer: str | None = None  # to a poll of any replica
         self.stopped = Event()
         self.prior_children = find_children()
+        self.prior_segments = list_segment_inodes()
+        self.segments: set[tuple[int, str]] = set()  # the shared memory of killed replicas
         self.act_sockets = [socket.socket(type=socket.SOCK_DGRAM) for _ in range(n)]
         self.receivers: list[Thread] = []  # read these sockets
         for who, here in enumerate(self.act_sockets):
@@ -179,11 +187,16 @@ class Replicas(ProcessGroup):
         """Create the proxy between the replicas and their backends."""
         # Stored runs never expire connections, to stay comparable with earlier runs
         keepalive_timeout = inf if self.program.stored else KEEPALIVE_TIMEOUT
-        return Proxy(n, [endpoint.servers for endpoint in self.endpoints], log, keepalive_timeout)
+        servers = [endpoint.servers for endpoint in self.endpoints]
+        return Proxy(n, servers, log, keepalive_timeout, self.program.hidden)
 
     def make_output(self, who: int) -> Output:
         """Create the reader of a replica's output."""
         program = self.program
+        if program.logs_jobs:
+            return Output(
+                str(program.operation), program.stops, partial(self.detector.on_claim, who)
+            )
         return Output(
             program.leads if program.logs_leadership else "",
             program.stops,
@@ -192,12 +205,16 @@ class Replicas(ProcessGroup):
             partial(self.detector.on_operation, who),
         )
 
-    def make_environment(self, who: int) -> dict[str, str]:
-        """Return the environment of a replica, which points it at its proxy ports."""
+    def make_environment(self, who: int, contained: bool = False) -> dict[str, str]:
+        """Return the environment of a replica, which points it at its proxy ports.
+
+        If it is `contained`, a TLS server keeps its name, which leads to the proxy there.
+        """
         host, port = self.act_sockets[who].getsockname()
         own = {ACT_VARIABLE: f"{host}:{port}"}
         for endpoint, port in zip(self.endpoints, self.proxy.ports[who], strict=True):
-            own |= endpoint.assign(f"{self.host}:{port}")
+            name = endpoint.tls_name if contained else None
+            own |= endpoint.assign(f"{name or self.host}:{port}")
         return {"PYTHONUNBUFFERED": "1", **self.program.environment, **own}
 
     def poll_http(self, who: int, environment: Mapping[str, str]) -> None:
@@ -221,11 +238,11 @@ class Replicas(ProcessGroup):
         interval = POLL_INTERVAL if self.program.asks_url else COMMAND_POLL_INTERVAL
         self.detector.poll_http(who, ask, self.program.leads, self.stopped, interval)
 
-    def run_steps(self, who: int, pid: int, environment: Mapping[str, str]) -> None:
+    def run_steps(self, who: int, pid: int) -> None:
         """Run the steps that follow the start of a replica, in its network namespace."""
         if self.network is not None:
             self.network.enter(who)
-        self.setup.run_steps(who, environment, lambda: self.pids.get(who) == pid)
+        self.setup.run_steps(who, self.make_environment(who), lambda: self.pids.get(who) == pid)
 
     def monitor_cpu(self) -> None:
         """Start sampling the replicas' CPU activity, which costs some CPU time itself."""
@@ -278,7 +295,7 @@ class Replicas(ProcessGroup):
             signal.signal(signal.SIGINT, signal.SIG_DFL)
             die_with_parent(parent)
 
-        environment = self.make_environment(who)
+        environment = self.make_environment(who, self.program.contained)
         self.setup.write_files(who, environment)
         values = self.setup.list_values(who, environment)
         command = fill_command(self.program.command, who, self.addresses, values)
@@ -292,7 +309,10 @@ class Replicas(ProcessGroup):
         }
         try:
             if self.program.contained:
-                pid = spawn_as_init(command, f"copy-{who + 1}", self.folder, become, **options)
+                aliases = {it.tls_name: self.host for it in self.endpoints if it.tls_name}
+                account = environment.get(ACCOUNT_VARIABLE)
+                name = f"copy-{who + 1}"
+                pid = spawn_as_init(command, name, self.folder, become, aliases, account, **options)
             else:
                 pid = spawn(command, preexec_fn=become, **options)
         except OSError as error:
@@ -312,7 +332,7 @@ class Replicas(ProcessGroup):
         )
         self.readers[who].start()
         if self.program.init or self.program.after_start:
-            Thread(target=self.run_steps, args=(who, pid, environment), daemon=True).start()
+            Thread(target=self.run_steps, args=(who, pid), daemon=True).start()
 
     def supervise(self) -> None:
         """Reap replicas that exited, and schedule a restart unless they were shut down.
@@ -357,7 +377,7 @@ class Replicas(ProcessGroup):
         end = Exit(who, self.signalled_ns, format_status(status), self.outputs[who].last_error())
         self.exits.append(end)
         times = sum(it.who == who for it in self.exits)
-        if times < MAX_STARTUP_EXITS or self.detector.intervals:
+        if times < MAX_STARTUP_EXITS or self.detector.intervals or self.has_ever_led:
             return
         last = format_last_output(end.last)
         if self.program.stored:
@@ -377,19 +397,42 @@ class Replicas(ProcessGroup):
         rest = {*self.process_tree(who)} - {self.pids[who]}
         return rest | strangers
 
-    def listens_on_fixed_port(self) -> bool:
-        """Return whether a replica listens on a fixed port, which others would conflict with."""
+    def list_sockets(self, who: int) -> tuple[set[int], list[tuple[int, str, int]]]:
+        """Return the ports on which a replica listens, and its TCP connections.
+
+        A connection is its local port, and its remote host and port.
+        """
         import psutil
 
-        if self.network is not None:
-            return False
-        first, _ = map(int, EPHEMERAL_PORT_RANGE.read_text().split())
-        ports = set[int]()
-        for pid in [pid for who in self.pids for pid in self.live_process_tree(who)]:
+        found = []
+        for pid in self.live_process_tree(who):
             with suppress(psutil.Error):  # it may exit meanwhile
-                found = psutil.Process(pid).net_connections("tcp")
-                ports |= {it.laddr.port for it in found if it.status == psutil.CONN_LISTEN}
-        return any(port < first for port in ports)
+                found += psutil.Process(pid).net_connections("tcp")
+        ports = {it.laddr.port for it in found if it.status == psutil.CONN_LISTEN}
+        return ports, [(it.laddr.port, it.raddr.ip, it.raddr.port) for it in found if it.raddr]
+
+    def list_listening_ports(self) -> set[int]:
+        """Return the ports on which any replica listens."""
+        return {port for who in [*self.pids] for port in self.list_sockets(who)[0]}
+
+    def listens_on_fixed_port(self) -> bool:
+        """Return whether a replica listens on a fixed port, which others would conflict with."""
+        first, _ = map(int, EPHEMERAL_PORT_RANGE.read_text().split())
+        return self.network is None and any(port < first for port in self.list_listening_ports())
+
+    def list_bypasses(self, who: int) -> list[str]:
+        """Return the servers (`host:port`) to which a replica is connected without the proxy."""
+        if self.network is not None:  # it has no route to the outside
+            return []
+        known = {*self.proxy.ports[who], *self.list_listening_ports()}
+        _, connections = self.list_sockets(who)
+        return sorted(
+            {f"{host}:{port}" for own, host, port in connections if not known & {own, port}}
+        )
+
+    def count_accepted(self, who: int) -> int:
+        """Return how many connections a replica has opened to the proxy so far."""
+        return sum(joined[who] for joined in self.proxy.accepted)
 
     # -- fault injection ---------------------------------------------------------------------------
 
@@ -458,7 +501,12 @@ class Replicas(ProcessGroup):
             super().force_kill(who)
 
     def crash(self, who: int) -> None:
+        self.send_signals(who, signal.SIGSTOP)
+        signalled_ns = self.signalled_ns
+        for pid in self.process_tree(who):
+            self.segments |= shared_segments(pid)
         super().crash(who)
+        self.signalled_ns = signalled_ns
         self.detector.on_stop(who, self.signalled_ns, permanently=True)
 
     def recover(self, who: int) -> None:
@@ -506,12 +554,14 @@ class Replicas(ProcessGroup):
         """Stop all replicas, with SIGTERM first so that they can release a lock."""
         self.stopped.set()
         self.heal()
+        reacting = [who for who in self.pids if not self.drops_sigterm(who)]
         for who in [*self.pids]:
             self.send_signals(who, signal.SIGCONT)
             self.send_sigterm(who)
-        wait_until(lambda: all(map(self.has_exited, self.pids)), TEARDOWN_GRACE)
+        wait_until(lambda: all(map(self.has_exited, reacting)), TEARDOWN_GRACE)
         for who in [*self.pids]:
             self.crash(who)
+        remove_segments({it for it in self.segments if it[0] not in self.prior_segments})
         for here in self.act_sockets:
             shutdown_socket(here)
         # Join before closing: a closed socket's descriptor may be reused while a thread reads it
