@@ -156,7 +156,7 @@ def list_conditions(results: Results, card: Scorecard) -> list[str]:
     if delta := format_delta(trials[trials["fault"].isin(shown)]):
         notes.append(f"Timeouts are multiples of {delta}, the assumed bound on a message's delay.")
     if not results.simulated and any(it.failover and it.failover.is_detected for it in card.scores):
-        notes.append("Failover trials run several at once, which slows their messages.")
+        notes.append("Failover trials share the cores, which can add tens of ms to their messages.")
     return [*notes, *_describe_costs(card), *_describe_stale(card)]
 
 
