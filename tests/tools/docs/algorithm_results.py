@@ -104,7 +104,7 @@ def format_failover() -> str:
 def format_headline() -> str:
     """State the findings of the README, which are the first screen of the report."""
     card = default_scorecard(list_scorecards(reference()))
-    columns = [it for it in list_columns(reference(), card) if it.key not in ("latency", "needs")]
+    columns = [it for it in list_columns(reference(), card) if it.key != "needs"]
     rows = []
     for place, score in enumerate(card.scores):
         cells = [column.cells[place] for column in columns]
