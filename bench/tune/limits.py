@@ -55,9 +55,10 @@ def check_events(options: TuneOptions, timeout_s: float, heartbeat_s: float) -> 
         if MARGIN * per_hour <= options.target_per_hour:
             continue
         length = format_setting(round(event.length_s, 3))
-        reason = f"{event.cause} of {length} ({options.format_rate(event.per_hour)})"
+        longer = " and longer events" if per_hour > event.per_hour else ""
+        reason = f"{event.cause} of {length}{longer} ({options.format_rate(per_hour)})"
         if event == options.assumed_stall:
-            reason = f"an assumed stall of {length} (give your own with --pauses)"
+            reason = f"an assumed stall of {length} (give your everyday stalls with --pauses)"
         reason += f", with a margin of {MARGIN:g}"
         if options.is_etcd and event.cause == Cause.OUTAGES:
             reason += " and TCP's backoff"
@@ -70,7 +71,8 @@ def check_etcd(options: TuneOptions, timeout_s: float, heartbeat_s: float) -> It
         return
     trip = format_setting(round(options.round_trip_s, 5))
     if timeout_s < etcd.MIN_ROUND_TRIPS * (options.round_trip_s + options.disk_s) - 1e-9:
-        reason = f"etcd's tuning guide: ten round trips of {trip}, each with a disk write"
+        write = f"a disk write of {format_setting(options.disk_s)}"
+        reason = f"etcd's tuning guide: ten round trips of {trip}, each with {write}"
         yield Objection("below etcd's guide", reason, "use faster links or disks")
     if heartbeat_s < max(etcd.MIN_HEARTBEAT_S, options.round_trip_s / 2):
         reason = f"the heartbeat: at least 10 ms, and half a round trip of {trip}"

@@ -8,6 +8,7 @@ from typing import Any
 import msgspec
 
 from bench.trace.format_names_and_units import algorithm_label, format_time
+from bench.trial.network.latency import read_matrix
 from bench.tune import etcd
 from bench.tune.estimates import STEADY, Candidate, Rate, Recommendation, seconds_to_confirm
 from bench.tune.experiment import Experiment
@@ -55,6 +56,9 @@ def list_answer(experiment: Experiment, found: Recommendation | None) -> list[st
     elif options.loss and options.interval_s and 2 * options.interval_s > best.timeout_s:
         hidden = format_setting(round(2 * options.interval_s, 1))
         third += f". Each lost probe may hide an outage of up to {hidden}: repeat with ping -i 0.2"
+    places = len(read_matrix(options.run.get("latency", "")) or ())
+    if places > options.n:
+        third += f". Only the first {options.n} of the matrix's {places} places have a node"
     return [first, f"{second}.", f"{third}."]
 
 

@@ -43,7 +43,9 @@ def find_outages(probes: list[Probe]) -> list[Outage]:
         if is_gap:
             gap = list(group)
             slowest = max(trip or usual for trip in gap)
-            gaps.append(Outage(gap.count(None), (slowest - usual) / 1e3))
+            # Scattered losses among late replies are congestion, and no longer silence
+            runs = [len(list(run)) for trip, run in groupby(gap) if trip is None]
+            gaps.append(Outage(max(runs, default=0), (slowest - usual) / 1e3))
     shortest = shortest_burst([gap.lost for gap in gaps if gap.lost], len(probes))
     return [gap for gap in gaps if gap.late_s or gap.lost >= shortest]
 

@@ -5,6 +5,7 @@ from random import Random
 import pytest
 
 from bench.cli import tune
+from bench.trial.network.table_reader import parse_table
 from bench.tune.limits import choose_timeouts, find_objection
 from bench.tune.options import parse_tune_options
 from bench.tune.rare_events import Outage, find_outages
@@ -43,3 +44,14 @@ def test_independent_losses_are_no_outages_but_a_burst_and_a_spike_are(loss):
     probes = [None if rng.random() < loss else 10.0 for _ in range(20_000)]
     assert find_outages(probes) == []
     assert find_outages([*[None] * 12, 10, 910, 810, 10, *probes]) == [Outage(12, 0), Outage(0, 0.9)]
+
+
+def test_scattered_losses_under_congestion_do_not_add_up() -> None:
+    congestion = [*[260.0] * 49, None] * 30
+    assert find_outages([*[10.0] * 2000, *congestion, 10.0]) == [Outage(1, 0.25)]
+
+
+def test_a_hole_in_the_timestamps_is_an_outage() -> None:
+    rows = [f"{1_700_000_000 + second},10" for second in range(200) if not 50 <= second < 58]
+    measured = parse_table("\n".join(["timestamp,rtt_ms", *rows]))
+    assert (find_outages(measured.in_order), measured.interval_s) == ([Outage(8, 0)], 1)

@@ -65,6 +65,8 @@ def observe_start(replicas: Replicas, timeout: float, lead_in: float) -> None:
         patience = STARTUP_TIMEOUT_FACTOR * timeout
         if not watch(replicas, patience, lambda: len(record) > seen) and seen == 1:
             how = "use --leads for a line that announces a leader, or raise --timeout"
+            if replicas.program.logs_jobs:
+                how = "--stops must match the end of each job; if it is a step-down, leave it out"
             raise SetupError(f"there was only one operation in {patience:g} s; {how}")
     if len({it.position for it in detector.intervals}) > 1 or not detector.open_intervals:
         watch(replicas, TURN_TAKING_TIME)

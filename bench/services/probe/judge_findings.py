@@ -83,6 +83,10 @@ AMBIGUOUS_TURNS = (
     "Several replicas perform operations, which may be turns with a lock for each or split brain; "
     "log the start and the end of each job for --operation START --stops END, or a fencing token."
 )
+LATE_JOB = (
+    "Replica {victim} resumed a job after another had begun one, so its result may be stale; "
+    "if a fencing token or a transaction protects it, accept that with --max-overlap 0.2s."
+)
 SPLIT_BRAIN = "Split brain"  # how such a violation begins
 TIMELINE_COLUMNS = ("fault", "time_s", "replica", "event", "term")
 
@@ -177,7 +181,15 @@ def judge_safety(finding: Finding, program: Program, limits: Limits) -> Judgemen
     outdated = finding.outdated
     if outdated is not None and outdated.duration >= max(MIN_OUTDATED_TIME, tolerated):
         return Judgement(wrong=format_outdated_token(outdated))
+    if program.logs_jobs and limits.overlap is None and resumes_stale_job(finding):
+        return Judgement(doubt=LATE_JOB.format(victim=finding.victim + 1))
     return Judgement()
+
+
+def resumes_stale_job(finding: Finding) -> bool:
+    """Return whether the victim was paused within its job until another replica had begun one."""
+    is_pause = finding.fault in (faults.PAUSE, faults.LONG_PAUSE)
+    return is_pause and finding.missing is None and finding.failover is not None
 
 
 def is_too_stale(stale: StaleLeader, limits: Limits) -> bool:

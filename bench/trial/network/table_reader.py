@@ -3,6 +3,7 @@
 import csv
 import re
 from itertools import pairwise, zip_longest
+from statistics import median_high
 
 from bench.trial.network.measurements import (
     MAX_PROBES,
@@ -26,6 +27,7 @@ NUMBER = re.compile(rf"(\d+[.,]?\d*(?:e[-+]?\d\d?)?|\.\d+) ?({'|'.join(MS_IN)})?
 COMMENT = re.compile(r"#(?![A-Z/0]+[!?]|N/A).*")  # not an error of a spreadsheet, such as #REF!
 NO_UNIT = re.compile(r"(-|\bto |\bfrom )us\b|\bus-|'s\b", re.IGNORECASE)  # as in us-east
 TRIP_TITLE = re.compile("rtt|round|latency|delay|ping", re.IGNORECASE)
+TIME_TITLE = re.compile(r"time|epoch|^ts$", re.IGNORECASE)
 EXPECTED = "write one round trip in ms per line, or `lost`, or save the output of ping"
 
 
@@ -140,7 +142,21 @@ def read_column(rows: list[Row], titles: list[str], unit: float) -> RoundTrips:
         if "seq" in title.lower() and all(map(str.isdecimal, column)):
             steps = [after - before for before, after in pairwise(map(int, column))]
             return RoundTrips.of(insert_losses(probes, steps))
+    for at, (title, column) in enumerate(zip(titles, columns, strict=False)):
+        if at != chosen and TIME_TITLE.search(title) and is_counter(column) and len(column) > 1:
+            return place_in_time(probes, list(map(float, column)))
     return RoundTrips.of(probes)
+
+
+def place_in_time(probes: list[Probe], times: list[float]) -> RoundTrips:
+    """Read a hole in the timestamps as lost probes: many scripts write no row for those."""
+    gaps = [after - before for before, after in pairwise(times)]
+    usual = median_high(gaps)
+    if not usual:
+        return RoundTrips.of(probes)
+    steps = [max(1, int(gap / usual + 0.25)) for gap in gaps]
+    is_unix_time = 1e9 < times[0] < 1e10
+    return RoundTrips.of(insert_losses(probes, steps), round(usual, 3) if is_unix_time else None)
 
 
 def choose_column(columns: list[list[str]], titles: list[str]) -> int:

@@ -85,6 +85,7 @@ def test_a_late_crash_fails_if_the_failover_time_keeps_growing(gaps: tuple, fail
         ("discovers", "-f backend-restart,follower-partition,backend-outage --timeout 3s", 3, "bypasses"),
         ("scans", "-f basic", 3, "--operation START --stops END"),
         ("jobs", "-f crash,partition,rolling-update --stops done", 0, "in 3 of 3 faults"),
+        ("jobs", "-f pause --stops done", 3, "resumed a job after another had begun"),
         ("unlocked-jobs", "-f crash --stops done", 1, "no fault: split brain"),
         ("rare", "-f partition", 1, "partition: split brain"),
         ("rare", "-f partition --stops done", 1, "partition: split brain"),
