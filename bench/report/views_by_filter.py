@@ -66,6 +66,7 @@ class View(msgspec.Struct):
     fault: str  # the fault whose stored traces can be played
     rows: list[ViewRow]
     notes: list[str] = []  # what the times depend on, such as δ
+    no_winner: str | None = None  # why the times must not be ranked
 
 
 # -- views ---------------------------------------------------------------------------------------

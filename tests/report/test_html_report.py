@@ -161,7 +161,7 @@ def test_who_notices_by_itself_never_stands_beside_who_is_told(tmp_path: Path) -
     assert panels == [(False, ["Bully"]), (True, ["Raft"])]
     page = build_report(results).read_text()
     noticed, told = (page.index(f"<summary>Leaderless time {title}") for title in ("and split brain", "with a perfect"))
-    assert noticed < page.index('data-a="raft"') < told < page.index('data-a="bully"')
+    assert noticed < page.index('<li data-a="raft"') < told < page.index('<li data-a="bully"')
 
 
 def test_a_leader_that_is_cut_off_from_a_majority_is_not_as_bad_as_one_that_can_act(tmp_path: Path) -> None:

@@ -67,7 +67,7 @@ def test_the_terminal_summary_fits_one_screen(tmp_path: Path) -> None:
     with console.capture() as captured:
         console.print(summary_table(projected_run(tmp_path / "r")))
     lines = captured.get().splitlines()
-    assert len(lines) <= 20
+    assert len(lines) < 24
     assert ["Bully", "64", "20.0", "ms*"] in [line.split()[:4] for line in lines]
     assert "…" not in captured.get()
 

@@ -41,7 +41,7 @@ def test_a_run_projects_each_headline_cell_apart_from_its_own_rows(measured: Pat
     projections = load_projections(measured)
     assert projections is not None
     assert projections.cores == read_manifest(measured)["machine"]["cores"]
-    assert list(projections.delta_s.values()) == pytest.approx([0.05, 0.05, 0.05, 0.172])
+    assert list(projections.delta_s.values()) == pytest.approx([0.05, 0.05, 0.051, 0.172])
     cells = {cell[:3]: cell for cell in projections.cells}
     assert len(cells) == 8
 

@@ -13,8 +13,11 @@ from bench.services.harness.trial_worker import DetectorlessScenario
 from bench.services.probe import leader_faults as probe
 from bench.services.probe.failover_measurements import Finding
 from bench.services.probe.fault_names import UPDATE
+from bench.services.probe.judge_findings import Limits
 from bench.services.probe.leader_faults import ProbeControl
+from bench.services.workload.leader_observer import Pace
 from bench.services.workload.program_replicas import Exit
+from bench.services.workload.program_spec import Program
 from bench.trial.execution_record import FiredFault, LeadershipInterval
 from bench.trial.fault_plan import Crash, Injection, Leader, Leave, NodeAt, Plan, Recover, SameNode
 from tests.helpers.try_results import SOUND
@@ -108,13 +111,13 @@ def test_a_copy_that_ends_by_itself_is_replaced_as_soon_as_it_runs() -> None:
     group, now = make_group(lambda _: {0}), time.monotonic_ns()
     group.began, group.supervise = now - 9_000_000_000, lambda: None
     group.detector = SimpleNamespace(
-        intervals=[LeadershipInterval(0, (0, ""), now)]
+        intervals=[LeadershipInterval(0, (0, ""), now)], pace=Pace()
     )  # so the first copy needed 9 s until it led
     group.starts = dict.fromkeys(range(3), now)
     group.exits = [Exit(1, now, "with exit code 1", "busy")]
     group.ignores_sigterm, unheard = False, [True, False]  # it has just started, and then it handles SIGTERM
     group.drops_sigterm = lambda _: unheard.pop(0)
-    stage = ProbeControl(group, timeout=1, max_failover=0, restarts=False, target=NodeAt(1))
+    stage = ProbeControl(group, timeout=1, target=NodeAt(1))
     assert not stage.is_ready(1)
     assert stage.is_ready(1)
     assert not stage.is_ready(2)
@@ -132,5 +135,6 @@ def test_an_update_replaces_the_leader_last(monkeypatch: pytest.MonkeyPatch) -> 
     monkeypatch.setattr(probe, "run_fault_on", strike_one)
     group = make_group(lambda _: {1})
     group.outputs, group.detector = [None] * 3, SimpleNamespace(operations=[])
-    assert probe.run_fault(group, UPDATE, 1, 0) == SOUND
+    group.program = Program(command=["sh"], leads="leader")
+    assert probe.run_fault(group, UPDATE, Limits(patience=1, leaderless=1, resolution=0.1)) == SOUND
     assert struck == [0, 2, 1]

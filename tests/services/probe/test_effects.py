@@ -85,7 +85,6 @@ def test_a_late_crash_fails_if_the_failover_time_keeps_growing(gaps: tuple, fail
         ("discovers", "-f backend-restart,follower-partition,backend-outage --timeout 3s", 3, "bypasses"),
         ("scans", "-f basic", 3, "--operation START --stops END"),
         ("jobs", "-f crash,partition,rolling-update --stops done", 0, "in 3 of 3 faults"),
-        ("jobs", "-f pause --stops done", 3, "resumed a job after another had begun"),
         ("unlocked-jobs", "-f crash --stops done", 1, "no fault: split brain"),
         ("rare", "-f partition", 1, "partition: split brain"),
         ("rare", "-f partition --stops done", 1, "partition: split brain"),
@@ -98,6 +97,14 @@ def test_the_last_line_on_a_program_with_a_habit(habit: str, options: str, code:
     found = json.loads(bench("try", "--json", *SIGNS, *options.split(), *HABITS, habit, code=code).stdout)
     assert re.search(says, found["reason"])
     assert code != 3 or found["coverage"]["faults"]["tested"] == 0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("more", "code"), [((), 3), (("--max-overlap", "0.2s"), 0)])
+def test_a_job_that_resumes_after_its_lock_passes_only_if_that_is_accepted(more: tuple[str, ...], code: int) -> None:
+    need_system("redis-lock")
+    done = bench("try", *SIGNS, "-f", "pause", "--stops", "done", *more, *HABITS, "jobs", code=code)
+    assert ("resumed a job after another had begun" in done.stdout) == (code == 3)
 
 
 @pytest.mark.slow

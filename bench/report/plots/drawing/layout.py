@@ -60,10 +60,12 @@ class ReportFigure(Figure):
     boxes: dict[Axes, Box]  # empty if the figure is shown whole
 
 
-def describe_conditions(results: Results, *words: str, count: str = "finished") -> str:
+def describe_conditions(
+    results: Results, *words: str, delta: str | None = None, count: str = "finished"
+) -> str:
     """Return the subtitle of a figure: what is drawn, δ, the trial count and the engine.
 
-    `count` is the column of the summary that counts the trials that are drawn.
+    `delta` replaces the δ of the trials. `count` is the column of the summary that counts them.
     """
     counts = results.summary[count]
     counts = counts[counts > 0]
@@ -78,7 +80,7 @@ def describe_conditions(results: Results, *words: str, count: str = "finished") 
         engine += " (times of a network, not of a machine)"
     parts = [
         *words,
-        format_delta(results.finished),
+        delta or format_delta(results.finished),
         f"{trials} trial{plural} each",
         engine,
     ]
