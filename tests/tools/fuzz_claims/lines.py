@@ -94,7 +94,7 @@ def doubt_all(cells: dict[str, str], trials: Trials) -> Doubts:
     if not is_share(cells["Elected"], every):
         yield "elected is wrong"
     sizes = {row["n"] for row in every} or {""}
-    for head, column in (("No leader, ms", "leaderless_s"), ("Split brain, ms", "overlap_s")):
+    for head, column in (("No leader, ms", "leaderless_s"), ("Two leaders, ms", "overlap_s")):
         if not any(is_range(cells[head], at_size(trials, n), column) for n in sizes):
             yield f"{head.lower()} is wrong"
 
@@ -224,6 +224,7 @@ CHECKS: dict[str, Check] = {
     "Failover, ms": lambda text, rows: text == "—" or is_median("failover_time_s")(text, rows),
     "Leaderless, ms": is_median("leaderless_s"),
     "Split brain, ms": is_median("overlap_s"),
+    "Two leaders, ms": is_median("overlap_s"),
     "Leaderless range": lambda text, rows: text == "—" or is_spread("leaderless_s")(text, rows),  # only of real systems
     "What went wrong": is_reason,
     "elected": is_share,
