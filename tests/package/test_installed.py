@@ -21,7 +21,7 @@ from tests.helpers.needs import need
 
 PIP = (sys.executable, "-m", "pip", "--quiet", "--disable-pip-version-check")
 LOCK = ("flock", "lock", "sh", "-c", "echo leading; exec sleep 600")
-TRY = f"try --leads leading --for 5s -- {shlex.join(LOCK)}"
+TRY = f"try --leads leading --for 5s --timeout 5s -- {shlex.join(LOCK)}"
 # Each command with the exit codes of a verdict; `live` and `play` serve pages, and are tested below
 COMMANDS = {
     "list": (0,),

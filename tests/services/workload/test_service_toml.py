@@ -114,10 +114,11 @@ def test_copies_may_end_without_an_error_when_their_service_has_crashed(tmp_path
     (tmp_path / "lead.py").write_text(
         "import os, redis, time\n"
         "client = redis.Redis.from_url(os.environ['REDIS_URL'])\n"
+        "me = os.urandom(8)\n"
         "try:\n"
-        "    while not client.set('lock', 1, nx=True, px=1000): time.sleep(0.1)\n"
+        "    while not client.set('lock', me, nx=True, px=1000): time.sleep(0.1)\n"
         "    print('became leader')\n"
-        "    while client.pexpire('lock', 1000): time.sleep(0.1)\n"
+        "    while client.get('lock') == me and client.pexpire('lock', 1000): time.sleep(0.1)\n"
         "except redis.RedisError: pass\n"
     )
     described = tmp_path / "mine.toml"
