@@ -59,14 +59,15 @@ def missing_effect(row: "SystemTrial") -> str | None:
     """Return which effect a trial's fault lacked, or None; a user's code is never loaded."""
     from bench.services.harness import effects
 
-    failover = 0.0
-    if "service" in row.fault and get_adapter(row.algorithm):
-        from bench.services.harness.options_and_rows import backend_failover_time
+    min_duration = row.min_fault_s or 0
+    # Older rows lack that column
+    if not min_duration and re.search("service|starve", row.fault) and get_adapter(row.algorithm):
+        from bench.services.harness.options_and_rows import min_fault_duration
 
         texts = dict(re.findall(r"(\w+)=([^,]*)", row.parameters))
         with suppress(ValueError):  # a setting of another release
-            failover = backend_failover_time(row.algorithm, texts)
-    return effects.missing_effect(row, failover)
+            min_duration = min_fault_duration(row.algorithm, texts, row.fault)
+    return effects.missing_effect(row, min_duration)
 
 
 def missing_dependencies(name: str) -> dict[str, str]:

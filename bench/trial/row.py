@@ -213,6 +213,8 @@ class SystemTrial(Row, kw_only=True):
     service_writes_s: int | None = None  # bytes that it writes to a disk for it each second
     outage_s: float | None = None  # longest time without a successful client write
     acked_lost: int | None = None  # acknowledged writes that are gone at the end
+    # How long a fault that the leader survives must last; a shorter one tests nothing
+    min_fault_s: float | None = None
 
     @property
     def disturbed(self) -> bool:

@@ -334,6 +334,7 @@ def a_lock_holder_acts_after_its_successor() -> tuple[Columns, Columns]:
         "leaders": 1,
         "version": "redis 7.0",
         "in_force": "renew=0.5,ttl=2",
+        "min_fault_s": 3.0,  # the TTL, since a single Redis does not fail over
         "wall_s": 0.9,
         "failover_s": 0.600 - 0.100,
         "leaderless_s": (0.600 - 0.100) + (0.900 - 0.700),

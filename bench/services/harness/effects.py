@@ -1,7 +1,7 @@
 """Say whether the fault of a trial took effect. Without that, split brain counts as not tested.
 
-As in `try`, a fault of the leader needs a successor. A leader may also outlive a fault of its
-backend, which then has to last until the backend has failed over and the lease has run out.
+As in `try`, a fault of the leader needs a successor. A leader may also outlive a CPU quota or a
+fault of its backend, which then has to last as long as a failover takes.
 """
 
 import re
@@ -17,14 +17,14 @@ LEADER_FAULTS = {
     ("partition", "minority"),
     ("service-split", None),
 }
-BACKEND_FAULTS = {"service-crash", "service-pause", "service-cut"}
+SURVIVABLE_FAULTS = {"service-crash", "service-pause", "service-cut", "starve"}
 VICTIM = re.compile(r"(?:pause|partition):[^;]*: (?:pause|cut) (\d+)")  # in a fault log
 
 
-def missing_effect(row: SystemTrial, backend_failover: float) -> str | None:
+def missing_effect(row: SystemTrial, min_duration: float) -> str | None:
     """Return which effect a trial's fault lacked, or None if it had all.
 
-    `backend_failover` is how long a fault of the backend must last, in seconds.
+    `min_duration` is how long a fault that the leader survives must last, in seconds.
     """
     has_finding = row.verdict != TrialVerdict.ELECTED or row.overlap_s > 0
     if has_finding or row.invalid_reason:
@@ -41,8 +41,8 @@ def missing_effect(row: SystemTrial, backend_failover: float) -> str | None:
             continue
         if (fault.name, fault.parameters.get("")) in LEADER_FAULTS:
             return f"no successor led within {lasted:g} s"
-        if fault.name in BACKEND_FAULTS and lasted < backend_failover:
-            return f"a failover of the backend may take {backend_failover:g} s"
+        if fault.name in SURVIVABLE_FAULTS and lasted < min_duration:
+            return f"a failover may take {min_duration:g} s, which is longer than the fault"
     return None
 
 

@@ -81,17 +81,21 @@ def backend_failover_time(name: str, texts: dict[str, str]) -> float:
     return replaced + adapter.retry_time(parameters) + lease_duration(name, texts)
 
 
+def min_fault_duration(name: str, texts: dict[str, str], fault: str) -> float:
+    """Return the seconds that a fault must last to test anything if the leader survives it."""
+    failover = backend_failover_time(name, texts) if "service" in fault else 0
+    return max(failover, lease_duration(name, texts))
+
+
 def default_fault_duration(name: str, texts: dict[str, str], fault: str = "") -> float:
     """Return the default duration of a fault, in seconds.
 
     It is long enough for a new leader to emerge and for the old one to step down.
     """
     adapter = load_adapter(name)
-    longest = 2 * lease_duration(name, texts)
+    longest = 2 * min_fault_duration(name, texts, fault)
     if issubclass(adapter, System):
         return max(longest, 1.2 * adapter.belief)
-    if "service" in fault:
-        return max(longest, 2 * backend_failover_time(name, texts))
     return longest
 
 
@@ -198,6 +202,7 @@ def make_system_row(
         wall_s=(result.end - result.began) / 1e9,
         version=result.version,
         in_force=",".join(f"{name}={value:g}" for name, value in sorted(result.settings.items())),
+        min_fault_s=min_fault_duration(scenario.algorithm, scenario.parameters, scenario.fault),
         leaders=leaders,
         error=result.error,
         **result.measures._asdict(),

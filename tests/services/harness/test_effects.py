@@ -19,6 +19,7 @@ from tests.helpers.fake_system_runs import results_of, systems
 pytestmark = pytest.mark.quick
 SPLIT = "service-split:for=8s"
 PAUSE = "pause:leader,for=6s"
+TOO_SHORT = "a failover may take {} s, which is longer than the fault"
 OLD_PAUSE = {"failover_s": None, "fault_log": f"{PAUSE}: pause 1 (leader) after 0.000000s"}
 
 
@@ -39,10 +40,15 @@ def make_row(name: str, fault: str, leaderless: float = 0.0, **columns: Any) -> 
         (make_row("redis-lock", PAUSE, 6.1, leader=3, **OLD_PAUSE), "no successor led within 6 s"),
         (make_row("redis-lock", "pause:0,for=6s"), None),
         (make_row("redis-lock", "service-pause:for=6s"), None),
+        (make_row("redis-lock", "service-pause:for=1s"), TOO_SHORT.format(3)),
+        (make_row("etcd-lease", "starve:0.05,for=1s"), TOO_SHORT.format(3)),
+        (make_row("etcd-lease", "starve:0.05,for=4s"), None),
+        (make_row("mine.toml", "service-pause:for=6s", min_fault_s=7.0), TOO_SHORT.format(7)),
+        (make_row("mine.toml", "service-pause:for=6s", min_fault_s=5.0), None),
         (make_row("etcd-lease", "service-pause:for=6s"), None),
-        (make_row("etcd-lease", "service-pause:for=6s", parameters="ttl=5"), "a failover of the backend may take 7 s"),
-        (make_row("patroni-lock", "service-cut:for=6s"), "a failover of the backend may take 33 s"),
-        (make_row("etcd-lease", "service-crash", wall_s=3.0), "a failover of the backend may take 5 s"),
+        (make_row("etcd-lease", "service-pause:for=6s", parameters="ttl=5"), TOO_SHORT.format(7)),
+        (make_row("patroni-lock", "service-cut:for=6s"), TOO_SHORT.format(33)),
+        (make_row("etcd-lease", "service-crash", wall_s=3.0), TOO_SHORT.format(5)),
         (make_row("etcd-lease", "service-crash", wall_s=3.0, elections=1), None),
         (make_row("etcd-lease", "service-crash", wall_s=8.0), None),
     ],

@@ -15,7 +15,7 @@ from matplotlib.figure import Figure
 from matplotlib.patches import Rectangle
 
 from bench.services.harness.effects import missing_effect
-from bench.services.harness.options_and_rows import backend_failover_time
+from bench.services.harness.options_and_rows import min_fault_duration
 from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY, save_figure
 from bench.trial.format_names_and_units import MIN_DISPLAYED_TIME_S, NOT_TESTED
 from bench.trial.row import SystemTrial
@@ -68,8 +68,8 @@ def find_outcomes(cells: Mapping[str, Cell], store: Store) -> dict[str, Outcome]
     """Return the outcome of each cell, by the name of its fault."""
     outcomes = {}
     for name, cell in cells.items():
-        failover = backend_failover_time(cell.program, {})
-        outcomes[name] = Outcome([row for row in pool_rows(store, cell) if not missing_effect(row, failover)])
+        min_duration = min_fault_duration(cell.program, {}, cell.fault)
+        outcomes[name] = Outcome([row for row in pool_rows(store, cell) if not missing_effect(row, min_duration)])
     return outcomes
 
 
