@@ -228,6 +228,10 @@ class Node:
             self._rng = Node.chance(self.view.seed)
         return self._rng
 
+    @rng.setter
+    def rng(self, _: object) -> None:
+        raise AttributeError("self.rng is already seeded for this trial; use it without setting it")
+
     # -- events ------------------------------------------------------------------------------------
 
     def init(self) -> None:

@@ -242,6 +242,8 @@ def test_the_same_seed_draws_the_same_numbers() -> None:
         return [node.rng.randint(0, 10**9) for _ in range(3)]
 
     assert numbers("a") == numbers("a") != numbers("b")
+    with pytest.raises(AttributeError, match="already seeded"):
+        bully(1, 2).rng = None
 
 
 @pytest.mark.parametrize("name", ["id", "n", "send", "epoch", "model"])
