@@ -5,7 +5,7 @@ Replace `work`, and run a replica on each machine:
     REDIS_URL=redis://localhost:6379/0 python redis_leader.py
     REDIS_SENTINELS=one:26379,two:26379,three:26379 python redis_leader.py
 
-Sentinel needs three Redis servers, and a `down-after-milliseconds` of at least TTL + 2 s.
+Sentinel needs exactly three Redis servers, and each new leader then waits a TTL before it works.
 A leader exits when its lock may have expired. Let systemd, Docker or Kubernetes start it again.
 A lease does not exclude two leaders: only a store that checks the fencing token does.
 """
@@ -74,6 +74,15 @@ def replicate(client: redis.Redis) -> None:
         raise redis.TimeoutError("no replica of Redis has confirmed the lock")
 
 
+def outwait_old_leader() -> None:
+    """With sentinels, wait until a leader that holds the lock on a former primary has exited.
+
+    The replica of Redis that has just confirmed this lock may have confirmed that one before.
+    """
+    if "REDIS_SENTINELS" in os.environ:
+        time.sleep(TTL)
+
+
 def take(client: redis.Redis, lock: redis.lock.Lock) -> int:
     """Wait until this replica has the lock, and return its token."""
     while True:
@@ -123,8 +132,9 @@ def main() -> None:
     over = Event()
     renewer = Thread(target=renew, args=(lock, over), daemon=True)
     renewer.start()
-    print("became leader", flush=True)
     try:
+        outwait_old_leader()
+        print("became leader", flush=True)
         work(token)
     finally:
         print("stopped leading", flush=True)

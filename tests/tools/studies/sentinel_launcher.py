@@ -1,7 +1,7 @@
-"""Run a recipe with Sentinel in trials: python sentinel_launcher.py RECIPE
+"""Run a recipe with Sentinel in trials: python sentinel_launcher.py [--no-wait] RECIPE
 
 Sentinels name the primary's own address, which bypasses a replica's proxy. So each replica runs this file, which maps
-that address to the proxy's, and then runs the unmodified recipe.
+that address to the proxy's, and then runs the unmodified recipe. With `--no-wait`, a new leader works at once.
 """
 
 import os
@@ -13,7 +13,7 @@ import redis
 SERVERS = range(3)
 
 
-def run_recipe(file: str) -> None:
+def run_recipe(file: str, waits: bool) -> None:
     """Run a recipe with the addresses that `SentinelLeader` has put into the environment."""
     discover = redis.Sentinel.discover_master
 
@@ -25,8 +25,11 @@ def run_recipe(file: str) -> None:
 
     redis.Sentinel.discover_master = discover_proxy
     os.environ["REDIS_SENTINELS"] = ",".join(os.environ[f"SENTINEL_{index}"] for index in SERVERS)
-    runpy.run_path(file, run_name="__main__")
+    main = runpy.run_path(file)["main"]
+    if not waits:
+        main.__globals__["outwait_old_leader"] = lambda: None
+    main()
 
 
 if __name__ == "__main__":
-    run_recipe(sys.argv[1])
+    run_recipe(sys.argv[-1], waits="--no-wait" not in sys.argv)

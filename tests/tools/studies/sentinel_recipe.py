@@ -7,6 +7,7 @@ from typing import Any
 
 from bench.services.adapters.servers.redis_sentinel import RedisSentinel
 from bench.services.infra.process_groups import Servers
+from bench.services.model import Server
 from bench.services.workload.example_program_recipe import example_program
 from bench.services.workload.program_replicas import Replicas
 from bench.services.workload.service_toml import Service
@@ -15,10 +16,16 @@ LAUNCHER = str(Path(__file__).with_name("sentinel_launcher.py"))
 
 
 class FastSentinel(RedisSentinel):
-    """The shortest `down-after-milliseconds` that the recipe allows."""
+    """Sentinel with a short `down-after-milliseconds`, and replicas that follow a new primary at once."""
 
     def __init__(self, parameters: Mapping[str, Any]) -> None:
         super().__init__({**parameters, "down_after": 5.0})
+
+    def prepare(self, server: Server) -> None:
+        super().prepare(server)
+        # As before Redis 7, whose delay of 5 s before a full sync hides any shorter split brain
+        with (server.folder / "redis.conf").open("a") as config:
+            config.write("\nrepl-diskless-sync no")
 
 
 class SentinelLeader(Service):
@@ -45,4 +52,11 @@ class SentinelLeader(Service):
         return None
 
 
-SentinelLeader.service = FastSentinel  # `Service` derives it from `through`, which cannot name this backend
+class WithoutWait(SentinelLeader):
+    """The control: it shows that a fault causes the split brain that a new leader's wait should prevent."""
+
+    program = example_program("redis_leader.py", sys.executable, LAUNCHER, "--no-wait")
+
+
+# `Service` derives it from `through`, which cannot name this backend
+SentinelLeader.service = WithoutWait.service = FastSentinel
