@@ -12,6 +12,7 @@ import pytest
 from bench.trial.row import SystemTrial
 from tests.helpers.fake_system_runs import systems
 from tests.tools.docs.pages import DOCS
+from tests.tools.docs.system_pages import write
 from tests.tools.studies.systems import MIN_TRIALS, merge_rows
 
 PRINTED = re.compile(r"<!-- \$ .*?<!-- end -->", re.DOTALL)
@@ -19,9 +20,11 @@ LINK = re.compile(r"\]\([^)]*\)")
 AMOUNT = re.compile(r"(?<![\w.])\d[\d,.]*(?: to \d[\d.]*)? (?:ms|s|minutes|GB|MB)\b")
 SETTINGS = {  # and limits of other programs; each page links or names where they stand
     "choose": {
+        "10 ms": "how often this suite looks whether a program has exited",
         "3 s": "the deadline of the programs",
         "13 s": "the lease of Kubernetes minus its retry period",
-        "3 minutes": "Sentinel's `failover-timeout`",
+        "6 minutes": "twice Sentinel's default `failover-timeout`",
+        "30 s": "its default `down-after-milliseconds`",
         "5 s": "Sentinel's `down-after-milliseconds`",
         "10 s": "the period in which systemd counts starts",
         "15 s": "the lease of Kubernetes' own components",
@@ -53,6 +56,11 @@ def test_no_sentence_has_a_number_of_its_own(page: str) -> None:
     text = (DOCS / f"{page}.md").read_text()
     assert not find_untold(page, text)
     assert find_untold(page, f"{text}\nNobody leads for 7.77 s.") == {"7.77 s"}
+
+
+@pytest.mark.quick
+def test_each_piece_of_advice_has_trials() -> None:
+    assert not re.search("—|nan|of 0|not tested", write("edges") + write("choices"))
 
 
 @pytest.mark.quick

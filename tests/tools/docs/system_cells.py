@@ -48,7 +48,8 @@ def load_trials() -> pd.DataFrame:
 
 def select_cell(system: str, case: Case) -> pd.DataFrame:
     """Return the trials of a system, such as `etcd` or `etcd:heartbeat=600`, in one case."""
-    name, _, parameters = system.partition(":")
+    # The name of a class also has a colon, but no `=`
+    name, _, parameters = system.partition(":") if "=" in system else (system, "", "")
     trials = load_trials()
     trials = trials[trials["algorithm"] == name]
     trials = trials[(trials["parameters"] == (parameters or case.parameters)) & (trials["n"] == case.n)]

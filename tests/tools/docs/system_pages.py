@@ -35,13 +35,15 @@ from tests.tools.docs.system_cells import (
     load_trials,
     select_cell,
 )
-from tests.tools.studies import libraries
+from tests.tools.studies import libraries, raised_ttl
 
 OVERLAP = "overlap_s"
 DEFAULTS = "defaults=yes"
 SPLIT = "service-split"
+CLIENT_GO = "kube-scheduler"
 MIN_RESTART_S = 0.5  # until a replica that exited can lead again
-MAX_QUIET_LOAD = 5  # on two cores, with trials side by side; a machine with a higher load counts as busy
+SENTINEL_RETRY_S = 360  # twice the default `failover-timeout`
+MAX_QUIET_LOAD = 2  # the number of cores: from there on, processes wait for one
 # What the picture shows
 RECOMMENDED = {
     "postgres-leader": "PostgreSQL",
@@ -112,6 +114,7 @@ TABLES = {
     ),
     "servers": Table(SERVERS, leader_cases()),
     "split-brain": Table(WITHOUT_QUORUM, leader_cases(OVERLAP)),
+    "etcd-defaults": Table(["etcd-lease"], {"in a backend partition": Case("service-cut", OVERLAP, DEFAULTS)}),
     "keepalived": Table(KEEPALIVED, {"failover time": Case(CRASH), "split brain": Case(CRASH, OVERLAP)}),
     "lost-writes": Table(["patroni", "redis-cluster", "redis-failover"], leader_cases("acked_lost")),
 }
@@ -176,7 +179,10 @@ def format_survival(program: str) -> str:
         survived = trials["failover_s"].isna() & (trials["leaderless_s"] < time + MIN_RESTART_S)
         count = f"{survived.sum()} of {len(trials)}" if len(trials) else NOT_TESTED
         parts.append(f"{time:g} s: {count}")
-    return "; ".join(parts)
+    survivals = "; ".join(parts)
+    if raised := libraries.RAISED_TTL.get(program):
+        return f"{survivals}<br>with `TTL = {raised_ttl.TTL}`, {format_survival(raised)}"
+    return survivals
 
 
 def format_split_faults(program: str) -> str:
@@ -193,7 +199,7 @@ def format_choices() -> str:
         for name in names:
             program = libraries.RECIPES[name]
             lines.append([backend, link_recipe(name), format_split_faults(program), format_survival(program)])
-    lines.append(["Kubernetes", "client-go", format_split_faults("kube-scheduler"), NOT_TESTED])
+    lines.append(["Kubernetes", "client-go", format_split_faults(CLIENT_GO), format_survival(CLIENT_GO)])
     return format_markdown(lines)
 
 
@@ -208,7 +214,7 @@ def format_findings(trials: pd.DataFrame) -> str:
 
 def format_recipes() -> str:
     """Tabulate the split brain of our recipes on a quiet and on a busy machine, and name what was not tested."""
-    lines = [["recipe", f"load below {MAX_QUIET_LOAD}", f"load of {MAX_QUIET_LOAD} or more"]]
+    lines = [["recipe", f"quiet: load below {MAX_QUIET_LOAD}", "busy"]]
     gaps = []
     for name, program in libraries.RECIPES.items():
         trials = select_program(program)
@@ -239,6 +245,35 @@ def format_tokens() -> str:
     return (
         f"Replaced leaders that had a token performed {stale:,.0f} operations after their successor's first. "
         f"A store that checks fencing tokens would have accepted {accepted:,.0f} of them."
+    )
+
+
+def format_edges() -> str:
+    """List the results of the trials that aim at one piece of advice each."""
+    raised = pd.concat(select_cell(program, Case(PARTITION)) for program in libraries.RAISED_TTL.values())
+    raced = select_cell(libraries.SENTINEL, Case(libraries.SENTINEL_RACE))
+    control = select_cell(libraries.WITHOUT_WAIT, Case(libraries.SENTINEL_RACE))
+    delayed = select_cell("etcd-leader", Case(libraries.RECIPE_FAULTS["crash with WAN delay"]))
+    lines = [
+        f"With `TTL = {raised_ttl.TTL}`, split brain in a partition: {format_overlaps(raised)}.",
+        # These pauses are too short to count as tested; the control shows their effect instead
+        f"When the primary resumed during Sentinel's failover, split brain: {raced['is_split'].sum()} of {len(raced)}. "
+        f"Without the new leader's wait: {control['is_split'].sum()} of {len(control)}, "
+        f"up to {format_number(control[OVERLAP].max())} s.",
+        f"With WAN delay, on a busy machine, a crash of `etcd_leader.py` took {format_cell(delayed, 'elections')} "
+        f"elections, and {format_cell(delayed, 'leaderless_s')} s without a leader.",
+    ]
+    return "\n".join(f"- {line}" for line in lines)
+
+
+def format_split_votes() -> str:
+    """Say how often Sentinel, at its defaults and with a delay between its servers, needed a second vote."""
+    trials = select_program("redis-failover")
+    trials = trials[trials["fault"].str.startswith("delay:")]
+    slow = trials.loc[trials["leaderless_s"] > SENTINEL_RETRY_S, "leaderless_s"]
+    return (
+        f"At its defaults and with WAN delay, {len(slow)} of {len(trials)} crashes of the primary left none for "
+        f"{format_number(slow.min())} s or longer."
     )
 
 
@@ -279,6 +314,8 @@ TEXTS: dict[str, Callable[[], str]] = {
     "conditions": format_conditions,
     "choices": format_choices,
     "recipes": format_recipes,
+    "edges": format_edges,
+    "split-votes": format_split_votes,
     "tokens": format_tokens,
     "versions": format_versions,
     "settings": format_settings,

@@ -90,6 +90,7 @@ NEED_A_CLUSTER = ("service-split", "delay")
 MIN_RECIPE_FAULT_TIME = 8  # seconds
 KUBERNETES = "tests.tools.studies.kubernetes_recipe:KubernetesLeader"
 SENTINEL = "tests.tools.studies.sentinel_recipe:SentinelLeader"
+WITHOUT_WAIT = "tests.tools.studies.sentinel_recipe:WithoutWait"
 # The name under which `election-bench run -a` takes each file of `bench/docs/recipes`
 RECIPES = {
     "redis_leader.py": "redis-leader",
@@ -104,6 +105,16 @@ RECIPES = {
 # Seconds of a pause just below the longest that a leader survives by design, and for some one above it
 SHORT_PAUSES: dict[str, tuple[float, ...]] = dict.fromkeys(RECIPES.values(), (1.9,))
 SHORT_PAUSES |= {"zookeeper-leader": (1.9, 2.6), "curator-leader": (1.5, 1.9), KUBERNETES: (12.5,)}
+SHORT_PAUSES["kube-scheduler"] = (12.5,)
+# The Python programs with `TTL = 10`, by their name at the usual TTL
+RAISED_TTL = {
+    f"{name.lower()}-leader": f"tests.tools.studies.raised_ttl:{name}"
+    for name in ("Postgres", "Etcd", "ZooKeeper", "Redis")
+}
+SHORT_PAUSES |= dict.fromkeys(RAISED_TTL.values(), (6.5,)) | {RAISED_TTL["zookeeper-leader"]: (7.9,)}
+RAISED_TTL_PARTITION = "partition:leader-alone,for=20s"
+# The primary resumes while the sentinels replace it
+SENTINEL_RACE = "service-pause:for=6.3s"
 
 
 class Cell(NamedTuple):
@@ -168,6 +179,8 @@ def list_cells() -> list[Cell]:
             bare += example
     recipes = [cell for file in RECIPES for cell in recipe_cells(file).values()]
     recipes += [Cell(program, PAUSE.format(time=time)) for program, times in SHORT_PAUSES.items() for time in times]
+    recipes += [Cell(program, RAISED_TTL_PARTITION) for program in RAISED_TTL.values()]
+    recipes += [Cell(program, SENTINEL_RACE) for program in (SENTINEL, WITHOUT_WAIT)]
     return sorted([FENCING, *best, *recipes, *bare], key=lambda cell: cell.program == KUBERNETES)
 
 

@@ -19,6 +19,7 @@ class CephMon(System):
     name = "ceph-mon"
     needs_quorum = True
     decides = "10 s and 5 s, fixed"
+    silence = 15.0
     programs = {"ceph-mon": "apt install ceph-mon  # 140 MB"}
 
     def command(self, server: Server) -> list[str]:
