@@ -81,3 +81,4 @@ def test_a_longer_fault_replaces_only_trials_that_found_nothing() -> None:
     old = [*systems(short), *systems(short, reps=1, overlap_s=0.3)]
     new = systems(("etcd-lease", "service-split:for=10s", 0, 0, 0, 1.0), reps=5)
     assert [row.overlap_s for row in merge_rows(old, new, MIN_TRIALS)] == [0.3, 0, 0, 0, 0, 0]
+    assert len(merge_rows(new, new, MIN_TRIALS)) == 10, "a rerun must not replace trials without a successor"

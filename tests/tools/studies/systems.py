@@ -26,7 +26,7 @@ from bench.runs.settings import make_settings, read_profile
 from bench.runs.start_or_resume import git_revision, start_run
 from bench.runs.storage.reader import read_rows
 from bench.runs.storage.writer import Run
-from bench.services import STAND_IN, missing_effect
+from bench.services import STAND_IN
 from bench.services.harness.options_and_rows import SystemWorker, make_system_row, skip_reason
 from bench.trial.execution_record import StopReason
 from bench.trial.format_names_and_units import split_duration
@@ -89,10 +89,9 @@ def measure(new: Run, due: list[Planned], deadline: float, side_by_side: int) ->
 
 
 def is_superseded(old: Row, new: Row) -> bool:
-    """Return whether a row found nothing under a fault that had no effect, or that now has another duration."""
-    assert isinstance(old, SystemTrial)
+    """Return whether a row found nothing under a fault that now has another duration."""
     found_nothing = old.verdict == "elected" and not old.overlap_s
-    return found_nothing and (old.fault != new.fault or missing_effect(old) is not None)
+    return found_nothing and old.fault != new.fault
 
 
 def merge_rows(old: Sequence[Row], new: Sequence[Row], min_trials: int) -> list[Row]:
