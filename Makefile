@@ -159,7 +159,7 @@ doubt: setup # fuzz the engines against each other, and reports against their ro
 
 ## Repeat a study
 
-rankings: setup # whether the rankings of make bench survive other seeds, the other engine and another δ
+rankings: setup # whether the rankings of make bench survive other seeds, the other engine, another δ, other links and initiators
 	$(BIN)/python -m tests.tools.studies.rankings
 
 ttl: $(BIN)/patroni # how short a lease can be; takes an hour

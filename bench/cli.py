@@ -127,7 +127,11 @@ no_browser_option = click.option("--no-browser", is_flag=True, help="Only print 
     "--profile", metavar="PROFILE", help="A name (see: list profiles) or file.  [default: default]"
 )
 @list_option("--ids", help=IDS_HELP)
-@list_option("--initiators", help="Which nodes start: one, random:K, or 0,3.  [default: all]")
+@list_option(
+    "--initiators",
+    help="Which nodes start: one, spread (one of each rank in turn), random:K, or 0,3.  "
+    "[default: all]",
+)
 @list_option("--dead", metavar="NODES", help="Positions that are down from the start, such as 0,3.")
 @one_option("--topology", help=TOPOLOGY_HELP)
 @param_option("raft.timeout=50ms,100ms")

@@ -219,13 +219,8 @@ def show_summary(  # noqa: PLR0913 (a switch for each part)
     """Print the summary tables, the path of the result, and how to inspect a trial."""
     if results is not None:
         from bench._support.text_tables import console, print_rows
-        from bench.report.terminal_summary import (
-            LATE_ACTS,
-            SYSTEM_COLUMNS,
-            list_systems,
-            print_projections,
-            summary_table,
-        )
+        from bench.report.systems.text_table import LATE_ACTS, SYSTEM_COLUMNS, list_systems
+        from bench.report.terminal_summary import print_projections, summary_table
 
         systems = list_systems(results)
         if systems:
@@ -233,7 +228,7 @@ def show_summary(  # noqa: PLR0913 (a switch for each part)
             print(LATE_ACTS)
         if report:
             terminal = console()
-            terminal.print(summary_table(results), width=min(terminal.width, MAX_SUMMARY_WIDTH))
+            terminal.print(summary_table(results, min(terminal.width, MAX_SUMMARY_WIDTH)))
         if show_projections:
             print_projections(results)
     click.echo(f"{'report' if report else 'rows'}: {path}")

@@ -104,7 +104,7 @@ class AlgorithmEngine(Engine):
         settings = Settings(
             **read_common(options, timed_plans, profile),
             **pick_options(options, ("ids", "dead", "detector", "delta")),
-            **pick_options(options, ("within_model", "even_phases")),
+            **pick_options(options, ("within_model", "even_phases", "independent_faults")),
             topology=read_topology(options, node_classes),
             initiators=read_initiators(options, startable),
             latency=options.get("latency", "") if self.takes_latency else "",

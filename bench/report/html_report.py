@@ -1,124 +1,58 @@
 """Build the HTML report of a run, with its figures, from stored rows alone."""
 
-import sys
 from pathlib import Path
 from typing import Any
 
 import jinja2
 
-from algorithms import ALGORITHMS
 from bench._support.atomic_write import make_folder, replace_file
 from bench._support.plural import pluralize
 from bench._support.shell_commands import format_invocation
+from bench.report.all_cells import list_everything
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
-from bench.report.data.scorecard import Score, default_scorecard, list_scorecards
 from bench.report.diff.compare import overlay_runs
 from bench.report.embedded_traces import pack_traces
 from bench.report.narrative.cluster_projection import describe_projections, list_projection_tables
-from bench.report.narrative.findings import describe_violations
-from bench.report.narrative.headlines import answer_service, explain_no_leader
-from bench.report.narrative.leaderless_time_panels import FaultPanel, list_panels
-from bench.report.narrative.livelock import describe_livelocks
+from bench.report.narrative.hosts_network import describe_network
 from bench.report.narrative.run_metadata import (
-    format_busy_machine,
-    format_delta,
     format_run_path,
-    format_unfinished,
     list_facts,
     list_left_out,
     list_meanings,
     list_reasons,
 )
-from bench.report.narrative.scorecard_table import compare_with_baseline, list_columns, list_parts
-from bench.report.narrative.tables import list_everything
-from bench.report.narrative.trade_off import describe_failover, list_conditions, list_headlines
-from bench.report.plots.drawing.style import SIGNS, algorithm_style
-from bench.report.plots.drawing.svg_panels import THEME_COLOURS
+from bench.report.page_views import make_helpers
 from bench.report.plots.render import draw_in_background, list_figures
+from bench.report.systems.advice import answer_service
 from bench.report.systems.failover_matrix import MAX_WATCHED, Matrix, list_matrices
 from bench.report.systems.failover_race import BUTTONS
 from bench.report.systems.race_svg import format_race
+from bench.report.table.findings import capitalize
+from bench.report.table.growth import GROWTH_NOTE
+from bench.report.table.measures import MEASURES
+from bench.report.table.sheets import default_sheet, list_sheets
+from bench.report.table.warnings import list_warnings
 from bench.report.terminal_summary import summary_table
 from bench.trace.player import format_script_data
 from bench.trial.format_names_and_units import (
     ENGINE_LABELS,
-    SIMULATED_TIME_NOTE,
     format_ms,
-    format_time,
 )
 
 __all__ = ["build_report", "list_figures", "summary_table"]
 
 
-def _describe_algorithm(name: str) -> str:
-    """Return the idea of a built-in algorithm in one sentence, or an empty string.
-
-    It is the first paragraph of the module's docstring, after the name.
-    """
-    if name not in ALGORITHMS:
-        return ""
-    module = sys.modules[ALGORITHMS[name].__module__]
-    first, _, _ = str(module.__doc__).partition("\n\n")
-    _, _, idea = " ".join(first.split()).partition(": ")
-    return idea[:1].upper() + idea[1:]
-
-
-def _view_scorecards(book: Results) -> list[dict[str, Any]]:
-    """Return what the page shows for each size."""
-    measured = book.primary
-    cards = list_scorecards(measured)
-    older = {card.n: card for card in list_scorecards(book.before.primary)} if book.before else {}
-    views = []
-    for card in cards:
-        failovers = [score.failover.total for score in card.scores if score.failover]
-        view = {
-            "n": card.n,
-            "is_default": card is default_scorecard(cards),
-            "headlines": list_headlines(measured, card),
-            "failover": describe_failover(card),
-            "conditions": list_conditions(measured, card),
-            "columns": list_columns(measured, card),
-            "rows": [_view_score(book, score) for score in card.scores],
-            "longest": max(failovers, default=0) or 1,
-            "before": compare_with_baseline(card, older[card.n]) if card.n in older else {},
-        }
-        views.append(view)
-    return views
-
-
-def _view_score(book: Results, score: Score) -> dict[str, Any]:
-    """Return the label, look and description of a row, and the parts of its failover time."""
-    variant = score.variant
-    colour, marker, _ = algorithm_style(variant.name, book.variants)
-    return {
-        "name": variant.name,
-        "label": f"with {variant.settings}" if score.is_aside else variant.label,
-        "is_aside": score.is_aside,
-        "colour": THEME_COLOURS.get(colour, colour),
-        "sign": SIGNS[marker],
-        "idea": _describe_algorithm(variant.algorithm),
-        "parts": [(part, format_time(part)) for part in list_parts(score.failover)],
-    }
-
-
 def _view_traces(book: Results) -> dict[str, Any]:
-    """Return the packed players, and for each fault the algorithms and sizes that have one."""
+    """Return the packed players, and the faults and algorithms that have one."""
     measured = book.primary.contest
     begin, end, plays = pack_traces(measured)
-    choices = []
-    for fault, players in plays.items():
-        buttons = [(name, book.variant(name).label, n) for name, (n, _) in players.items()]
-        choices.append((fault, measured.election(fault).title, buttons))
-    data = format_script_data({"begin": begin, "end": end, "between": plays})
-    return {"choices": choices, "data": data}
-
-
-def _longest_bar(panels: list[FaultPanel]) -> float:
-    """Return the duration (s) of the longest bar in `panels`."""
-    rows = [row for panel in panels for row in panel.rows]
-    times = [row.nobody + row.two for row in rows if row.nobody >= 0]
-    return max(times, default=0) or 1
+    names = dict.fromkeys(name for players in plays.values() for name in players)
+    return {
+        "faults": {fault: measured.election(fault).title for fault in plays},
+        "algorithms": {name: book.variant(name).label for name in names},
+        "data": format_script_data({"begin": begin, "end": end, "between": plays}),
+    }
 
 
 def _describe_run(results: Results) -> str:
@@ -129,18 +63,8 @@ def _describe_run(results: Results) -> str:
         places.append("of real systems")
     what = f"{pluralize(len(results.trials), 'election')} {' and '.join(places)}"
     day = results.metadata.created[:10]
-    return f"{what} · {day}" if day else what
-
-
-def _group_fault_panels(book: Results) -> list[tuple[bool, float, list[FaultPanel]]]:
-    """Group the fault panels into detected and undetected faults, each with a scale."""
-    panels = list_panels(book.primary)
-    notices = []
-    for noticed in (True, False):
-        some = [panel for panel in panels if panel.noticed == noticed]
-        if some:
-            notices.append((noticed, _longest_bar(some), some))
-    return notices
+    name = results.metadata.run or results.folder.name
+    return " · ".join(filter(None, [what, day, f"run {name}"]))
 
 
 def _list_calibration(results: Results) -> list[tuple[int, str, str]]:
@@ -160,30 +84,27 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
     projection_notes = []
     if projections and book.projections:
         projection_notes = describe_projections(book.projections)
-    broken = ""
-    if book.trials["broken"].any():
-        broken = describe_violations(book)
+    sheets = list_sheets(book.primary)
+    simulated = list_sheets(book.simulation)
     return {
+        **make_helpers(book.before),
         "name": results.metadata.run or results.folder.name,
         "overview": _describe_run(results),
         "against": older and (older.metadata.run or older.folder.name),
-        "unfinished": format_unfinished(results),
-        "nothing": explain_no_leader(results),
-        "livelocks": describe_livelocks(book),
-        "errors": [error for error in book.trials["error"].unique() if error][:3],
-        "scorecards": _view_scorecards(book),
+        "warnings": list(list_warnings(results)),
+        "network": describe_network(results),
+        "sheets": sheets,
+        "chosen": default_sheet(sheets).n if sheets else None,
+        "simulation": default_sheet(simulated) if simulated else None,
+        "measures": MEASURES,
+        "growth_note": GROWTH_NOTE,
         "traces": _view_traces(book),
-        "broken": broken,
-        "notices": _group_fault_panels(book),
-        "simulated": SIMULATED_TIME_NOTE if book.simulated and not book.trials.empty else "",
         "matrices": list_matrices(results.systems),
         "most_watched": MAX_WATCHED,
         "hits": BUTTONS,
         "service": service,
-        "busy": format_busy_machine(results),
         "projections": projections,
         "projection_notes": projection_notes,
-        "delta": format_delta(book.primary.disturbed.trials) or format_delta(book.primary.trials),
         "left_out": list_left_out(results),
         "everything": list_everything(results),
         "reasons": list_reasons(results.systems),
@@ -235,6 +156,7 @@ def build_report(
         undefined=jinja2.StrictUndefined,
         trim_blocks=True,
     )
+    environment.filters["sentence"] = capitalize
     html = environment.get_template("report.html.j2").render(context)
     page = folder / "report.html"
     replace_file(page, html.encode())

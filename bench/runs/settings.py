@@ -67,6 +67,7 @@ COMMON_OPTIONS = {
     "param",
     "project",
     "even_phases",
+    "independent_faults",
 }
 GRID_OPTIONS = {"nodes", "faults", "detector", "ids", "initiators", "dead", "topology"}
 # Each with an example for the error message

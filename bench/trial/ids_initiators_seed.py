@@ -6,6 +6,8 @@ from functools import lru_cache
 
 from algorithms.model import Id, Node, Position
 
+SPREAD = "spread"  # one initiator, whose rank moves evenly through the trials of a cell
+
 
 def choose_initiators(
     policy: str,
@@ -33,7 +35,7 @@ def choose_initiators(
         return tuple(sorted(chosen))
 
     if not policy.replace(",", "").isdigit():
-        known = "all, one, random:K with K >= 1, or positions such as 0,3"
+        known = "all, one, spread, random:K with K >= 1, or positions such as 0,3"
         raise ValueError(f"initiators cannot be {policy!r}; write {known}")
     positions = {int(word) for word in policy.split(",") if word}
     foreign = sorted(positions.difference(live))
@@ -41,6 +43,12 @@ def choose_initiators(
         choice = f"choose from {live[0]} to {live[-1]}, without the dead"
         raise ValueError(f"initiator {foreign[0]} is not a live position; {choice}")
     return tuple(sorted(positions.intersection(live))) or (first,)
+
+
+def choose_by_rank(ids: tuple[Id, ...], dead: tuple[Position, ...], quantile: float) -> Position:
+    """Return the live position whose id lies at a `quantile`, from 0 for the lowest to below 1."""
+    live = sorted(set(range(len(ids))).difference(dead), key=ids.__getitem__)
+    return live[int(quantile * len(live))]
 
 
 # Trials of one repetition share their ids, and run one after another
@@ -107,3 +115,8 @@ def trial_seed(seed: int, n: int, rep: int) -> int:
 
     text = f"{seed}/{n}/{rep}"
     return int.from_bytes(blake2b(text.encode(), digest_size=6).digest())
+
+
+def fault_seed(seed: int, fault: str) -> int:
+    """Derive from the seed of a trial one that differs between faults."""
+    return random.Random(f"{seed}/{fault}").getrandbits(48)

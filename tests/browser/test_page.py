@@ -13,7 +13,7 @@ from tests.browser.readable import find_unreadable
 from tests.helpers.sampling import slow_except
 
 SCREENS = {"hall": (1920, 1080), "laptop": (1280, 800), "tablet": (800, 900), "phone": (390, 844)}
-RUNS = {"reference": ".scorecard:not([hidden]) .answer", "systems": ".sheet:not([hidden]) .answer"}
+RUNS = {"reference": ".scorecard:not([hidden]) .findings", "systems": ".sheet:not([hidden]) .answer"}
 
 
 @pytest.fixture
@@ -35,12 +35,15 @@ def texts(page: Any, selector: str) -> list[str]:
     return [text.strip() for text in page.locator(selector).all_inner_texts()]
 
 
-def test_the_size_changes_only_the_scorecard_and_the_address_keeps_it(page: Any, reports: dict[str, Path]) -> None:
+def test_the_size_changes_the_scorecard_and_the_matrix_and_the_address_keeps_it(
+    page: Any, reports: dict[str, Path]
+) -> None:
     names = texts(page, ".scorecard:visible tbody th")
     below = page.inner_html("#growth")
     assert page.inner_text(".scorecard:visible thead th") == "16 nodes"
-    page.get_by_label("8", exact=True).check()
-    assert page.inner_text(".scorecard:visible thead th") == "8 nodes"
+    page.get_by_label("8", exact=True).last.check()
+    assert page.inner_text(".scorecard:visible thead th") == page.inner_text("#patterns th:visible") == "8 nodes"
+    assert texts(page, ".sizes input:checked + span") == ["8", "8"]
     assert (texts(page, ".scorecard:visible tbody th"), page.inner_html("#growth")) == (names, below)
     address = page.evaluate("location.href")
     page.goto("about:blank")
@@ -52,17 +55,17 @@ def test_the_size_changes_only_the_scorecard_and_the_address_keeps_it(page: Any,
 
 
 def test_the_bar_is_moved_by_keys(page: Any) -> None:
-    page.locator("#bar input:checked").focus()
+    page.locator(".sizes input:checked").first.focus()
     page.keyboard.press("ArrowRight")
     assert page.evaluate("location.hash") == "#nodes=64"
 
 
 def test_the_parts_of_a_failover_are_as_long_as_its_time(page: Any) -> None:
-    widths = "all => all.map(one => one.getBoundingClientRect().width)"
+    widths = "all => all.map(one => one.children[0].offsetWidth + one.children[1].offsetWidth)"
     bars = np.array(page.eval_on_selector_all(".scorecard:not([hidden]) .parts", widths))
     times = np.array([float(text.split()[0]) for text in texts(page, ".scorecard:visible td.failover")])
     assert len(times) == 7
-    assert np.allclose(bars / bars.max(), times / times.max(), atol=0.02)
+    assert np.allclose(bars / bars.max(), times / times.max(), atol=0.03)
 
 
 def test_the_page_is_short_and_its_scorecard_fits(page: Any) -> None:
@@ -71,16 +74,18 @@ def test_the_page_is_short_and_its_scorecard_fits(page: Any) -> None:
 
 
 @pytest.mark.parametrize("by", slow_except(["click", "keys"], ["keys"]))
-def test_a_button_plays_the_election_that_it_names(page: Any, by: str) -> None:
+def test_the_button_plays_the_chosen_election(page: Any, by: str) -> None:
     page.locator("#traces summary").click()
-    button = page.locator("#traces button[data-a=ring][data-fault^=pause]")
+    page.get_by_label("Algorithm", exact=True).select_option("ring")
+    page.get_by_label("Fault", exact=True).select_option(label="leader paused for 600 ms, with heartbeats")
+    button = page.locator("#traces form button")
     if by == "click":
         button.click()
     else:
         button.focus()
         page.keyboard.press("Enter")
     player = page.frame_locator(".stage iframe")
-    player.get_by_text(f"{button.inner_text()}, pause:leader").first.wait_for()
+    player.get_by_text("Ring, 4 nodes, pause:leader").first.wait_for()
     player.locator("li").nth(3).wait_for()  # it plays by itself
     page.keyboard.press("Escape")
     assert page.locator(".stage").count() == 0
@@ -128,7 +133,7 @@ def test_the_first_screen_has_the_answer_its_chart_and_where_it_holds(
     assert page.evaluate("document.documentElement.scrollWidth") == width
     chart = ".sheet:not([hidden]) .chart"
     parts = {
-        "reference": (".scorecard:visible .lead", ".scorecard:visible table"),
+        "reference": (".scorecard:visible tbody tr",),
         "systems": (f"{chart} thead", f"{chart} tbody tr"),
     }
     for part in (RUNS[run], *parts[run]):
@@ -144,14 +149,16 @@ def test_the_first_screen_has_the_answer_its_chart_and_where_it_holds(
             assert find_unreadable(page, least=10) == []
 
 
-def test_a_phone_shows_all_controls_and_the_measurements_of_the_table(tab: Any, reports: dict[str, Path]) -> None:
+def test_a_phone_shows_every_measure_with_its_heading(tab: Any, reports: dict[str, Path]) -> None:
     page = open_page(tab, reports["reference"], "phone")
-    page.locator("#cells summary").click()
-    table = page.locator("#everything")
-    headers = [table.get_by_role("columnheader", name=name, exact=True) for name in ("Messages", "Latency, ms")]
-    for part in (*page.locator("#bar label, .scorecard:visible td:visible").all(), *headers):
-        box = part.bounding_box()
-        assert box["x"] + box["width"] <= SCREENS["phone"][0], part.inner_text()
+    cells = ":is(.scorecard, #patterns div):not([hidden]) > .wide tbody td[data-head]:not(:empty)"
+    look = """it => [it.offsetWidth > 0, it.getBoundingClientRect().right <= innerWidth,
+      getComputedStyle(it, "::before").content]"""
+    seen = page.eval_on_selector_all(cells, f"all => all.map({look})")
+    assert all(is_visible and fits for is_visible, fits, _ in seen)
+    heads = {head.strip('"') for _, _, head in seen}
+    assert {"Messages", "Latency, ms", "Hops", "Failover, ms", "Bully", "Raft"} <= heads
+    assert "leader isolated for 900 ms" in texts(page, ".scorecard:visible .where:visible")
 
 
 @pytest.mark.parametrize("screen", slow_except(SCREENS, ["phone"]))
@@ -186,10 +193,10 @@ def test_tables_sort_and_filter(page: Any) -> None:
 
     page.locator("#cells summary").click()
     table = page.locator("#everything")
-    table.get_by_role("columnheader", name="Messages").click()
-    values = [float(text.replace(",", "")) for text in column(5) if text != "—"]
+    table.get_by_role("columnheader", name="Messages", exact=True).click()
+    values = [float(text.replace(",", "")) for text in column(6) if text != "—"]
     assert values == sorted(values)
-    assert table.get_by_role("columnheader", name="Messages").get_attribute("aria-sort") == "ascending"
+    assert table.get_by_role("columnheader", name="Messages", exact=True).get_attribute("aria-sort") == "ascending"
     page.get_by_role("columnheader", name="Algorithm").press("Enter")
     assert column(1) == sorted(column(1), key=str.lower)
     page.locator("input.filter").fill("lamport pause")

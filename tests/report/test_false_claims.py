@@ -19,8 +19,8 @@ from bench.engines.simulate.run_trial import Simulate
 from bench.regress.oracle.theorem_check import check_trial
 from bench.report.data.results import Results
 from bench.report.diff.compare import compare_results
-from bench.report.narrative.headlines import TEXTBOOK_QUESTION, answer_questions
 from bench.report.plots.drawing.style import FIGURES
+from bench.report.table.sheets import default_sheet, list_sheets
 from bench.report.terminal_summary import summary_table
 from bench.runs.engine_registry import get_engine
 from bench.trial.faults import parse_joined
@@ -86,12 +86,13 @@ def summary(town: Results, lie: str) -> str:
     console = Console(width=100)
     with console.capture() as text:
         console.print(summary_table(see(town, lie)))
-    return "".join(line for line in text.get().splitlines() if line.startswith(f" {lie} "))
+    return "".join(line for line in text.get().splitlines() if line.startswith(f"{lie} "))
 
 
 def headline(town: Results, lie: str) -> str:
-    """The answer to the question which algorithm needs least."""
-    return next(answer.sentence for answer in answer_questions(see(town, lie)) if answer.question == TEXTBOOK_QUESTION)
+    """The findings."""
+    sheet = default_sheet(list_sheets(see(town, lie).textbook))
+    return " ".join(finding.sentence for finding in sheet.findings)
 
 
 def table(_town: Results, lie: str) -> str:
@@ -122,8 +123,8 @@ def notebook(town: Results, lie: str) -> str:
 PLACES = (exit_code, summary, headline, table, compare, regress, notebook)
 ALARMS = {
     exit_code: "1",
-    summary: "fails| [1-9]/10|0.8.. +10/10",
-    headline: "No algorithm|in only|not always",
+    summary: "no leader|split brain",
+    headline: "No leader|Split brain",
     table: "✗",
 }
 ALARMS |= {

@@ -5,17 +5,17 @@ from pathlib import Path
 import pandas as pd
 import pytest
 
+from bench import api
 from bench.errors import BadInputError
+from bench.report.all_cells import list_everything
 from bench.report.data import frames
 from bench.report.data.load import load_results
 from bench.report.html_report import build_report
-from bench.report.narrative.tables import list_everything
 from bench.report.plots.render import list_figures
 from bench.runs.storage.reader import read_kinds, read_rows
 from tests.helpers.fake_runs import grid, make_trial, write_run
 from tests.helpers.fake_system_runs import recipe
 from tests.helpers.projected_run import projected_run
-from tests.tools.fuzz_claims.printed import list_heads
 
 
 def test_chunks_give_the_same_frames_as_whole_tables(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -61,7 +61,7 @@ def test_every_figure_can_be_drawn_from_compact_frames(tmp_path: Path, monkeypat
     folder = projected_run(tmp_path / "run")
     monkeypatch.setattr(frames, "MIN_COMPACT_BYTES", 0)
     compact = load_results(folder, compact=True)
-    assert dict(list_heads(compact)).keys() == dict(list_heads(load_results(folder))).keys()
+    assert api.figures(compact) == api.figures(load_results(folder))
     assert all(spec.plot(part).axes for spec, part in list_figures(compact))
 
 

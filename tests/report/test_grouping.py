@@ -1,15 +1,12 @@
 """Which trials count, which are of one cell, and who is first: small tables with the one right answer."""
 
-import re
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from bench.report.data.aggregates import median_interval, summarise_systems
-from bench.report.data.ranking import eligible_cells, rank, tied_for_best
 from bench.report.data.results import Results
-from bench.report.narrative.findings import describe_no_winner
 from bench.trial.row import CLOCK_SET
 from bench.trial.tolerated_failure_rate import is_tolerable_rate
 from tests.helpers.fake_runs import make_trial, read
@@ -40,30 +37,6 @@ def test_a_cell_in_which_most_trials_failed_has_no_time(tmp_path: Path) -> None:
     told = cell(tmp_path / "s", {}, nobody, nobody).at("leader-crash").loc["bully"]
     assert (told["fails"], told["finished"], told["elected"]) == (True, 0, 1)
     assert told[["messages", "latency", "leaderless"]].isna().all()
-
-
-def test_the_share_of_successes_ranks_before_the_time(tmp_path: Path) -> None:
-    rows = [
-        make_trial(0, name, elect_s=1e-3 * time)
-        for name, time in (("bully", 9), ("ring", 1), ("lamport", 9.1))
-        for _ in range(20)
-    ]
-    for number, row in enumerate(rows):
-        row.trial = number
-    cells = read(tmp_path / "r", rows).at("none")
-    assert ([*rank(cells).index], tied_for_best(eligible_cells(cells))) == (["ring", "bully", "lamport"], ["ring"])
-    rows[20].verdict = "split"
-    cells = read(tmp_path / "s", rows).at("none")
-    assert ([*rank(cells).index], tied_for_best(eligible_cells(cells))) == (["bully", "lamport", "ring"], ["bully"])
-    for row in rows[:41:20]:
-        row.verdict = "split"
-    rows[1].verdict = "split"
-    results = read(tmp_path / "t", rows)
-    cells = results.at("none")
-    assert ([*rank(cells).index], tied_for_best(eligible_cells(cells))) == (["ring", "lamport", "bully"], [])
-    assert re.search("Ring and Lamport .* 19 of 20 trials", describe_no_winner(results, cells))
-    rows[21].violations = 2
-    assert rank(read(tmp_path / "u", rows).at("none")).index[0] == "lamport"
 
 
 @pytest.mark.parametrize(

@@ -3,10 +3,10 @@
 import pytest
 
 from bench.errors import BadInputError
-from bench.report.data.ranking import eligible_cells, tied_for_best
-from bench.report.data.scorecard import Isolation, list_scorecards
 from bench.report.narrative.hosts_network import describe_network
 from bench.report.narrative.run_metadata import format_busy_machine, list_facts
+from bench.report.table.measures import LATENCY
+from bench.report.table.sections import list_sections, rank
 from tests.helpers.fake_runs import make_trial, read
 
 HOSTS = {
@@ -33,19 +33,14 @@ def read_hosts_run(folder, clock_error_s, hosts=HOSTS, **changes):
 @pytest.mark.parametrize(("clock_error_s", "best"), [(0.0009, ["bully"]), (0.0011, ["bully", "chang_roberts"])])
 def test_nothing_is_ranked_within_the_clock_error(tmp_path, clock_error_s, best):
     results = read_hosts_run(tmp_path, clock_error_s)
-    assert tied_for_best(eligible_cells(results.cells.at("none"))) == best
+    (section,) = list_sections(results.textbook)
+    assert rank(section.columns[LATENCY]).best == best
 
 
 @pytest.mark.parametrize(("overlap_s", "is_known"), [(0.0, True), (0.001, False), (0.003, True)])
 def test_a_split_brain_within_the_clock_error_is_neither_claimed_nor_denied(tmp_path, overlap_s, is_known):
     results = read_hosts_run(tmp_path, 0.002, overlap_s=overlap_s)
     assert set(results.trials["overlap_anywhere"].notna()) == {is_known}
-
-
-def test_the_scorecard_does_not_clear_a_leader_whose_overlap_is_within_the_clock_error(tmp_path):
-    isolated = {"fault": "partition:leader-alone,for=900ms", "failover_s": 0.3}
-    (card,) = list_scorecards(read_hosts_run(tmp_path, 0.002, overlap_s=0.001, **isolated).textbook)
-    assert {score.partition.outcome for score in card.scores} == {Isolation.WITHIN_CLOCK_ERROR}
 
 
 def test_the_hosts_and_their_round_trips_are_named(tmp_path):

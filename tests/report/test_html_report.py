@@ -5,7 +5,6 @@ import re
 import shutil
 import subprocess
 import sys
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -15,12 +14,11 @@ import pytest
 from bench._compat.retired.report_views import list_views
 from bench.report.data.load import load_results
 from bench.report.html_report import build_report
-from bench.report.narrative.leaderless_time_panels import list_panels
 from bench.report.plots import render
 from bench.report.plots.drawing.style import FIGURES
 from bench.report.systems.failover_matrix import list_matrices
 from bench.report.systems.matrix_cells import Failure
-from bench.report.terminal_summary import list_systems
+from bench.report.systems.text_table import list_systems
 from bench.trial.format_names_and_units import ENGINE_LABELS, format_time
 from tests import ROOT
 from tests.helpers.fake_runs import PAUSE, make_trial, noticed, read, row_of, write_run
@@ -153,28 +151,6 @@ def test_many_that_are_as_fast_are_named_at_a_glance(tmp_path: Path) -> None:
     )
 
 
-def test_who_notices_by_itself_never_stands_beside_who_is_told(tmp_path: Path) -> None:
-    """Raft hears of a crash by its own heartbeats, and Bully from a perfect detector, which takes no time."""
-    raft = timed("raft", [5.0] * 5, "leader-crash", leaderless_s=0.2, detector_messages=90)
-    results = results_of(tmp_path / "r", timed("bully", [5.0] * 5, "leader-crash", leaderless_s=0.005), raft)
-    panels = [(panel.noticed, [row.label for row in panel.rows]) for panel in list_panels(results.textbook)]
-    assert panels == [(False, ["Bully"]), (True, ["Raft"])]
-    page = build_report(results).read_text()
-    noticed, told = (page.index(f"<summary>Leaderless time {title}") for title in ("and split brain", "with a perfect"))
-    assert noticed < page.index('<li data-a="raft"') < told < page.index('<li data-a="bully"')
-
-
-def test_a_leader_that_is_cut_off_from_a_majority_is_not_as_bad_as_one_that_can_act(tmp_path: Path) -> None:
-    alone = "partition:leader-alone,for=800ms"
-    rows = [noticed(k, name, fault=fault, overlap_s=0.7 if name == "raft" else 0.5)
-            for fault in (alone, PAUSE) for name in ("raft", "ring") for k in range(3)]  # fmt: skip
-    results = results_of(tmp_path / "r", rows)
-    hung, cut = ([(row.label, row.idle) for row in panel.rows] for panel in list_panels(results.textbook))
-    assert hung == [("Raft", False), ("Ring", False)]
-    assert cut == [("Ring", False), ("Raft", True)]
-    assert build_report(results).read_text().count("<small>stale leader") == 1
-
-
 def test_a_longer_fault_stands_after_a_shorter_one(tmp_path: Path) -> None:
     faults = ["churn", *(f"pause:leader,for={time}" for time in ("2s", "100ms", "1s", "500ms")), "loss:0.1"]
     rows = systems(*(("redis-lock", fault, 0.1, 0, 0, 1.0) for fault in faults))
@@ -189,20 +165,15 @@ def test_an_older_run_lies_under_a_newer_one(tmp_path: Path) -> None:
     new = results_of(tmp_path / "new", timed("bully", [5.1] * 5), [noticed(0, fault=PAUSE, overlap_s=0.3)] * 3)
     page = build_report(new, old).read_text()
     assert "pale, or after “was”: before, in old" in page
-    assert "Before, ms" in page
-    assert re.findall(r"was [\d.]+ ?\w*", page.partition("</table>")[0]) == ["was 9.10 ms"], "the messages are the same"
-    (panel,) = list_panels(replace(new, before=old).textbook)
-    assert (panel.rows[0].text, panel.rows[0].before) == (
-        "2.00 ms + 300 ms with two leaders",
-        "2.00 ms + 500 ms with two leaders",
-    )
+    assert "Latency, before" in page
+    assert re.findall(r"was [\d.]+ ?\w*", page.partition("</table>")[0]) == ["was 9.10"], "the messages are the same"
 
 
 def test_an_older_run_of_systems_lies_under_a_newer_one(tmp_path: Path) -> None:
     """Neither has an election of an algorithm."""
     old, new = (results_of(tmp_path / str(crash), recipe("etcd-lease", crash, 2.6)) for crash in (3.5, 2.5))
     row = row_of(build_report(new, old).read_text(), "everything", "etcd-lease", "leader-crash")
-    assert (row["Leaderless, ms"], row["Before, ms"]) == ("2,501", "3,501")
+    assert (row["Leaderless, ms"], row["Leaderless, before"]) == ("2,501", "3,501")
 
 
 MINE = "./my lab/<b>elector</b> $5_$"

@@ -8,16 +8,8 @@ import pytest
 
 from bench.report.data.load import load_results
 from bench.report.html_report import build_report
-from bench.report.narrative.findings import describe_shortest_ttl
 from bench.report.systems.failover_matrix import list_matrices
 from tests import ROOT
-
-
-def test_the_least_time_to_live_is_the_first_from_which_on_no_pause_unseats_a_leader() -> None:
-    rows = load_results(ROOT / "results" / "ttl").leases.finished
-    assert re.search(r"TTL of 3 s .* 2\.7 to 2\.9 s", describe_shortest_ttl(rows))
-    unseated = rows.assign(unseated=rows["fault"] != "leader-crash")
-    assert describe_shortest_ttl(unseated).startswith("Every TTL")
 
 
 def test_runs_at_one_time_to_live_have_no_such_figure() -> None:
@@ -28,7 +20,7 @@ def test_runs_at_one_time_to_live_have_no_such_figure() -> None:
 def test_the_page_shows_the_whole_figure_and_settings_in_their_order(tmp_path: Path) -> None:
     results = load_results(Path(shutil.copytree(ROOT / "results" / "ttl", tmp_path / "ttl")))
     page = build_report(results).read_text()
-    assert "no pause unseated a leader" in page
+    assert '<figure id="outage_by_ttl"' in page
     assert not re.search(r"<svg[^>]*\d+pt", page), "a drawing in points is cut off"
     assert [matrix.settings for matrix in list_matrices(results.systems)] == [
         f"ttl={ttl}" for ttl in (0.5, 1, 2, 3, 5, 10, 30)

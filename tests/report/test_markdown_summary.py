@@ -11,7 +11,7 @@ from tests.helpers.fake_runs import make_trial, write_run
 def test_a_failure_outside_the_scorecard_comes_first(tmp_path: Path) -> None:
     rows = [make_trial(0), make_trial(1, fault="cascade:2", verdict="split", violations=1)]
     _, warning, *_ = list_markdown_parts(load_results(write_run(tmp_path / "run", rows)))
-    assert warning.startswith("1 of 2 trials violated a safety or liveness property.")
+    assert warning.startswith("1 trial violated a safety or liveness property")
 
 
 def test_a_file_that_cannot_be_written_is_refused_before_the_run(tmp_path: Path) -> None:

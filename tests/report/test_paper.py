@@ -13,7 +13,7 @@ from matplotlib.text import Text
 from algorithms import ALGORITHMS
 from bench._support.escaping import escape_latex
 from bench.report.data.load import load_results
-from bench.report.narrative.latex import caption_figure
+from bench.report.plots.latex import caption_figure
 from bench.report.plots.paper import COLUMN_STYLE, choose_styles, plot_column, write_paper
 from tests import ROOT
 from tests.helpers.fake_runs import make_trial, write_run
@@ -60,7 +60,7 @@ def test_captions_name_the_error_bars_and_tables_have_intervals_and_trial_counts
     folder = write_paper(load_results(write_run(tmp_path / "run", rows)))
     messages, latency, table = re.findall(r"\\caption.*", (folder / "floats.tex").read_text())
     assert re.search("5 trials.*minimum.*maximum", messages)
-    assert r"error bars show the distribution-free 95\% confidence interval" in latency
+    assert r"Error bars show the distribution-free 95\% confidence interval" in latency
     assert r"95\% confidence interval" in table
     (bully,) = re.findall("Bully.*", (folder / "table-8-nodes.tex").read_text())
     assert re.findall(r"[\d.]+", bully) == ["5", "5", "62", "60", "64", "9.00", "3.00", "15.0"]

@@ -1,27 +1,18 @@
-"""Test how a report shows projections: below the measurements, with their uncertainty, and without a winner."""
+"""Test how a report shows projections: with their uncertainty, and without a winner."""
 
 from pathlib import Path
 
 import pytest
-from rich.console import Console
 
 from bench.report.data.load import load_results
 from bench.report.html_report import build_report, summary_table
 from bench.report.narrative.cluster_projection import describe_projections, format_projected, list_projection_tables
-from bench.report.plots.by_size import plot_latency_by_n, plot_projected_latency_by_n
+from bench.report.plots.by_size import plot_projected_latency_by_n
 from tests.helpers.fake_runs import make_trial, read
 from tests.helpers.projected_run import projected_run
 from tests.tools.fuzz_claims import rows as stored_rows
 from tests.tools.fuzz_claims.doubts import doubt
 from tests.tools.fuzz_claims.search import list_claims
-
-
-@pytest.mark.usefixtures("no_figures")
-def test_the_headline_is_measured_and_projections_come_below(tmp_path: Path) -> None:
-    """Chang–Roberts is the fastest on this machine, and the slowest on a cluster."""
-    page = build_report(projected_run(tmp_path / "r")).read_text()
-    assert page.index("Chang–Roberts elects fastest on one machine") < page.index('id="projections"')
-    assert "Bully elects fastest" not in page
 
 
 def test_a_projection_has_two_digits_and_the_range_of_its_error(tmp_path: Path) -> None:
@@ -47,7 +38,6 @@ def test_the_figure_of_projections_counts_their_own_trials(tmp_path: Path) -> No
     rows.write_text("".join(rows.read_text().splitlines(keepends=True)[:-3]))
     book = load_results(folder).textbook
     assert "4 to 5 simulated trials" in plot_projected_latency_by_n(book.primary.projected).heading.subtitle
-    assert not any("projected" in axis.get_ylabel() for axis in plot_latency_by_n(book.headline).axes)
 
 
 @pytest.mark.parametrize(
@@ -62,21 +52,11 @@ def test_a_cell_is_cpu_bound_if_the_free_cores_were_busy_for_half_its_latency(
     assert results.summary["cpu_bound"].tolist() == [is_bound]
 
 
-def test_the_terminal_summary_fits_one_screen(tmp_path: Path) -> None:
-    console = Console(width=80)
-    with console.capture() as captured:
-        console.print(summary_table(projected_run(tmp_path / "r")))
-    lines = captured.get().splitlines()
-    assert len(lines) < 24
-    assert ["Bully", "64", "20.0", "ms*"] in [line.split()[:4] for line in lines]
-    assert "…" not in captured.get()
-
-
 @pytest.mark.usefixtures("few_figures")
 @pytest.mark.usefixtures("no_figures")
 def test_a_report_says_when_its_machine_was_busy(tmp_path: Path) -> None:
     idle, busy = (projected_run(tmp_path / str(load), other_load=load) for load in (0.05, 1.5))
-    assert 'id="busy"' not in build_report(idle).read_text()
+    assert "was busy" not in build_report(idle).read_text()
     assert "used 1.5 cores" in build_report(busy).read_text()
     assert "used 1.5 cores" in str(summary_table(busy).caption)
     older = read(tmp_path / "older", [make_trial(0)], machine={"cores": 2, "load": [6.3, 8.5, 9.7]})
@@ -86,6 +66,4 @@ def test_a_report_says_when_its_machine_was_busy(tmp_path: Path) -> None:
 def test_no_claim_about_a_projected_run_is_wrong(tmp_path: Path) -> None:
     folder = projected_run(tmp_path / "r")
     rows = [row | {"planned": "0"} for row in stored_rows.read(folder)]
-    # The made-up kinds of messages do not add up to the rows
-    claims = [(said, claim) for said, claim in list_claims(folder) if not said.startswith("messages_by_kind")]
-    assert [(said, reason) for said, claim in claims for reason in doubt(claim, rows)] == []
+    assert [(said, reason) for said, claim in list_claims(folder) for reason in doubt(claim, rows)] == []

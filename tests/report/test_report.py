@@ -14,38 +14,25 @@ from matplotlib.figure import Figure
 from matplotlib.image import imread
 from matplotlib.patches import Rectangle
 from matplotlib.text import Text
-from rich.console import Console
 
 from algorithms import ALGORITHMS
 from bench import BadInputError
 from bench._compat.retired.textbook_claims import CLAIMS, CLASSICS, judge_claims
 from bench.engines.simulate.recording import record
+from bench.report.data.link_delays import delay_slopes
 from bench.report.data.load import load_results
 from bench.report.data.results import Results, count_messages_by_kind, outages_by_fault, outcomes_by_fault
 from bench.report.data.theory_bounds import predict
 from bench.report.html_report import build_report, list_figures, summary_table
-from bench.report.narrative.checkable_statements import FaultRanking, Measure
-from bench.report.narrative.findings import (
-    delay_slopes,
-    describe_fastest,
-    describe_fewest_messages,
-    describe_violations,
-    most_reliable,
-    rank_algorithms,
-)
-from bench.report.narrative.headlines import answer_questions
 from bench.report.plots.by_fault import (
     plot_leaderless_by_fault,
     plot_noticing_by_fault,
     plot_overlap_by_fault,
-    plot_verdicts_by_fault,
 )
 from bench.report.plots.by_size import (
     plot_latency_by_delay,
-    plot_latency_by_n,
     plot_latency_by_share,
     plot_messages_by_kind,
-    plot_messages_by_n,
     plot_phases_by_algorithm,
 )
 from bench.report.plots.drawing.layout import make_figure
@@ -59,7 +46,11 @@ from bench.report.plots.drawing.style import (
     algorithm_style,
     report_figure,
 )
+from bench.report.plots.failure_matrix import plot_verdicts_by_fault
+from bench.report.plots.headline import plot_latency_by_n, plot_messages_by_n
+from bench.report.plots.theory import plot_bounds_by_n
 from bench.report.plots.timeline import plot_leaders_by_time
+from bench.report.table.warnings import describe_violations
 from bench.runs.storage.reader import events_path, read_events
 from bench.trace.figure_style_and_save import format_svg, save_figure
 from bench.trace.player import format_player
@@ -133,7 +124,7 @@ def test_what_did_not_finish_is_counted_and_never_averaged(tmp_path: Path) -> No
         "four counts, three trials"
     )
     assert row_of(page, "everything", "Ring")["Messages"] == "—"
-    assert row_of(page, "everything", "Ring")["Latency, ms"] == "fails"
+    assert row_of(page, "everything", "Ring")["Outcome"] == "no leader"
 
 
 def test_times_of_different_hosts_are_never_pooled(tmp_path: Path) -> None:
@@ -230,12 +221,11 @@ def test_figures_say_what_is_seen_and_in_which_units(small: Path) -> None:
     results = load_results(small)
     figure = plot_messages_by_n(results)
     panels = figure.axes
-    assert [axis.get_title(loc="left") for axis in panels] == ["first election", "leader crash"]
+    assert [axis.get_title(loc="left") for axis in panels] == ["first election, all start", "leader crash, all notice"]
     assert panels[0].get_xscale() == panels[0].get_yscale() == "log"
     assert panels[0].get_xticks().tolist() == [8, 4]
-    assert "n = 8" in figure.texts[0].get_text()
-    assert "4 trials each · engine: processes" in figure.texts[1].get_text()
-    assert plot_latency_by_n(results).axes[0].get_ylabel() == "election latency (ms)"
+    assert "Medians of 4 trials on real processes" in figure.texts[1].get_text()
+    assert [axis.get_ylabel() for axis in plot_latency_by_n(results).axes] == ["latency (ms)", "failover (ms)"]
     assert plot_phases_by_algorithm(results).axes[0].get_xlabel() == "time (ms)"
     assert len(plot_latency_by_share(results).axes) == 4
     shown = {text.get_text() for text in plot_messages_by_kind(results).axes[0].texts}
@@ -245,7 +235,7 @@ def test_figures_say_what_is_seen_and_in_which_units(small: Path) -> None:
 
 
 def test_theory_is_drawn_where_the_numbers_are(small: Path) -> None:
-    panel = plot_messages_by_n(load_results(small)).axes[0]
+    panel = plot_bounds_by_n(load_results(small)).axes[0]
     lines = [np.asarray(line.get_ydata(), dtype=float) for line in panel.lines]
     ends = {round(float(line[-1]), 2) for line in lines if len(line) > 2}
     bounds = {7, 21.74}  # n - 1, and n times the n-th harmonic number
@@ -265,49 +255,9 @@ def test_the_page_stands_alone_and_holds_everything(built: Path) -> None:
         assert "http" not in (built / "figures" / f"{stem}.svg").read_text().split("<defs>", 1)[1]
     assert "election-bench report results/small" in text
     assert "What went wrong</th>" not in text
-    assert "The highest id wins on a unidirectional ring, by filtering ids" in text
+    assert "forwards only higher ids" in text
     row = row_of(text, "everything", "Bully", "64")
     assert (row["Messages"], row["Latency, ms"]) == ("64", "60.0")
-
-
-def ranked(results: Results, measure: Measure) -> tuple[dict[str, float], int]:
-    """Return the medians of the algorithms that can win a first election, and how many share the first place."""
-    ranking = rank_algorithms(results, "none", measure)
-    assert isinstance(ranking, FaultRanking)
-    return {cost.variant.name: round(cost.value, 9) for cost in ranking.algorithms}, ranking.near
-
-
-def test_findings_follow_from_the_rows(tmp_path: Path) -> None:
-    rows = [make_trial(number, "bully", elect_s=0.1, agree_s=0.02, messages=4000) for number in range(5)]
-    rows += [make_trial(number, "chang_roberts", elect_s=0.01, agree_s=0.002, messages=200) for number in range(5, 10)]
-    results = read(tmp_path / "r", rows)
-    assert ranked(results, "messages") == ({"chang_roberts": 200, "bully": 4000}, 1)
-    assert ranked(results, "latency") == ({"chang_roberts": 0.012, "bully": 0.12}, 1)
-    assert describe_fewest_messages(results, "none").startswith("Chang–Roberts sends the fewest messages")
-    assert describe_fastest(results, "none").startswith("Chang–Roberts ")
-
-
-def test_a_title_counts_the_algorithms_of_a_large_tie(tmp_path: Path) -> None:
-    rows = [make_trial(k, CLASSICS[k % 5], messages=4000 if k % 5 == 4 else 200) for k in range(25)]
-    assert describe_fewest_messages(read(tmp_path / "r", rows), "none").startswith("Bully and 3 others send")
-
-
-def test_nobody_takes_infinitely_many_times_as_long(tmp_path: Path) -> None:
-    rows = [make_trial(number, "omega", elect_s=0.0, agree_s=0.0) for number in range(5)]
-    rows += [make_trial(number, "bully", elect_s=0.01, agree_s=0.002) for number in range(5, 10)]
-    assert ranked(read(tmp_path / "r", rows), "latency") == ({"bully": 0.012}, 1), "Omega's nodes agree from the start"
-
-
-def test_who_elects_nobody_wins_no_prize(tmp_path: Path) -> None:
-    rows = [make_trial(0, "bully"), make_trial(1, "ring", messages=0, verdict="no_leader", elect_s=None)]
-    results = read(tmp_path / "r", rows)
-    assert ranked(results, "messages") == ({"bully": 64}, 1)
-    assert ranked(results, "latency") == ({"bully": 0.003}, 1)
-    nobody = read(tmp_path / "s", rows[1:])
-    assert nobody.at("none", 8).loc["ring", "no_leader"] == 1
-    claim = most_reliable(nobody, nobody.at("none"))
-    assert (claim.good, claim.nobody) == (0, True)
-    assert describe_fastest(nobody, "none").startswith(claim.words)
 
 
 def test_the_largest_n_is_one_that_all_reached(tmp_path: Path) -> None:
@@ -383,24 +333,6 @@ def test_the_manifest_is_told(tmp_path: Path) -> None:
     assert text.index("<td>8</td><td>50.0</td><td>—</td>") < text.index("<td>16</td><td>60.0</td><td>2.00</td>")
 
 
-def print_summary(run: Path) -> str:
-    """What a terminal of 80 characters shows at the end of a run."""
-    console = Console(width=80)
-    with console.capture() as shown:
-        console.print(summary_table(run))
-    return shown.get()
-
-
-def test_the_terminal_table_fits_a_terminal(small: Path) -> None:
-    text = print_summary(small)
-    assert "…" not in text
-    assert sum(line.startswith(" Chang–Roberts ") for line in text.splitlines()) == 2
-    assert "leader-crash, n = 8" in text
-    answers = answer_questions(load_results(small))
-    assert " ".join(text.split()).endswith(f"Ranking: {answers[0].sentence}.")
-    assert "?" not in text, "it asks no question, least of all one that the run did not measure"
-
-
 @pytest.mark.parametrize(
     ("name", "text", "problem"),
     [
@@ -448,7 +380,7 @@ def test_a_cell_holds_one_detector(tmp_path: Path) -> None:
     assert results.headline.theory("bully", "leader-crash", [8])["mean"].tolist() == [56]
     assert results.theory("bully", "leader-crash · heartbeats", [8]).empty
     panels = plot_messages_by_n(results.headline).axes
-    assert [axis.get_title(loc="left") for axis in panels] == ["first election", "leader crash"]
+    assert [axis.get_title(loc="left") for axis in panels] == ["first election, all start", "leader crash, all notice"]
 
 
 def test_of_many_faults_the_plain_ones_are_shown_over_n(tmp_path: Path) -> None:
@@ -512,7 +444,6 @@ def test_an_error_of_ours_is_told_from_a_result(tmp_path: Path) -> None:
     told = describe_violations(results)
     assert re.fullmatch("1 trial violated .* in this suite: Bully under pause:leader.*", told)
     assert f'<p class="alarm">{told}.</p>' in build_report(results.folder).read_text()
-    assert plot_verdicts_by_fault(results).texts[0].get_text().replace("\n", " ") == told
 
 
 @pytest.mark.parametrize(
@@ -608,7 +539,7 @@ def test_a_run_with_faults_says_more(tmp_path: Path) -> None:
     results = read(tmp_path / "r", with_faults())
     text = build_report(results.folder).read_text()
     assert all(f'id="{word}"' in text for word in ("messages_by_n", "everything"))
-    assert "Leaderless time and split brain under each fault" in text
+    assert '<table class="patterns">' in text
     assert "<dt>pause</dt>" in text
     assert not addresses(text)
 
@@ -670,13 +601,6 @@ def test_a_run_cut_off_in_its_second_grid_says_so(tmp_path: Path) -> None:
     text = build_report(write_run(tmp_path / "r", [make_trial(0)], finished=False, settings=settings)).read_text()
     assert "1 of 21 planned trials are here" in text
     assert '<th scope="row">Failure detector</th><td>perfect; heartbeat</td>' in text
-
-
-def test_the_terminal_tells_of_faults_in_a_few_lines(tmp_path: Path) -> None:
-    text = print_summary(write_run(tmp_path / "r", with_faults()))
-    assert "…" not in text
-    assert sum(line.startswith(" Chang–Roberts ") for line in text.splitlines()) == 2
-    assert [line.split()[-1] for line in text.splitlines() if line.startswith(" pause:leader")] == ["6/6"]
 
 
 def judged(results: Results) -> dict[tuple[str, str], str]:
@@ -823,7 +747,7 @@ def test_a_figure_of_the_manual_is_drawn_from_the_rows_beside_it(tmp_path: Path,
 
 def test_every_figure_is_shown_with_a_caption() -> None:
     plots = ROOT / "bench" / "report" / "plots"
-    files = (*plots.glob("by_*.py"), plots / "heatmaps.py", plots / "resource_costs.py", plots / "trade_off.py")
+    files = (path for path in plots.glob("*.py") if path.stem not in ("paper", "timeline"))
     pages = "".join(path.read_text() for path in files)
     captioned = {shown.stem for shown in FIGURES if shown.caption}
     assert set(re.findall(r"^def plot_(\w+)", pages, re.M)) == captioned, "put @report_figure(part, caption) above it"

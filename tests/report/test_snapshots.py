@@ -13,11 +13,11 @@ from rich.console import Console
 from bench.report.data.load import load_results
 from bench.report.diff.compare import compare_results
 from bench.report.diff.output import format_markdown
-from bench.report.narrative.latex import caption_figure, list_algorithm_tables
+from bench.report.plots.latex import caption_figure, list_algorithm_tables
+from bench.report.plots.render import list_figures
 from bench.report.terminal_summary import summary_table
 from tests.helpers.fake_runs import PAUSE, grid, make_trial, noticed, read
 from tests.helpers.projected_run import projected_run
-from tests.tools.fuzz_claims.printed import list_heads
 
 SNAPSHOTS = Path(__file__).parent / "snapshots"
 
@@ -40,7 +40,9 @@ def projected_summary(folder: Path) -> str:
 
 
 def figure_headings(folder: Path) -> str:
-    headings = list_heads(load_results(projected_run(folder)))
+    headings = [
+        (spec.stem, spec.plot(part).heading) for spec, part in list_figures(load_results(projected_run(folder)))
+    ]
     return "\n".join(f"{stem}: {heading.title}\n    {heading.subtitle}" for stem, heading in headings)
 
 

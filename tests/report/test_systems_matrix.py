@@ -5,10 +5,10 @@ from pathlib import Path
 import pytest
 
 from bench.report.html_report import build_report
-from bench.report.narrative.recipe_rating import rate_recipes
 from bench.report.systems.failover_matrix import list_matrices
 from bench.report.systems.fault_columns import FAULT_HEADS, MAX_COLUMNS, divide_columns
 from bench.report.systems.matrix_cells import MatrixCell
+from bench.report.systems.recipe_rating import rate_recipes
 from bench.trial.row import SystemTrial
 from tests.helpers.fake_system_runs import recipe, results_of, systems
 

@@ -31,7 +31,8 @@ OPTION_VALUES = {
     "param": ("bully.coordinator=lower", "bully.coordinator=all"),
 }
 # These choose which trials run, or need a stored run
-OTHER_OPTIONS = {"algorithms", "faults", "engine", "trials", "within_model", "project", "costs", "even_phases"}
+OTHER_OPTIONS = {"algorithms", "faults", "engine", "trials", "within_model", "project", "costs"}
+OTHER_OPTIONS |= {"even_phases", "independent_faults"}
 # Each takes a small whole number
 FAULT_FORMS = (
     *(

@@ -1,16 +1,17 @@
 """Functions of the report that it no longer calls."""
 
+from typing import NamedTuple
+
 import pandas as pd
 
 from bench._compat.retired.textbook_claims import judge_claims
+from bench.report.all_cells import Table, TableLine, _list_algorithms, _make_table
 from bench.report.data.results import Results
-from bench.report.narrative.latex import (
-    ELECTION_COLUMNS,
+from bench.report.plots.latex import (
+    Column,
     _format_tabular,
-    _read_lines,
     make_systems_table,
 )
-from bench.report.narrative.tables import Table, TableLine, _make_table
 from bench.report.plots.paper import SYSTEM_FAULTS
 from bench.report.plots.render import RenderedFigure, _list_jobs
 from bench.trial.format_names_and_units import algorithm_label
@@ -44,9 +45,11 @@ def format_ratio(most: float, least: float) -> str:
 def format_algorithm_tables(everything: Table) -> dict[str, str]:
     """Format the messages and latencies of a table from `list_algorithms`, for each size."""
     sizes: dict[str, list[TableLine]] = {}
-    for line in _read_lines(everything):
+    for row in everything.rows:
+        line = dict(zip(everything.heads, row, strict=True))
         sizes.setdefault(line["Nodes"].replace(",", ""), []).append(line)
-    return {n: _format_tabular(lines, ELECTION_COLUMNS) for n, lines in sizes.items()}
+    columns = [Column("Messages", "Messages, interval"), Column("Latency, ms", "Latency, interval")]
+    return {n: _format_tabular(lines, columns) for n, lines in sizes.items()}
 
 
 def format_systems_table(chosen: dict[str, pd.DataFrame]) -> str:
@@ -78,3 +81,17 @@ def list_claims(results: Results) -> Table:
             }
         )
     return _make_table("claims", lines)
+
+
+class SummaryRow(NamedTuple):
+    """A row of the summary table."""
+
+    label: str
+    fields: list[str]  # its texts
+    elected: int  # of the valid trials
+    valid: int
+
+
+def list_algorithms(book: Results) -> Table:
+    """Tabulate every algorithm under every fault at every size."""
+    return _make_table("algorithms", [*_list_algorithms(book)])

@@ -12,15 +12,16 @@ import msgspec
 import numpy as np
 import pandas as pd
 
-from bench._compat.retired.report_parts import name_place
-from bench.report.data.grouping import ONE_INITIATOR, ElectionKind, pick, read_cells
-from bench.report.data.ranking import count_correct, disqualification, eligible_cells, is_slower
-from bench.report.data.results import Results
-from bench.report.narrative.latency_by_deployment import (
+from bench._compat.retired.report_links import (
     LINK_DELAYS,
     count_slow,
     rate_places,
 )
+from bench._compat.retired.report_parts import name_place
+from bench._compat.retired.report_ranking import count_correct, disqualification, eligible_cells
+from bench.report.data.grouping import ONE_INITIATOR, ElectionKind, pick, read_cells
+from bench.report.data.ranking import is_slower
+from bench.report.data.results import Results
 from bench.report.narrative.run_metadata import format_delta
 from bench.trial.format_names_and_units import (
     SIMULATED_TIME_NOTE,

@@ -10,6 +10,7 @@ from bench.engines.base.interface import Settings
 from bench.trial.failure_detector import Detector, parse_detector
 from bench.trial.fault_plan import Crash
 from bench.trial.faults import list_delays, parse_joined
+from bench.trial.ids_initiators_seed import SPREAD, choose_by_rank, fault_seed
 from bench.trial.network.latency import collect_measurements, read_matrix, seconds
 from bench.trial.parameter_units import durations
 from bench.trial.scenario import Scenario, choose_ids, choose_initiators, find_algorithm, trial_seed
@@ -32,6 +33,10 @@ def make_grid_scenario(  # noqa: PLR0913
     seed = trial_seed(settings.seed, n, rep)
     ids, implied = choose_ids(settings.ids, find_algorithm(algorithm), n, seed)
     initiators = name_initiators(settings, algorithm, n, seed, implied)
+    if initiators == SPREAD:
+        initiators = str(choose_by_rank(ids, settings.dead, even_phase(rep)))
+    if settings.independent_faults:
+        seed = fault_seed(seed, fault)
     has_matrix = bool(read_matrix(settings.latency))
     faults = parse_joined(fault)
     measurements = collect_measurements([settings.latency, *list_delays(faults)])

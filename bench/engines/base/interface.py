@@ -48,6 +48,7 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True):
     horizon: str = "auto"
     within_model: bool = False  # leave out algorithms whose model does not cover a fault
     even_phases: bool = False  # spread the faults of a cell evenly over the heartbeat period
+    independent_faults: bool = False  # under each fault, the nodes draw other random numbers
     parameters: dict[str, dict[str, str]] = {}
     cores: str = ""  # that simulated nodes share: a number, or `each`; empty without CPU costs
     costs: str = ""  # the run whose CPU time gives those costs; empty for a calibration

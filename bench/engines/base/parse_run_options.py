@@ -230,6 +230,7 @@ class Options(TypedDict, total=False):
     initiators: str
     within_model: bool
     even_phases: bool
+    independent_faults: bool
     dead: tuple[int, ...]
     topology: str
     detector: str  # one, or a list for `split_detectors`
@@ -333,6 +334,7 @@ OPTIONS = {
     "initiators": Option(_parse_list, _NUMBERS, '"one"'),
     "within_model": Option(_parse_switch, bool, "true"),
     "even_phases": Option(_parse_switch, bool, "false"),
+    "independent_faults": Option(_parse_switch, bool, "true"),
     "dead": Option(_parse_dead, _NUMBERS, "[0]"),
     "topology": Option(_parse_topology, str, '"torus"'),
     "detector": Option(_parse_detectors, _WORDS, '["perfect", "heartbeat"]'),

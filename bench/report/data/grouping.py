@@ -6,10 +6,9 @@ fault says how. All code that works on rows thus treats `leader-crash · dead 0`
 as two faults.
 """
 
-import math
 from collections.abc import Callable
 from dataclasses import dataclass
-from functools import cache
+from functools import cache, partial
 from typing import Any, TypeVar
 
 import numpy as np
@@ -27,9 +26,8 @@ from bench.trial.format_names_and_units import (
     algorithm_label,
     fault_label,
     fault_title,
-    split_duration,
 )
-from bench.trial.network.latency import seconds
+from bench.trial.ids_initiators_seed import SPREAD
 from bench.trial.network.topology import GRAPHS
 from bench.trial.parameter_units import normalize_parameters
 
@@ -38,6 +36,17 @@ CELL_COLUMNS = ["algorithm", "parameters", "n", "fault"]
 GRID_CONDITIONS = ("ids", "initiators", "latency", "detector", "delta", "cores")
 # Conditions that must also be equal between algorithms that are compared
 SHARED_CONDITIONS = ("ids", "latency", "cores")
+# The values that a name leaves out
+USUAL_CONDITIONS = {
+    "engine": ("processes", "systems"),
+    "dead": ("",),
+    "ids": ("random",),
+    "initiators": ("all",),
+    "latency": ("",),
+    "detector": ("",),
+    "delta": ("auto",),
+    "cores": ("",),
+}
 # A condition in a run whose other trials have all nodes initiate
 ONE_INITIATOR = "one initiator"
 
@@ -175,7 +184,8 @@ def trial_conditions(trials: pd.DataFrame, manifest: Manifest) -> pd.DataFrame:
         values = [str(getattr(grid, name)) for grid in grids]
         found[name] = np.array(values, dtype=object)[places]
     found["detector"] = found["detector"].str.replace("^(perfect|heartbeat):?", "", regex=True)
-    found["initiators"] = found["initiators"].mask(trials["starts"] == "one", "one")
+    is_alone = (trials["starts"] == "one") | (found["initiators"] == SPREAD)
+    found["initiators"] = found["initiators"].mask(is_alone, "one")
     found.loc[has_heartbeats(trials), "initiators"] = "all"  # every node has a timer
     return found
 
@@ -190,11 +200,10 @@ def name_comparable_elections(
     """
     found = trial_conditions(trials, manifest)
     found["detector"] = found["detector"].map(lambda text: normalize_parameters(text, {}))
-    usual = {"ids": "random", "initiators": "all", "latency": "", "detector": "", "cores": ""}
     described = pd.DataFrame(index=trials.index)
-    for name, value in usual.items():
+    for name in ("ids", "initiators", "latency", "detector", "cores"):
         words = f"{name} " + found[name]
-        described[name] = words.mask(found[name] == value, "")
+        described[name] = words.mask(found[name].isin(USUAL_CONDITIONS[name]), "")
     topology = found["topology"]
     described["topology"] = topology.where(topology.isin(GRAPHS), "")
     return name_elections(trials, described)
@@ -214,34 +223,33 @@ def name_comparable_parameters(trials: pd.DataFrame) -> list[str]:
 def distinguishing_conditions(trials: pd.DataFrame, conditions: pd.DataFrame) -> pd.DataFrame:
     """Describe the conditions that distinguish trials which would otherwise share a cell.
 
-    Default conditions are empty strings: those that ran first, and all nodes initiating. A single
-    initiator is always named if all nodes initiate in other trials of the algorithm, because its
-    formulas differ. `SHARED_CONDITIONS` also distinguish one algorithm from another, and the engine
-    distinguishes all trials of a run, since simulated and real times are not comparable.
+    Such a condition is named by its value, whichever trials ran first; `USUAL_CONDITIONS` are empty
+    strings. `SHARED_CONDITIONS` also distinguish one algorithm from another. The initiators and the
+    engine distinguish all trials of a run, since their formulas and times are not comparable.
     """
     beats = has_heartbeats(trials)
     described = pd.DataFrame(index=trials.index)
     for name, values in conditions.items():
         alike = CELL_COLUMNS
-        group = ["algorithm"]  # within which one value is the default
         if name in ("initiators", "engine"):
-            alike = group = ["real"]
+            alike = ["real"]
         elif name in SHARED_CONDITIONS:
-            group = ["real"]
             alike = ["real", "n", "fault"]
         keys = [trials[key] for key in alike]
-        cells = values.groupby([*keys, beats], sort=False)
-        if not cells.nunique().max() > 1:  # also if there are no trials
-            continue
-        words = {value: f"{name} {value or 'none'}" for value in values.unique()}
-        words["one"] = ONE_INITIATOR
-        usual: Any = "all"
-        if name != "initiators":
-            groups = values.groupby([trials[key] for key in group], sort=False)
-            usual = groups.transform("first")
-        said = values.map(words)
-        described[name] = said.mask(values == usual, "")
+        if name != "engine":
+            keys.append(beats)
+        if values.groupby(keys, sort=False).nunique().max() > 1:
+            described[name] = values.map(partial(_describe_condition, str(name)))
     return described
+
+
+def _describe_condition(name: str, value: str) -> str:
+    """Return a condition in words, or an empty string for its usual value."""
+    if name == "topology":
+        return f"topology {value}" if value in GRAPHS and value != "grid" else ""
+    if value in USUAL_CONDITIONS[name]:
+        return ""
+    return ONE_INITIATOR if (name, value) == ("initiators", "one") else f"{name} {value}"
 
 
 # -- names ---------------------------------------------------------------------------------------
@@ -284,9 +292,3 @@ def needs_quorum(name: str) -> bool:
         return issubclass(ALGORITHMS[name], Replica)
     adapter = services.get_adapter(name)
     return adapter is not None and adapter.needs_quorum
-
-
-def partition_length(fault: str) -> float:
-    """Return the seconds after which a network partition heals; infinite for any other fault."""
-    kind, length = split_duration(fault)
-    return seconds(length) if length and kind.startswith(("partition:", "cut:")) else math.inf

@@ -1,17 +1,8 @@
-"""Rank the algorithms of a cell, for the page, the terminal and the figures alike.
-
-Only an algorithm that elected exactly one leader in every trial can win. Those that are not
-significantly worse than the best tie with it, and so does any that is better than one of them. With
-too few trials there is no ranking.
-"""
-
-from collections.abc import Mapping
-from typing import Any
+"""Decide from their intervals which medians tie for the first place."""
 
 import pandas as pd
 
 from bench.report.data.aggregates import MIN_INTERVAL_TRIALS
-from bench.report.data.grouping import read_records
 
 TOO_FEW = f"Too few trials to rank (each needs {MIN_INTERVAL_TRIALS})"
 
@@ -24,73 +15,6 @@ def is_slower(low: float, high: float) -> bool:
     return bool(low > high)
 
 
-def disqualification(cell: Mapping[Any, Any]) -> str:
-    """Return why the algorithm of a summary row cannot win, or an empty string."""
-    valid = cell["valid"]
-    if not valid:
-        return "no trial to show"
-    if cell["elected"] < valid:
-        return f"elected a leader in {cell['elected']:,} of {valid:,} trials"
-    unsound = valid - cell["sound"]
-    if unsound > 0:
-        return f"two leaders in the same election in {unsound:,} of {valid:,} trials"
-    return ""
-
-
-def eligible_cells(cells: pd.DataFrame, by: str = "latency") -> pd.DataFrame:
-    """Return the cells of a summary that can win, with the measure `by`.
-
-    The measure is in column `time`, and its confidence interval in `low` and `high`.
-
-    An algorithm that elects by periodic messages has no message count per election. One whose nodes
-    agree from the start held no election, so it cannot be the fastest. A time that includes a
-    timeout says more about that setting than about the algorithm, so it never competes with one
-    that does not.
-    """
-    if by == "messages":
-        cells = cells[~cells["uncounted"]]
-    able = [not disqualification(cell) for cell in read_records(cells)]
-    columns = {by: "time", f"{by}_low": "low", f"{by}_high": "high"}
-    values = cells.loc[able, list(columns)]
-    found = values.rename(columns=columns)
-    found = found.dropna(subset="time")
-    if by == "messages":
-        return found
-    took = found["time"] > 0
-    if took.any():
-        found = found[took]
-    is_prompt = ~cells.loc[found.index, "waits"]
-    return found[is_prompt] if is_prompt.any() else found
-
-
-def omits_waiting(cells: pd.DataFrame, able: pd.DataFrame) -> bool:
-    """Return whether `eligible_cells` left out some of `cells` because they wait for a timeout."""
-    waiting = cells.index[cells["waits"]]
-    return len(waiting) > 0 and not waiting.isin(able.index).any()
-
-
-def count_correct(cells: pd.DataFrame) -> "pd.Series[int]":
-    """Count the trials that ended with one leader.
-
-    If all did, count only those in which no election had two leaders.
-    """
-    elected = cells["elected"]
-    some_failed = elected < cells["valid"]
-    return elected.where(some_failed, cells["sound"])
-
-
-def rank(cells: pd.DataFrame, by: str = "latency") -> pd.DataFrame:
-    """Sort the cells of a summary, best first.
-
-    The order is by the fraction of correct trials, and then by the measure `by`.
-    """
-    share = count_correct(cells) / cells["valid"]
-    order = ["share", "sound", by, f"{by}_high"]
-    ascending = [False, False, True, True]
-    cells = cells.assign(share=share)
-    return cells.sort_values(order, ascending=ascending, kind="stable")
-
-
 def has_too_few_trials(times: pd.DataFrame) -> bool:
     """Return whether one of several algorithms has too few trials for an interval."""
     lacks_interval = times["low"].isna()
@@ -98,13 +22,10 @@ def has_too_few_trials(times: pd.DataFrame) -> bool:
 
 
 def tied_for_best(times: pd.DataFrame) -> list[str]:
-    """Return the best algorithm by `time`, followed in order by those that tie with it.
+    """Return the rows that no other clearly beats, by ascending `time`.
 
     The columns `low` and `high` hold the confidence intervals.
     """
     ranked = times.sort_values(["time", "high"], kind="stable")
-    share = 0  # number of ties: the last one that is not significantly slower, and all before
-    for place, low in enumerate(ranked["low"], 1):
-        if not is_slower(low, ranked["high"].iloc[0]):
-            share = place
-    return [str(name) for name in ranked.index[:share]]
+    limit = ranked["high"].min()
+    return [str(name) for name, low in ranked["low"].items() if not is_slower(low, limit)]

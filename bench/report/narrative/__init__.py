@@ -1,1 +1,1 @@
-"""The text of a report: headlines, findings and tables, computed from aggregated rows."""
+"""Describe how a run was made: its settings, machines, network and projections."""

@@ -113,7 +113,7 @@ def _format_parameters(settings: Settings) -> str:
 
 def _format_hosts(results: Results) -> str:
     """Format which host ran each size and fault; an empty string for a single host."""
-    trials = results.trials
+    trials = results.trials[results.trials["host"] != ""]  # a simulation has none
     sizes = trials["n"].astype(str)
     cells = "n = " + sizes + " " + trials["fault"]
     hosts = cells.groupby(trials["host"])

@@ -15,7 +15,7 @@ from bench.report.data.grouping import Variant
 from bench.report.data.results import MAX_PANELS, Results
 from bench.report.plots.drawing.layout import make_figure, set_ticks, set_value_axis
 from bench.report.plots.drawing.style import COLOURS, MARKERS, report_figure
-from bench.trial.format_names_and_units import disambiguating_files, fault_label, format_time
+from bench.trial.format_names_and_units import disambiguating_files, fault_label
 
 Estimate = tuple[float, float, float]  # a value and its 95% interval
 
@@ -62,16 +62,6 @@ def _list_panels(trials: pd.DataFrame) -> list[Panel]:
     return [panel for panel in (*times, *messages) if len(panel.rows)][:MAX_PANELS]
 
 
-def _describe_range(panel: Panel) -> str:
-    """Return the title: how far the first panel's measure ranges over the sweep."""
-    name = panel.rows["swept"].iloc[0]
-    if panel.estimate is not _leaderless_ms:
-        return f"Spurious elections by {name}"
-    points = panel.rows.groupby(["curve", "value"])
-    medians = [_leaderless_ms(rows)[0] / 1e3 for _, rows in points]
-    return f"Leaderless time by {name}: {format_time(min(medians))} to {format_time(max(medians))}"
-
-
 def _label_algorithms(results: Results) -> dict[str, str]:
     """Return the label of each algorithm, with its file if another one has the same label."""
     labels = results.metadata.labels
@@ -99,9 +89,8 @@ def plot_by_parameter(results: Results) -> Figure:
     ]
     panels = _list_panels(trials)
     subtitle = f"medians and rates with 95% intervals · engine: {results.engine}"
-    figure, axes = make_figure(
-        _describe_range(panels[0]), subtitle, handles, len(panels), (4.6, 3.2)
-    )
+    title = f"The effect of {panels[0].rows['swept'].iloc[0]}"
+    figure, axes = make_figure(title, subtitle, handles, len(panels), (4.6, 3.2))
     for axis, panel in zip(axes, panels, strict=True):
         _draw_panel(axis, panel, looks)
     return figure

@@ -1,7 +1,6 @@
-"""Plot the cost of elections by the number of nodes."""
+"""Plot the details of elections: projections, distributions, kinds of messages, phases, delays."""
 
 import math
-import re
 from itertools import product
 from typing import Any
 
@@ -11,22 +10,20 @@ from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.patches import Patch
 
-from algorithms import ALGORITHMS
-from bench.report.data.aggregates import PHASES, times_with_intervals
-from bench.report.data.applicable_theory import lower_bounds, predict_messages
+from bench.report.data.aggregates import P99_TRIALS, PHASES, times_with_intervals
+from bench.report.data.link_delays import delay_slopes
 from bench.report.data.projected_latency import list_clusters, projected_at, projected_sizes
 from bench.report.data.results import (
     Results,
     count_messages_by_kind,
     trials_at_largest_n,
 )
-from bench.report.narrative import cluster_projection, findings
+from bench.report.narrative import cluster_projection
 from bench.report.plots.drawing.bars import EDGE, Segment, draw_bars, make_bar_figure
 from bench.report.plots.drawing.curves import (
     CurvePanel,
     dodge_factors,
     last_value,
-    make_growth_panels,
     panel_size,
 )
 from bench.report.plots.drawing.layout import (
@@ -35,7 +32,6 @@ from bench.report.plots.drawing.layout import (
     LineEnd,
     add_tooltips,
     describe_conditions,
-    fit_margins,
     label_in_order,
     label_line_ends,
     make_panel_figure,
@@ -46,162 +42,20 @@ from bench.report.plots.drawing.layout import (
 from bench.report.plots.drawing.style import (
     FOLDED,
     PHASE_STYLES,
-    SIMULATION,
     algorithm_style,
     line_weight,
     report_figure,
     tint,
 )
 from bench.runs.project_cluster_latency import Deployment
-from bench.trace.figure_style_and_save import GREY
 from bench.trial.format_names_and_units import format_count, format_ms, format_value
 
-LATENCY_COLUMNS = ["latency", "latency_low", "latency_high"]
-MESSAGES_CAPTION = (
-    "Markers are medians, and whiskers span the range. Lines are the theory: solid for the mean, "
-    "dashed for the best and the worst case. Dotted lines are lower bounds; a bound on the mean "
-    "does not limit single runs or the median."
-)
-
-# -- how messages and latency grow ---------------------------------------------------------------
-
-
-@report_figure(
-    "headline",
-    MESSAGES_CAPTION,
-    rank=1,
-)
-def plot_messages_by_n(results: Results) -> Figure:
-    """Plot messages against n on log scales, with a panel for each fault.
-
-    It shows medians with their range, the theorems' curves, and lower bounds.
-    """
-    subtitle = describe_conditions(
-        results,
-        "messages until quiescence",
-        "median, whiskers from minimum to maximum",
-        "lines: theory",
-    )
-    title = findings.describe_fewest_messages(results, findings.headline_faults(results)[-1])
-    figure, growth = make_growth_panels(results, title, subtitle)
-    sizes = results.sizes
-    between = [round(n) for n in np.geomspace(sizes[0], sizes[-1], 40)]
-    grid = sorted({*sizes, *between})
-    for panel in growth:
-        ends = _draw_bounds(panel, grid)
-        for name in panel.algorithms:
-            ends.append(_draw_messages(panel, name, grid))
-        panel.finish("messages", ends)
-    return figure
-
-
-@report_figure("simulation.headline", MESSAGES_CAPTION, rank=SIMULATION)
-def plot_simulated_messages_by_n(results: Results) -> Figure:
-    """Plot the messages of the simulated trials of a run that also has measured ones."""
-    return plot_messages_by_n(results)
-
-
-def _draw_bounds(panel: CurvePanel, grid: list[int]) -> list[LineEnd]:
-    """Draw the lower bounds at these numbers of nodes."""
-    results = panel.results
-    dead = 1 if results.election(panel.fault).fault == "leader-crash" else 0
-    ends = []
-    for bound in lower_bounds(results, panel.fault, panel.algorithms):
-        sizes = [n for n in grid if bound.value(n - dead) > 0]
-        values = [bound.value(n - dead) for n in sizes]
-        panel.axis.plot(sizes, values, color=GREY, linewidth=1.1, linestyle="dotted", zorder=1)
-        end = values[-1] if values else math.nan
-        ends.append(LineEnd("", bound.text, end))
-    return ends
-
-
-def _draw_messages(panel: CurvePanel, name: str, grid: list[int]) -> LineEnd:
-    """Draw the messages of an algorithm, and the theory at these numbers of nodes."""
-    results = panel.results
-    variant = results.variant(name)
-    cells = results.cells.over_n(name, panel.fault)
-    lines = predict_messages(results, name, panel.fault, grid)
-    text = variant.label
-    end = last_value(cells["messages"])
-    if not lines.empty:
-        panel.draw_theory(name, lines)
-        fault = results.election(panel.fault).name
-        text = f"{text} {mean_formula(variant.algorithm, fault)}".strip()
-        if not math.isnan(mean := last_value(lines["mean"])):
-            end = mean
-    if end == 0:
-        text = f"{variant.label}: none"
-    panel.draw_older_run(name, "messages")
-    points = cells[["messages", "messages_min", "messages_max"]]
-    panel.draw_points(name, points, "n = {}: {} messages", joined=not lines["mean"].count())
-    return LineEnd(name, text, end)
-
-
-def mean_formula(name: str, fault: str) -> str:
-    """Return the theorem's mean for a first election if it is short, else an empty string."""
-    if fault != "none":
-        return ""
-    text = ALGORITHMS[name].claims.all.mean.text
-    is_short = len(text) <= 12 and "n" in text and not re.search("[a-z]{4}", text)
-    is_exact = not text.startswith("≈") and "O" not in text
-    return text if is_short and is_exact else ""
-
-
-@report_figure(
-    "headline",
-    "Where all nodes share one machine, latency is mostly CPU time divided by the cores; hollow "
-    "markers are such CPU-bound cells. A dashed line lies on top of another one.",
-    rank=2,
-)
-def plot_latency_by_n(results: Results) -> Figure:
-    """Plot election latency (ms) against n on log scales, with a panel for each fault.
-
-    It shows medians with their 95% intervals.
-    """
-    subtitle = describe_conditions(
-        results,
-        "time from start, or first suspicion, to the last live node's agreement",
-        "median, 95% interval",
-        "hollow: CPU-bound" if results.summary["cpu_bound"].any() else "",
-    )
-    title = findings.describe_fastest(results, findings.headline_faults(results)[-1])
-    margins = fit_margins(_label_latency(results, name) for name in results.algorithms)
-    figure, growth = make_growth_panels(results, title, subtitle, margins)
-    for panel in growth:
-        _draw_measured_latency(panel)
-    return figure
-
-
-def _label_latency(results: Results, name: str, *faults: str) -> str:
-    """Label a line, and say so if under one of `faults`, or of all, it includes a timeout."""
-    label = results.variant(name).label
-    for fault in faults or results.ran:
-        waits = results.cells.over_n(name, fault)["waits"]
-        if len(waits) and waits.all():
-            return f"{label} (timeout)"
-    return label
-
-
-def _draw_measured_latency(panel: CurvePanel) -> None:
-    results = panel.results
-    ends = []
-    for name in panel.algorithms:
-        cells = results.cells.over_n(name, panel.fault)
-        times = 1e3 * cells[LATENCY_COLUMNS]
-        # The clock error may widen an interval to 0, which a log axis would hide
-        times.loc[times["latency_low"] == 0, "latency_low"] = times["latency"] / 10
-        panel.draw_older_run(name, "latency", 1e3)
-        panel.draw_points(name, times, "n = {}: {} ms")
-        panel.mark_hollow(name, times.loc[cells["cpu_bound"], "latency"])
-        label = _label_latency(results, name, panel.fault)
-        ends.append(LineEnd(name, label, last_value(times["latency"])))
-    panel.finish("latency_s", ends)
+# -- latency on a cluster ------------------------------------------------------------------------
 
 
 @report_figure(
     "projected",
     "Simulated with a machine for each node. Whiskers cover the sampling and the model's error.",
-    rank=FOLDED,
 )
 def plot_projected_latency_by_n(results: Results) -> Figure:
     """Plot the projected latency (ms) against n, with a panel for each cluster and fault."""
@@ -239,7 +93,9 @@ def _draw_projected_latency(panel: CurvePanel, deployment: Deployment) -> None:
     for name, own in two_digits.groupby(level="algorithm", sort=False):
         times = own.droplevel("algorithm")
         panel.draw_points(str(name), times, "n = {}: projected {} ms", write="{:,g}".format)
-        label = _label_latency(results, str(name), panel.fault)
+        label = results.variant(str(name)).label
+        if cells.loc[own.index, "waits"].all():
+            label += " (timeout)"
         ends.append(LineEnd(str(name), label, last_value(own["median"])))
     panel.set_axes(
         "projected latency (ms)", pd.concat([two_digits["median"], two_digits["high"]]), ends
@@ -254,19 +110,20 @@ def _draw_projected_latency(panel: CurvePanel, deployment: Deployment) -> None:
     "Read across at 50% for the median. The tail panels enlarge the slowest trials: the further "
     "a curve reaches to the right, the slower they were.",
     rank=FOLDED,
+    min_trials=P99_TRIALS,
 )
 def plot_latency_by_share(results: Results) -> Figure:
     """Plot the distribution of election latency (ms) at the largest common n, by fault.
 
     The ECDF is on the left, and its complement on a log scale on the right.
     """
-    faults = findings.headline_faults(results)
+    faults = results.ran
     subtitle = describe_conditions(
         results.select(results.trials["fault"].isin(faults)),
         "distribution of election latency, and its tail on a log scale",
         "marker: median",
     )
-    title = findings.describe_longest_tail(results, faults[-1])
+    title = "Distribution of the election latency"
     labels = [fault for fault in faults for _ in ("body", "tail")]
     figure, axes = make_panel_figure(title, subtitle, labels, panel_size(len(results.algorithms)))
     for fault, body, tail in zip(faults, axes[::2], axes[1::2], strict=True):
@@ -356,7 +213,7 @@ def plot_messages_by_kind(results: Results) -> Figure:
         Patch(facecolor="#E5E5E5", label="to announce", hatch="////", **rim),
     ]
     what = "mean number of messages in one election by kind, total at the bar's end"
-    title = findings.describe_announcements(results, findings.headline_faults(results)[-1])
+    title = "Messages by kind"
     figure, axes = make_bar_figure(results, title, describe_conditions(results, what), handles)
     sent = results.kinds.merge(results.trials[["trial", "algorithm"]], on="trial")
     order = {str(name): list(kinds.unique()) for name, kinds in sent.groupby("algorithm")["kind"]}
@@ -405,7 +262,7 @@ def plot_phases_by_algorithm(results: Results) -> Figure:
         for phase, (colour, hatch) in PHASE_STYLES.items()
     ]
     subtitle = describe_conditions(results, "median of each phase, their sum at the bar's end")
-    title = findings.describe_longest_phase(results, findings.headline_faults(results)[-1])
+    title = "The phases of an election"
     figure, axes = make_bar_figure(results, title, subtitle, handles)
     for axis, fault in zip(axes, results.ran, strict=True):
         cells = results.cells.at(fault, results.cells.drawn_n(fault)).reindex(results.algorithms)
@@ -445,14 +302,12 @@ def plot_latency_by_delay(results: Results) -> Figure:
         "median, 95% interval",
         "slope at the line's end",
     )
-    figure, (axis,) = make_panel_figure(
-        findings.describe_slopes(results), subtitle, ["none"], PANEL
-    )
+    figure, (axis,) = make_panel_figure("Election latency by link delay", subtitle, ["none"], PANEL)
     longest_ms = 1e3 * rows["delay"].max()
     # Markers stand side by side: algorithms with equally many hops would cover one another
     shifts = {name: 0.35 * longest_ms * math.log(it) for name, it in dodge_factors(results).items()}
     panel = CurvePanel(axis, results, nudges={}, shifts=shifts)
-    slopes = findings.delay_slopes(results)
+    slopes = delay_slopes(results)
     ends = []
     for name in results.algorithms:
         cell = cells.loc[[name]].droplevel("algorithm")

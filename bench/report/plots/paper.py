@@ -19,17 +19,18 @@ from matplotlib.figure import Figure
 
 from bench._support.atomic_write import make_folder, replace_file
 from bench.report.data.results import Results
-from bench.report.narrative.latex import (
+from bench.report.plots.drawing.curves import dodge_factors, error_lengths
+from bench.report.plots.drawing.layout import set_node_axis, set_value_axis
+from bench.report.plots.drawing.style import LINE_STYLES, MARKERS, Style, algorithm_style
+from bench.report.plots.latex import (
     PREAMBLE,
     caption_figure,
     caption_systems,
+    describe_run,
     format_figure,
     list_algorithm_tables,
     make_systems_table,
 )
-from bench.report.plots.drawing.curves import dodge_factors, error_lengths
-from bench.report.plots.drawing.layout import set_node_axis, set_value_axis
-from bench.report.plots.drawing.style import LINE_STYLES, MARKERS, Style, algorithm_style
 from bench.trace.figure_style_and_save import FIGURE_STYLE, save_figure
 
 WIDTH = 3.33  # inches: a column of ACM; one of IEEE has 3.5
@@ -73,6 +74,7 @@ def write_paper(results: Results) -> Path:
             save_figure(plot_systems(mine), folder / f"{stem}.pdf")
             floats.append(format_figure(stem, caption_systems(SYSTEM_FAULTS[fault], mine)))
     tables = list_algorithm_tables(book)
+    tables = [it._replace(caption=f"{it.caption} {describe_run(results)}".strip()) for it in tables]
     # All faults together would be longer than a page
     for place, (fault, mine) in enumerate(systems.items()):
         stem = f"table-systems-{_file_stem(fault)}" if place else "table-systems"
@@ -203,7 +205,7 @@ def plot_systems(mine: pd.DataFrame) -> Figure:
             "hatch": "//////",
             "linewidth": 0.6,
         }
-        axis.barh(double.index, double["two"], left=double["nobody"], label="split brain", **look)
+        axis.barh(double.index, double["two"], left=double["nobody"], label="two leaders", **look)
     for name in mine.index[mine["fails"]]:
         axis.text(0, name, " no single leader at the end", va="center", size=7.5)
     axis.invert_yaxis()

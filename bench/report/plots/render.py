@@ -25,8 +25,10 @@ from bench.report.plots import (  # noqa: F401 (they register their figures)
     by_fault,
     by_parameter,
     by_size,
-    heatmaps,
+    failure_matrix,
+    headline,
     resource_costs,
+    theory,
     trade_off,
 )
 from bench.report.plots.drawing.layout import Heading, ReportFigure, panel_box
@@ -60,8 +62,10 @@ def list_figures(results: Results) -> list[tuple[FigureSpec, Results]]:
         part = _select_part(results, spec.part)
         if not part.trials["finished"].any():
             continue
-        if not spec.needs or (trials_at_largest_n(part)[spec.needs] > 0).any():
-            found.append((spec, part))
+        if spec.needs and not (trials_at_largest_n(part)[spec.needs] > 0).any():
+            continue
+        is_sparse = spec.min_trials > 1 and part.summary["finished"].max() < spec.min_trials
+        found.append((spec._replace(rank=ON_REQUEST) if is_sparse else spec, part))
     return found
 
 

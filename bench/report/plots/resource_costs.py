@@ -8,7 +8,6 @@ import pandas as pd
 from matplotlib.figure import Figure
 
 from bench.report.data.results import Results
-from bench.report.narrative import findings
 from bench.report.narrative.run_metadata import format_heartbeats
 from bench.report.plots.drawing.curves import CurvePanel, dodge_factors, last_value, panel_size
 from bench.report.plots.drawing.layout import LineEnd, describe_conditions, make_panel_figure
@@ -35,14 +34,14 @@ class Cost(NamedTuple):
 )
 def plot_bytes_by_n(results: Results) -> Figure:
     """Plot the bytes of an election and of a single message against n."""
-    fault = findings.headline_faults(results)[0]
+    fault = results.ran[0]
     rows = results.finished[results.finished["fault"] == fault]
     messages = rows["messages"].where(rows["messages"] > 0)
     costs = [
         Cost("payload of an election", "kB", rows["bytes"] / 1e3),
         Cost("mean size of a message", "bytes", rows["bytes"] / messages),
     ]
-    title = findings.describe_bytes(results, fault)
+    title = "Bytes by cluster size"
     return _plot_costs(results, title, fault, costs)
 
 
@@ -60,7 +59,7 @@ def plot_idle_traffic_by_n(results: Results) -> Figure:
         Cost("heartbeats of an idle cluster", "messages/s", rows["idle_messages_s"]),
         Cost("payload of these heartbeats", "kB/s", rows["idle_bytes_s"] / 1e3),
     ]
-    return _plot_costs(results, findings.describe_idle_traffic(results, fault), fault, costs)
+    return _plot_costs(results, "Idle traffic by cluster size", fault, costs)
 
 
 @report_figure(
@@ -72,7 +71,7 @@ def plot_idle_traffic_by_n(results: Results) -> Figure:
 )
 def plot_cost_by_n(results: Results) -> Figure:
     """Plot the CPU time, memory, messages and context switches of a node against n."""
-    fault = findings.headline_faults(results)[0]
+    fault = results.ran[0]
     rows = results.finished[results.finished["fault"] == fault]
     costs = [
         Cost("CPU time of a node", "ms", 1e3 * rows["cpu_s"] / rows["n"]),
@@ -80,7 +79,7 @@ def plot_cost_by_n(results: Results) -> Figure:
         Cost("sent by the busiest node", "messages", rows["max_sent_by_node"]),
         Cost("context switches of a node", "switches", rows["ctx_switches"] / rows["n"]),
     ]
-    title = findings.describe_cpu_time(results, fault) or findings.describe_busiest(results, fault)
+    title = "The cost of one node by cluster size"
     return _plot_costs(results, title, fault, costs)
 
 

@@ -5,7 +5,6 @@ from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
 from bench.report.data.grouping import read_cells
-from bench.report.data.ranking import eligible_cells, has_too_few_trials, tied_for_best
 from bench.report.data.results import Results, trials_at_largest_n
 from bench.report.plots.drawing.curves import CurvePanel
 from bench.report.plots.drawing.layout import (
@@ -15,7 +14,7 @@ from bench.report.plots.drawing.layout import (
     make_panel_figure,
     set_value_axis,
 )
-from bench.report.plots.drawing.style import report_figure
+from bench.report.plots.drawing.style import FOLDED, report_figure
 from bench.trial.format_names_and_units import format_count
 
 # In fractions of the panel: between a point and its label, of a character, and of a line
@@ -26,11 +25,11 @@ LINE = 0.065
 
 @report_figure(
     "headline",
-    "Lower left is better. Message delays are the hops until all nodes agree if all links are "
+    "Hops are the message delays until all nodes agree if all links are "
     "equally fast: multiply them by the delay of your network, and add any timeout. Bully needs "
     "one only because its strongest node knows all ids, and announces itself.",
     needs="message_delays",
-    rank=3,
+    rank=FOLDED,
 )
 def plot_messages_by_delays(results: Results) -> Figure:
     """Plot the median messages against the median message delays, at the largest n with both."""
@@ -40,7 +39,7 @@ def plot_messages_by_delays(results: Results) -> Figure:
     results = results.select(results.trials["fault"] == fault)
     cells = results.cells.at(fault, n)
     cells = cells[cells["message_delays"].gt(0) & ~cells["uncounted"]]
-    title = describe_trade_off(cells, n)
+    title = "Messages against hops"
     subtitle = describe_conditions(results, "medians, whiskers from minimum to maximum")
     margins = MARGINS._replace(right=0.15)
     figure, (axis,) = make_panel_figure(title, subtitle, [fault], PANEL, margins=margins)
@@ -49,13 +48,13 @@ def plot_messages_by_delays(results: Results) -> Figure:
     for name, cell in read_cells(cells).items():
         point = [[cell["messages"], cell["messages_min"], cell["messages_max"]]]
         points = pd.DataFrame(point, index=[cell["message_delays"]])
-        panel.draw_points(name, points, "{:g} delays: {} messages", False, format_count)
+        panel.draw_points(name, points, "{:g} hops: {} messages", "none", format_count)
         label = results.variant(name).label + (", after a timeout" if cell["waits"] else "")
         labels[label] = (cell["message_delays"], cell["messages"])
     set_value_axis(axis, "x", cells["message_delays"])
     set_value_axis(axis, "y", cells["messages"])
     axis.margins(0.12)
-    axis.set(xlabel="message delays until all agree", ylabel="messages")
+    axis.set(xlabel="hops until all agree", ylabel="messages")
     axis.set_title(f"{results.election(fault).title}, n = {n}")
     _label_points(axis, labels)
     return figure
@@ -78,13 +77,3 @@ def _label_points(axis: Axes, points: dict[str, tuple[float, float]]) -> None:
         taken[f"{label} text"] = (left, left + width, y)
         anchor, side = (left, "left") if x < 0.6 else (left + width, "right")
         axis.text(anchor, y, label, ha=side, va="center", size=9, transform=axis.transAxes)
-
-
-def describe_trade_off(cells: pd.DataFrame, n: int) -> str:
-    """Say whether the fewest messages and the fewest delays exclude each other."""
-    measures = [eligible_cells(cells, by) for by in ("messages", "message_delays")]
-    if all(len(able) > 1 and not has_too_few_trials(able) for able in measures):
-        cheapest, quickest = (set(tied_for_best(able)) for able in measures)
-        if cheapest.isdisjoint(quickest):
-            return f"At n = {n}, the fewest messages cost more message delays or a timeout"
-    return f"Messages against message delays at n = {n}"

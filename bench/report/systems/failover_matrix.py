@@ -13,8 +13,7 @@ from bench.report.data.aggregates import medians_with_intervals
 from bench.report.data.grouping import read_records
 from bench.report.data.ranking import TOO_FEW, has_too_few_trials, tied_for_best
 from bench.report.data.results import Results
-from bench.report.narrative.checkable_statements import FastestFailover, NotRecommended
-from bench.report.narrative.recipe_rating import choose_recipe, rate_recipes
+from bench.report.systems.claims import FastestFailover, NotRecommended
 from bench.report.systems.failover_race import Racer, list_racers
 from bench.report.systems.fault_columns import (
     FAULT_HEADS,
@@ -24,6 +23,7 @@ from bench.report.systems.fault_columns import (
     list_chart_columns,
 )
 from bench.report.systems.matrix_cells import MatrixCell, make_matrix_cell, summarise_matrix
+from bench.report.systems.recipe_rating import choose_recipe, rate_recipes
 from bench.trial.format_names_and_units import (
     format_fault_name,
     format_time,

@@ -1,6 +1,5 @@
 """Which trials of a written run each part of a report gets, and what they are called."""
 
-import math
 from dataclasses import replace
 
 import pandas as pd
@@ -12,7 +11,6 @@ from bench.report.data.grouping import (
     name_comparable_elections,
     name_comparable_parameters,
     needs_quorum,
-    partition_length,
 )
 from bench.report.data.projected_latency import list_clusters, projected_at, projected_sizes
 from bench.report.data.skipped_cells import exclusion_reason
@@ -144,19 +142,6 @@ def test_the_words_for_an_election() -> None:
     assert (election.name, election.plain) == ("none · ids worst · heartbeats", False)
     assert election.label == "first election · ids worst · heartbeats"
     assert election.title == "first election, ids worst, with heartbeats"
-
-
-@pytest.mark.parametrize(
-    ("fault", "seconds"),
-    [
-        ("partition:halves,for=2s", 2),
-        ("cut:leader-f1,for=5ms", 0.005),
-        ("partition:halves", math.inf),
-        ("pause:leader,for=2s", math.inf),
-    ],
-)
-def test_the_length_of_a_partition(fault, seconds) -> None:
-    assert partition_length(fault) == seconds
 
 
 def test_which_leaders_need_a_quorum() -> None:

@@ -1,9 +1,8 @@
-"""Which formulas, lower bounds and orders of growth a run is compared with."""
+"""Which formulas and lower bounds a run is compared with."""
 
 import pytest
 
 from bench.report.data.applicable_theory import lower_bounds, predict_messages
-from bench.report.data.growth import describe_growth
 from bench.report.data.theory_bounds import LOWER_BOUNDS, predict
 from tests.helpers.fake_runs import HEARTBEAT
 from tests.helpers.written_runs import plain, run_of, trials
@@ -71,17 +70,3 @@ def test_a_lower_bound_holds_for_algorithms_that_know_too_little(tmp_path) -> No
         [everyone],
     ]
     assert [lower_bounds(run, fault, names) for fault in ("churn", "leader-crash")] == [[], [everyone]]
-
-
-def test_growth_is_that_of_the_theorem_if_the_medians_follow_it(tmp_path) -> None:
-    sizes = [4, 8, 16]
-    run = run_of(
-        tmp_path / "run",
-        trials("bully", n=sizes, messages=[15, 63, 300]),  # n² − 1, within a quarter
-        trials("chang_roberts", n=sizes, messages=[12, 30, 70]),
-        trials("lamport", n=sizes, messages=[1, 2, 4]),
-        trials("mine.py:Mine", n=[2, *sizes], messages=[500, 8, 64, 512]),  # the three largest sizes decide
-        trials("ring", n=sizes, messages=[0, 64, 256]),
-    )
-    orders = [describe_growth(run, name, "none") for name in run.algorithms]
-    assert orders == ["n²", "n log n", "≈ n^1.0", "≈ n^3.0", None]

@@ -7,7 +7,7 @@ import pytest
 
 from bench import services
 from bench.report.systems.failover_matrix import list_matrix_cells
-from bench.report.terminal_summary import list_systems
+from bench.report.systems.text_table import list_systems
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.run_warnings import RunWarnings
 from bench.runs.settings import make_settings

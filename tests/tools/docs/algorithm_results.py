@@ -1,26 +1,31 @@
 """Generate the algorithms' results, for results.md and the README, from the stored runs.
 
-Medians and intervals come from the report's own summary, so a page cannot disagree with the report.
+Medians and intervals come from the report's own table, so a page cannot disagree with the report.
 """
 
+import math
 from collections.abc import Callable
 from functools import cache
 from pathlib import Path
 
-import pandas as pd
-
+from bench._support.escaping import escape_markdown
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
-from bench.report.data.scorecard import Isolation, default_scorecard, list_scorecards
+from bench.report.markdown_summary import format_grid
 from bench.report.narrative.cluster_projection import describe_projections, list_projection_tables
+from bench.report.table.cells import Cell
+from bench.report.table.findings import choose_worst, list_caveats
+from bench.report.table.measures import DETECTION, FAILOVER, HOPS, LATENCY, MESSAGES, Measure
+from bench.report.table.outcomes import Outcome
+from bench.report.table.sections import list_sections
+from bench.report.table.setups import Stage
+from bench.report.table.sheets import Sheet, default_sheet, list_sheets
+from bench.report.text_blocks import make_matrix, make_scorecard
 from bench.trial.format_names_and_units import algorithm_label
 from tests import ROOT
-from tests.tools.docs.formatting import format_number, format_table
+from tests.tools.docs.formatting import format_table
 
-SIZES = (4, 16, 64)
-LARGEST = SIZES[-1]
 PARTITION = "partition:leader-alone"
-PATTERNS = {"crash": "leader-crash", "pause": "pause:leader", "partition": PARTITION}
 
 
 @cache
@@ -29,48 +34,37 @@ def reference() -> Results:
     return load_results(ROOT / "results" / "reference").textbook.primary
 
 
-def heartbeat_cells(prefix: str) -> pd.DataFrame:
-    """Return the summary, by algorithm, of a fault that heartbeats detect, at its largest size."""
-    results = reference()
-    for fault in results.faults:
-        election = results.election(fault)
-        if election.beats and election.fault.startswith(prefix) and "+" not in election.fault:
-            return results.at(fault)
-    raise LookupError(f"the reference run has no {prefix} with heartbeats")
+@cache
+def sheet() -> Sheet:
+    """Return the table of the size that the report opens with."""
+    return default_sheet(list_sheets(reference()))
 
 
-def format_ms(seconds: float) -> str:
-    """Format a time as a number of milliseconds."""
-    return format_number(seconds * 1e3)
-
-
-def format_interval(cell: "pd.Series[float]", column: str) -> str:
-    """Format a median time in ms, with its interval if it has one."""
-    median = format_ms(cell[column])
-    if pd.isna(cell[f"{column}_low"]):
-        return median
-    return f"{median} ({format_ms(cell[f'{column}_low'])}–{format_ms(cell[f'{column}_high'])})"
-
-
-def format_by_size(format_cell: "Callable[[pd.Series[float]], str]") -> str:
-    """Tabulate a measure of the first election by algorithm and size."""
-    cells = [reference().contest.at("none", n) for n in SIZES]
+def format_by_size(measure: Measure, initiators: str) -> str:
+    """Tabulate a measure of a first election by algorithm and size."""
+    sections = [it for it in list_sections(reference()) if it.setup.stage is Stage.FIRST_ELECTION]
+    sections = [it for it in sections if it.setup.initiators == initiators]
     rows = []
-    for name in cells[0].index:
-        rows.append([reference().variant(name).label, *(format_cell(at_size.loc[name]) for at_size in cells)])
-    return format_table(["algorithm", *(f"{n} nodes" for n in SIZES)], rows)
+    for name in sections[0].endings:
+        cells = [section.columns[measure][name] for section in sections]
+        rows.append([reference().variant(name).label, *map(format_cell, cells)])
+    table = format_table([sections[0].setup.title, *(f"{it.n} nodes" for it in sections)], rows)
+    caveats = list_caveats(reference(), [it.columns[measure] for it in sections])
+    return f"{table}\n\nNot ranked: {escape_markdown('. '.join(caveats))}." if caveats else table
+
+
+def format_cell(cell: Cell) -> str:
+    text = escape_markdown(f"{cell.text} ({cell.interval})" if cell.interval else cell.text)
+    return f"**{text}**" if cell.is_best else text
 
 
 def format_method() -> str:
-    """Say when and where the run was recorded, and how many trials a cell has."""
+    """Say when and where the run was recorded, and under which conditions."""
     manifest = reference().manifest
     machine = manifest["machine"]
-    trials = reference().at("none", LARGEST)["trials"].min()
     return (
         f"Recorded with `make bench` on {manifest['created'][:10]}, on {machine['cores']} cores of an {machine['cpu']} "
-        f"with Python {machine['python']}; other programs used {manifest['other_load']} cores. "
-        f"δ is {format_ms(reference().trials['delta_s'].median())} ms. "
-        f"A cell of the first three sections is the median of {trials} trials."
+        f"with Python {machine['python']}; other programs used {manifest['other_load']} cores. {sheet().conditions}"
     )
 
 
@@ -83,38 +77,32 @@ def format_projected() -> str:
 
 
 def format_failover() -> str:
-    """Tabulate failover time by failure pattern."""
-    cells = {title: heartbeat_cells(prefix) for title, prefix in PATTERNS.items()}
-    crash = cells["crash"]
-    rows = []
-    for name in crash.index:
-        times = [format_interval(it.loc[name], "failover_time") if name in it.index else "" for it in cells.values()]
-        rows.append([reference().variant(name).label, *times])
-    caption = f"Failover time in milliseconds at {crash['n'].max()} nodes; medians of {crash['trials'].min()} trials."
-    return f"{caption}\n\n{format_table(['algorithm', *cells], rows)}"
+    """Tabulate the leader crash, and the other failure patterns."""
+    crash = sheet()._replace(sections=[it for it in sheet().scorecard if not it.setup.is_first])
+    return "\n\n".join(map(format_grid, [make_scorecard(crash, is_brief=False), make_matrix(sheet(), is_brief=False)]))
 
 
 def format_headline() -> str:
     """State the findings of the README. If the reference run no longer shows one, an assertion fails."""
-    card = default_scorecard(list_scorecards(reference()))
-    safe = [
-        it.variant.label for it in card.scores if it.partition and it.partition.outcome is not Isolation.SPLIT_BRAIN
-    ]
-    assert safe == ["Raft"]
-    detection = [it.failover.detection / it.failover.total for it in card.scores if it.failover]
+    one, every, crash = sheet().scorecard
+    assert [finding.answer for finding in sheet().findings[:2]] == ["Ring", "Chang–Roberts"]
+    isolated = choose_worst(sheet().sections)
+    safe = [name for name, ending in isolated.endings.items() if ending.outcome is not Outcome.SPLIT_BRAIN]
+    assert safe == ["raft"]
+    detection = [crash.columns[DETECTION][name].value / cell.value for name, cell in crash.columns[FAILOVER].items()]
     assert min(detection) > 0.5
-    cells = {score.variant.name: score.election for score in card.scores}
-    ring, lamport = cells["chang_roberts"], cells["lamport"]
-    assert ring["messages"] < lamport["messages"]
-    assert ring["message_delays"] > lamport["message_delays"]
+    alone, together, hops = one.columns[MESSAGES], every.columns[MESSAGES], every.columns[HOPS]
+    assert together["ring"].value == max(cell.value for cell in together.values())
+    assert hops["chang_roberts"].value > hops["lamport"].value
     return (
         "- **Without a quorum, a partition means split brain.** Isolate the leader, and all five textbook algorithms "
-        "elect a second one. Only Raft's old leader is harmless: it cannot commit.\n"
-        f"- **Failover is mostly waiting.** Detecting the crash takes {100 * min(detection):.0f} to {max(detection):.0%} "
-        "of the failover time, so the timeout matters more than the algorithm.\n"
-        f"- **Fewer messages can mean more hops.** Among {card.n} nodes, Chang–Roberts sends {ring['messages']:.0f} "
-        f"messages and Lamport {lamport['messages']:.0f}, but it needs {ring['message_delays']:.0f} message delays "
-        f"where Lamport needs {lamport['message_delays']:.0f}."
+        "elect a second one. Raft does, too, but its old leader is stale: it cannot commit.\n"
+        f"- **Failover is mostly waiting.** Detecting the crash takes {100 * min(detection):.0f} to "
+        f"{math.floor(100 * max(detection))}% of the failover time, so the timeout matters more than the algorithm.\n"
+        f"- **Who sends least depends on who starts.** Among {sheet().n} nodes, Ring sends the fewest messages if one "
+        f"node starts ({alone['ring'].text}), and the most if all do ({together['ring'].text}). Then Chang–Roberts "
+        f"sends the fewest ({together['chang_roberts'].text}), but needs {hops['chang_roberts'].text} hops where "
+        f"Lamport needs {hops['lamport'].text}."
     )
 
 
@@ -138,8 +126,8 @@ def format_classics() -> str:
 
 PARTS: dict[str, Callable[..., str]] = {
     "method": format_method,
-    "messages": lambda: format_by_size(lambda cell: f"{cell['messages']:,.0f}"),
-    "latency": lambda: format_by_size(lambda cell: format_interval(cell, "latency")),
+    "messages": lambda: "\n\n".join(format_by_size(MESSAGES, starts) for starts in ("one", "all")),
+    "latency": lambda: format_by_size(LATENCY, "all"),
     "projected": format_projected,
     "failover": format_failover,
     "headline": format_headline,

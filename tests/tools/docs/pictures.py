@@ -36,9 +36,9 @@ def save(screenshot: bytes, name: str) -> None:
 
 
 def take_report(browser: Any) -> None:
-    """Show the report of the reference run, down to the end of its scorecard."""
+    """Show the report of the reference run, down to the end of its first plot."""
     page = open_page(browser, (ROOT / "results" / "reference" / "report.html").as_uri(), 900)
-    card = page.locator("#scorecards table:visible").bounding_box()
+    card = page.locator("#messages_by_n .curves").bounding_box()
     save(page.screenshot(clip={"x": 0, "y": 0, "width": WIDTH, "height": card["y"] + card["height"]}), "report.png")
 
 

@@ -1,7 +1,6 @@
 """Lines: reads the lines of printed tables again, each cell by the head of its column."""
 
 import re
-from collections import defaultdict
 from collections.abc import Callable, Iterable
 from math import comb, exp, log, sqrt
 from statistics import median, stdev
@@ -16,10 +15,8 @@ from tests.tools.fuzz_claims.places import (
     Trials,
     doubt_places,
     find_places,
-    is_span,
     keep_elected,
     measure,
-    measure_all,
     name_algorithm,
     split_label,
     stands_for,
@@ -28,11 +25,11 @@ from tests.tools.fuzz_claims.rows import Row, counts, had_effect, is_real, list_
 
 
 class Line(NamedTuple):
-    """A line of a table about one algorithm or system, or about all algorithms together."""
+    """A line of a table about one algorithm or system."""
 
-    name: str  # nothing for all
+    name: str
     label: str  # of the election
-    n: int | None
+    n: int
     cells: dict[str, str]  # by the head of the column
 
 
@@ -41,80 +38,31 @@ Check = Callable[[str, list[Row]], bool]  # whether a cell is right
 
 def doubt_line(line: Line, rows: list[Row]) -> Doubts:
     """Doubts about each cell that somebody can read."""
-    if line.name:
-        places = find_places(rows, line.label, line.n)
-        places += find_void(rows, line.label)
-        yield from doubt_places(places, lambda it: doubt_one(line, it))
-    else:
-        places = find_places(rows, line.label)
-        places += join_sizes(places)
-        places += find_void(rows, line.label)
-        yield from doubt_places(places, lambda it: doubt_all(line.cells, it))
-
-
-def join_sizes(places: list[Trials]) -> list[Trials]:
-    """The trials of each engine together.
-
-    If all nodes but one fail, a single one starts, so that one fault may have several kinds at its sizes.
-    """
-    engines = defaultdict[str, Trials](dict)
-    for at, trials in enumerate(places):
-        for name, mine in trials.items():
-            engines[mine[0]["engine"]][f"{name} {at}"] = mine
-    return [*engines.values()]
+    places = find_places(rows, line.label, line.n) + find_void(rows, line.label)
+    yield from doubt_places(places, lambda it: doubt_one(line, it))
 
 
 def doubt_one(line: Line, trials: Trials) -> Doubts:
     """Doubts about what is said of one algorithm or system."""
     mine = trials.get(name_algorithm(line.name), [])
-    has_no_leader_yet = is_without_leader(line.label, mine)
     mine = [row if had_effect(row) else row | {"overlap_s": "", "failover_time_s": ""} for row in mine]
     for head, text in line.cells.items():
         # Rows do not say for how long a fault of the backend has to last
-        if re.search("service-(crash|pause|cut)", line.label) and re.search("(?i)failover|split brain|wrong", head):
+        if re.search("service-(crash|pause|cut)", line.label) and re.search(
+            "(?i)failover|split brain|two leaders|wrong", head
+        ):
             continue
-        if text == "not tested":
+        if text == "not tested" and head != "Outcome":
             if any(map(had_effect, keep_elected(mine))):
                 yield "it was tested"
-        elif has_no_leader_yet and head in ("No leader, ms", "Leaderless, ms", "Failover, ms"):
-            if text != "—":
-                yield "there was no leader yet"
         elif head in CHECKS and not CHECKS[head](text, mine):
             yield f"{head.lower()} is wrong"
-
-
-def is_without_leader(label: str, rows: list[Row]) -> bool:
-    """Whether these are first elections of an algorithm: nobody can have noticed that nobody led."""
-    fault, _ = split_label(label)
-    return fault == "none" and not any(map(is_real, rows))
 
 
 def find_void(rows: list[Row], label: str) -> list[Trials]:
     """No trials, if there are some that do not count: they have a line, too, which says so."""
     fault, _ = split_label(label)
     return [{}] if any(row["fault"] == fault and not counts(row) for row in rows) else []
-
-
-def doubt_all(cells: dict[str, str], trials: Trials) -> Doubts:
-    """Doubts about what is said of a fault and all algorithms: the times are those at one of the sizes."""
-    every = [row for mine in trials.values() for row in mine]
-    if not is_share(cells["Elected"], every):
-        yield "elected is wrong"
-    sizes = {row["n"] for row in every} or {""}
-    for head, column in (("No leader, ms", "leaderless_s"), ("Two leaders, ms", "overlap_s")):
-        if not any(is_range(cells[head], at_size(trials, n), column) for n in sizes):
-            yield f"{head.lower()} is wrong"
-
-
-def at_size(trials: Trials, n: str) -> Trials:
-    return {name: [row for row in mine if row["n"] == n] for name, mine in trials.items()}
-
-
-def is_range(text: str, trials: Trials, column: str) -> bool:
-    """Whether these are the lowest and the highest median of the algorithms."""
-    medians = [1e3 * time for time in measure_all(trials, column).values()]
-    low, _, high = text.partition("–")
-    return is_span(low, high, medians)
 
 
 # -- cells ---------------------------------------------------------------------------------------
@@ -128,7 +76,7 @@ def is_share(text: str, rows: Iterable[Row]) -> bool:
 
 def is_median(*columns: str, scale: float = 1e3) -> Check:
     def check(text: str, rows: list[Row]) -> bool:
-        text = text.rstrip("* ")  # the mark of a CPU-bound cell
+        text = text.removesuffix(" (stale leader)")
         if text == FAILS:
             elected = sum(row["verdict"] == "elected" for row in rows)
             return 2 * elected < len(rows)
@@ -226,15 +174,11 @@ def is_with_range(text: str, rows: list[Row]) -> bool:
 CHECKS: dict[str, Check] = {
     "Elected": is_share,
     "Messages": is_median("messages", scale=1),
-    "Min–max": is_spread("messages", scale=1),
     "Latency, ms": is_median(*LATENCY),
-    "95 %": is_interval,
-    "95% interval": is_interval,
-    "No leader, ms": is_median("leaderless_s"),
+    "Latency, interval": lambda text, rows: any(map(is_real, rows)) or is_interval(text, rows),
     "Failover, ms": lambda text, rows: text == "—" or is_median("failover_time_s")(text, rows),
     "Leaderless, ms": is_median("leaderless_s"),
-    "Split brain, ms": is_median("overlap_s"),
-    "Two leaders, ms": is_median("overlap_s"),
+    "Two leaders, ms": lambda text, rows: not any(map(is_real, rows)) or is_median("overlap_s")(text, rows),
     "Leaderless range": lambda text, rows: text == "—" or is_spread("leaderless_s")(text, rows),  # only of real systems
     "What went wrong": is_reason,
     "elected": is_share,

@@ -3,12 +3,12 @@
 import math
 import re
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from statistics import median
 
 from algorithms import ALGORITHMS
 from bench.trial.format_names_and_units import fault_title
-from tests.tools.fuzz_claims.rows import Row, elected_well, elects_periodically, find, list_values, waits
+from tests.tools.fuzz_claims.rows import Row, find, list_values
 
 LATENCY = ("elect_s", "agree_s")
 FAILS = "fails"
@@ -25,11 +25,6 @@ def name_algorithm(label: str) -> str:
     elif name[:1].isupper():
         name = re.sub("[ –]", "_", name.lower())
     return name + bracket + settings
-
-
-def split_names(text: str) -> list[str]:
-    """The algorithms in a list such as `Bully, Ring and Raft`."""
-    return [name_algorithm(label) for label in re.split(", | and | or ", text)]
 
 
 def split_label(label: str) -> tuple[str, list[str]]:
@@ -99,13 +94,6 @@ def stands_for(text: str, value: float) -> bool:
     return math.isclose(number, value, rel_tol=1e-9, abs_tol=0.500001 * 10.0 ** -len(decimals))
 
 
-def is_span(low: str, high: str | None, values: Collection[float]) -> bool:
-    """Whether these are the lowest and the highest value. If both read the same, only the first is said."""
-    lowest = min(values, default=math.nan)
-    highest = max(values, default=math.nan)
-    return stands_for(low, lowest) and stands_for(high or low, highest)
-
-
 def keep_elected(rows: list[Row]) -> list[Row]:
     """The trials that elected a leader, unless most did not."""
     elected = [row for row in rows if row["verdict"] == "elected"]
@@ -116,22 +104,3 @@ def measure(rows: Iterable[Row], *columns: str) -> float:
     """The median over trials that elected a leader; NaN if most of them did not."""
     values = list_values(keep_elected([*rows]), *columns)
     return median(values) if values else math.nan
-
-
-def measure_all(trials: Trials, *columns: str) -> dict[str, float]:
-    """The median of each algorithm that has one."""
-    medians = {name: measure(rows, *columns) for name, rows in trials.items()}
-    return {name: value for name, value in medians.items() if not math.isnan(value)}
-
-
-def find_able(trials: Trials, *columns: str) -> dict[str, float]:
-    """The medians of the algorithms that elected one leader every time, and may be the best."""
-    sound = {name: rows for name, rows in trials.items() if all(map(elected_well, rows))}
-    if columns == ("messages",):
-        # One that never stops to send has no number of messages
-        ending = {name: rows for name, rows in sound.items() if not elects_periodically(rows)}
-        return measure_all(ending, *columns)
-    times = measure_all(sound, *columns)
-    # One that takes no time is the best only if there is no other
-    times = {name: time for name, time in times.items() if time > 0} or times
-    return {name: time for name, time in times.items() if not waits(sound[name])} or times

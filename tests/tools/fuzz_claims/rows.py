@@ -180,24 +180,6 @@ def is_real(row: Row) -> bool:
     return row["engine"] == "systems"
 
 
-def find_delay(fault: str) -> float:
-    """Seconds by which a fault delays each message, if it does nothing else; otherwise NaN."""
-    if fault == "none":
-        return 0.0
-    return float(fault[6:-2]) / 1e3 if fault.startswith("delay:") and fault.endswith("ms") else float("nan")
-
-
-def elects_periodically(rows: list[Row]) -> bool:
-    """Return whether an algorithm's periodic messages elect its leader: the others are too few to reach all nodes."""
-    never_stops = any(row["detector"] == "perfect" and int(row["detector_messages"] or 0) > 0 for row in rows)
-    return never_stops and not find_median(rows, "messages") >= int(rows[0]["n"]) - 1
-
-
-def waits(rows: list[Row]) -> bool:
-    """Return whether most of these elections include a timeout."""
-    return 2 * sum(float(row.get("waited_s") or row["timeouts"]) > 0 for row in rows) > len(rows)
-
-
 def is_unseated(row: Row) -> bool:
     """Whether another one leads after the leader paused. Positions begin at 0, and ids at 1."""
     paused = re.search(r": pause (\d+)", row["fault_log"])

@@ -4,7 +4,7 @@ import traceback
 from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import suppress
-from itertools import count
+from itertools import count, product
 from pathlib import Path
 from random import Random
 from tempfile import TemporaryDirectory
@@ -14,22 +14,21 @@ from bench import BadInputError
 from bench.commands.run import RunVerdict
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
-from bench.report.data.scorecard import list_scorecards
 from bench.report.diff.compare import Comparison, compare_results, overlay_runs
 from bench.report.diff.output import describe_changes
-from bench.report.narrative import recipe_rating as recipes
-from bench.report.narrative.checkable_statements import Claim, FaultRanking
-from bench.report.narrative.findings import headline_faults, rank_algorithms
-from bench.report.narrative.headlines import answer_questions
-from bench.report.narrative.leaderless_time_panels import list_panels
-from bench.report.narrative.scorecard_table import compare_with_baseline
+from bench.report.narrative.run_metadata import format_unfinished
+from bench.report.page_views import Baseline
+from bench.report.systems import recipe_rating as recipes
+from bench.report.systems.advice import answer_service
 from bench.report.systems.failover_matrix import list_matrices
+from bench.report.table.measures import LATENCY, MESSAGES
+from bench.report.table.sections import list_sections
 from bench.runs.storage.reader import read_rows
 from tests.tools.fuzz_claims.chosen import choose_run
-from tests.tools.fuzz_claims.doubts import Bar, Ended, Laid, doubt, doubt_change
+from tests.tools.fuzz_claims.doubts import Bar, Ended, Laid, Scored, Unfinished, doubt, doubt_change
 from tests.tools.fuzz_claims.gates import Gate, choose_gate, doubt_gate, hear
 from tests.tools.fuzz_claims.made import Group, Run, write
-from tests.tools.fuzz_claims.printed import Printed, list_printed
+from tests.tools.fuzz_claims.printed import list_printed
 from tests.tools.fuzz_claims.rows import Row, read
 
 recipes.STORED_SYSTEMS = Path("nowhere")  # an answer from another run could not be held against these rows
@@ -50,48 +49,34 @@ class Finding(NamedTuple):
         return self.claim, self.reason
 
 
-def list_claims(folder: Path) -> Iterator[tuple[str, Claim | Bar | Ended | Printed]]:
+def list_claims(folder: Path) -> Iterator[tuple[str, object]]:
     """All that is said of a run: the sentence and a claim in it."""
     ended = Ended(RunVerdict(read_rows(folder)).no_valid_trial_reason() or "")
     yield f"exit code {int(bool(ended.nothing))}: {ended.nothing}", ended
     results = load_results(folder)
-    for answer in answer_questions(results):
+    yield "the warning", Unfinished(format_unfinished(results))
+    if not results.systems.trials.empty:
+        answer = answer_service(results)
         for claim in answer.claims:
             yield answer.sentence, claim
-    head = results.textbook.headline
-    for fault in headline_faults(head)[-1:] if head.ran else ():
-        for measure in ("latency", "messages"):
-            order = rank_algorithms(head, fault, measure)
-            if isinstance(order, FaultRanking):
-                yield order.words, order
-    yield from list_bars(results.textbook)
+    yield from list_cells(results.textbook)
     for matrix in list_matrices(results.systems):
         for claim in matrix.claims:
             yield matrix.winner, claim
     yield from list_printed(results)
 
 
-def list_bars(book: Results) -> Iterator[tuple[str, Bar]]:
-    """What the page draws of algorithms."""
-    if book.trials["invalid"].all():
-        return
-    for card in list_scorecards(book.primary):
-        for score in card.scores:
-            name = score.variant.name
-            said = f"scorecard of {card.n} nodes: {name}"
-            if cell := score.election:
-                place = (name, card.election.fault, card.election.beats, card.n)
-                yield said, Bar(*place, ("elect_s", "agree_s"), cell["latency"], cell["valid"])
-                yield said, Bar(*place, ("messages",), cell["messages"], cell["valid"])
-            if score.failover:
-                place = (name, card.crash.fault, card.crash.beats, card.n)
-                yield said, Bar(*place, ("failover_time_s",), score.failover.total)
-    for panel in list_panels(book.primary):
-        election = book.election(panel.fault)
-        for notice in panel.rows:
-            place = (notice.name, election.fault, election.beats, panel.n)
-            yield f"{panel.title}: {notice}", Bar(*place, ("leaderless_s",), notice.nobody)
-            yield f"{panel.title}: {notice}", Bar(*place, ("overlap_s",), notice.two)
+def list_cells(book: Results) -> Iterator[tuple[str, Bar | Scored]]:
+    """What the table says of algorithms."""
+    for section in list_sections(book):
+        election = section.setup.election
+        for name, ending in section.endings.items():
+            said = f"{section.setup.title}, {section.n} nodes: {name}"
+            is_best = any(column[name].is_best for column in section.columns.values())
+            yield said, Scored(name, election.name, section.n, ending.outcome.value, is_best)
+            for measure, columns in ((MESSAGES, ("messages",)), (LATENCY, ("elect_s", "agree_s"))):
+                value = section.columns[measure][name].value
+                yield said, Bar(name, election.fault, election.beats, section.n, columns, value, ending.trials)
 
 
 def list_changes(folder: Path, older: Path) -> Iterator[tuple[str, Comparison | Laid]]:
@@ -105,12 +90,11 @@ def list_changes(folder: Path, older: Path) -> Iterator[tuple[str, Comparison | 
         book = overlay_runs(results, past).textbook
         if book.before is None or book.trials.empty or book.before.finished.empty:
             return
-        older_cards = {card.n: card for card in list_scorecards(book.before.primary)}
-        for card in list_scorecards(book.primary):
-            before = compare_with_baseline(card, older_cards[card.n]) if card.n in older_cards else {}
-            for (name, column), cell in before.items():
-                election = card.crash if column == "failover" else card.election
-                yield f"{card.n} nodes: {name} {cell.text}", Laid(name, election.fault, card.n)
+        baseline = Baseline(book.before)
+        for section in list_sections(book.primary):
+            for name, measure in product(section.endings, section.scored):
+                if was := baseline.compare(section, measure, name):
+                    yield f"{section.n} nodes: {name} {was}", Laid(name, section.setup.election.fault, section.n)
 
 
 def examine(run: Run | Gate, examined: Counter[str] | None = None) -> Iterator[Finding]:

@@ -221,24 +221,11 @@ def test_each_history_of_a_run_shows_a_fault_that_others_hide(name: str, monkeyp
 def test_a_wrong_claim_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
     """Two faults are planted: moments with two leaders are overlooked, and a mean stands for a median."""
     two = Run((Group(fault=HANG, trials=30, two=11),))
-    monkeypatch.setattr("bench.report.narrative.split_brain.MIN_DISPLAYED_TIME_S", 1.0)
-    assert "they did" in [finding.reason for finding in examine(two)]
+    plant(monkeypatch, "bench.report.table.outcomes:classify_trials", 'anywhere"] > 0', 'anywhere"] > 1')
+    assert "it was tested" in [finding.reason for finding in examine(two)]
     monkeypatch.undo()
     monkeypatch.setattr(SeriesGroupBy, "median", SeriesGroupBy.mean)
     assert "the median is another one" in [finding.reason for finding in examine(Run((Group(),)))]
-
-
-@pytest.mark.costly
-def test_a_median_over_all_faults_is_held_against_them(monkeypatch: pytest.MonkeyPatch) -> None:
-    run = Run((Group(fault=HANG), Group(fault=HANG, n=8, time=30.0), Group(fault="partition:halves,for=1s", time=9.0)))
-    assert [*examine(run)] == []
-    plant(
-        monkeypatch,
-        "bench.report.narrative.findings:describe_detection",
-        'rows["latency_s"].median()',
-        'rows["latency_s"].max()',
-    )
-    assert [finding.reason for finding in examine(run)] == ["the medians are others at every size"]
 
 
 @pytest.mark.costly

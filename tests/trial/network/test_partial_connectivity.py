@@ -7,9 +7,8 @@ import pytest
 
 import bench
 from bench.errors import BadInputError
+from bench.report.all_cells import list_everything
 from bench.report.data.load import load_results
-from bench.report.narrative.headlines import answer_questions
-from bench.report.narrative.tables import list_everything
 from bench.report.terminal_summary import summary_table
 from bench.trial.fault_plan import cut_links
 from bench.trial.faults import parse_fault
@@ -81,7 +80,6 @@ def test_raft_livelocks_in_a_chain_although_it_ends_with_a_leader(tmp_path: Path
 def test_the_report_names_a_livelock(fault: str, is_named: bool, tmp_path: Path) -> None:
     run(tmp_path, fault)
     results = load_results(tmp_path / "run")
-    assert any(answer.sentence.startswith("Livelock: Raft") for answer in answer_questions(results)) == is_named
     assert ("in a livelock" in str(list_everything(results).rows)) == is_named
     assert ("Livelock: Raft" in str(summary_table(results).caption)) == is_named
 

@@ -9,6 +9,7 @@ import pandas as pd
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
+from bench.report.data.grouping import pick
 from bench.report.data.results import Results
 from bench.report.plots.drawing.layout import (
     ALGORITHM_GID_PREFIX,
@@ -25,6 +26,7 @@ from bench.report.plots.drawing.layout import (
     set_value_axis,
 )
 from bench.report.plots.drawing.style import DASHED, algorithm_style, line_weight
+from bench.report.table.measures import Measure
 from bench.trace.figure_style_and_save import GREY
 from bench.trial.format_names_and_units import format_value
 
@@ -42,6 +44,14 @@ def dodge_factors(results: Results, algorithms: Sequence[str] = ()) -> dict[str,
     step = min(0.04, 0.5 * min_log_gap(results.sizes) / count)
     middle = (count - 1) / 2
     return {name: math.exp((place - middle) * step) for place, name in enumerate(algorithms)}
+
+
+def group_algorithms(results: Results) -> dict[str, list[str]]:
+    """Return the algorithms of each panel by its topology; few share one, without a name."""
+    if len(results.algorithms) <= MAX_LINES:
+        return {"": results.algorithms}
+    kinds = results.trials.groupby("topology", sort=False)["algorithm"].unique()
+    return {str(kind): list(names) for kind, names in kinds.items()}
 
 
 def panel_size(lines: int) -> Size:
@@ -79,7 +89,7 @@ class CurvePanel(NamedTuple):
         name: str,
         cells: pd.DataFrame,
         text: str,
-        joined: bool = True,
+        line: str | None = None,
         write: Callable[[float], str] = format_value,
     ) -> None:
         """Draw markers with error bars against the index of `cells`.
@@ -87,25 +97,24 @@ class CurvePanel(NamedTuple):
         Parameters:
             cells: three columns: centre, low and high.
             text: the tooltip of a marker, with placeholders for the index and the values.
-            joined: whether a line joins the markers.
+            line: the style of the line that joins them, if it is not the algorithm's own.
             write: formats the values of a tooltip.
         """
-        colour, marker, line = algorithm_style(name)
+        colour, marker, own_line = algorithm_style(name)
         emphasis = line_weight(name)
         x = cells.index * self.nudges.get(name, 1.0) + self.shifts.get(name, 0.0)
         middle, low, high = (cells[column] for column in cells)
-        if not joined:
-            line = "none"
-        elif self._covers_a_curve(middle):
-            line = SEE_THROUGH
+        style = line or own_line
+        if style not in ("none", "dotted") and self._covers_a_curve(middle):
+            style = SEE_THROUGH
         drawn = self.axis.errorbar(
             x,
             middle,
             error_lengths(middle, low, high),
             color=colour,
-            linestyle=line,
-            linewidth=1.1 * emphasis,
-            elinewidth=1.1,
+            linestyle=style,
+            linewidth=1.4 * emphasis,
+            elinewidth=0.7,
             zorder=1 + emphasis,
             marker=marker,
             markersize=6,
@@ -132,19 +141,12 @@ class CurvePanel(NamedTuple):
                 return True
         return False
 
-    def mark_hollow(self, name: str, values: "pd.Series[float]") -> None:
-        """Make the markers of an algorithm at these points hollow."""
-        colour, marker, _ = algorithm_style(name)
-        x = values.index * self.nudges[name]
-        look: Any = {"markerfacecolor": "white", "markersize": 5.5, "zorder": 4}
-        self.axis.plot(x, values, marker, color=colour, gid=ALGORITHM_GID_PREFIX + name, **look)
-
     def draw_theory(self, name: str, lines: pd.DataFrame) -> None:
         """Draw the mean of the theorem as a solid line.
 
         The best and the worst case are dashed, if they differ from the mean.
         """
-        x = lines.index * self.nudges[name]
+        x = lines.index * self.nudges.get(name, 1.0)
         look: Any = {"color": algorithm_style(name).colour, "gid": ALGORITHM_GID_PREFIX + name}
         if len(lines) == 1:  # a line through one point would not be seen
             look |= {"marker": "_", "markersize": 18}
@@ -154,14 +156,15 @@ class CurvePanel(NamedTuple):
                 self.axis.plot(x, case, linewidth=0.7, linestyle=DASHED, alpha=0.6, **look)
         self.axis.plot(x, mean, linewidth=1.2, alpha=0.75, **look)
 
-    def draw_older_run(self, name: str, column: str, scale: float = 1) -> None:
+    def draw_older_run(self, name: str, measure: Measure) -> None:
         """Draw the medians of the baseline run, if any, as a broad pale line underneath."""
         if self.results.before is None:
             return
-        cells = self.results.before.cells.over_n(name, self.fault)
-        cells = cells[cells.index.isin(self.results.sizes)]
+        trials = pick(self.results.before.finished, algorithm=name, fault=self.fault)
+        medians = trials.groupby("n")[measure.column].median() * measure.scale
+        medians = medians[medians.index.isin(self.results.sizes)]
         colour = algorithm_style(name).colour
-        (line,) = self.axis.plot(cells.index, cells[column] * scale, color=colour, marker="o")
+        (line,) = self.axis.plot(medians.index, medians, color=colour, marker="o")
         line.set(
             gid=ALGORITHM_GID_PREFIX + name,
             alpha=0.3,
@@ -172,29 +175,21 @@ class CurvePanel(NamedTuple):
             zorder=1,
         )
 
-    def finish(self, column: str, ends: list[LineEnd]) -> None:
-        """Scale the axes for a column of the trials, and label the lines.
+    def set_axes(
+        self, label: str, values: "pd.Series[float]", ends: list[LineEnd], is_shared: bool = False
+    ) -> None:
+        """Scale the axes for the sizes and for `values`, which `label` names; label the lines.
 
-        All panels share one scale. An empty panel says that it is empty.
+        If the scale `is_shared`, the values include those of other panels.
         """
-        finished = self.results.finished
-        label = "messages"
-        values = finished[column]
-        if column == "latency_s":
-            label = "election latency (ms)"
-            values = values * 1e3
-        own = values[finished["fault"] == self.fault]
-        if not (own > 0).any():
-            values = own
-        if not own.notna().any():
-            words = "no trial to show"
-            self.axis.text(0.5, 0.5, words, transform=self.axis.transAxes, ha="center", color=GREY)
-        self.set_axes(label, values, ends)
-
-    def set_axes(self, label: str, values: "pd.Series[float]", ends: list[LineEnd]) -> None:
-        """Scale the axes for the sizes and for `values`, which `label` names; label the lines."""
         set_node_axis(self.axis, self.results.sizes)
         set_value_axis(self.axis, "y", values)
+        positive = values[values > 0]
+        if is_shared and self.axis.get_yscale() == "log":
+            self.axis.set_ylim(positive.min() / 1.25, positive.max() * 1.25)
+        if not ends:
+            middle: Any = {"transform": self.axis.transAxes, "ha": "center", "color": GREY}
+            self.axis.text(0.5, 0.5, "no trial to show", **middle)
         self.axis.set_ylabel(label)
         label_line_ends(self.axis, ends)
 
@@ -209,10 +204,7 @@ def make_growth_panels(
 
     With many algorithms, each topology has its own panel.
     """
-    groups = {"": results.algorithms}
-    if len(results.algorithms) > MAX_LINES:
-        kinds = results.trials.groupby("topology", sort=False)["algorithm"].unique()
-        groups = {str(kind): list(names) for kind, names in kinds.items()}
+    groups = group_algorithms(results)
     parts = [(fault, kind) for fault in results.ran for kind in groups]
     most = max(len(names) for names in groups.values())
     figure, axes = make_panel_figure(

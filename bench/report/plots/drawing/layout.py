@@ -7,6 +7,7 @@ import textwrap
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
+import matplotlib as mpl
 import numpy as np
 import pandas as pd
 from matplotlib.artist import Artist
@@ -24,7 +25,7 @@ from bench.trial.format_names_and_units import format_trial_counts
 
 ALGORITHM_GID_PREFIX = "of:"  # prefix of the SVG id of whatever belongs to an algorithm
 POINTS = 72  # per inch
-LABEL_SPACING = 11.5  # points
+LABEL_SPACING = 1.28  # font sizes
 X_LABEL_GAP = 0.28  # inches between a panel and its axis label, like the next
 Y_LABEL_GAP = 0.6
 Box = tuple[float, float, float, float]  # left, top, width and height in points
@@ -41,7 +42,6 @@ class Margins(NamedTuple):
 
 
 MARGINS = Margins(left=0.75, below=0.5, right=1.85, above=0.36)  # lines are labelled on the right
-LABEL_CHARACTER = 0.073  # inches
 PANEL: Size = (4.6, 3.2)  # narrow enough to be legible on a phone
 
 # -- figures -------------------------------------------------------------------------------------
@@ -75,12 +75,6 @@ def describe_conditions(
         engine += " (times of a network, not of a machine)"
     parts = [*words, delta or format_delta(results.finished), f"{trials} each", engine]
     return " · ".join(filter(None, parts))
-
-
-def fit_margins(labels: Iterable[str]) -> Margins:
-    """Return margins that leave as much of a panel as its lines' labels allow."""
-    needed = 0.45 + LABEL_CHARACTER * max(map(len, labels), default=0)
-    return MARGINS._replace(right=min(needed, MARGINS.right))
 
 
 def make_figure(
@@ -156,7 +150,7 @@ def make_panel_figure(  # noqa: PLR0913
 def _start_figure(head: Heading, width: float, body: float) -> tuple[ReportFigure, float]:
     """Return a figure with `body` inches below its heading, and the heading's height."""
     if not head.title:
-        raise ValueError("a figure needs a title: what it shows, in a sentence")
+        raise ValueError("a figure needs a title: what it shows")
     title = _wrap(head.title, int(width * 9.8))
     small = _wrap(head.subtitle, int(width * 14))
     under_title = 0.12 + 0.24 * len(title)
@@ -172,6 +166,7 @@ def _start_figure(head: Heading, width: float, body: float) -> tuple[ReportFigur
         1 - under_title / height,
         "\n".join(small),
         va="top",
+        size=9,
         color=GREY,
         linespacing=1.25,
     )
@@ -240,19 +235,19 @@ def label_in_order(axis: Axes, labels: Mapping[str, str]) -> None:
 def _label_spacing(axis: Axes) -> float:
     """Return the least distance between labels, as a fraction of the height of the axes."""
     inches = axis.get_window_extent().height / axis.figure.dpi
-    return LABEL_SPACING / (POINTS * inches)
+    return float(LABEL_SPACING * mpl.rcParams["font.size"] / (POINTS * inches))
 
 
 def _label_line_end(axis: Axes, end: LineEnd, y: float) -> None:
     """Label a line at height `y`, a fraction of the height of the axes."""
     look: Any = {"transform": axis.transAxes, "clip_on": False}
     if not end.algorithm:
-        axis.text(1.03, y, end.text, va="center", size=9, color=GREY, **look)
+        axis.text(1.03, y, end.text, va="center", color=GREY, **look)
         return
     colour, marker, _ = algorithm_style(end.algorithm)
     look["gid"] = ALGORITHM_GID_PREFIX + end.algorithm
-    axis.plot([1.05], [y], marker=marker, color=colour, markersize=5, **look)
-    axis.text(1.1, y, end.text, va="center", size=9, color="#000000", **look)
+    axis.plot([1.02], [y], marker=marker, color=colour, markersize=5, **look)
+    axis.text(1.06, y, end.text, va="center", color="#000000", **look)
 
 
 def _keep_apart(heights: Sequence[float], least: float) -> list[float]:
@@ -336,7 +331,7 @@ def set_node_axis(axis: Axes, nodes: Sequence[int]) -> None:
     for n in sorted(nodes, reverse=True):
         if not ticks or math.log(ticks[-1] / n) > 0.06 * span:
             ticks.append(n)
-    margin = max(0.09 * span, 0.35 * min_log_gap(nodes))
+    margin = 0.05 * span if len(nodes) > 1 else 0.5
     left = least * math.exp(-margin)
     right = most * math.exp(margin)
     axis.set(xscale="log", xlim=(left, right), xlabel="nodes n")

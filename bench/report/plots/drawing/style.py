@@ -1,7 +1,7 @@
 """Define the style of each algorithm, and the registry of the report's figures.
 
 A figure is a function `plot_x_by_y(results) -> Figure` under `@report_figure`, which holds its
-caption. It is drawn only if some trial finished. Its title states its finding, and every axis has a
+caption. It is drawn only if some trial finished. Its title says what it shows, and every axis has a
 unit. Figures are drawn without pyplot, and the same rows give the same bytes.
 
 An algorithm has the same colour, marker and line in every figure. The colours are from the palettes
@@ -22,6 +22,7 @@ from matplotlib.lines import Line2D
 
 from algorithms import ALGORITHMS
 from bench.report.data.results import Results
+from bench.report.table.outcomes import Outcome
 from bench.trace.figure_style_and_save import FIGURE_STYLE
 from bench.trial.loader.resolve import is_users_code
 
@@ -67,6 +68,13 @@ LINE_STYLES: tuple[Any, ...] = (
     (0, (5, 1.5, 1, 1.5)),
 )
 DASHED = (0, (4, 3))
+OUTCOME_COLOURS = {  # pale, behind dark text
+    Outcome.SPLIT_BRAIN: "#F9CFCB",
+    Outcome.NO_LEADER: "#D5D9E2",
+    Outcome.STALE_LEADER: "#FCEDBF",
+    Outcome.NOT_TESTED: "#F3F4F6",
+    Outcome.ONE_LEADER: "#DFF1E5",
+}
 PHASE_STYLES = {  # colour and hatch
     "detect": ("#BBBBBB", None),
     "elect": ("#444444", None),
@@ -166,6 +174,7 @@ class FigureSpec(NamedTuple):
     # A column; the figure is left out unless it is positive in some trial that would be shown
     needs: str
     rank: int  # its position on the page; figures with `ON_REQUEST` are not on the page
+    min_trials: int = 1  # of some cell, for the page to show it
 
     @property
     def stem(self) -> str:
@@ -184,6 +193,7 @@ def report_figure(
     caption: str,
     needs: str = "",
     rank: int = ON_REQUEST,
+    min_trials: int = 1,
 ) -> Callable[[Plot], Plot]:
     """Register a figure; the parameters are the attributes of `FigureSpec`.
 
@@ -200,7 +210,7 @@ def report_figure(
             finally:
                 _drawn.reset(token)
 
-        FIGURES.append(FigureSpec(draw, part, caption, needs, rank))
+        FIGURES.append(FigureSpec(draw, part, caption, needs, rank, min_trials))
         return draw
 
     return register

@@ -5,48 +5,36 @@ sentence also names those that are not clearly slower.
 """
 
 import math
-from collections.abc import Sequence
-from typing import Any, NamedTuple
 
-import numpy as np
 import pandas as pd
 
-from bench._support.shell_commands import format_invocation
-from bench.report.data.grouping import ElectionKind, pick
-from bench.report.data.ranking import (
-    eligible_cells,
-    has_too_few_trials,
-    omits_waiting,
-    tied_for_best,
-)
-from bench.report.data.results import Results
-from bench.report.narrative.checkable_statements import (
-    Advice,
+from bench._compat.retired.report_claims import (
     Best,
-    Claim,
     Measure,
     MedianCost,
     Missing,
-    NotFaster,
-    NotRecommended,
     SplitBrain,
     UnreliableFailover,
     WaitsForTimeout,
 )
-from bench.report.narrative.findings import most_reliable
-from bench.report.narrative.latency_by_deployment import (
+from bench._compat.retired.report_findings import most_reliable
+from bench._compat.retired.report_links import (
     LINK_DELAYS,
     find_first_election,
     list_first,
     rate_places,
     summarise_first,
 )
-from bench.report.narrative.livelock import describe_livelocks
-from bench.report.narrative.recipe_rating import format_stored, load_stored, rate_recipes
-from bench.report.narrative.split_brain import split_brain_claims
-from bench.trial.execution_record import StopReason, TrialVerdict
+from bench._compat.retired.report_overlaps import split_brain_claims
+from bench._compat.retired.report_ranking import eligible_cells, omits_waiting
+from bench._support.shell_commands import format_invocation
+from bench.report.data.grouping import ElectionKind, pick
+from bench.report.data.ranking import has_too_few_trials, tied_for_best
+from bench.report.data.results import Results
+from bench.report.systems.advice import AnsweredQuestion, answer_service, join_claims
+from bench.report.systems.claims import Claim
+from bench.report.table.warnings import describe_livelocks
 
-SERVICE_QUESTION = "Which election should my service use?"
 TEXTBOOK_QUESTION = (
     "Which textbook algorithm needs the least time and the fewest messages, "
     "on one machine, in a data centre, and between regions?"
@@ -54,23 +42,10 @@ TEXTBOOK_QUESTION = (
 LIVELOCK_QUESTION = "Does a leader stay in office?"
 HANG_QUESTION = "What happens when the leader is paused or isolated?"
 
-# Commands that measure what an answer lacks
-SERVICE_RUN = (
-    f"{format_invocation()} run -a etcd-lease,redis-lock -n 3 -f leader-crash,pause:leader"
-)
 HANG_RUN = (
     f"{format_invocation()} run --detector heartbeat -n 5 "
     "-f pause:leader,for=600ms,partition:leader-alone,for=800ms"
 )
-
-
-class AnsweredQuestion(NamedTuple):
-    """A question and its answer."""
-
-    question: str
-    sentence: str
-    command: str = ""  # measures what the answer lacks, if it lacks anything
-    claims: tuple[Claim, ...] = ()  # what the sentence says
 
 
 def answer_questions(results: Results) -> list[AnsweredQuestion]:
@@ -88,94 +63,6 @@ def answer_questions(results: Results) -> list[AnsweredQuestion]:
     return [*answers, _answer_hang(results)]
 
 
-def _answer(question: str, claims: Sequence[Claim], command: str = "") -> AnsweredQuestion:
-    """Build an answer that joins its claims in order."""
-    text = "; ".join(claim.words for claim in claims)
-    return AnsweredQuestion(question, text, command, tuple(claims))
-
-
-def explain_no_leader(results: Results) -> str:
-    """Explain why no trial elected a leader, or return an empty string if one did."""
-    trials = results.trials
-    nobody = "No trial of this run ended with one leader"
-    if trials["elected"].any():
-        return ""
-    if trials.empty:
-        return f"{nobody}: it was ended before the first one; go on with run --resume"
-    if trials["invalid"].all():
-        text = f"{nobody} in a way that counts. {results.left_out}"
-        if trials["stop"].isin([StopReason.ERROR, StopReason.KILLED]).any():
-            return text
-        return f"{text}; choose another target for the fault"
-    errors = (trials["stop"] == StopReason.ERROR).sum()
-    if errors:
-        first = next(filter(None, trials["error"]), "")
-        return f"{nobody}: {errors:,} ended in an error ({first})"
-    if (trials["stop"] == StopReason.HORIZON).all():
-        why = "all reached the horizon before quiescence"
-        return f"{nobody}: {why}; allow more time with --horizon, or take fewer nodes"
-    ends: dict[str, str] = {
-        TrialVerdict.NO_LEADER: "elected no leader",
-        TrialVerdict.SPLIT: "ended in disagreement",
-        TrialVerdict.UNKNOWN: "did not become quiescent",
-    }
-    verdicts = trials.loc[~trials["invalid"], "verdict"].value_counts()
-    counts = [f"{count:,} {ends[str(verdict)]}" for verdict, count in verdicts.items()]
-    return f"{nobody}: {' and '.join(counts)}"
-
-
-# -- real systems --------------------------------------------------------------------------------
-
-
-def answer_service(results: Results) -> AnsweredQuestion:
-    """Recommend the recipe with the shortest outage after a crash or a pause.
-
-    Only recipes without an objection qualify. Of those not clearly slower, the one with the fewest
-    requests wins. A run without recipes is answered from a stored one.
-    """
-    recipes = rate_recipes(results)
-    source = ""
-    if recipes.empty:
-        stored = load_stored()
-        if stored is None:
-            return _answer(SERVICE_QUESTION, [Missing("recipe")], SERVICE_RUN)
-        recipes = rate_recipes(stored)
-        source = f" (stored comparison {format_stored(stored)})"
-
-    refused: list[Claim] = []
-    for reason, rows in recipes[recipes["against"] != ""].groupby("against"):
-        refused.append(NotRecommended(tuple(map(str, rows.index)), str(reason)))
-    left = recipes[recipes["against"] == ""]
-    if left.empty:
-        said = "; ".join(claim.words for claim in refused)
-        text = f"None of those measured{source}: {said}"
-        return AnsweredQuestion(SERVICE_QUESTION, text, claims=tuple(refused))
-
-    near = left.loc[tied_for_best(left)]
-    chosen = str(near["requests"].fillna(np.inf).idxmin())
-    claims: list[Claim] = [_advise(chosen, source, near.loc[chosen].to_dict())]
-    if len(near) > 1:
-        claims.append(NotFaster(tuple(map(str, near.index.drop([chosen])))))
-    return _answer(SERVICE_QUESTION, [*claims, *refused])
-
-
-def _advise(name: str, source: str, recipe: dict[Any, Any]) -> Advice:
-    """Build the advice for a recipe from its row of `rate_recipes`."""
-    return Advice(
-        name=name,
-        source=source,
-        n=recipe["n"],
-        crash=recipe["crash"],
-        hang=recipe["hang"],
-        pause=recipe["pause"],
-        crashes=recipe["crashes"],
-        hangs=recipe["hangs"],
-        requests=recipe["requests"],
-        late=None if pd.isna(recipe["late"]) else int(recipe["late"]),
-        faults=recipe["faults"],
-    )
-
-
 # -- textbook algorithms -------------------------------------------------------------------------
 
 
@@ -190,7 +77,7 @@ def _answer_textbook(results: Results) -> AnsweredQuestion:
 
     first = summarise_first(results)
     if first.empty and not claims:
-        return _answer(TEXTBOOK_QUESTION, [Missing("first election")])
+        return join_claims(TEXTBOOK_QUESTION, [Missing("first election")])
     if not claims:
         nobody = most_reliable(results, first)
         text = f"{nobody.words} (first election, n = {nobody.n})"
@@ -268,10 +155,10 @@ def _answer_hang(results: Results) -> AnsweredQuestion:
     """Answer whether split brain occurs when the leader is paused or isolated."""
     claims = split_brain_claims(results)
     if isinstance(claims[0], Missing):
-        return _answer(HANG_QUESTION, claims, HANG_RUN)
+        return join_claims(HANG_QUESTION, claims, HANG_RUN)
     times = [claim.words for claim in claims if isinstance(claim, SplitBrain)]
     if not times:
-        return _answer(HANG_QUESTION, claims)
+        return join_claims(HANG_QUESTION, claims)
     remarks = [claim.words for claim in claims if not isinstance(claim, SplitBrain)]
     remarks = [remark[0].upper() + remark[1:] for remark in remarks]
     if any(isinstance(claim, SplitBrain) and not claim.hangs for claim in claims):

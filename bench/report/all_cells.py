@@ -1,13 +1,15 @@
-"""Tabulate every cell of a run, for the page and for a paper."""
+"""Tabulate every cell of a run, for the page."""
 
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 import pandas as pd
 
-from bench.report.data.aggregates import P99_TRIALS, SUMMARY_COLUMNS
-from bench.report.data.grouping import depends_on_delta, read_cells
+from bench.report.data.aggregates import SUMMARY_COLUMNS
+from bench.report.data.grouping import depends_on_delta, needs_quorum, read_cells
 from bench.report.data.results import Results
+from bench.report.table.outcomes import name_two_leaders
+from bench.report.table.sections import Section, list_sections
 from bench.trial.format_names_and_units import (
     FAILS,
     NOT_TESTED,
@@ -49,16 +51,10 @@ def list_everything(results: Results) -> Table:
     return _make_table("everything", lines)
 
 
-def list_algorithms(book: Results) -> Table:
-    """Tabulate every algorithm under every fault at every size."""
-    return _make_table("algorithms", [*_list_algorithms(book)])
-
-
 def _list_algorithms(book: Results) -> Iterator[TableLine]:
-    cells = read_cells(book.summary)
-    past = {}
-    if book.before:
-        past = read_cells(book.before.summary)
+    counts = read_cells(book.summary)
+    older = list_sections(book.before) if book.before else []
+    past = {(section.setup.title, section.n): section for section in older}
     trials = book.trials
     had_two = trials["violations"] > 0
     wrong = trials["broken"] | had_two | ~trials["elected"] | trials["livelock"].isin([True])
@@ -66,38 +62,33 @@ def _list_algorithms(book: Results) -> Iterator[TableLine]:
     odd = numbers.agg(list).to_dict()
     waited = trials.loc[depends_on_delta(trials), [*SUMMARY_COLUMNS, "delta_s"]]
     deltas = waited.groupby(SUMMARY_COLUMNS)["delta_s"].max().to_dict()
-    for key, cell in cells.items():
-        name, fault, n = key
-        before = past.get(key, {})
-        election = book.election(fault)
-        slowest = "latency_max"
-        if cell["finished"] >= P99_TRIALS:
-            slowest = "latency_p99"
-        outage = {
-            "Failover, ms": _format_optional(cell["failover_time"]),
-            "Failover interval": format_span(cell["failover_time_low"], cell["failover_time_high"]),
-            "Leaderless, ms": _format_optional(cell["leaderless"]),
-        }
-        if election.fault == "none":  # there was no leader to lose
-            outage = dict.fromkeys(outage, "")
-        yield {
-            "Algorithm": book.variant(name).label,
-            "Election": election.label,
-            "Nodes": f"{n:,}",
-            "Elected": f"{cell['elected']:,}/{cell['valid']:,}",
-            "Messages": _format_optional(cell["messages"], format_count),
-            "Before": _format_optional(before.get("messages"), format_count),
-            "Min–max": format_span(cell["messages_min"], cell["messages_max"], format_count),
-            "Latency, ms": _format_median(cell, "latency"),
-            "Before, ms": _format_optional(before.get("latency")),
-            "95% interval": format_span(cell["latency_low"], cell["latency_high"]),
-            "p99 or slowest, ms": _format_optional(cell[slowest]),
-            **outage,
-            "Split brain, ms": _format_optional(cell["overlap"] or None),
-            "δ, ms": _format_optional(deltas.get(key)),
-            "CPU-bound": "yes" if cell["cpu_bound"] else "",
-            "What went wrong": _format_failures(cell, odd.get(key, [])),
-        }
+    for section in list_sections(book):
+        before = past.get((section.setup.title, section.n))
+        for name, ending in section.endings.items():
+            key = (name, section.setup.name, section.n)
+            yield {
+                "Algorithm": book.variant(name).label,
+                "Election": section.setup.election.label,
+                "Nodes": f"{section.n:,}",
+                "Elected": f"{ending.elected:,}/{ending.trials:,}",
+                "Outcome": ending.text,
+                **_format_measures(section, before, name),
+                "Two leaders, ms": _format_optional(ending.overlap_s or None),
+                "δ, ms": _format_optional(deltas.get(key)),
+                "What went wrong": _format_failures(counts[key], odd.get(key, [])),
+            }
+
+
+def _format_measures(section: Section, before: Section | None, name: str) -> TableLine:
+    """Format each measure of an algorithm, with its interval and the value of an older run."""
+    line = {}
+    for measure, column in section.columns.items():
+        cell = column[name]
+        older = before.columns[measure].get(name) if before else None
+        line[measure.head] = _format_optional(cell.value, measure.format)
+        line[f"{measure.name}, interval"] = cell.interval
+        line[f"{measure.name}, before"] = _format_optional(older and older.value, measure.format)
+    return line
 
 
 def _list_systems(systems: Results) -> Iterator[TableLine]:
@@ -121,9 +112,10 @@ def _list_systems(systems: Results) -> Iterator[TableLine]:
             "Elected": f"{cell['elected']:,}/{cell['valid']:,}",
             "Failover, ms": _format_optional(cell["failover_time"]),
             "Leaderless, ms": _format_median(cell, "leaderless"),
-            "Before, ms": _format_optional(past.get(key, {}).get("leaderless")),
+            "Leaderless, before": _format_optional(past.get(key, {}).get("leaderless")),
             "Leaderless range": format_span(cell["least"], cell["most"]),
-            "Split brain, ms": _format_optional(cell["overlap"] or None),
+            "Outcome": name_two_leaders(needs_quorum(name)).value if cell["overlap"] > 0 else "",
+            "Two leaders, ms": _format_optional(cell["overlap"] or None),
             "Writes fail, ms": _format_optional(cell["outage"]),
             "Writes lost": _format_optional(cell["lost"] or None, format_count),
             "Stale operations accepted": accepted,

@@ -6,14 +6,17 @@ from typing import NamedTuple
 import pandas as pd
 
 from bench._support.escaping import escape_latex
+from bench.report.all_cells import EMPTY_CELL, TableLine
 from bench.report.data.aggregates import MIN_INTERVAL_TRIALS, MIN_ROUNDS
-from bench.report.data.grouping import read_cells
+from bench.report.data.grouping import needs_quorum, read_cells
 from bench.report.data.results import Results
 from bench.report.narrative.hosts_network import describe_network
-from bench.report.narrative.run_metadata import format_busy_machine, format_delta
-from bench.report.narrative.tables import EMPTY_CELL, Table, TableLine, list_algorithms
+from bench.report.table.findings import list_caveats
+from bench.report.table.measures import FAILOVER, LATENCY, MESSAGES, Measure
+from bench.report.table.sections import Section, list_sections
+from bench.report.table.sheets import Sheet, describe_conditions, list_sheets
+from bench.report.table.warnings import list_warnings
 from bench.trial.format_names_and_units import (
-    ENGINE_LABELS,
     FAILS,
     format_span,
     format_trial_counts,
@@ -22,19 +25,21 @@ from bench.trial.format_names_and_units import (
 
 DIRECTORY = r"\benchdir"  # the macro by which a document says where the files are
 PREAMBLE = rf"\providecommand{{{DIRECTORY}}}{{.}}"
+# Suffixes of the keys of a line
+INTERVAL = ", interval"
+BEST = ", best"
+STALE_NOTE = "Two leaders are split brain, unless the old one is stale: it has no quorum."
 ELECTED_NOTE = "Elected: trials that ended with one leader, of all valid ones."
 
 
 class Column(NamedTuple):
-    """A numeric column, by the headers that its cells have in the report's table."""
+    """A column, by the keys that its texts have in a line."""
 
     value: str
     interval: str | None = None  # printed in brackets after the value
 
 
-ELECTION_COLUMNS = (Column("Messages", "Min–max"), Column("Latency, ms", "95% interval"))
-FAILOVER_COLUMNS = (Column("Failover, ms", "Failover interval"), Column("Split brain, ms"))
-SYSTEM_COLUMNS = (Column("Leaderless, s", "Range"), Column("Split brain, s"))
+SYSTEM_COLUMNS = (Column("Leaderless, s", "Range"), Column("Two leaders, s"))
 
 
 class LatexTable(NamedTuple):
@@ -77,20 +82,22 @@ def _format_caption(text: str, label: str) -> str:
 def caption_figure(results: Results, fault: str, measure: str, is_log_log: bool = False) -> str:
     """Say what the figure of `messages` or `latency` by size shows, and what its error bars are."""
     part = results.select(results.trials["fault"] == fault)
-    finished = part.summary["finished"]
-    trials = format_trial_counts(finished[finished > 0])
+    sections = [section for section in list_sections(results) if section.setup.name == fault]
     what = "Messages per election"
     bars = "the minimum and the maximum"
     notes = []
     if measure == "latency":
         what = "Election latency"
         bars = _describe_interval(part)
-        notes = _list_time_notes(part)
-    where = f"{results.election(fault).label}, {_describe_engine(part)}"
+        notes = describe_network(part)
+    columns = [it.columns[LATENCY if measure == "latency" else MESSAGES] for it in sections]
+    if caveats := list_caveats(results, columns):
+        notes.append(f"Not comparable: {'; '.join(caveat[2:] for caveat in caveats)}.")
     return " ".join(
         [
-            f"{what} by number of nodes ({where}).",
-            f"Markers are medians of {trials}; error bars show {bars}.",
+            f"{what} by number of nodes ({sections[0].setup.title}).",
+            describe_conditions(results, sections),
+            f"Error bars show {bars}.",
             "Both axes are logarithmic." if is_log_log else "The horizontal axis is logarithmic.",
             "Series are shifted horizontally so that equal ones stay visible.",
             *notes,
@@ -98,17 +105,21 @@ def caption_figure(results: Results, fault: str, measure: str, is_log_log: bool 
     )
 
 
+def describe_run(results: Results) -> str:
+    """Return the warnings of a run, and the simulated trials that a paper's tables leave out."""
+    sentences = [warning.text for warning in list_warnings(results)]
+    if simulated := len(results.textbook.simulation.trials):
+        sentences.append(f"The run's {simulated:,} simulated trials are not shown.")
+    return " ".join(sentences)
+
+
 def caption_systems(fault: str, cells: pd.DataFrame) -> str:
     """Say what the figure of real systems under one fault shows."""
     return (
-        f"Leaderless time and split brain of real systems ({fault}, n = {cells['n'].iloc[0]}). "
+        f"Leaderless time and two leaders of real systems ({fault}, n = {cells['n'].iloc[0]}). "
         f"Bars are medians over those of {format_trial_counts(cells['valid'])} that ended with "
-        "one leader; the table of systems gives the ranges."
+        f"one leader; the table of systems gives the ranges. {STALE_NOTE}"
     )
-
-
-def _describe_engine(results: Results) -> str:
-    return " and ".join(ENGINE_LABELS[engine] for engine in results.trials["engine"].unique())
 
 
 def _describe_interval(results: Results) -> str:
@@ -125,52 +136,67 @@ def _describe_interval(results: Results) -> str:
     return text
 
 
-def _list_time_notes(results: Results) -> list[str]:
-    """List the sentences that must accompany the times of these trials."""
-    notes = []
-    if delta := format_delta(results.trials):
-        notes.append(f"Timeouts are multiples of {delta}.")
-    notes += describe_network(results)
-    if results.summary["cpu_bound"].any():
-        notes.append("All nodes shared one machine, and some latencies are CPU-bound.")
-    if busy := format_busy_machine(results):
-        notes.append(busy)
-    return notes
-
-
 # -- tables --------------------------------------------------------------------------------------
 
 
 def list_algorithm_tables(results: Results) -> list[LatexTable]:
-    """List for each size a table of the plain elections, and one of the other faults."""
-    plain = {*results.headline.faults, *results.plain.faults}
-    elections = results.select(results.trials["fault"].isin(plain))
-    tables = []
-    for n, part in _split_by_size(elections).items():
-        what = "Median messages [minimum–maximum] and election latency"
-        tables.append(_make_table(part, f"table-{n}-nodes", what, ELECTION_COLUMNS))
-    for n, part in _split_by_size(results.disturbed).items():
-        what = "Median split brain and failover time"
-        tables.append(_make_table(part, f"table-{n}-nodes-failover", what, FAILOVER_COLUMNS))
-    return tables
+    """List for each size a table of the elections' costs, and one of the failover times."""
+    elections = []
+    failovers = []
+    for sheet in list_sheets(results):
+        stem = f"table-{sheet.n}-nodes"
+        if plain := [it for it in sheet.sections if it.is_scored or it.setup.is_first]:
+            elections.append(_make_table(sheet, plain, stem, [MESSAGES, LATENCY]))
+        if faulty := [it for it in sheet.sections if not it.setup.is_first]:
+            failovers.append(_make_table(sheet, faulty, f"{stem}-failover", [FAILOVER]))
+    return [*elections, *failovers]
 
 
-def _split_by_size(results: Results) -> dict[int, Results]:
-    sizes = results.trials["n"]
-    return {n: results.select(sizes == n) for n in sorted(sizes.unique().tolist())}
+def _make_table(
+    sheet: Sheet, sections: Sequence[Section], stem: str, measures: Sequence[Measure]
+) -> LatexTable:
+    """Tabulate some measures of a sheet."""
+    results = sheet.results
+    columns = [Column(measure.head, measure.name + INTERVAL) for measure in measures]
+    has_outcomes = FAILOVER in measures or any(
+        it.setup.is_first and not it.is_uneventful for it in sections
+    )
+    if has_outcomes:
+        columns.append(Column("Outcome"))
+    lines = []
+    for section in sections:
+        lines += [_make_line(sheet, section, name, measures) for name in section.endings]
 
-
-def _make_table(results: Results, stem: str, what: str, columns: Sequence[Column]) -> LatexTable:
-    """Tabulate trials of one size; the time that `what` names last has the interval."""
-    where = f"n = {results.trials['n'].iloc[0]}, {_describe_engine(results)}"
-    caption = [f"{what} [{_describe_interval(results)}] at {where}.", ELECTED_NOTE]
-    caption += _list_time_notes(results)
-    lines = _read_lines(list_algorithms(results))
+    is_shown = results.trials["fault"].isin([section.setup.name for section in sections])
+    part = results.select(is_shown & (results.trials["n"] == sheet.n))
+    what = " and ".join(measure.name.lower() for measure in measures).capitalize()
+    caption = [f"{what} at n = {sheet.n}. Brackets hold 95% intervals."]
+    caption.append(f"That of a time is {_describe_interval(part)}.")
+    caption += [describe_conditions(results, sections), ELECTED_NOTE, "Bold marks the best."]
+    if caveats := list_caveats(results, [it.columns[one] for it in sections for one in measures]):
+        caption.append(f"Not ranked: {'. '.join(caveats)}.")
+    if has_outcomes:
+        outcomes = sheet.list_outcomes(sections).items()
+        caption += [f"{outcome.value.capitalize()}: {meaning}." for outcome, meaning in outcomes]
+    caption += describe_network(part)
     return LatexTable(stem, _format_tabular(lines, columns), " ".join(caption))
 
 
-def _read_lines(table: Table) -> list[TableLine]:
-    return [dict(zip(table.heads, row, strict=True)) for row in table.rows]
+def _make_line(sheet: Sheet, section: Section, name: str, measures: Sequence[Measure]) -> TableLine:
+    ending = section.endings[name]
+    line = {
+        "Algorithm": sheet.label(name),
+        "Election": section.setup.title,
+        "Elected": f"{ending.elected:,}/{ending.trials:,}",
+        "Outcome": ending.text,
+    }
+    for measure in measures:
+        cell = section.columns[measure][name]
+        line[measure.head] = cell.text
+        line[measure.name + INTERVAL] = cell.interval
+        if cell.is_best:
+            line[measure.head + BEST] = "yes"
+    return line
 
 
 def make_systems_table(chosen: Mapping[str, pd.DataFrame], labels: Mapping[str, str]) -> LatexTable:
@@ -184,11 +210,17 @@ def make_systems_table(chosen: Mapping[str, pd.DataFrame], labels: Mapping[str, 
                 "Elected": f"{cell['elected']:,}/{cell['valid']:,}",
                 "Leaderless, s": FAILS if cell["fails"] else format_value(cell["leaderless"]),
                 "Range": format_span(cell["least"], cell["most"], format_value),
-                "Split brain, s": format_value(cell["overlap"]),
+                "Two leaders, s": _format_overlap(name, cell["overlap"]),
             }
             lines.append(line)
-    caption = f"Median leaderless time [minimum–maximum] and split brain. {ELECTED_NOTE}"
+    caption = f"Median leaderless time [minimum–maximum] and time with two leaders. {STALE_NOTE}"
+    caption += f" {ELECTED_NOTE}"
     return LatexTable("table-systems", _format_tabular(lines, SYSTEM_COLUMNS), caption)
+
+
+def _format_overlap(name: str, seconds: float) -> str:
+    is_stale = seconds > 0 and needs_quorum(name)
+    return f"{format_value(seconds)} (stale)" if is_stale else format_value(seconds)
 
 
 def _format_tabular(lines: Iterable[TableLine], columns: Sequence[Column]) -> str:
@@ -228,7 +260,8 @@ def _format_tabular(lines: Iterable[TableLine], columns: Sequence[Column]) -> st
 def _format_line(line: TableLine, columns: Sequence[Column]) -> str:
     cells = [escape_latex(line["Algorithm"]), line["Elected"]]
     for column in columns:
-        cells.append(escape_latex(line.get(column.value, EMPTY_CELL)))
+        text = escape_latex(line.get(column.value, EMPTY_CELL))
+        cells.append(rf"\textbf{{{text}}}" if column.value + BEST in line else text)
         if column.interval:
             span = line.get(column.interval) or EMPTY_CELL
             cells.append("" if span == EMPTY_CELL else rf"{{\scriptsize[{escape_latex(span)}]}}")

@@ -2,19 +2,17 @@
 
 import pandas as pd
 
-from algorithms import ALGORITHMS
-from bench._support.plural import pluralize
-from bench._support.stats import fit_line
+from bench._compat.retired.report_claims import (
+    FaultRanking,
+    Measure,
+    MedianCost,
+    NoneReliable,
+)
+from bench._compat.retired.report_ranking import count_correct, eligible_cells, omits_waiting
 from bench.report.data.aggregates import P99_TRIALS, PHASES
 from bench.report.data.grouping import pick
-from bench.report.data.ranking import (
-    TOO_FEW,
-    count_correct,
-    eligible_cells,
-    has_too_few_trials,
-    omits_waiting,
-    tied_for_best,
-)
+from bench.report.data.link_delays import delay_slopes
+from bench.report.data.ranking import TOO_FEW, has_too_few_trials, tied_for_best
 from bench.report.data.results import (
     Results,
     count_crashes,
@@ -22,13 +20,6 @@ from bench.report.data.results import (
     outages_by_fault,
     trials_at_largest_n,
 )
-from bench.report.narrative.checkable_statements import (
-    FaultRanking,
-    Measure,
-    MedianCost,
-    NoneReliable,
-)
-from bench.trial.execution_record import TrialVerdict
 from bench.trial.format_names_and_units import (
     BASELINE_FAULTS,
     format_count,
@@ -228,49 +219,6 @@ def describe_cpu_time(results: Results, fault: str) -> str | None:
 # -- faults --------------------------------------------------------------------------------------
 
 
-def describe_violations(results: Results) -> str:
-    """Say whether a property was violated, or trials failed only outside their model."""
-    trials = results.trials
-    broken = trials[trials["broken"]]
-    if not broken.empty:
-        culprit = _format_culprit(results, broken)
-        error = f"violated a safety or liveness property, which is a bug {culprit}"
-        cells = _format_broken_cells(results, broken)
-        return f"{pluralize(len(broken), 'trial')} {error}: {cells}"
-    had_two_leaders = trials["violations"] > 0
-    is_wrong = (trials["verdict"] != TrialVerdict.ELECTED) | had_two_leaders
-    failed = (is_wrong & ~trials["invalid"]).sum()
-    if not failed:
-        return "No property was violated: no trial failed"
-    outside = "all outside their algorithms' fault model"
-    return f"No property was violated: {pluralize(failed, 'trial')} failed, {outside}"
-
-
-def _format_culprit(results: Results, broken: pd.DataFrame) -> str:
-    """Say whether the error is in the suite's algorithms or in the user's."""
-    variants = map(results.variant, broken["algorithm"].unique())
-    ours = [variant.algorithm in ALGORITHMS for variant in variants]
-    if all(ours):
-        return "in this suite"
-    if any(ours):
-        return "in each of them"
-    return "in the algorithm or in its model"
-
-
-def _format_broken_cells(results: Results, broken: pd.DataFrame) -> str:
-    """List three algorithms and faults of broken trials, and count the others."""
-    cells = broken[["algorithm", "fault"]].drop_duplicates()
-    places = []
-    for name, fault in cells.itertuples(index=False, name=None):
-        algorithm = results.variant(name).label
-        election = results.election(fault).label
-        places.append(f"{algorithm} under {election}")
-    text = ", ".join(places[:3])
-    if len(places) > 3:
-        text += f" and {len(places) - 3:,} more"
-    return text
-
-
 def describe_longest_leaderless(results: Results) -> str:
     """Give the longest median of the leaderless time, with its fault."""
     cells = outages_by_fault(results)
@@ -311,23 +259,6 @@ def describe_detection(results: Results) -> str:
 
 
 # -- slow links and short leases -----------------------------------------------------------------
-
-
-def delay_slopes(delayed: Results) -> dict[str, float]:
-    """Return each algorithm's latency growth per second of link delay.
-
-    That is the number of sequential hops. It is the slope of a least-squares fit to the medians.
-    Algorithms with fewer than three delays are left out.
-    """
-    cells = delayed.trials.groupby(["algorithm", "delay"], sort=False)["latency_s"]
-    medians = cells.median().reset_index()
-    slopes = {}
-    for name, rows in medians.groupby("algorithm", sort=False):
-        if len(rows) >= 3:
-            delays = rows["delay"].tolist()
-            latencies = rows["latency_s"].tolist()
-            slopes[str(name)] = fit_line(delays, latencies).slope
-    return slopes
 
 
 def describe_slopes(delayed: Results) -> str:

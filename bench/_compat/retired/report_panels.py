@@ -1,11 +1,12 @@
 """Build the panels that show leaderless time and split brain under each fault."""
 
+import math
 from typing import Any, NamedTuple
 
 import numpy as np
 import pandas as pd
 
-from bench.report.data.grouping import has_heartbeats, needs_quorum, partition_length, read_cells
+from bench.report.data.grouping import has_heartbeats, needs_quorum, read_cells
 from bench.report.data.results import Results, outages_by_fault, outcomes_by_fault
 from bench.trial.format_names_and_units import (
     FAILS,
@@ -17,6 +18,7 @@ from bench.trial.format_names_and_units import (
     format_time,
     split_duration,
 )
+from bench.trial.network.latency import seconds
 
 # Titles of the faults that are shown first, in this order
 LEADER_FAULT_TITLES = {
@@ -201,3 +203,9 @@ def _format_failures(cell: dict[Any, Any], late: int) -> str:
     if late:
         parts.append(f"{late:,} of {valid:,} trials: no successor before the partition healed")
     return "; ".join(parts)
+
+
+def partition_length(fault: str) -> float:
+    """Return the seconds after which a network partition heals; infinite for any other fault."""
+    kind, length = split_duration(fault)
+    return seconds(length) if length and kind.startswith(("partition:", "cut:")) else math.inf

@@ -4,11 +4,7 @@ from dataclasses import replace
 
 import pandas as pd
 
-from bench.report.data.figure_subsets import name_settings
-from bench.report.data.grouping import Variant, needs_quorum
-from bench.report.data.results import Results
-from bench.report.narrative.checkable_statements import (
-    Claim,
+from bench._compat.retired.report_claims import (
     FencingVerdict,
     MedianCost,
     Missing,
@@ -16,6 +12,10 @@ from bench.report.narrative.checkable_statements import (
     SplitBrain,
     StaleLeaders,
 )
+from bench.report.data.figure_subsets import name_settings
+from bench.report.data.grouping import Variant, needs_quorum
+from bench.report.data.results import Results
+from bench.report.systems.claims import Claim
 from bench.trial.format_names_and_units import MIN_DISPLAYED_TIME_S
 
 LEADER_PAUSED = "pause:leader"

@@ -1,0 +1,135 @@
+"""State the few findings of a size, each about one measure and with its condition."""
+
+from collections import defaultdict
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from bench.report.data.results import Results
+from bench.report.table.measures import MEASURES, Caveat, Measure
+from bench.report.table.outcomes import WORST_FIRST, Outcome
+from bench.report.table.sections import Column, Section, rank
+from bench.trial.format_names_and_units import format_range, join_names, split_duration
+
+MAX_FINDINGS = 4
+MAX_PER_MEASURE = 2
+MAX_NAMED = 3  # algorithms; of more, a finding gives the number
+
+
+class Finding(NamedTuple):
+    """A statement such as `Fewest messages`, `first election, all start`, `Ring`, `32 messages`."""
+
+    topic: str
+    condition: str
+    answer: str
+    detail: str
+
+    @property
+    def sentence(self) -> str:
+        return f"{self.topic} ({self.condition}): {self.answer}. {self.detail}."
+
+
+def list_findings(results: Results, sections: Sequence[Section]) -> list[Finding]:
+    """List the findings of the sections of one size: on measures, and on the worst outcome."""
+    findings = []
+    for measure in MEASURES:
+        shown = [it for it in sections if measure in it.scored and it.has_values(measure)]
+        findings += [_find_best(results, it, measure) for it in shown[:MAX_PER_MEASURE]]
+    worst = choose_worst(sections)
+    if worst is None:
+        return findings[:MAX_FINDINGS]
+    return [*findings[: MAX_FINDINGS - 1], _find_outcome(results, worst)]
+
+
+def choose_worst(sections: Sequence[Section]) -> Section | None:
+    """Return the section with the worst outcome, of several the isolation of the leader.
+
+    Return None if all trials had one leader.
+    """
+
+    def order(section: Section) -> tuple[int, bool]:
+        worst = min(map(WORST_FIRST.index, section.outcomes))
+        kind, _ = split_duration(section.setup.election.fault)
+        return worst, kind != "partition:leader-alone"
+
+    eventful = [section for section in sections if not section.is_uneventful]
+    return min(eventful, key=order, default=None)
+
+
+def name_some(results: Results, names: Sequence[str]) -> str:
+    """Join the labels of a few algorithms, or count many."""
+    if len(names) > MAX_NAMED:
+        return f"{len(names)} algorithms"
+    return results.join_names(names)
+
+
+def _find_best(results: Results, section: Section, measure: Measure) -> Finding:
+    """Name the first place of a column, or else give the range of its values."""
+    column = section.columns[measure]
+    rivals, best, obstacle = rank(column)
+    valued = [name for name, cell in column.items() if cell.has_value]
+    values = [column[name].value for name in best or rivals or valued]
+    span = f"{format_range(values, measure.format)} {measure.unit}"
+    excluded = _describe_excluded(results, column, rivals)
+    if not best:
+        who = name_some(results, rivals) if len(rivals) == 1 else obstacle
+        detail = "; ".join(filter(None, [who, excluded]))
+        return Finding(measure.name, section.setup.title, span, capitalize(detail))
+
+    others = [name for name in rivals if name not in best]
+    if not others:
+        answer = "No clear difference"
+    elif len(best) <= MAX_NAMED:
+        answer = results.join_names(best)
+    else:
+        answer = f"{len(best)} of {len(rivals)} tie"
+        span += f"; behind: {name_some(results, others)}"
+    detail = "; ".join(filter(None, [span, excluded]))
+    return Finding(measure.least, section.setup.title, answer, detail)
+
+
+def _describe_excluded(results: Results, column: Column, rivals: list[str]) -> str:
+    """Say which cells of a column are not ranked; the table says why."""
+    if any(cell.caveat is Caveat.CPU_BOUND for cell in column.values()):
+        return "CPU-bound, so not ranked"
+    excluded = [name for name in column if name not in rivals]
+    if not excluded:
+        return ""
+    if len(column) == 1:
+        return results.join_names(excluded)
+    return f"not ranked: {name_some(results, excluded)}"
+
+
+def _find_outcome(results: Results, section: Section) -> Finding:
+    """Say which algorithms had which outcome, the worst first."""
+    names = defaultdict[Outcome, list[str]](list)
+    for name, ending in section.endings.items():
+        names[ending.outcome].append(name)
+    worst, *others = sorted(names, key=WORST_FIRST.index)
+    answer = f"{capitalize(worst.value)}: {name_some(results, names[worst])}"
+    parts = [f"{outcome.value}: {name_some(results, names[outcome])}" for outcome in others]
+    affected = sum(section.endings[name].affected for name in names[worst])
+    trials = sum(section.endings[name].trials for name in names[worst])
+    if trials:
+        parts.insert(0, f"in {affected:,} of {trials:,} trials")
+    detail = "; ".join(parts) or "no trial is valid"
+    return Finding("Outcome", section.setup.title, answer, capitalize(detail))
+
+
+def list_caveats(results: Results, columns: Sequence[Column]) -> list[str]:
+    """Explain the marks in some columns, as in `† Raft: includes a timeout`."""
+    names = defaultdict[tuple[Caveat, str], dict[str, None]](dict)
+    for column in columns:
+        for name, cell in column.items():
+            if cell.caveat:
+                names[cell.caveat, cell.caveat.text.format(detector=cell.detector)][name] = None
+    notes = []
+    for caveat, text in sorted(names, key=lambda key: list(Caveat).index(key[0])):
+        labels = [results.variant(name).label for name in names[caveat, text]]
+        who = f"{join_names(labels)}: " if len(labels) <= MAX_NAMED else ""
+        notes.append(f"{caveat.mark} {who}{text}")
+    return notes
+
+
+def capitalize(text: str) -> str:
+    """Put the first letter in upper case, and leave the others as they are."""
+    return text[:1].upper() + text[1:]

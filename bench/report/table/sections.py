@@ -1,0 +1,159 @@
+"""Group the cells of one setup and size, and decide by one rule which of them are best."""
+
+import math
+from collections import Counter, defaultdict
+from collections.abc import Iterable
+from typing import NamedTuple
+
+import pandas as pd
+
+from bench.report.data.ranking import TOO_FEW, has_too_few_trials, tied_for_best
+from bench.report.data.results import Results
+from bench.report.table.cells import Cell, compute_cells
+from bench.report.table.measures import FAILOVER, LATENCY, MEASURES, MESSAGES, Caveat, Measure
+from bench.report.table.outcomes import Ending, Outcome
+from bench.report.table.setups import Setup, Stage, choose_plainest, list_setups
+
+Column = dict[str, Cell]  # one measure, by algorithm
+
+
+class Section(NamedTuple):
+    """All cells of one setup at one size."""
+
+    setup: Setup
+    n: int
+    columns: dict[Measure, Column]
+    is_scored: bool  # whether the scorecard shows it; otherwise it is a failure pattern
+
+    @property
+    def endings(self) -> dict[str, Ending]:
+        """Return how the trials of each algorithm ended."""
+        return {name: cell.ending for name, cell in self.columns[MESSAGES].items()}
+
+    @property
+    def outcomes(self) -> set[Outcome]:
+        return {ending.outcome for ending in self.endings.values()}
+
+    @property
+    def time(self) -> Measure:
+        """Return the time that counts: after a fault, that is the failover time."""
+        return LATENCY if self.setup.is_first else FAILOVER
+
+    @property
+    def scored(self) -> list[Measure]:
+        """Return the measures that the scorecard shows: messages, and others that have values."""
+        measures = [it for it in self.columns if self.is_scored and self.setup.stage in it.stages]
+        return [it for it in measures if it is MESSAGES or self.has_values(it)]
+
+    @property
+    def row_title(self) -> str:
+        """Return its title in a matrix of failover times."""
+        return f"{self.setup.title} (latency)" if self.setup.is_first else self.setup.title
+
+    @property
+    def is_uneventful(self) -> bool:
+        """Return whether all trials had one leader."""
+        return self.outcomes == {Outcome.ONE_LEADER}
+
+    def describe_messages(self, name: str) -> str:
+        """Return the messages of an algorithm for a matrix, which ranks nothing."""
+        cell = self.columns[MESSAGES][name]
+        if cell.caveat is Caveat.PERIODIC:
+            return "periodic"
+        return cell._replace(caveat=None).quantity
+
+    def has_values(self, measure: Measure) -> bool:
+        return any(cell.has_value for cell in self.columns[measure].values())
+
+
+class Ranking(NamedTuple):
+    """Which cells of a column were compared, and which of them share the first place."""
+
+    rivals: list[str]
+    best: list[str]  # empty if there is no ranking
+    obstacle: str = ""  # why several rivals have none
+
+
+def rank(column: Column) -> Ranking:
+    """Rank the cells of a column. This is the only rule that does.
+
+    A cell competes if it has a value and no caveat, and none of its trials failed. Those that no
+    rival clearly beats share the first place. CPU-bound times change their order from run to run,
+    so a single one leaves its whole column without a ranking.
+    """
+    if any(cell.caveat is Caveat.CPU_BOUND for cell in column.values()):
+        return Ranking([], [])
+    rivals = {
+        name: cell
+        for name, cell in column.items()
+        if cell.has_value and not cell.caveat and not cell.ending.outcome.is_failure
+    }
+    if len(rivals) < 2:
+        return Ranking(list(rivals), [])
+    rows = [(cell.value, cell.low, cell.high) for cell in rivals.values()]
+    intervals = pd.DataFrame(rows, list(rivals), ["time", "low", "high"])
+    if has_too_few_trials(intervals):
+        return Ranking(list(rivals), [], TOO_FEW)
+    best = tied_for_best(intervals)
+    return Ranking(list(rivals), [name for name in rivals if name in best])
+
+
+def list_sections(results: Results) -> list[Section]:
+    """List the sections of a run of algorithms, by setup and ascending size."""
+    if results.trials.empty:
+        return []
+    setups = list_setups(results)
+    scored = choose_plainest(setups, Stage.FIRST_ELECTION)
+    scored += choose_plainest(setups, Stage.LEADER_CRASH)
+    found = defaultdict[tuple[Setup, int], dict[Measure, Column]](lambda: defaultdict(dict))
+    for algorithm, setup, n, cell in compute_cells(results, setups):
+        found[setup, n][cell.measure][algorithm] = cell
+
+    order = order_algorithms(results)
+    sections = []
+    for setup, n in sorted(found, key=lambda key: (setups.index(key[0]), key[1])):
+        columns = {}
+        for measure in MEASURES:
+            cells = found[setup, n][measure]
+            column = _mark_other_detectors({name: cells[name] for name in order if name in cells})
+            if setup in scored and setup.stage in measure.stages:
+                column = _mark_best(column)
+            columns[measure] = column
+        sections.append(Section(setup, n, columns, setup in scored))
+    return sections
+
+
+def order_algorithms(results: Results) -> list[str]:
+    """Return the algorithms as they ran, with the variants of each together."""
+    owners = [results.variant(name).algorithm for name in results.algorithms]
+    return sorted(results.algorithms, key=lambda it: owners.index(results.variant(it).algorithm))
+
+
+def _mark_other_detectors(column: Column) -> Column:
+    """Give a caveat to the cells whose failure detector is not that of most."""
+    detectors = Counter(cell.detector for cell in column.values())
+    marked = dict(column)
+    for name, cell in column.items():
+        is_usual = 2 * detectors[cell.detector] > len(column)
+        matters = Caveat.DETECTION in cell.measure.caveats and cell.has_value
+        if matters and not is_usual and not cell.caveat:
+            marked[name] = cell._replace(caveat=Caveat.DETECTION)
+    return marked
+
+
+def _mark_best(column: Column) -> Column:
+    """Mark the cells in the first place, unless all rivals share it."""
+    ranking = rank(column)
+    if ranking.best == ranking.rivals:
+        return column
+    return {name: cell._replace(is_best=name in ranking.best) for name, cell in column.items()}
+
+
+def tabulate_sizes(sections: Iterable[Section], measure: Measure, name: str) -> pd.DataFrame:
+    """Return the value, low and high of an algorithm by size, for the sections of one setup."""
+    rows = {}
+    for section in sections:
+        cell = section.columns[measure].get(name)
+        if cell and not math.isnan(cell.value):
+            rows[section.n] = (cell.value, cell.low, cell.high)
+    return pd.DataFrame(list(rows.values()), list(rows), ["value", "low", "high"], dtype=float)

@@ -1,0 +1,117 @@
+"""Describe the elections of a run by the values of their conditions, whichever ran first."""
+
+import math
+from collections.abc import Iterable
+from enum import IntEnum, auto
+from typing import NamedTuple
+
+import pandas as pd
+
+from bench.report.data.grouping import ONE_INITIATOR, ElectionKind, trial_conditions
+from bench.report.data.results import Results
+from bench.trial.format_names_and_units import fault_title, link_delay
+
+# These change the links or the disks for a whole trial, and hit no leader
+LINK_FAULTS = ("none", "delay", "loss", "duplicate", "reorder", "slow", "write")
+
+
+class Stage(IntEnum):
+    """What a setup measures, in the order of the table."""
+
+    FIRST_ELECTION = auto()
+    LEADER_CRASH = auto()
+    OTHER_FAULT = auto()
+    IDLE = auto()  # the heartbeats after a first election
+
+
+class Setup(NamedTuple):
+    """A fault with its conditions. Under one setup, algorithms can be compared."""
+
+    name: str  # the value of column `fault`
+    election: ElectionKind
+    stage: Stage
+    title: str  # as in `first election, one node starts`
+    initiators: str  # `one`, `all`, or as on the command line
+    has_random_ids: bool
+
+    @property
+    def is_first(self) -> bool:
+        """Return whether it is an election without a former leader."""
+        return self.stage in (Stage.FIRST_ELECTION, Stage.IDLE)
+
+
+def list_setups(results: Results) -> list[Setup]:
+    """List the setups of a run by stage. Those of one fault are sorted by their conditions."""
+    trials = results.trials
+    conditions = trial_conditions(trials, results.metadata).assign(starts=trials["starts"])
+    elections = [results.election(name) for name in results.faults]
+    setups = []
+    for name, own in conditions.groupby(trials["fault"], sort=False):
+        election = results.election(str(name))
+        has_twin = any(
+            it.fault == election.fault and it.beats != election.beats for it in elections
+        )
+        setups.append(_make_setup(str(name), election, own, names_detector=has_twin))
+    faults = [election.fault for election in elections]
+
+    def order(setup: Setup) -> tuple[Stage, int, bool, str]:
+        return (
+            setup.stage,
+            faults.index(setup.election.fault),
+            setup.initiators != "one",
+            setup.name,
+        )
+
+    return sorted(setups, key=order)
+
+
+def choose_plainest(setups: Iterable[Setup], stage: Stage) -> list[Setup]:
+    """Return the setups of a stage whose links are disturbed least."""
+
+    def severity(fault: str) -> tuple[int, float, str]:
+        delays = [link_delay(part) for part in fault.split("+") if part != "leader-crash"]
+        total = sum(delays)
+        return len(delays), math.inf if math.isnan(total) else total, fault
+
+    candidates = [setup for setup in setups if setup.stage is stage]
+    mildest = min((setup.election.fault for setup in candidates), key=severity, default=None)
+    return [setup for setup in candidates if setup.election.fault == mildest]
+
+
+def _make_setup(
+    name: str, election: ElectionKind, conditions: pd.DataFrame, names_detector: bool
+) -> Setup:
+    stage = _classify_stage(election.fault)
+    initiators = conditions["initiators"].iloc[0]
+    # The best and the worst ids bring their own initiators
+    is_plain = election.fault == "none" and not election.beats
+    if initiators == "all" and is_plain and (conditions["starts"] == "some").any():
+        initiators = "some"
+
+    words = [fault_title(election.fault)]
+    if stage is Stage.FIRST_ELECTION or not election.beats:
+        words.append(_describe_initiators(initiators, stage))
+    stated = (ONE_INITIATOR, f"initiators {initiators}")
+    words += [condition for condition in election.conditions if condition not in stated]
+    if names_detector:
+        words.append("heartbeats" if election.beats else "perfect detector")
+    has_random_ids = bool((conditions["ids"] == "random").all())
+    return Setup(name, election, stage, ", ".join(words), initiators, has_random_ids)
+
+
+def _classify_stage(fault: str) -> Stage:
+    if fault.startswith("none:for="):
+        return Stage.IDLE
+    node_faults = [it for it in fault.split("+") if it.partition(":")[0] not in LINK_FAULTS]
+    if not node_faults:
+        return Stage.FIRST_ELECTION
+    return Stage.LEADER_CRASH if node_faults == ["leader-crash"] else Stage.OTHER_FAULT
+
+
+def _describe_initiators(initiators: str, stage: Stage) -> str:
+    verb = "start" if stage in (Stage.FIRST_ELECTION, Stage.IDLE) else "notice"
+    if initiators == "one":
+        return f"one node {verb}s"
+    if initiators in ("all", "some"):
+        return f"{initiators} {verb}"
+    return f"initiators {initiators}"

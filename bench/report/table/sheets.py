@@ -1,0 +1,178 @@
+"""Assemble the table of a run: for each size a scorecard, a matrix of failures, and findings."""
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+import pandas as pd
+
+from algorithms import ALGORITHMS
+from bench._support.plural import pluralize
+from bench.report.data.grouping import trial_conditions
+from bench.report.data.results import Results
+from bench.report.narrative.run_metadata import format_delta
+from bench.report.table.findings import Finding, list_caveats, list_findings
+from bench.report.table.growth import describe_growth
+from bench.report.table.measures import MESSAGES
+from bench.report.table.outcomes import MEANINGS, Outcome
+from bench.report.table.sections import Section, list_sections, order_algorithms, tabulate_sizes
+from bench.report.table.setups import Setup, Stage
+from bench.trial.format_names_and_units import (
+    ENGINE_LABELS,
+    format_trial_counts,
+    join_names,
+)
+from bench.trial.loader.labels import list_needs
+from bench.trial.network.topology import GRAPHS
+
+MAX_LISTED = 3  # setups that a sheet names as left out
+
+
+class Sheet(NamedTuple):
+    """What a report says about one size."""
+
+    results: Results
+    n: int
+    sections: list[Section]
+    growth: dict[tuple[Setup, str], str]  # of the messages, by setup and algorithm
+    findings: list[Finding]
+    conditions: str  # that all sections share; each title has the others
+    left_out: list[str]  # what the run has besides
+
+    @property
+    def scorecard(self) -> list[Section]:
+        return [section for section in self.sections if section.is_scored]
+
+    @property
+    def patterns(self) -> list[Section]:
+        """Return the failure patterns that the scorecard does not show."""
+        return [section for section in self.sections if not section.is_scored]
+
+    def list_algorithms(self, sections: Sequence[Section]) -> list[str]:
+        """List the algorithms that ran in some sections."""
+        ran = {name for section in sections for name in section.endings}
+        return [name for name in order_algorithms(self.results) if name in ran]
+
+    def label(self, name: str) -> str:
+        return self.results.variant(name).label
+
+    def list_needs(self, name: str) -> list[str]:
+        """List what an algorithm assumes, as far as the run recorded it."""
+        algorithm = self.results.variant(name).algorithm
+        if algorithm in ALGORITHMS:
+            return list_needs(ALGORITHMS[algorithm].model)
+        return self.results.metadata.needs.get(algorithm, [])
+
+    def list_growth(self, section: Section) -> dict[str, str]:
+        """Return how the messages of a section grow with n, by algorithm, where that is known."""
+        names = [name for name, cell in section.columns[MESSAGES].items() if not cell.caveat]
+        orders = {name: self.growth.get((section.setup, name), "") for name in names}
+        return {name: order for name, order in orders.items() if order}
+
+    def list_caveats(self, sections: Sequence[Section]) -> list[str]:
+        """Explain the marks in the cells that some sections show."""
+        columns = []
+        for section in sections:
+            columns += [section.columns[it] for it in section.scored or [section.time]]
+        return list_caveats(self.results, columns)
+
+    def list_outcomes(self, sections: Sequence[Section]) -> dict[Outcome, str]:
+        """Return the outcomes that occur in some sections, with their meanings."""
+        seen = {outcome for section in sections for outcome in section.outcomes}
+        return {outcome: meaning for outcome, meaning in MEANINGS.items() if outcome in seen}
+
+
+def list_sheets(results: Results) -> list[Sheet]:
+    """Return a sheet for each size of some algorithms' trials, ascending."""
+    sections = list_sections(results)
+    # An idle cluster has a plot of its own
+    shown = [it for it in sections if it.setup.stage is not Stage.IDLE] or sections
+    growth = _list_growth(results, shown)
+    sheets = []
+    for n in sorted({section.n for section in shown}):
+        own = [section for section in shown if section.n == n]
+        sheet = Sheet(
+            results=results,
+            n=n,
+            sections=own,
+            growth=growth,
+            findings=list_findings(results, own),
+            conditions=describe_conditions(results, own),
+            left_out=list(_list_left_out(sections, own)),
+        )
+        sheets.append(sheet)
+    return sheets
+
+
+def default_sheet(sheets: Sequence[Sheet]) -> Sheet:
+    """Return the sheet with the most cells; of several, the one with the most nodes."""
+    return max(sheets, key=lambda it: (sum(len(part.endings) for part in it.sections), it.n))
+
+
+def _list_growth(results: Results, sections: Sequence[Section]) -> dict[tuple[Setup, str], str]:
+    """Describe the growth of the messages where theorems count them: without heartbeats."""
+    growth = {}
+    for setup in {it.setup for it in sections if it.is_scored}:
+        if setup.election.beats and not setup.is_first:
+            continue
+        own = [section for section in sections if section.setup == setup]
+        for name in results.algorithms:
+            medians = tabulate_sizes(own, MESSAGES, name)["value"]
+            growth[setup, name] = describe_growth(results.variant(name).algorithm, setup, medians)
+    return growth
+
+
+def _list_left_out(sections: Sequence[Section], shown: Sequence[Section]) -> Iterator[str]:
+    """Yield the sizes, the setups and the failures of a run that some of its sections lack."""
+    sizes = sorted({it.n for it in sections} - {it.n for it in shown})
+    if sizes:
+        yield f"{join_names(f'{n:,}' for n in sizes)} nodes"
+    setups = {section.setup for section in shown}
+    titles = [*dict.fromkeys(it.setup.title for it in sections if it.setup not in setups)]
+    if len(titles) > MAX_LISTED:
+        yield pluralize(len(titles), "other setup")
+    else:
+        yield from titles
+    for outcome in (Outcome.SPLIT_BRAIN, Outcome.NO_LEADER):
+        affected = [it for it in sections if outcome in it.outcomes]
+        if affected and not any(outcome in it.outcomes for it in shown):
+            yield f"{outcome.value} among {affected[0].n:,} nodes ({affected[0].setup.title})"
+
+
+def describe_conditions(results: Results, sections: Sequence[Section]) -> str:
+    """Say where the trials of some sections ran, with which ids, links and failure detector."""
+    trials = results.trials
+    is_shown = trials["fault"].isin([it.setup.name for it in sections])
+    trials = trials[is_shown & trials["n"].isin([it.n for it in sections])]
+    conditions = trial_conditions(trials, results.metadata)
+    cells = [cell for section in sections for cell in section.columns[MESSAGES].values()]
+    counts = [cell.trials for cell in cells if cell.trials] or [0]
+    engines = join_names(ENGINE_LABELS[engine] for engine in sorted(set(trials["engine"])))
+    parts = [f"Medians of {format_trial_counts(counts)} {engines}"]
+    parts += _describe_shared(conditions, is_simulated=results.simulated)
+    if delta := format_delta(trials):
+        parts.append(f"timeouts are multiples of {delta}")
+    faulty = [section for section in sections if not section.setup.is_first]
+    detectors = {cell.detector for it in faulty for cell in it.columns[MESSAGES].values()}
+    if detectors:
+        parts.append(f"faults are detected by {', or '.join(sorted(detectors))}")
+    return f"{'; '.join(parts)}."
+
+
+def _describe_shared(conditions: pd.DataFrame, is_simulated: bool) -> Iterator[str]:
+    """Yield the conditions that have the same value in all trials."""
+    shared = {name: it.iloc[0] for name, it in conditions.items() if it.nunique() == 1}
+    if "ids" in shared:
+        yield "random ids" if shared["ids"] == "random" else f"ids {shared['ids']}"
+    if shared.get("latency"):
+        yield f"link delay {shared['latency']}"
+    elif is_simulated and "latency" in shared:
+        yield "link delay up to δ"
+    if shared.get("dead"):
+        yield f"dead from the start: {shared['dead']}"
+    if shared.get("cores"):
+        yield f"cores {shared['cores']}"
+    elif is_simulated and "cores" in shared:
+        yield "no CPU time"
+    graphs = conditions.loc[conditions["topology"].isin(GRAPHS), "topology"].unique()
+    if len(graphs) == 1:
+        yield f"graph {graphs[0]}"

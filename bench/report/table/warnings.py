@@ -1,0 +1,150 @@
+"""List what went wrong anywhere in a run. Every output shows these, whatever size it shows."""
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+import pandas as pd
+
+from algorithms import ALGORITHMS
+from bench._support.plural import pluralize
+from bench.report.data.results import Results
+from bench.report.narrative.run_metadata import format_busy_machine, format_unfinished
+from bench.trial.execution_record import StopReason, TrialVerdict
+from bench.trial.format_names_and_units import fault_title
+
+MAX_NAMED_CELLS = 3
+
+
+class RunWarning(NamedTuple):
+    """A sentence about the whole run."""
+
+    text: str
+    is_error: bool = False  # whether it shows a bug, rather than a result or a limit
+
+
+def list_warnings(results: Results) -> Iterator[RunWarning]:
+    """Yield the warnings of a run, the gravest first."""
+    book = results.textbook
+    if book.trials["broken"].any():
+        yield RunWarning(f"{describe_violations(book)}.", is_error=True)
+    errors = [error for error in book.trials["error"].unique() if error]
+    for error in errors[:MAX_NAMED_CELLS]:
+        yield RunWarning(f"A node raised an exception: {error}")
+    failures = explain_no_leader(results) or describe_failures(results)
+    for text in (failures, describe_livelocks(book), results.left_out):
+        if text:
+            yield RunWarning(f"{text}.")
+    for text in (format_unfinished(results), format_busy_machine(results)):
+        if text:
+            yield RunWarning(text)
+
+
+def describe_failures(results: Results) -> str | None:
+    """Count the trials that did not end with one leader, and name their faults."""
+    valid = results.trials[~results.trials["invalid"]]
+    failed = valid[~valid["elected"]]
+    if failed.empty:
+        return None
+    faults = _list_some([fault_title(fault) for fault in failed["fault_spec"].unique()])
+    text = f"{len(failed):,} of {len(valid):,} trials did not end with one leader ({faults})"
+    if failed["broken"].any():
+        return text
+    return f"{text}; their algorithms do not promise one there"
+
+
+def _list_some(texts: list[str]) -> str:
+    """Join the first few texts, and count the others."""
+    named = texts[:MAX_NAMED_CELLS]
+    if len(texts) > MAX_NAMED_CELLS:
+        named.append(f"and {len(texts) - MAX_NAMED_CELLS:,} more")
+    return "; ".join(named)
+
+
+def explain_no_leader(results: Results) -> str:
+    """Explain why no trial elected a leader, or return an empty string if one did."""
+    trials = results.trials
+    nobody = "No trial of this run ended with one leader"
+    if trials["elected"].any():
+        return ""
+    if trials.empty:
+        return f"{nobody}: it was ended before the first one; go on with run --resume"
+    if trials["invalid"].all():
+        text = f"{nobody} in a way that counts"
+        if trials["stop"].isin([StopReason.ERROR, StopReason.KILLED]).any():
+            return text
+        return f"{text}; choose another target for the fault"
+    errors = (trials["stop"] == StopReason.ERROR).sum()
+    if errors:
+        first = next(filter(None, trials["error"]), "")
+        return f"{nobody}: {errors:,} ended in an error ({first})"
+    if (trials["stop"] == StopReason.HORIZON).all():
+        why = "all reached the horizon before quiescence"
+        return f"{nobody}: {why}; allow more time with --horizon, or take fewer nodes"
+    ends: dict[str, str] = {
+        TrialVerdict.NO_LEADER: "elected no leader",
+        TrialVerdict.SPLIT: "ended in disagreement",
+        TrialVerdict.UNKNOWN: "did not become quiescent",
+    }
+    verdicts = trials.loc[~trials["invalid"], "verdict"].value_counts()
+    counts = [f"{count:,} {ends[str(verdict)]}" for verdict, count in verdicts.items()]
+    return f"{nobody}: {' and '.join(counts)}"
+
+
+def describe_violations(results: Results) -> str:
+    """Say whether a property was violated, or trials failed only outside their model."""
+    trials = results.trials
+    broken = trials[trials["broken"]]
+    if not broken.empty:
+        culprit = _format_culprit(results, broken)
+        error = f"violated a safety or liveness property, which is a bug {culprit}"
+        cells = _format_broken_cells(results, broken)
+        return f"{pluralize(len(broken), 'trial')} {error}: {cells}"
+    had_two_leaders = trials["violations"] > 0
+    is_wrong = (trials["verdict"] != TrialVerdict.ELECTED) | had_two_leaders
+    failed = (is_wrong & ~trials["invalid"]).sum()
+    if not failed:
+        return "No property was violated: no trial failed"
+    outside = "all outside their algorithms' fault model"
+    return f"No property was violated: {pluralize(failed, 'trial')} failed, {outside}"
+
+
+def _format_culprit(results: Results, broken: pd.DataFrame) -> str:
+    """Say whether the error is in the suite's algorithms or in the user's."""
+    variants = map(results.variant, broken["algorithm"].unique())
+    ours = [variant.algorithm in ALGORITHMS for variant in variants]
+    if all(ours):
+        return "in this suite"
+    if any(ours):
+        return "in each of them"
+    return "in the algorithm or in its model"
+
+
+def _format_broken_cells(results: Results, broken: pd.DataFrame) -> str:
+    """List three algorithms and faults of broken trials, and count the others."""
+    cells = broken[["algorithm", "fault"]].drop_duplicates()
+    places = []
+    for name, fault in cells.itertuples(index=False, name=None):
+        algorithm = results.variant(name).label
+        election = results.election(fault).label
+        places.append(f"{algorithm} under {election}")
+    return _list_some(places)
+
+
+def describe_livelocks(results: Results) -> str | None:
+    """Describe the cells with a livelock, lowest availability first, or return None."""
+    columns = ["algorithm", "fault", "n", "livelock", "availability", "leader_changes"]
+    trials = results.trials.loc[~results.trials["invalid"], columns]
+    found = []
+    keys = ["algorithm", "fault", "n"]
+    sizes = trials.groupby(keys).size().to_dict()
+    livelocked = trials[trials["livelock"].isin([True])]
+    for (name, fault, n), stuck in livelocked.groupby(keys, sort=False):
+        availability = stuck["availability"].median()
+        who = f"{results.variant(str(name)).label} under {results.election(str(fault)).label}"
+        count = f"n = {n}, {len(stuck):,} of {sizes[name, fault, n]:,} trials"
+        changes = f"{stuck['leader_changes'].median():,.0f} leader changes"
+        cost = f"a median of {changes} and {availability:.0%} availability"
+        found.append((availability, f"{who} ({count}), with {cost}"))
+    if not found:
+        return None
+    return f"Livelock: {_list_some([text for _, text in sorted(found)])}"

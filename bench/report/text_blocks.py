@@ -1,0 +1,178 @@
+"""Lay out the table of a run as paragraphs and grids of plain text.
+
+The terminal, Markdown and the notebook format these blocks, and add nothing to them.
+"""
+
+from collections.abc import Iterator, Sequence
+from enum import Enum, auto
+from typing import NamedTuple
+
+from bench._support.plural import pluralize
+from bench.report.data.results import Results
+from bench.report.narrative.hosts_network import describe_network
+from bench.report.systems.advice import answer_service
+from bench.report.table.cells import Cell
+from bench.report.table.measures import MESSAGES, Measure
+from bench.report.table.outcomes import Ending, Outcome
+from bench.report.table.sections import Section
+from bench.report.table.sheets import Sheet, default_sheet, list_sheets
+from bench.report.table.warnings import list_warnings
+
+# For a narrow terminal
+SHORT_OUTCOMES = {Outcome.SPLIT_BRAIN: "split", Outcome.STALE_LEADER: "stale"}
+
+
+class Tone(Enum):
+    """The emphasis of a text."""
+
+    PLAIN = auto()
+    BEST = auto()
+    CAUTION = auto()
+    FAILURE = auto()
+    NOTE = auto()
+
+
+class Entry(NamedTuple):
+    """A cell of a grid, or a paragraph."""
+
+    text: str = ""
+    tone: Tone = Tone.PLAIN
+    second: str = ""  # a second line
+
+
+class GridColumn(NamedTuple):
+    """A column of a grid."""
+
+    group: str  # the heading above it and its neighbours
+    head: str
+    entries: list[Entry]
+
+    @property
+    def title(self) -> str:
+        """Return both headings in one."""
+        return f"{self.head} ({self.group})" if self.group else self.head
+
+
+class Grid(NamedTuple):
+    """A table of texts."""
+
+    title: str
+    labels: list[str]  # of the rows
+    columns: list[GridColumn]
+
+
+Block = Entry | Grid
+
+
+def list_blocks(results: Results, is_brief: bool = False) -> list[Block]:
+    """List the grids of a run's default size with their notes, and then its conclusions.
+
+    A brief summary has no growth, only the intervals of failover times, and shorter words.
+    """
+    book = results.textbook.primary
+    blocks = list[Block]()
+    if sheets := list_sheets(book):
+        sheet = default_sheet(sheets)
+        if sheet.scorecard:
+            blocks.append(make_scorecard(sheet, is_brief))
+        if sheet.patterns:
+            blocks.append(make_matrix(sheet, is_brief))
+        blocks += [Entry(note, Tone.NOTE) for note in _list_notes(results, sheet)]
+        blocks += [Entry(finding.sentence) for finding in sheet.findings]
+    if not results.systems.trials.empty:
+        blocks.append(Entry(f"For a service: {answer_service(results).sentence}."))
+    return blocks + [Entry(warning.text, Tone.FAILURE) for warning in list_warnings(results)]
+
+
+def make_scorecard(sheet: Sheet, is_brief: bool) -> Grid:
+    """Return the first elections and leader crashes, with a row for each algorithm."""
+    names = sheet.list_algorithms(sheet.scorecard)
+    columns = []
+    for section in sheet.scorecard:
+        for head, entries in _list_columns(sheet, section, is_brief):
+            filled = [entries.get(name, Entry()) for name in names]
+            columns.append(GridColumn(section.setup.title, head, filled))
+    return Grid(pluralize(sheet.n, "node"), [*map(sheet.label, names)], columns)
+
+
+def _list_columns(
+    sheet: Sheet, section: Section, is_brief: bool
+) -> Iterator[tuple[str, dict[str, Entry]]]:
+    """Yield the heading and the entries of each column of a section."""
+    for measure in section.scored:
+        has_interval = _shows_interval(section, measure, is_brief)
+        column = section.columns[measure]
+        yield measure.head, {name: _format_cell(it, has_interval) for name, it in column.items()}
+        growth = sheet.list_growth(section)
+        if measure is MESSAGES and growth and not is_brief:
+            yield "Growth", {name: Entry(order) for name, order in growth.items()}
+    if not section.is_uneventful:
+        endings = section.endings.items()
+        yield "Outcome", {name: Entry(ending.text, _tone(ending)) for name, ending in endings}
+
+
+def _shows_interval(section: Section, measure: Measure, is_brief: bool) -> bool:
+    return measure.is_time and not (is_brief and section.setup.is_first)
+
+
+def _format_cell(cell: Cell, has_interval: bool) -> Entry:
+    text = f"{cell.text} ({cell.interval})" if has_interval and cell.interval else cell.text
+    return Entry(text, Tone.BEST if cell.is_best else Tone.PLAIN)
+
+
+def make_matrix(sheet: Sheet, is_brief: bool) -> Grid:
+    """Return the failure patterns, with a column for each algorithm."""
+    columns = []
+    for name in sheet.list_algorithms(sheet.patterns):
+        entries = [_format_pattern(section, name, is_brief) for section in sheet.patterns]
+        columns.append(GridColumn("", sheet.label(name), entries))
+    labels = [section.row_title for section in sheet.patterns]
+    return Grid(f"Failover, {pluralize(sheet.n, 'node')}", labels, columns)
+
+
+def _format_pattern(section: Section, name: str, is_brief: bool) -> Entry:
+    """Format the time, and below it the outcome; if that is one leader, the messages instead."""
+    if name not in section.endings:
+        return Entry()
+    ending = section.endings[name]
+    time = section.columns[section.time][name].quantity or "—"
+    second = " for ".join(filter(None, [ending.text, ending.duration]))
+    if ending.outcome is Outcome.ONE_LEADER:
+        second = section.describe_messages(name)
+        if is_brief:
+            second = second.replace("messages", "msgs")
+    elif is_brief:
+        word = ending.outcome.value
+        second = ending.text.replace(word, SHORT_OUTCOMES.get(ending.outcome, word))
+        second = second.replace(" in ", "\n")
+    return Entry(time, _tone(ending), second)
+
+
+def _tone(ending: Ending) -> Tone:
+    if ending.outcome is Outcome.ONE_LEADER:
+        return Tone.PLAIN
+    return Tone.FAILURE if ending.outcome.is_failure else Tone.CAUTION
+
+
+def _list_notes(results: Results, sheet: Sheet) -> Iterator[str]:
+    """Yield what the marks and outcomes mean, the conditions, and what is left out."""
+    if caveats := sheet.list_caveats(sheet.sections):
+        yield f"Not ranked: {'. '.join(caveats)}."
+    for outcome, meaning in sheet.list_outcomes(sheet.sections).items():
+        if outcome is not Outcome.ONE_LEADER:
+            yield f"{outcome.value.capitalize()}: {meaning}."
+    yield sheet.conditions
+    yield from describe_network(sheet.results)
+    if left_out := describe_left_out(results, sheet.left_out):
+        yield left_out
+
+
+def describe_left_out(results: Results, parts: Sequence[str]) -> str:
+    """Say which `parts` an output lacks, and which trials no sheet has; empty if none."""
+    parts = list(parts)
+    if simulated := len(results.textbook.simulation.trials):
+        parts.append(pluralize(simulated, "simulated trial"))
+    sentences = [f"Only in the report: {'; '.join(parts)}."] if parts else []
+    if excluded := len(results.metadata.not_applicable):
+        sentences.append(f"Pairs of algorithm and fault that do not apply: {excluded}.")
+    return " ".join(sentences)

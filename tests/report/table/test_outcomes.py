@@ -1,0 +1,53 @@
+"""How the trials of a cell ended, from written runs."""
+
+import pytest
+
+from bench.report.table.outcomes import Outcome
+from bench.report.table.sections import list_sections
+from bench.trial.loader.labels import MAJORITY
+from tests.helpers.written_runs import FAILED, KILLED, run_of, trials
+
+pytestmark = pytest.mark.quick
+
+ISOLATED = "partition:leader-alone,for=10s"
+MINORITY = "partition:minority,for=10s"
+MAJORITY_SIDE = "partition:majority,for=10s"
+KEPT = {"failover_s": None, "observed_s": 20.0}
+
+
+# Unless a case says otherwise, the leader is isolated for 10 s, and has a successor after 2 s
+@pytest.mark.parametrize(
+    ("algorithm", "columns", "text"),
+    [
+        ("bully", {}, "one leader"),
+        ("bully", {"overlap_s": [1.0, 8.0]}, "split brain"),
+        ("bully", {"overlap_s": [0.0, 0.0, 1e-5]}, "split brain in 1 of 3"),
+        ("bully", {"overlap_s": 1.0, "failover_s": 10.0}, "split brain"),
+        ("bully", {"verdict": ["elected", "split"]}, "no leader in 1 of 2"),
+        ("bully", {"failover_s": [2.0, 10.0]}, "not tested in 1 of 2"),
+        ("bully", KEPT, "not tested"),
+        ("bully", KEPT | {"fault": "pause:leader,for=1s+delay:1ms"}, "not tested"),
+        ("bully", {"overlap_s": 0.001, "clock_error_s": 0.002}, "not tested"),
+        ("bully", KILLED, "not tested"),
+        ("bully", FAILED | {"faults_fired": 0}, "no leader"),
+        ("raft", {"overlap_s": 1.0}, "stale leader"),
+        ("raft", {"overlap_s": 1.0, "fault": MINORITY}, "stale leader"),
+        ("raft", {"overlap_s": 1.0, "fault": "pause:leader,for=10s"}, "stale leader"),
+        ("raft", {"overlap_s": 1.0, "violations": [0, 1]}, "split brain in 1 of 2"),
+        ("raft", {"overlap_s": 1.0, "livelock": True}, "no leader"),
+        ("raft", KEPT | {"fault": MAJORITY_SIDE, "timeout_s": 1.0}, "one leader"),
+        ("raft", KEPT | {"fault": MAJORITY_SIDE, "timeout_s": 11.0}, "not tested"),
+        ("declares a quorum", {"overlap_s": 1.0}, "stale leader"),
+    ],
+)
+def test_the_worst_trial_decides(tmp_path, algorithm, columns, text):
+    rows = trials(algorithm, **{"fault": ISOLATED, "failover_s": 2.0} | columns)
+    (section,) = list_sections(run_of(tmp_path / "run", rows, needs={"declares a quorum": [MAJORITY]}).textbook)
+    assert section.endings[algorithm].text == text
+
+
+def test_an_ending_counts_valid_trials_and_times_the_affected_ones(tmp_path):
+    rows = trials(fault=ISOLATED, failover_s=2.0, overlap_s=[0.0, 0.0, 0.0, 1.0, 3.0])
+    others = [*trials(fault=ISOLATED, **FAILED), *trials(fault=ISOLATED, overlap_s=9.0, **KILLED)]
+    (section,) = list_sections(run_of(tmp_path / "run", rows, others).textbook)
+    assert section.endings["bully"] == (Outcome.SPLIT_BRAIN, 2, 6, 5, 2.0)

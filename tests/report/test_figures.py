@@ -1,0 +1,100 @@
+"""Test the figures of a run with failure patterns, idle traffic and simulated trials."""
+
+from pathlib import Path
+
+import pytest
+
+from bench import api
+from bench.report.data.load import load_results
+from bench.report.data.results import Results
+from bench.report.html_report import build_report
+from bench.report.narrative.run_metadata import list_facts, list_left_out
+from bench.report.plots.drawing.layout import spaced_ticks
+from bench.report.plots.drawing.style import FIGURES, ON_REQUEST
+from bench.report.plots.render import list_figures
+from bench.report.plots.resource_costs import plot_cost_by_n, plot_idle_traffic_by_n
+from tests.helpers.fake_runs import make_trial, read
+from tests.helpers.projected_run import projected_run
+
+# What `figures()` could return in 0.3.0
+OLD_NAMES = """
+by_parameter bytes_by_n cost_by_n failover_by_pattern gaps_by_system idle_traffic_by_n latency_by_delay latency_by_n
+latency_by_share leaderless_by_fault messages_by_delays messages_by_kind messages_by_n messages_by_pattern
+noticing_by_fault outage_by_ttl overlap_by_fault phases_by_algorithm projected_latency_by_n
+simulated_failover_by_pattern simulated_messages_by_n simulated_messages_by_pattern verdicts_by_fault
+"""
+
+
+@pytest.fixture(scope="module")
+def results(tmp_path_factory: pytest.TempPathFactory) -> Results:
+    return load_results(projected_run(tmp_path_factory.mktemp("patterns") / "run"))
+
+
+def test_no_figure_has_lost_its_name() -> None:
+    assert set(OLD_NAMES.split()) <= {spec.stem for spec in FIGURES}
+
+
+def test_the_matrix_has_a_time_or_an_outcome_in_each_cell(results: Results) -> None:
+    small, large = api.draw(results, "failover_by_pattern").axes
+    assert [text.get_text() for text in small.texts] == ["40.0 ms", "40.0 ms", "", "80.0 ms", "no leader"]
+    assert [text.get_text() for text in large.texts][-2:] == ["160 ms", "160 ms"]
+
+
+@pytest.mark.usefixtures("no_figures")
+def test_a_cell_that_was_left_out_says_why(results: Results) -> None:
+    ((where, why),) = list_left_out(results)
+    assert where.startswith("leader-crash+loss:0.05")
+    assert why == "Bully: assumes reliable channels."
+    assert '<td data-head="Bully"><small>assumes reliable channels' in build_report(results).read_text()
+
+
+def test_a_simulation_is_no_host(tmp_path: Path) -> None:
+    rows = [make_trial(0, host="here"), make_trial(1, engine="simulate", wall_s=None)]
+    assert "Hosts" not in dict(list_facts(read(tmp_path / "r", rows)))
+
+
+def test_the_page_keeps_simulated_trials_apart_and_has_no_tails_of_few_trials(results: Results) -> None:
+    parts = {spec.stem: part for spec, part in list_figures(results) if spec.rank < ON_REQUEST}
+    shown = ("messages", "latency", "bounds", "bytes", "idle_traffic", "cost", "simulated_messages")
+    assert parts.keys() == {f"{what}_by_n" for what in shown}
+    for stem, part in parts.items():
+        assert part.engine == ("simulate" if stem.startswith("simulated") else "processes")
+
+
+def test_a_hundred_trials_have_a_tail(tmp_path: Path) -> None:
+    run = read(tmp_path / "r", [make_trial(number) for number in range(100)])
+    assert "latency_by_share" in {spec.stem for spec, _ in list_figures(run) if spec.rank < ON_REQUEST}
+
+
+def test_the_main_plot_has_only_the_series_and_each_marker_stands_at_its_size(results: Results) -> None:
+    axis = api.draw(results, "messages_by_n").axes[0]
+    curves = [line for line in axis.lines if len(line.get_xdata()) > 1]
+    assert [list(line.get_xdata()) for line in curves] == [[4, 8]] * 3
+    assert [text.get_text() for text in axis.texts] == ["Bully 64", "Lamport 64", "Chang–Roberts 64"]
+
+
+def test_latency_stands_beside_its_projection(results: Results) -> None:
+    here, there, *_ = api.draw(results, "latency_by_n").axes
+    assert [text.get_text() for text in here.texts] == ["Bully 20.0", "Lamport 30.0", "Chang–Roberts 5.00"]
+    assert [text.get_text() for text in there.texts] == ["Bully 2.0", "Lamport 4.0", "Chang–Roberts 16"]
+    assert here.get_ylim() == there.get_ylim()
+
+
+def test_memory_is_the_uss_and_is_left_out_where_it_was_not_measured(results: Results, tmp_path: Path) -> None:
+    memory = plot_cost_by_n(results.textbook.headline).axes[1]
+    assert memory.get_ylabel() == "MiB"
+    assert list(memory.containers[0][0].get_ydata()) == [3.0, 3.0]
+    older = plot_cost_by_n(read(tmp_path / "r", [make_trial(0)]))
+    assert "MiB" not in [axis.get_ylabel() for axis in older.axes]
+
+
+def test_a_curve_does_not_hide_an_equal_one(results: Results) -> None:
+    axis = plot_idle_traffic_by_n(results.textbook.idle).axes[0]
+    below, above = (container[0] for container in axis.containers)
+    assert list(below.get_ydata()) == list(above.get_ydata()) == [160, 320]
+    assert above.is_dashed()
+    assert below.get_xdata()[0] != above.get_xdata()[0]
+
+
+def test_ticks_do_not_run_together() -> None:
+    assert spaced_ticks([0, 1, 2, 5, 10, 20]) == [0, 5, 10, 20]

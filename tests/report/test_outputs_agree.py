@@ -1,0 +1,176 @@
+"""Hold the page, the terminal, Markdown, LaTeX and the notebook against each other, over random runs.
+
+Each output is read back from its text. Markdown is the one that the others are compared with, and
+`tests/tools/fuzz_claims` holds the table itself against the rows.
+"""
+
+import html
+import re
+from collections import Counter
+from random import Random
+
+import pytest
+from rich.console import Console
+
+from bench import api
+from bench._support.escaping import escape_latex
+from bench.report.data.load import load_results
+from bench.report.html_report import build_report
+from bench.report.markdown_summary import list_markdown_parts
+from bench.report.plots.latex import describe_run, list_algorithm_tables
+from bench.report.table.outcomes import Outcome
+from bench.report.terminal_summary import summary_table
+from tests.helpers.sampling import slow_except
+from tests.tools.fuzz_claims.chosen import choose_classes, choose_history
+from tests.tools.fuzz_claims.made import Run, write
+
+pytestmark = pytest.mark.usefixtures("no_figures")
+OUTCOME = "|".join(outcome.value for outcome in Outcome if outcome is not Outcome.ONE_LEADER)
+FAULTS = [
+    "none",
+    "leader-crash",
+    "cascade:2",
+    "leader-crash+loss:0.2",
+    "pause:leader,for=40ms",
+    "partition:halves,for=40ms",
+    "partition:minority,for=8ms",
+    "partition:leader-alone,for=40ms",
+]
+
+
+def write_random_run(folder, seed):
+    """Return made-up rows for an even seed, and a small simulation for an odd one."""
+    rng = Random(seed)
+    if seed % 2 == 0:
+        write(folder, choose_history(rng, Run(tuple(choose_classes(rng)))))
+        return load_results(folder)
+    names = rng.sample(["bully", "ring", "chang_roberts", "raft", "paxos", "omega"], 3)
+    initiators = rng.choice(["all", "spread"])
+    options = {"faults": rng.sample(FAULTS, 4), "initiators": initiators, "seed": seed, "horizon": "300ms"}
+    return api.run(algorithms=names, nodes=5, trials=5, engine="simulate", out=folder, **options)
+
+
+def plain(markup):
+    return " ".join(html.unescape(re.sub("<[^>]+>", " ", markup)).split())
+
+
+def read_html(tables):
+    """Return the rows of some tables, each as its cells."""
+    rows = re.findall(
+        r"<tr[ >].*?</tr>", re.sub(r"<thead>.*?</thead>|<tfoot>.*?</tfoot>", "", tables, flags=re.S), re.S
+    )
+    return [re.findall(r'<t[hd](?! class="where")[ >].*?</t[hd]>', row, re.S) for row in rows]
+
+
+def number(text):
+    """Return the number that a cell begins with, and its mark."""
+    found = re.match(r"([\d,.]+)(?: ms)?([*†‡§¶#]?)", text)
+    return found[1] + found[2] if found else None
+
+
+class Markdown:
+    """What the Markdown of a run says."""
+
+    def __init__(self, results):
+        parts = [re.sub(r"\\(.)", r"\1", part.replace("**", "<b>")) for part in list_markdown_parts(results)[1:]]
+        self.findings = [line[2:] for part in parts if part.startswith("- ") for line in part.splitlines()]
+        self.warnings = "" if parts[0].startswith(("- ", "| ")) else parts[0]
+        self.tables = [part for part in parts if part.startswith("| ")]
+        self.notes = parts[-1]
+        self.n = re.search(r"([\d,]+) node", self.tables[0])[1]
+        self.cells = []  # row, column, text
+        for table in self.tables:
+            heads, _, *rows = ([it.strip() for it in line[1:-1].split("|")] for line in table.splitlines())
+            self.cells += [(row[0], *it) for row in rows for it in zip(heads[1:], row[1:], strict=True) if it[1]]
+
+    @property
+    def bold(self):
+        return Counter((row, number(text[3:])) for row, _, text in self.cells if text.startswith("<b>"))
+
+    @property
+    def numbers(self):
+        return Counter(filter(None, (number(text.removeprefix("<b>")) for _, _, text in self.cells)))
+
+    @property
+    def outcomes(self):
+        return Counter(found for _, _, text in self.cells for found in re.findall(OUTCOME, text))
+
+
+def check_terminal(results, said):
+    console = Console(width=2000, force_terminal=True, color_system="standard")
+    with console.capture() as captured:
+        console.print(summary_table(results, 2000))
+    bold = Counter(map(number, re.findall(r"\x1b\[1m *([^\x1b]+)", captured.get())))
+    text = " ".join(re.sub(r"\x1b\[[\d;]*m", "", captured.get()).split())
+    assert bold == Counter(value for _, value in said.bold.elements())
+    assert all(sentence in text for sentence in (*said.findings, said.warnings, said.notes))
+    grids = " ".join(map(str, summary_table(results, 2000).columns[0].cells))
+    assert Counter(re.findall(OUTCOME, grids)) == said.outcomes
+    assert said.numbers <= Counter(map(number, grids.replace(" ms", "").split()))
+
+
+def check_notebook(results, said):
+    page = results._repr_html_()
+    assert all(sentence in plain(page) for sentence in (*said.findings, said.warnings, said.notes))
+    cells = [plain(cell.replace("<br>", ", ")) for row in read_html(page) for cell in row[1:] if "<td>" in cell]
+    assert [*filter(None, cells)] == [text.replace("<b>", "") for _, _, text in said.cells]
+    assert page.count("<b>") == said.bold.total()
+
+
+def check_page(results, said):
+    page = build_report(results).read_text()
+    card = re.search(r'<section class="scorecard" data-n="\d+">.*?</section>', page, re.S)[0]
+    matrix = re.search(r'<div data-n="\d+">.*?</table>', page, re.S)
+    assert said.warnings in plain(page.partition("<section")[0])
+    tiles = re.findall(r"<strong>(.*?)</strong> (.*?)</small> <b>(.*?)</b> <span>(.*?)</span>", card)
+    assert [html.unescape("{} ({}): {}. {}.".format(*tile)) for tile in tiles] == said.findings
+
+    rows = read_html(card)
+    label = r"</i>([^<]*)"
+    bold = [(row[0], cell) for row in rows for cell in row[1:] if re.match(r'<td class="\w+ best', cell)]
+    assert Counter((html.unescape(re.search(label, th)[1]), number(plain(td))) for th, td in bold) == said.bold
+    patterns = read_html(matrix[0]) if matrix and len(said.tables) > ("<table" in card) else []
+    cells = [plain(cell) for row in (*rows, *patterns) for cell in row[1:]]
+    assert said.numbers <= Counter(map(number, cells))
+    assert set(re.findall(OUTCOME, " ".join(cells))) == set(said.outcomes)
+
+
+def check_latex(results, said):
+    assert describe_run(results).startswith(said.warnings)
+    tables = [it for it in list_algorithm_tables(results.textbook.primary) if f"-{said.n}-nodes" in it.stem]
+    text = "\n".join(table.tabular for table in tables)
+    lines = [line.removesuffix(r" \\").split(" & ") for line in text.splitlines() if " & " in line]
+    bold = Counter((it[0], value) for it in lines for value in re.findall(r"\\textbf\{(.*?)\}", " ".join(it)))
+    # A column of a paper has no room for the hops
+    shown = [(row, text[3:]) for row, head, text in said.cells if "<b>" in text and not head.startswith("Hops")]
+    assert bold == Counter((escape_latex(row), number(text)) for row, text in shown)
+    assert Counter(re.findall(OUTCOME, text)) >= said.outcomes
+    assert set(re.findall(OUTCOME, text)) == set(said.outcomes)
+    conditions = re.search(r"Medians of [^;]*", said.notes)[0].rpartition("trial")[2].removeprefix("s")
+    assert all(conditions in table.caption for table in tables)
+
+
+CHECKS = (check_terminal, check_notebook, check_page, check_latex)
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("seed", slow_except(range(60), range(8)))
+def test_all_outputs_say_the_same(tmp_path, seed):
+    results = write_random_run(tmp_path / "run", seed)
+    said = Markdown(results)
+    for check in CHECKS:
+        check(results, said)
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("lie", [("stale leader", "split brain"), ("<b>", "")], ids=["outcome", "bold"])
+def test_each_check_finds_a_planted_contradiction(tmp_path, lie):
+    faults = "none,partition:leader-alone,for=40ms"
+    results = api.run(
+        algorithms="ring,bully,raft", nodes=5, trials=5, faults=faults, engine="simulate", out=tmp_path / "r"
+    )
+    said = Markdown(results)
+    said.cells = [(row, head, text.replace(*lie)) for row, head, text in said.cells]
+    for check in CHECKS:
+        with pytest.raises(AssertionError):
+            check(results, said)
