@@ -8,6 +8,7 @@ import pandas as pd
 from bench.report.data.aggregates import SUMMARY_COLUMNS
 from bench.report.data.grouping import depends_on_delta, needs_quorum, read_cells
 from bench.report.data.results import Results
+from bench.report.table.baseline import Baseline
 from bench.report.table.outcomes import name_two_leaders
 from bench.report.table.sections import Section, list_sections
 from bench.trial.format_names_and_units import (
@@ -53,8 +54,7 @@ def list_everything(results: Results) -> Table:
 
 def _list_algorithms(book: Results) -> Iterator[TableLine]:
     counts = read_cells(book.summary)
-    older = list_sections(book.before) if book.before else []
-    past = {(section.setup.title, section.n): section for section in older}
+    baseline = Baseline(book.before)
     trials = book.trials
     had_two = trials["violations"] > 0
     wrong = trials["broken"] | had_two | ~trials["elected"] | trials["livelock"].isin([True])
@@ -63,7 +63,6 @@ def _list_algorithms(book: Results) -> Iterator[TableLine]:
     waited = trials.loc[depends_on_delta(trials), [*SUMMARY_COLUMNS, "delta_s"]]
     deltas = waited.groupby(SUMMARY_COLUMNS)["delta_s"].max().to_dict()
     for section in list_sections(book):
-        before = past.get((section.setup.title, section.n))
         for name, ending in section.endings.items():
             key = (name, section.setup.name, section.n)
             yield {
@@ -72,22 +71,22 @@ def _list_algorithms(book: Results) -> Iterator[TableLine]:
                 "Nodes": f"{section.n:,}",
                 "Elected": f"{ending.elected:,}/{ending.trials:,}",
                 "Outcome": ending.text,
-                **_format_measures(section, before, name),
+                **_format_measures(section, baseline, name),
                 "Two leaders, ms": _format_optional(ending.overlap_s or None),
                 "δ, ms": _format_optional(deltas.get(key)),
                 "What went wrong": _format_failures(counts[key], odd.get(key, [])),
             }
 
 
-def _format_measures(section: Section, before: Section | None, name: str) -> TableLine:
+def _format_measures(section: Section, baseline: Baseline, name: str) -> TableLine:
     """Format each measure of an algorithm, with its interval and the value of an older run."""
     line = {}
     for measure, column in section.columns.items():
         cell = column[name]
-        older = before.columns[measure].get(name) if before else None
+        change = baseline.compare(section, measure, name)
         line[measure.head] = _format_optional(cell.value, measure.format)
         line[f"{measure.name}, interval"] = cell.interval
-        line[f"{measure.name}, before"] = _format_optional(older and older.value, measure.format)
+        line[f"{measure.name}, before"] = change.was if change else ""
     return line
 
 

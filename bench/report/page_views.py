@@ -1,18 +1,17 @@
-"""Compute what the page's table needs besides its texts: groups, bars, colours and comparisons."""
+"""Compute what the page's table needs besides its texts: groups, bars and colours."""
 
 import math
-from collections.abc import Sequence
 from typing import Any, NamedTuple
 
-from bench.report.data.ranking import is_slower
 from bench.report.data.results import Results
 from bench.report.data.skipped_cells import exclusion_reason
 from bench.report.plots.drawing.style import OUTCOME_COLOURS, SIGNS, algorithm_style
 from bench.report.plots.drawing.svg_panels import THEME_COLOURS
-from bench.report.table.findings import choose_worst, list_caveats
+from bench.report.table.baseline import Baseline
+from bench.report.table.findings import choose_worst
 from bench.report.table.ideas import IDEAS
-from bench.report.table.measures import DETECTION, FAILOVER, MESSAGES, Measure
-from bench.report.table.sections import Section, list_sections
+from bench.report.table.measures import DETECTION, FAILOVER, MESSAGES
+from bench.report.table.sections import Section
 from bench.report.table.sheets import Sheet
 
 
@@ -38,28 +37,6 @@ class FailoverBar(NamedTuple):
     text: str  # the detection time
 
 
-class Baseline:
-    """The sections of an older run, to look up what a cell was."""
-
-    def __init__(self, older: Results | None) -> None:
-        sections = list_sections(older.primary) if older else []
-        self.sections = {(it.setup.title, it.n): it for it in sections}
-
-    def compare(self, section: Section, measure: Measure, name: str) -> dict[str, str] | None:
-        """Return the older value unless it reads the same, and whether the change is clear."""
-        before = self.sections.get((section.setup.title, section.n))
-        old = before.columns[measure].get(name) if before else None
-        new = section.columns[measure][name]
-        if old is None or not old.has_value or old.text == new.text:
-            return None
-        tone = ""
-        if is_slower(new.low, old.high):
-            tone = "bad"
-        elif is_slower(old.low, new.high):
-            tone = "good"
-        return {"text": f"was {old.text}", "tone": tone}
-
-
 def list_groups(sheet: Sheet) -> list[Group]:
     """List the sections of the scorecard, and the failure pattern that a finding is about."""
     sections = sheet.scorecard
@@ -68,7 +45,7 @@ def list_groups(sheet: Sheet) -> list[Group]:
         sections.append(worst)
     groups = []
     for section in sections:
-        notes = list_caveats(sheet.results, [section.columns[it] for it in section.scored])
+        notes = sheet.list_caveats([section]) if section.is_scored else []
         groups.append(Group(section, not section.is_uneventful, notes))
     return groups
 
@@ -76,11 +53,6 @@ def list_groups(sheet: Sheet) -> list[Group]:
 def list_patterns(sheet: Sheet) -> list[Section]:
     """List the rows of the matrix: the failure patterns, after the scorecard's leader crash."""
     return [it for it in sheet.sections if not it.is_scored or not it.setup.is_first]
-
-
-def list_time_caveats(sheet: Sheet, sections: Sequence[Section]) -> list[str]:
-    """Explain the marks on the times of the matrix."""
-    return list_caveats(sheet.results, [it.columns[it.time] for it in sections])
 
 
 def explain_gap(sheet: Sheet, section: Section, name: str) -> str:
@@ -111,7 +83,7 @@ def failover_bar(section: Section, name: str) -> FailoverBar | None:
         return None
 
     def percent(seconds: float) -> float:
-        return 0.0 if math.isnan(seconds) else round(100 * seconds / max(ends), 2)
+        return 0.0 if math.isnan(seconds) else round(100 * seconds / max(ends), 1)
 
     detection = section.columns[DETECTION][name]
     total = percent(cell.value)
@@ -121,7 +93,7 @@ def failover_bar(section: Section, name: str) -> FailoverBar | None:
 
 def make_helpers(older: Results | None) -> dict[str, Any]:
     """Return the functions and constants that the template of the table uses."""
-    functions = [list_groups, list_patterns, list_time_caveats, explain_gap, look_of, failover_bar]
+    functions = [list_groups, list_patterns, explain_gap, look_of, failover_bar]
     helpers: dict[str, Any] = {function.__name__: function for function in functions}
     helpers["compare"] = Baseline(older).compare
     return helpers | {"messages": MESSAGES, "failover": FAILOVER, "colours": OUTCOME_COLOURS}

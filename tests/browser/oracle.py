@@ -61,9 +61,7 @@ class Best(NamedTuple):
 
 
 def find_best(cell: dict[str, Sample], write: Callable[[float], str]) -> Best:
-    """The least median, every one that is not clearly above it, and all below one of these."""
+    """Those that no other is clearly below."""
     order = sorted(cell, key=lambda name: (cell[name].middle, cell[name].high))
-    limit = cell[order[0]].high
-    last = max(place for place, name in enumerate(order) if not place or cell[name].low <= limit)
-    names = order[: last + 1]
+    names = [name for name in order if len(cell) == 1 or all(cell[name].low <= it.high for it in cell.values())]
     return Best(names, span([write(cell[name].middle) for name in names]))

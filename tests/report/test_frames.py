@@ -1,5 +1,6 @@
 """Test that a run is read in chunks, compactly if it is large, and refused if it cannot fit into memory."""
 
+import re
 from pathlib import Path
 
 import pandas as pd
@@ -43,7 +44,8 @@ def test_an_irregular_table_is_left_to_the_tolerant_reader(tmp_path: Path, name:
 
 
 def read_scorecards(results) -> str:
-    return build_report(results).read_text().partition('<section id="growth"')[0]
+    cards = build_report(results).read_text().partition('<section id="growth"')[0]
+    return re.sub(r' style="[^"]*"', "", cards)  # the last digit of a bar's width may differ
 
 
 @pytest.mark.usefixtures("no_figures")

@@ -7,7 +7,7 @@ import pytest
 from bench.report.data.load import load_results
 from bench.report.html_report import build_report, summary_table
 from bench.report.narrative.cluster_projection import describe_projections, format_projected, list_projection_tables
-from bench.report.plots.by_size import plot_projected_latency_by_n
+from bench.report.plots.headline import plot_projected_latency_by_n
 from tests.helpers.fake_runs import make_trial, read
 from tests.helpers.projected_run import projected_run
 from tests.tools.fuzz_claims import rows as stored_rows
@@ -37,7 +37,7 @@ def test_the_figure_of_projections_counts_their_own_trials(tmp_path: Path) -> No
     rows = folder / "projections" / "data-centre" / "trials.csv"
     rows.write_text("".join(rows.read_text().splitlines(keepends=True)[:-3]))
     book = load_results(folder).textbook
-    assert "4 to 5 simulated trials" in plot_projected_latency_by_n(book.primary.projected).heading.subtitle
+    assert "4 to 5 trials" in plot_projected_latency_by_n(book.primary.projected).heading.subtitle
 
 
 @pytest.mark.parametrize(

@@ -17,11 +17,12 @@ from matplotlib.text import Text
 
 from algorithms import ALGORITHMS
 from bench import BadInputError
+from bench._compat.retired.report_outcomes import outages_by_fault, outcomes_by_fault
 from bench._compat.retired.textbook_claims import CLAIMS, CLASSICS, judge_claims
 from bench.engines.simulate.recording import record
 from bench.report.data.link_delays import delay_slopes
 from bench.report.data.load import load_results
-from bench.report.data.results import Results, count_messages_by_kind, outages_by_fault, outcomes_by_fault
+from bench.report.data.results import Results, count_messages_by_kind
 from bench.report.data.theory_bounds import predict
 from bench.report.html_report import build_report, list_figures, summary_table
 from bench.report.plots.by_fault import (

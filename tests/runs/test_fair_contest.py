@@ -102,6 +102,20 @@ def test_crashes_are_spread_evenly_over_the_heartbeat_period(run):
     assert trials.groupby(["algorithm", "n"])["detect_s"].median().tolist() == pytest.approx([0.225] * 8)
 
 
+def test_one_initiator_is_spread_evenly_over_the_ranks(run):
+    """Bully sends n − 1 + k(k + 1) messages if k nodes are above the one that starts."""
+    trials = run(algorithms="bully", nodes=8, faults="none", detector="perfect", initiators="spread", trials=16)
+    assert sorted(trials["messages"]) == [7 + k * (k + 1) for k in range(8) for _ in range(2)]
+
+
+def test_under_each_fault_of_the_default_profile_the_nodes_draw_other_numbers():
+    schedule = Schedule(choose_settings({}, "default"), {})
+    blocks = [it for it in schedule.blocks if it.n == 16 and it.grid.engine == "processes" and "raft" in it.grid.names]
+    scenarios = [schedule.make(it.numbers[0]).scenario for it in blocks if not it.fault.startswith("none")]
+    assert len({it.seed for it in scenarios}) == len(scenarios) == 8
+    assert len({it.ids for it in scenarios}) == 1
+
+
 def test_a_stored_run_keeps_the_phases_of_its_seeds():
     settings = choose_settings({**SIM, "algorithms": "ring", "nodes": "4", "faults": "leader-crash"}, "")
     older = Schedule(replace(settings, even_phases=False), {})[0].scenario

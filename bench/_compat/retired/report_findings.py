@@ -8,18 +8,13 @@ from bench._compat.retired.report_claims import (
     MedianCost,
     NoneReliable,
 )
+from bench._compat.retired.report_outcomes import count_crashes, name_deployment, outages_by_fault
 from bench._compat.retired.report_ranking import count_correct, eligible_cells, omits_waiting
 from bench.report.data.aggregates import P99_TRIALS, PHASES
 from bench.report.data.grouping import pick
 from bench.report.data.link_delays import delay_slopes
 from bench.report.data.ranking import TOO_FEW, has_too_few_trials, tied_for_best
-from bench.report.data.results import (
-    Results,
-    count_crashes,
-    count_messages_by_kind,
-    outages_by_fault,
-    trials_at_largest_n,
-)
+from bench.report.data.results import Results, count_messages_by_kind, trials_at_largest_n
 from bench.trial.format_names_and_units import (
     BASELINE_FAULTS,
     format_count,
@@ -100,7 +95,7 @@ def rank_algorithms(results: Results, fault: str, measure: Measure) -> FaultRank
         measure=measure,
         election=results.election(fault),
         n=n,
-        place=results.tell_place(fault),
+        place=name_deployment(results, fault),
         crashes=int(crashes.max()),
         algorithms=tuple(needs),
         near=len(near),

@@ -5,6 +5,7 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
+from bench._compat.retired.report_outcomes import name_deployment
 from bench._compat.retired.report_ranking import disqualification, eligible_cells
 from bench.report.data.aggregates import medians_with_intervals
 from bench.report.data.grouping import ElectionKind, read_cells
@@ -64,7 +65,7 @@ def rate_places(results: Results) -> dict[str, pd.DataFrame]:
 
 def _format_location(results: Results, fault: str) -> str:
     """Format where a first election was measured."""
-    here = f"on {results.tell_place(fault)}"
+    here = f"on {name_deployment(results, fault)}"
     delay = link_delay(results.election(fault).fault)
     if delay:
         here += f" with {1e3 * delay:g} ms more a message"

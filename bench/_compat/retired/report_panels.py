@@ -6,8 +6,9 @@ from typing import Any, NamedTuple
 import numpy as np
 import pandas as pd
 
+from bench._compat.retired.report_outcomes import outages_by_fault, outcomes_by_fault
 from bench.report.data.grouping import has_heartbeats, needs_quorum, read_cells
-from bench.report.data.results import Results, outages_by_fault, outcomes_by_fault
+from bench.report.data.results import Results
 from bench.trial.format_names_and_units import (
     FAILS,
     MIN_DISPLAYED_TIME_S,

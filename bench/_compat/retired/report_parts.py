@@ -17,11 +17,6 @@ from bench.report.plots.render import RenderedFigure, _list_jobs
 from bench.trial.format_names_and_units import algorithm_label
 
 
-def name_here(results: Results) -> str:
-    """Return where the nodes are if no delay is added to links."""
-    return results.here
-
-
 def name_place(delay: float) -> str:
     """Name the kind of network that has a one-way `delay` (s)."""
     time = f"{1e3 * delay:g} ms"

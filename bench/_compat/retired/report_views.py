@@ -17,6 +17,7 @@ from bench._compat.retired.report_links import (
     count_slow,
     rate_places,
 )
+from bench._compat.retired.report_outcomes import name_deployment
 from bench._compat.retired.report_parts import name_place
 from bench._compat.retired.report_ranking import count_correct, disqualification, eligible_cells
 from bench.report.data.grouping import ONE_INITIATOR, ElectionKind, pick, read_cells
@@ -87,7 +88,7 @@ def list_views(results: Results) -> list[View]:
 
 def _measure_views(results: Results, places: dict[str, int], slow_links: list[str]) -> list[View]:
     """List a view for each size under the headline faults and under `slow_links`."""
-    here = {fault: results.tell_place(fault) for fault in results.headline.faults}
+    here = {fault: name_deployment(results, fault) for fault in results.headline.faults}
     links = here | {fault: name_place(link_delay(fault)) for fault in slow_links}
     views = []
     summary = results.summary.reset_index()

@@ -23,7 +23,7 @@ from typing import Any, ClassVar
 import pandas as pd
 
 from bench._support.plural import pluralize
-from bench.report.data.aggregates import count_trials, summarise_systems
+from bench.report.data.aggregates import summarise_systems
 from bench.report.data.cell_table import CellTable
 from bench.report.data.grouping import (
     CELL_COLUMNS,
@@ -35,7 +35,6 @@ from bench.report.data.grouping import (
 )
 from bench.runs.project_cluster_latency import Projections
 from bench.runs.storage.manifest import Manifest
-from bench.trial.execution_record import TrialVerdict
 from bench.trial.format_names_and_units import (
     BASELINE_FAULTS,
     disambiguating_files,
@@ -58,12 +57,6 @@ def may_average(trials: pd.DataFrame) -> "pd.Series[bool]":
     sums = cells[["valid", "elected"]].transform("sum")
     mostly_elected = 2 * sums["elected"] >= sums["valid"]
     return trials["elected"] & mostly_elected
-
-
-def _name_deployment(trials: pd.DataFrame) -> str:
-    if trials["wall_s"].isna().all():
-        return "simulated links"
-    return "this cluster" if trials["clock_error_s"].notna().any() else "one machine"
 
 
 def _differing_settings(trials: pd.DataFrame) -> "pd.Series[str]":
@@ -208,16 +201,6 @@ class Results:
     def spans_hosts(self) -> bool:
         """Return whether elections ran across several machines."""
         return bool(self.trials["clock_error_s"].notna().any())
-
-    @cached_property
-    def here(self) -> str:
-        """Name the deployment without added link delay; a simulation has no machine."""
-        return _name_deployment(self.trials)
-
-    def tell_place(self, fault: str) -> str:
-        """Name the deployment under a fault; only some trials of a run may be simulated."""
-        columns = ["wall_s", "clock_error_s"]
-        return _name_deployment(self.trials.loc[self.trials["fault"] == fault, columns])
 
     @cached_property
     def left_out(self) -> str:
@@ -433,60 +416,11 @@ def count_messages_by_kind(results: Results, fault: str) -> pd.DataFrame:
     return sums.sort_values("class", ascending=False, kind="stable")
 
 
-def count_crashes(trials: pd.DataFrame) -> "pd.Series[int]":
-    """Count the nodes that crashed in each trial.
-
-    Phases are measured from the last crash, but messages are counted from the first.
-    """
-    return trials["fault_log"].str.count(": crash ")
-
-
 def paused_ids(trials: pd.DataFrame) -> "pd.Series[float]":
     """Return the id that was paused in each trial of a real system; NaN if none was."""
     # The log has positions, and column `leader` has ids: those of real systems are one higher
     position = trials["fault_log"].str.extract(r": pause (\d+)", expand=False)
     return position.astype(float) + 1
-
-
-def outcomes_by_fault(results: Results) -> pd.DataFrame:
-    """Count the outcomes of each fault and algorithm, pooled over n.
-
-    The result is indexed by fault and algorithm, and has the columns of `count_trials` and:
-        split: valid trials that ended in disagreement.
-        two_led: valid trials in which one election had two leaders.
-        promised: valid trials within the algorithm's fault model.
-        share: the fraction of valid trials that elected a leader.
-        safe: whether no valid trial was split or had two leaders in one election.
-        promise: `promised`, in words.
-    """
-    trials = results.trials
-    valid = ~trials["invalid"]
-    is_split = trials["verdict"] == TrialVerdict.SPLIT
-    had_two = trials["violations"] > 0
-    is_promised = trials["within_model"].eq(True)
-    marks = {
-        "split": valid & is_split,
-        "two_led": valid & had_two,
-        "promised": valid & is_promised,
-    }
-    found = count_trials(trials, ["fault", "algorithm"], marks)
-    found["share"] = found["elected"] / found["valid"]
-    unsafe = found["two_led"] + found["split"]
-    found["safe"] = unsafe == 0
-    promises = map(_format_guarantee, found["promised"], found["valid"])
-    found["promise"] = list(promises)
-    return found
-
-
-def _format_guarantee(promised: int, valid: int) -> str:
-    """Describe for how many valid trials the fault model guarantees the outcome."""
-    if not valid:
-        return ""
-    if not promised:
-        return "not guaranteed"
-    if promised == valid:
-        return "guaranteed"
-    return f"guaranteed: {promised:,} of {valid:,}"
 
 
 def trials_at_largest_n(results: Results, *faults: str) -> pd.DataFrame:
@@ -499,14 +433,3 @@ def trials_at_largest_n(results: Results, *faults: str) -> pd.DataFrame:
     sizes = {fault: results.cells.drawn_n(fault) for fault in chosen}
     n = rows["fault"].map(sizes)
     return rows[rows["n"] == n]
-
-
-def outages_by_fault(results: Results) -> pd.DataFrame:
-    """Return the median leaderless time and split brain (s), by fault and algorithm.
-
-    They are taken at the largest common `n`.
-    """
-    cells = trials_at_largest_n(results).groupby(["fault", "algorithm"], sort=False)
-    medians = cells[["leaderless_s", "overlap_s"]].median()
-    medians = medians.rename(columns={"leaderless_s": "leaderless", "overlap_s": "overlap"})
-    return medians.assign(n=cells["n"].first())

@@ -82,15 +82,10 @@ def describe_model_error(projections: Projections) -> str:
     return f"model error on this run: {errors}"
 
 
-def count_projected_trials(projections: Projections) -> str:
-    """Return how many simulated trials a projected cell has; that may be fewer than measured."""
-    counts = [cell.project(Deployment.DATA_CENTRE).trials for cell in projections.cells]
-    return format_range(counts, format_count)
-
-
 def describe_projections(projections: Projections) -> list[str]:
     """Return the sentences that must accompany a table of projections."""
-    trials = count_projected_trials(projections)
+    counts = [cell.project(Deployment.DATA_CENTRE).trials for cell in projections.cells]
+    trials = format_range(counts, format_count)  # there may be fewer than were measured
     notes = [
         f"Simulated with a machine for each node: medians of {trials} trials.",
         "These election latencies exclude the time to detect a crash.",

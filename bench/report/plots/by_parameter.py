@@ -1,6 +1,7 @@
 """Plot a run over the parameter that it sweeps."""
 
 from collections.abc import Callable
+from functools import partial
 from itertools import cycle
 from typing import NamedTuple
 
@@ -15,6 +16,7 @@ from bench.report.data.grouping import Variant
 from bench.report.data.results import MAX_PANELS, Results
 from bench.report.plots.drawing.layout import make_figure, set_ticks, set_value_axis
 from bench.report.plots.drawing.style import COLOURS, MARKERS, report_figure
+from bench.report.table.measures import FAILOVER, LATENCY, MESSAGES, Measure
 from bench.trial.format_names_and_units import disambiguating_files, fault_label
 
 Estimate = tuple[float, float, float]  # a value and its 95% interval
@@ -29,17 +31,10 @@ class Panel(NamedTuple):
     estimate: Callable[[pd.DataFrame], Estimate]  # of the trials at one point
 
 
-def _median(values: "pd.Series[float]") -> Estimate:
+def _median(measure: Measure, rows: pd.DataFrame) -> Estimate:
+    values = rows[measure.column] * measure.scale
     median, low, high = quantile_with_interval(values.tolist(), 0.5)
     return median, max(low, values.min()), min(high, values.max())
-
-
-def _leaderless_ms(rows: pd.DataFrame) -> Estimate:
-    return _median(rows["leaderless_s"] * 1e3)
-
-
-def _messages(rows: pd.DataFrame) -> Estimate:
-    return _median(rows["messages"])
 
 
 def _spurious_rate(rows: pd.DataFrame) -> Estimate:
@@ -47,7 +42,7 @@ def _spurious_rate(rows: pd.DataFrame) -> Estimate:
 
 
 def _list_panels(trials: pd.DataFrame) -> list[Panel]:
-    """Return the leaderless time or the election rate under each fault, and then the messages."""
+    """Return the time or the election rate under each fault, and then the messages."""
     times = []
     messages = []
     for _, rows in trials[~trials["invalid"]].groupby(["swept", "plan"], sort=False):
@@ -57,8 +52,11 @@ def _list_panels(trials: pd.DataFrame) -> list[Panel]:
             observed = rows[rows["observed_s"] > 0]
             times.append(Panel(title, "spurious elections an hour", observed, _spurious_rate))
         else:
-            times.append(Panel(title, "leaderless time (ms)", finished, _leaderless_ms))
-            messages.append(Panel(title, "messages", finished[finished["messages"] > 0], _messages))
+            time = FAILOVER if finished[FAILOVER.column].notna().any() else LATENCY
+            timed = finished.dropna(subset=time.column)
+            times.append(Panel(title, f"{time.name.lower()} (ms)", timed, partial(_median, time)))
+            counted = finished[finished["messages"] > 0]
+            messages.append(Panel(title, "messages", counted, partial(_median, MESSAGES)))
     return [panel for panel in (*times, *messages) if len(panel.rows)][:MAX_PANELS]
 
 
@@ -76,7 +74,7 @@ def _label_algorithms(results: Results) -> dict[str, str]:
     rank=0,
 )
 def plot_by_parameter(results: Results) -> Figure:
-    """Plot leaderless time, spurious elections and messages over the swept parameter."""
+    """Plot failover time or latency, spurious elections and messages over the swept parameter."""
     trials = results.trials
     curves = trials["algorithm"].map(_label_algorithms(results)) + ", n=" + trials["n"].astype(str)
     if trials["engine"].nunique() > 1:

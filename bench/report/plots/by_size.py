@@ -1,7 +1,6 @@
-"""Plot the details of elections: projections, distributions, kinds of messages, phases, delays."""
+"""Plot the details of elections: distributions, kinds of messages, phases, delays."""
 
 import math
-from itertools import product
 from typing import Any
 
 import numpy as np
@@ -12,13 +11,11 @@ from matplotlib.patches import Patch
 
 from bench.report.data.aggregates import P99_TRIALS, PHASES, times_with_intervals
 from bench.report.data.link_delays import delay_slopes
-from bench.report.data.projected_latency import list_clusters, projected_at, projected_sizes
 from bench.report.data.results import (
     Results,
     count_messages_by_kind,
     trials_at_largest_n,
 )
-from bench.report.narrative import cluster_projection
 from bench.report.plots.drawing.bars import EDGE, Segment, draw_bars, make_bar_figure
 from bench.report.plots.drawing.curves import (
     CurvePanel,
@@ -47,60 +44,7 @@ from bench.report.plots.drawing.style import (
     report_figure,
     tint,
 )
-from bench.runs.project_cluster_latency import Deployment
 from bench.trial.format_names_and_units import format_count, format_ms, format_value
-
-# -- latency on a cluster ------------------------------------------------------------------------
-
-
-@report_figure(
-    "projected",
-    "Simulated with a machine for each node. Whiskers cover the sampling and the model's error.",
-)
-def plot_projected_latency_by_n(results: Results) -> Figure:
-    """Plot the projected latency (ms) against n, with a panel for each cluster and fault."""
-    projections = results.projections
-    assert projections is not None
-    words = [
-        "median, 95% interval widened by the model's error",
-        cluster_projection.describe_model_error(projections),
-        f"{cluster_projection.count_projected_trials(projections)} simulated trials each",
-    ]
-    clusters = list_clusters(results)
-    parts = list(product(projected_sizes(results), clusters))
-    figure, axes = make_panel_figure(
-        "Projected election latency by size",
-        " · ".join(words),
-        [fault for fault, _ in parts],
-        panel_size(len(results.algorithms)),
-        len(clusters),
-    )
-    for axis, (fault, deployment) in zip(axes, parts, strict=True):
-        where = cluster_projection.DEPLOYMENT_LABELS[deployment]
-        axis.set_title(f"{results.election(fault).title}: {where}")
-        panel = CurvePanel(axis, results, dodge_factors(results), fault, results.algorithms)
-        _draw_projected_latency(panel, deployment)
-    return figure
-
-
-def _draw_projected_latency(panel: CurvePanel, deployment: Deployment) -> None:
-    results = panel.results
-    sizes = projected_sizes(results)[panel.fault]
-    by_size = {n: projected_at(results, deployment, panel.fault, n) for n in sizes}
-    cells = pd.concat(by_size, names=["size"])
-    two_digits = cells[["median", "low", "high"]].map(lambda time: float(f"{1e3 * time:.2g}"))
-    ends = []
-    for name, own in two_digits.groupby(level="algorithm", sort=False):
-        times = own.droplevel("algorithm")
-        panel.draw_points(str(name), times, "n = {}: projected {} ms", write="{:,g}".format)
-        label = results.variant(str(name)).label
-        if cells.loc[own.index, "waits"].all():
-            label += " (timeout)"
-        ends.append(LineEnd(str(name), label, last_value(own["median"])))
-    panel.set_axes(
-        "projected latency (ms)", pd.concat([two_digits["median"], two_digits["high"]]), ends
-    )
-
 
 # -- how latency is distributed ------------------------------------------------------------------
 

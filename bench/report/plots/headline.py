@@ -1,6 +1,7 @@
 """Plot the table's messages and times by size: the two main plots, with nothing but the data."""
 
 from collections.abc import Iterator, Sequence
+from itertools import product
 from typing import Any, NamedTuple
 
 import matplotlib as mpl
@@ -12,6 +13,7 @@ from bench.report.data.results import Results
 from bench.report.narrative.cluster_projection import (
     DEPLOYMENT_LABELS,
     describe_model_error,
+    describe_projections,
     format_projected,
 )
 from bench.report.plots.drawing.curves import CurvePanel, group_algorithms
@@ -81,6 +83,19 @@ def plot_latency_by_n(results: Results) -> Figure:
     names = " and ".join(dict.fromkeys(panel.measure.name.lower() for panel in panels))
     title = f"{names.capitalize()} by cluster size"
     return _plot(results, title, panels, _describe(results, sections, panels))
+
+
+@report_figure("projected", "Simulated with a machine for each node.")
+def plot_projected_latency_by_n(results: Results) -> Figure:
+    """Plot the projected latency (ms) against n, with a panel for each fault and cluster."""
+    assert results.projections is not None
+    panels = []
+    for fault, cluster in product(projected_sizes(results), list_clusters(results)):
+        title = f"{results.election(fault).title}: {DEPLOYMENT_LABELS[cluster]}"
+        curves = list(_project(results, cluster, fault))
+        panels.append(Panel(title, fault, LATENCY, curves, is_measured=False))
+    subtitle = " ".join(describe_projections(results.projections))
+    return _plot(results, "Projected election latency by cluster size", panels, subtitle)
 
 
 def _plot_beside_cluster(results: Results, sections: list[Section]) -> Figure:

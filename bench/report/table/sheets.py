@@ -68,11 +68,12 @@ class Sheet(NamedTuple):
         orders = {name: self.growth.get((section.setup, name), "") for name in names}
         return {name: order for name, order in orders.items() if order}
 
-    def list_caveats(self, sections: Sequence[Section]) -> list[str]:
-        """Explain the marks in the cells that some sections show."""
+    def list_caveats(self, sections: Sequence[Section], is_matrix: bool = False) -> list[str]:
+        """Explain the marks in the cells that some sections show; a matrix has only their times."""
         columns = []
         for section in sections:
-            columns += [section.columns[it] for it in section.scored or [section.time]]
+            shown = section.scored if section.is_scored and not is_matrix else [section.time]
+            columns += [section.columns[measure] for measure in shown]
         return list_caveats(self.results, columns)
 
     def list_outcomes(self, sections: Sequence[Section]) -> dict[Outcome, str]:

@@ -17,10 +17,10 @@ from bench.report.data.results import Results
 from bench.report.diff.compare import Comparison, compare_results, overlay_runs
 from bench.report.diff.output import describe_changes
 from bench.report.narrative.run_metadata import format_unfinished
-from bench.report.page_views import Baseline
 from bench.report.systems import recipe_rating as recipes
 from bench.report.systems.advice import answer_service
 from bench.report.systems.failover_matrix import list_matrices
+from bench.report.table.baseline import Baseline
 from bench.report.table.measures import LATENCY, MESSAGES
 from bench.report.table.sections import list_sections
 from bench.runs.storage.reader import read_rows

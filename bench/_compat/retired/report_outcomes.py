@@ -1,0 +1,83 @@
+"""Count each fault's outcomes and outages, and name where it ran, for the retired answers."""
+
+import pandas as pd
+
+from bench.report.data.aggregates import count_trials
+from bench.report.data.results import Results, trials_at_largest_n
+from bench.trial.execution_record import TrialVerdict
+
+
+def count_crashes(trials: pd.DataFrame) -> "pd.Series[int]":
+    """Count the nodes that crashed in each trial.
+
+    Phases are measured from the last crash, but messages are counted from the first.
+    """
+    return trials["fault_log"].str.count(": crash ")
+
+
+def outcomes_by_fault(results: Results) -> pd.DataFrame:
+    """Count the outcomes of each fault and algorithm, pooled over n.
+
+    The result is indexed by fault and algorithm, and has the columns of `count_trials` and:
+        split: valid trials that ended in disagreement.
+        two_led: valid trials in which one election had two leaders.
+        promised: valid trials within the algorithm's fault model.
+        share: the fraction of valid trials that elected a leader.
+        safe: whether no valid trial was split or had two leaders in one election.
+        promise: `promised`, in words.
+    """
+    trials = results.trials
+    valid = ~trials["invalid"]
+    is_split = trials["verdict"] == TrialVerdict.SPLIT
+    had_two = trials["violations"] > 0
+    is_promised = trials["within_model"].eq(True)
+    marks = {
+        "split": valid & is_split,
+        "two_led": valid & had_two,
+        "promised": valid & is_promised,
+    }
+    found = count_trials(trials, ["fault", "algorithm"], marks)
+    found["share"] = found["elected"] / found["valid"]
+    unsafe = found["two_led"] + found["split"]
+    found["safe"] = unsafe == 0
+    promises = map(_format_guarantee, found["promised"], found["valid"])
+    found["promise"] = list(promises)
+    return found
+
+
+def _format_guarantee(promised: int, valid: int) -> str:
+    """Describe for how many valid trials the fault model guarantees the outcome."""
+    if not valid:
+        return ""
+    if not promised:
+        return "not guaranteed"
+    if promised == valid:
+        return "guaranteed"
+    return f"guaranteed: {promised:,} of {valid:,}"
+
+
+def outages_by_fault(results: Results) -> pd.DataFrame:
+    """Return the median leaderless time and split brain (s), by fault and algorithm.
+
+    They are taken at the largest common `n`.
+    """
+    cells = trials_at_largest_n(results).groupby(["fault", "algorithm"], sort=False)
+    medians = cells[["leaderless_s", "overlap_s"]].median()
+    medians = medians.rename(columns={"leaderless_s": "leaderless", "overlap_s": "overlap"})
+    return medians.assign(n=cells["n"].first())
+
+
+def _name_deployment(trials: pd.DataFrame) -> str:
+    if trials["wall_s"].isna().all():
+        return "simulated links"
+    return "this cluster" if trials["clock_error_s"].notna().any() else "one machine"
+
+
+def name_here(results: Results) -> str:
+    """Name the deployment without added link delay; a simulation has no machine."""
+    return _name_deployment(results.trials)
+
+
+def name_deployment(results: Results, fault: str) -> str:
+    """Name the deployment under a fault; only some trials of a run may be simulated."""
+    return _name_deployment(results.trials[results.trials["fault"] == fault])
