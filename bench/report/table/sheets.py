@@ -168,6 +168,8 @@ def _describe_shared(conditions: pd.DataFrame, is_simulated: bool) -> Iterator[s
         yield f"link delay {shared['latency']}"
     elif is_simulated and "latency" in shared:
         yield "link delay up to δ"
+    elif shared.get("engine") == "processes":
+        yield "links are pipes"
     if shared.get("dead"):
         yield f"dead from the start: {shared['dead']}"
     if shared.get("cores"):
