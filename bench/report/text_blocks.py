@@ -12,7 +12,7 @@ from bench.report.data.results import Results
 from bench.report.narrative.hosts_network import describe_network
 from bench.report.systems.advice import answer_service
 from bench.report.table.cells import Cell
-from bench.report.table.measures import MESSAGES, Measure
+from bench.report.table.measures import FAILOVER, MESSAGES
 from bench.report.table.outcomes import Ending, Outcome
 from bench.report.table.sections import Section
 from bench.report.table.sheets import Sheet, default_sheet, list_sheets
@@ -100,7 +100,7 @@ def _list_columns(
 ) -> Iterator[tuple[str, dict[str, Entry]]]:
     """Yield the heading and the entries of each column of a section."""
     for measure in section.scored:
-        has_interval = _shows_interval(section, measure, is_brief)
+        has_interval = measure is FAILOVER or not is_brief
         column = section.columns[measure]
         yield measure.head, {name: _format_cell(it, has_interval) for name, it in column.items()}
         growth = sheet.list_growth(section)
@@ -109,10 +109,6 @@ def _list_columns(
     if not section.is_uneventful:
         endings = section.endings.items()
         yield "Outcome", {name: Entry(ending.text, _tone(ending)) for name, ending in endings}
-
-
-def _shows_interval(section: Section, measure: Measure, is_brief: bool) -> bool:
-    return measure.is_time and not (is_brief and section.setup.is_first)
 
 
 def _format_cell(cell: Cell, has_interval: bool) -> Entry:
@@ -143,8 +139,8 @@ def _format_pattern(section: Section, name: str, is_brief: bool) -> Entry:
             second = second.replace("messages", "msgs")
     elif is_brief:
         word = ending.outcome.value
-        second = ending.text.replace(word, SHORT_OUTCOMES.get(ending.outcome, word))
-        second = second.replace(" in ", "\n")
+        short = ending.text.replace(word, SHORT_OUTCOMES.get(ending.outcome, word))
+        second = "\n".join(filter(None, [*short.split(" in "), ending.duration]))
     return Entry(time, _tone(ending), second)
 
 

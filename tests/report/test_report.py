@@ -16,7 +16,7 @@ from matplotlib.patches import Rectangle
 from matplotlib.text import Text
 
 from algorithms import ALGORITHMS
-from bench import BadInputError
+from bench import BadInputError, api
 from bench._compat.retired.report_outcomes import outages_by_fault, outcomes_by_fault
 from bench._compat.retired.textbook_claims import CLAIMS, CLASSICS, judge_claims
 from bench.engines.simulate.recording import record
@@ -64,7 +64,7 @@ from tests import ROOT
 from tests.helpers.fake_runs import HALVES, PAUSE, grid, make_trial, noticed, read, row_of, view_of, write_run
 
 # Made-up rows have no message delays
-STEMS = [shown.stem for shown in FIGURES if shown.part == "headline" and shown.needs != "message_delays"]
+STEMS = [shown.stem for shown in FIGURES if shown.part in ("main", "headline") and shown.needs != "message_delays"]
 FAULT_STEMS = [shown.stem for shown in FIGURES if shown.part == "disturbed"]
 
 
@@ -736,8 +736,7 @@ SHOWN = sorted(set(re.findall(r"results/reference/figures/(\w+)\.png", (ROOT / "
 @pytest.mark.parametrize("stem", SHOWN)
 def test_a_figure_of_the_manual_is_drawn_from_the_rows_beside_it(tmp_path: Path, stem: str) -> None:
     results = load_results(ROOT / "results" / "reference")
-    (shown,) = (shown for shown in FIGURES if shown.stem == stem)
-    figure, stored = shown.plot(getattr(results, shown.part)), ROOT / "results" / "reference" / "figures" / stem
+    figure, stored = api.draw(results, stem), ROOT / "results" / "reference" / "figures" / stem
     hint = "it has changed: look at it, then election-bench report results/reference"
     assert format_svg(figure, letters=True) == stored.with_suffix(".svg").read_text(), hint
     save_figure(figure, tmp_path / f"{stem}.png")

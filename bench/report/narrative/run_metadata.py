@@ -58,7 +58,7 @@ def list_facts(results: Results) -> list[tuple[str, str]]:
         "Dead from the start": ", ".join(map(str, grids[0].dead)) if grids else "",
         "Failure detector": _join_distinct(grid.detector for grid in grids),
         "Heartbeats": _format_heartbeats(results),
-        "Parameters": _format_parameters(grids[0]) if grids else "",
+        "Parameters": _join_distinct(filter(None, map(_format_parameters, grids))),
         "Scheduling policy": manifest.policy,
         "Latency of one hop": f"{hop * 1e6:.1f} µs on a ring of 64" if hop else "",
         "System": f"{machine.system} {machine.release}".strip(),

@@ -28,7 +28,7 @@ from bench.runs.project_cluster_latency import Deployment
 # Two panels fill a page, and on a phone one still has letters of 10 px
 FONTS: Any = {"font.size": 9.8, "axes.titlesize": 9.8}
 DATA_SIZE = (2.85, 3.3)  # inches, like the next two
-MARGINS = Margins(left=0.72, below=0.5, right=0.26, above=0.3)  # without the labels of lines
+MARGINS = Margins(left=0.77, below=0.5, right=0.22, above=0.3)  # without the labels of lines
 LABEL_CHARACTER = 0.075
 CAPTION = (
     "Markers are medians, and whiskers their 95% intervals. A dotted line cannot be compared with "
@@ -55,7 +55,7 @@ class Panel(NamedTuple):
     is_measured: bool = True
 
 
-@report_figure("headline", CAPTION, rank=1)
+@report_figure("main", CAPTION, rank=1)
 def plot_messages_by_n(results: Results) -> Figure:
     """Plot the messages against n on log scales, with a panel for each setup."""
     sections = list_sections(results)
@@ -71,7 +71,7 @@ def plot_simulated_messages_by_n(results: Results) -> Figure:
     return plot_messages_by_n(results)
 
 
-@report_figure("headline", CAPTION, rank=2)
+@report_figure("main", CAPTION, rank=2)
 def plot_latency_by_n(results: Results) -> Figure:
     """Plot the time (ms) of each setup against n; with projections, beside that on a cluster."""
     sections = list_sections(results)
@@ -150,7 +150,10 @@ def _list_panels(
             if last.caveat is skipped:
                 last = last._replace(caveat=None)
             label = f"{results.variant(name).label} {last.text}"
-            is_comparable = last.caveat in (None, Caveat.CPU_BOUND)
+            has_failed = last.ending.outcome.is_failure
+            if has_failed:
+                label += f", {last.ending.outcome.value}"
+            is_comparable = last.caveat in (None, Caveat.CPU_BOUND) and not has_failed
             curves.append(Curve(name, points * measure.scale, label, is_comparable))
         heading = f"{title}, {topology}" if topology else title
         panels.append(Panel(heading, sections[0].setup.name, measure, curves))
@@ -175,8 +178,8 @@ def _describe(results: Results, sections: Sequence[Section], panels: Sequence[Pa
     columns = [
         it.columns[one] for it in sections for one in it.columns if (it.setup.name, one) in shown
     ]
-    marks = {curve.label[-1] for panel in panels for curve in panel.curves}
-    caveats = [f"{note}." for note in list_caveats(results, columns) if note[0] in marks]
+    labels = "".join(curve.label for panel in panels for curve in panel.curves)
+    caveats = [f"{note}." for note in list_caveats(results, columns) if note[0] in labels]
     return " ".join([describe_conditions(results, sections), *caveats])
 
 

@@ -79,6 +79,9 @@ def _select_part(results: Results, part: str) -> Results:
             return select_swept(results)
         case "projected":
             return select_projected(contest)
+        case "main":  # the faults of the headline, under every failure detector
+            faults = contest.headline.trials["fault_spec"].unique()
+            return contest.select(contest.trials["fault_spec"].isin(faults))
         case "idle":
             return select_idle(contest)
     homes = {"systems": results, "simulation": results.textbook}

@@ -26,8 +26,7 @@ LINE = 0.065
 @report_figure(
     "headline",
     "Hops are the message delays until all nodes agree if all links are "
-    "equally fast: multiply them by the delay of your network, and add any timeout. Bully needs "
-    "one only because its strongest node knows all ids, and announces itself.",
+    "equally fast: multiply them by the delay of your network, and add any timeout.",
     needs="message_delays",
     rank=FOLDED,
 )

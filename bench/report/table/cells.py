@@ -17,7 +17,7 @@ from bench.report.data.grouping import has_heartbeats
 from bench.report.data.results import Results
 from bench.report.table.measures import FAILOVER, MEASURES, Caveat, Measure
 from bench.report.table.outcomes import Ending, Outcome, list_endings, mark_late_successors
-from bench.report.table.setups import Setup
+from bench.report.table.setups import Setup, Stage
 from bench.trial.format_names_and_units import format_span
 
 PERFECT_DETECTOR = "a perfect detector"
@@ -75,6 +75,7 @@ class Behaviour(NamedTuple):
     waits: bool
     is_cpu_bound: bool
     is_late: bool  # whether the successor came after the end of the fault
+    is_outside_model: bool
     is_silent: bool  # whether it elected with fewer messages than reach all nodes
 
     @property
@@ -99,6 +100,8 @@ class Behaviour(NamedTuple):
             Caveat.TIMERS: has_timers and setup.initiators != "one",
             Caveat.PERIODIC: self.has_own_heartbeats and self.is_silent,
             Caveat.HEALED: self.is_late,
+            # Under other faults nothing is ranked, and the outcome says what happened
+            Caveat.UNPROMISED: self.is_outside_model and setup.stage is not Stage.OTHER_FAULT,
         }
         return next((caveat for caveat in measure.caveats if holds.get(caveat)), None)
 
@@ -157,6 +160,7 @@ def _observe(results: Results) -> dict[Any, Behaviour]:
             "waits": trials["waits"],
             "is_cpu_bound": trials["cpu_bound"],
             "is_late": mark_late_successors(trials),
+            "is_outside_model": trials["within_model"].isin([False]),
             "is_silent": has_elected & (trials["messages"] < trials["n"] - 1),
         }
     )

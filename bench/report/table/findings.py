@@ -66,14 +66,11 @@ def _find_best(results: Results, section: Section, measure: Measure) -> Finding:
     """Name the first place of a column, or else give the range of its values."""
     column = section.columns[measure]
     rivals, best, obstacle = rank(column)
-    valued = [name for name, cell in column.items() if cell.has_value]
-    values = [column[name].value for name in best or rivals or valued]
+    values = [column[name].value for name in best or column]
     span = f"{format_range(values, measure.format)} {measure.unit}"
-    excluded = _describe_excluded(results, column, rivals)
     if not best:
-        who = name_some(results, rivals) if len(rivals) == 1 else obstacle
-        detail = "; ".join(filter(None, [who, excluded]))
-        return Finding(measure.name, section.setup.title, span, capitalize(detail))
+        detail = results.join_names(column) if len(column) == 1 else obstacle
+        return Finding(measure.name, section.setup.title, span, detail)
 
     others = [name for name in rivals if name not in best]
     if not others:
@@ -83,20 +80,9 @@ def _find_best(results: Results, section: Section, measure: Measure) -> Finding:
     else:
         answer = f"{len(best)} of {len(rivals)} tie"
         span += f"; behind: {name_some(results, others)}"
-    detail = "; ".join(filter(None, [span, excluded]))
-    return Finding(measure.least, section.setup.title, answer, detail)
-
-
-def _describe_excluded(results: Results, column: Column, rivals: list[str]) -> str:
-    """Say which cells of a column are not ranked; the table says why."""
-    if any(cell.caveat is Caveat.CPU_BOUND for cell in column.values()):
-        return "CPU-bound, so not ranked"
-    excluded = [name for name in column if name not in rivals]
-    if not excluded:
-        return ""
-    if len(column) == 1:
-        return results.join_names(excluded)
-    return f"not ranked: {name_some(results, excluded)}"
+    if excluded := [name for name in column if name not in rivals]:
+        span += f"; not ranked: {name_some(results, excluded)}"
+    return Finding(measure.least, section.setup.title, answer, span)
 
 
 def _find_outcome(results: Results, section: Section) -> Finding:

@@ -19,7 +19,7 @@ LARGE_SIZES = (1024, 8192)
 ORDERS = {"n": 1.0, "n log n": 1.12, "n²": 2.0, "n² log n": 2.12}
 SLOPE_TOLERANCE = 0.04
 GROWTH_NOTE = (
-    "The order of the theorem's mean for the initiators that ran, if the medians lie between its "
+    "The order in the theorem for the ids and initiators that ran, if the medians lie between its "
     "best and its worst case. “Fit” marks the exponent that fits the three largest sizes instead."
 )
 
@@ -40,26 +40,25 @@ def describe_growth(algorithm: str, setup: Setup, medians: "pd.Series[float]") -
 
 
 def _proven_order(algorithm: str, setup: Setup, medians: "pd.Series[float]") -> str | None:
-    """Return the order of the theorem's mean, if the theorem is about these trials."""
+    """Return the order of the theorem's mean, or of the case that ids in a fixed order reach."""
     fault = "none" if setup.is_first else "leader-crash"
     cases = predict(algorithm, fault, setup.initiators, medians.index)
-    if cases.empty or not setup.has_random_ids:
-        return None
     medians = medians[cases.index]
-    if ((medians < cases["best"]) | (medians > cases["worst"])).any():
+    if cases.empty or ((medians < cases["best"]) | (medians > cases["worst"])).any():
         return None
-    mean = _read_mean(getattr(ALGORITHMS[algorithm].claims, setup.initiators).mean)
-    if mean is None:
-        return None
+    reached = [case for case in ("best", "worst") if (medians == cases[case]).all()]
+    case = "mean" if setup.has_random_ids else next(iter(reached), None)
+    bounds = getattr(ALGORITHMS[algorithm].claims, setup.initiators)
+    count = _read_formula(getattr(bounds, case)) if case else None
     small, large = LARGE_SIZES
-    if not mean(small) > 0:
+    if count is None or not count(small) > 0:
         return None
-    slope = math.log(mean(large) / mean(small)) / math.log(large / small)
+    slope = math.log(count(large) / count(small)) / math.log(large / small)
     near = (order for order, its in ORDERS.items() if abs(slope - its) < SLOPE_TOLERANCE)
     return next(near, None)
 
 
-def _read_mean(formula: Formula) -> Callable[[int], float] | None:
+def _read_formula(formula: Formula) -> Callable[[int], float] | None:
     """Return a formula as a function of n, also if it is an estimate or a complexity class."""
     if formula.text.startswith("≈") and formula.value is None:
         with suppress(ValueError):

@@ -15,6 +15,7 @@ class Caveat(Enum):
     TIMERS = "‡", "random timers decide how many nodes start"
     PERIODIC = "§", "elects by periodic messages, which do not count"
     DETECTION = "¶", "detects faults differently ({detector})"
+    UNPROMISED = "!", "ran outside its model, so one leader is not guaranteed"
     HEALED = "#", "no successor before the fault ended"
 
     def __init__(self, mark: str, text: str) -> None:
@@ -60,7 +61,7 @@ MESSAGES = Measure(
     "several crashes, of all elections. Heartbeats do not count.",
     stages=(Stage.FIRST_ELECTION, Stage.LEADER_CRASH),
     least="Fewest messages",
-    caveats=(Caveat.PERIODIC, Caveat.TIMERS),
+    caveats=(Caveat.UNPROMISED, Caveat.PERIODIC, Caveat.TIMERS),
 )
 FAILOVER = Measure(
     name="Failover",
@@ -70,7 +71,7 @@ FAILOVER = Measure(
     "the sum.",
     stages=(Stage.LEADER_CRASH,),
     least="Shortest failover",
-    caveats=(Caveat.HEALED, Caveat.DETECTION, Caveat.TIMEOUT, Caveat.CPU_BOUND),
+    caveats=(Caveat.HEALED, Caveat.UNPROMISED, Caveat.DETECTION, Caveat.TIMEOUT, Caveat.CPU_BOUND),
 )
 LATENCY = Measure(
     name="Latency",
@@ -79,7 +80,7 @@ LATENCY = Measure(
     note="From the start, or the first suspicion, until the last live node agrees on the leader.",
     stages=(Stage.FIRST_ELECTION,),
     least="Lowest latency",
-    caveats=(Caveat.PERIODIC, Caveat.TIMEOUT, Caveat.CPU_BOUND),
+    caveats=(Caveat.UNPROMISED, Caveat.PERIODIC, Caveat.TIMEOUT, Caveat.CPU_BOUND),
 )
 HOPS = Measure(
     name="Hops",

@@ -1,8 +1,9 @@
 """Group the cells of one setup and size, and decide by one rule which of them are best."""
 
 import math
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Iterable
+from statistics import multimode
 from typing import NamedTuple
 
 import pandas as pd
@@ -71,7 +72,7 @@ class Ranking(NamedTuple):
 
     rivals: list[str]
     best: list[str]  # empty if there is no ranking
-    obstacle: str = ""  # why several rivals have none
+    obstacle: str = ""  # why there is none
 
 
 def rank(column: Column) -> Ranking:
@@ -82,14 +83,14 @@ def rank(column: Column) -> Ranking:
     so a single one leaves its whole column without a ranking.
     """
     if any(cell.caveat is Caveat.CPU_BOUND for cell in column.values()):
-        return Ranking([], [])
+        return Ranking([], [], "CPU-bound, so not ranked")
     rivals = {
         name: cell
         for name, cell in column.items()
         if cell.has_value and not cell.caveat and not cell.ending.outcome.is_failure
     }
     if len(rivals) < 2:
-        return Ranking(list(rivals), [])
+        return Ranking(list(rivals), [], "No two cells are comparable, so none is ranked")
     rows = [(cell.value, cell.low, cell.high) for cell in rivals.values()]
     intervals = pd.DataFrame(rows, list(rivals), ["time", "low", "high"])
     if has_too_few_trials(intervals):
@@ -130,11 +131,11 @@ def order_algorithms(results: Results) -> list[str]:
 
 
 def _mark_other_detectors(column: Column) -> Column:
-    """Give a caveat to the cells whose failure detector is not that of most."""
-    detectors = Counter(cell.detector for cell in column.values())
+    """Give a caveat to the cells whose failure detector is not the commonest."""
+    commonest = multimode(cell.detector for cell in column.values())
     marked = dict(column)
     for name, cell in column.items():
-        is_usual = 2 * detectors[cell.detector] > len(column)
+        is_usual = commonest == [cell.detector]
         matters = Caveat.DETECTION in cell.measure.caveats and cell.has_value
         if matters and not is_usual and not cell.caveat:
             marked[name] = cell._replace(caveat=Caveat.DETECTION)

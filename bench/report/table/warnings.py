@@ -9,6 +9,7 @@ from algorithms import ALGORITHMS
 from bench._support.plural import pluralize
 from bench.report.data.results import Results
 from bench.report.narrative.run_metadata import format_busy_machine, format_unfinished
+from bench.report.table.outcomes import WORST_FIRST, Outcome, classify_trials
 from bench.trial.execution_record import StopReason, TrialVerdict
 from bench.trial.format_names_and_units import fault_title
 
@@ -40,16 +41,20 @@ def list_warnings(results: Results) -> Iterator[RunWarning]:
 
 
 def describe_failures(results: Results) -> str | None:
-    """Count the trials that did not end with one leader, and name their faults."""
+    """Count the trials that did not end with one leader or had split brain, with their faults."""
     valid = results.trials[~results.trials["invalid"]]
-    failed = valid[~valid["elected"]]
-    if failed.empty:
+    outcomes = classify_trials(results.textbook).reindex(valid.index)
+    kinds = {
+        "did not end with one leader": valid[~valid["elected"]],
+        "had split brain": valid[outcomes == WORST_FIRST.index(Outcome.SPLIT_BRAIN)],
+    }
+    parts = []
+    for words, failed in kinds.items():
+        if faults := [fault_title(fault) for fault in failed["fault_spec"].unique()]:
+            parts.append(f"{len(failed):,} {words} ({_list_some(faults)})")
+    if not parts:
         return None
-    faults = _list_some([fault_title(fault) for fault in failed["fault_spec"].unique()])
-    text = f"{len(failed):,} of {len(valid):,} trials did not end with one leader ({faults})"
-    if failed["broken"].any():
-        return text
-    return f"{text}; their algorithms do not promise one there"
+    return f"Of the run's {pluralize(len(valid), 'trial')}, {', and '.join(parts)}"
 
 
 def _list_some(texts: list[str]) -> str:
@@ -91,7 +96,7 @@ def explain_no_leader(results: Results) -> str:
 
 
 def describe_violations(results: Results) -> str:
-    """Say whether a property was violated, or trials failed only outside their model."""
+    """Say which trials violated a property although their algorithm's assumptions held."""
     trials = results.trials
     broken = trials[trials["broken"]]
     if not broken.empty:
@@ -99,13 +104,7 @@ def describe_violations(results: Results) -> str:
         error = f"violated a safety or liveness property, which is a bug {culprit}"
         cells = _format_broken_cells(results, broken)
         return f"{pluralize(len(broken), 'trial')} {error}: {cells}"
-    had_two_leaders = trials["violations"] > 0
-    is_wrong = (trials["verdict"] != TrialVerdict.ELECTED) | had_two_leaders
-    failed = (is_wrong & ~trials["invalid"]).sum()
-    if not failed:
-        return "No property was violated: no trial failed"
-    outside = "all outside their algorithms' fault model"
-    return f"No property was violated: {pluralize(failed, 'trial')} failed, {outside}"
+    return "No property was violated"
 
 
 def _format_culprit(results: Results, broken: pd.DataFrame) -> str:

@@ -1,5 +1,7 @@
 """Which cells are best, what is said of them, and under which conditions."""
 
+import re
+
 import pytest
 
 from algorithms import ALGORITHMS
@@ -12,6 +14,7 @@ from bench.report.table.ideas import IDEAS
 from bench.report.table.measures import FAILOVER, HOPS, LATENCY, MESSAGES, Caveat, Measure
 from bench.report.table.setups import Stage
 from bench.report.table.sheets import default_sheet, list_sheets
+from bench.report.table.warnings import list_warnings
 from bench.report.terminal_summary import summary_table
 from tests import ROOT
 from tests.helpers.fake_runs import HEARTBEAT
@@ -70,6 +73,7 @@ def test_a_cell_with_a_failed_trial_is_never_best(tmp_path, flaw):
         ("mine.py:Timers", TIMERS, MESSAGES, Caveat.TIMERS),
         ("raft", TIMERS, LATENCY, Caveat.TIMEOUT),
         ("raft", TIMERS, HOPS, Caveat.TIMEOUT),
+        ("lamport", {"within_model": False}, MESSAGES, Caveat.UNPROMISED),
         ("omega", {"messages": 0}, MESSAGES, Caveat.PERIODIC),
         ("omega", {"messages": 0}, LATENCY, Caveat.PERIODIC),
     ],
@@ -123,7 +127,7 @@ def test_raft_is_ranked_only_where_one_node_starts(tmp_path):
     [
         ({"initiators": "one"}, ["n²", "n", "n", "n", "n"]),
         ({}, ["n²", "n²", "n log n", "n log n"]),
-        ({"ids": "descending"}, ["fit", "fit", "fit", "fit"]),
+        ({"ids": "descending"}, ["n²", "n²", "n²", "fit"]),
     ],
 )
 def test_growth_is_the_theorems_for_the_initiators_that_ran(tmp_path, options, orders):
@@ -152,6 +156,19 @@ def test_the_scorecard_has_the_plainest_elections_and_the_matrix_the_others(tmp_
 def test_split_brain_at_another_size_is_not_left_out_in_silence(tmp_path):
     sheet = sheet_of(tmp_path, trials(n=[4, 8], overlap_s=[0.1, 0.0]))
     assert sheet.left_out == ["4 nodes", "split brain among 4 nodes (first election, all start)"]
+
+
+@pytest.mark.quick
+def test_the_warning_counts_split_brain_although_its_trials_ended_with_one_leader(tmp_path):
+    groups = trials(overlap_s=[0.1, 0.0]), trials("raft", overlap_s=0.1), trials(fault="loss:0.1", **FAILED)
+    (warning,) = list_warnings(run_of(tmp_path / "run", *groups))
+    assert re.findall(r"(\d) (?:trials|did not end|had split)", warning.text) == ["4", "1", "1"]
+
+
+@pytest.mark.quick
+def test_the_only_cell_without_a_caveat_is_not_called_the_winner(tmp_path):
+    finding = sheet_of(tmp_path, trials("bully", messages=HIGH), trials("raft", 5, messages=9, **TIMERS)).findings[0]
+    assert (finding.answer, "Bully" in finding.sentence) == ("9 to 52 messages", False)
 
 
 def test_conditions_are_named_by_value_in_any_order_of_merged_runs(tmp_path):
