@@ -23,7 +23,7 @@ from bench.runs.storage.reader import read_manifest, read_rows
 from bench.runs.storage.writer import Run
 from bench.trial.loader.checksums import find_changed, hash_sources
 from bench.trial.loader.labels import declared_labels, declared_needs
-from bench.trial.network.latency import collect_measurements, get_measurement, read_measurement
+from bench.trial.network.latency import collect_measurements, get_measurement, read_file
 
 PACKAGES = ("msgspec", "pandas", "matplotlib", "psutil")  # whose versions matter
 
@@ -113,7 +113,7 @@ def warn_of_changed_files(run: Run) -> None:
     """Warn if a latency file no longer holds what the run has stored of it."""
     for name in run.manifest.measurements:
         with suppress(ValueError):
-            if Path(name).is_file() and read_measurement(name) != get_measurement(name):
+            if Path(name).is_file() and read_file(name).measurement != get_measurement(name):
                 kept = "the run continues with what it held then"
                 changed = f"{name!r} has changed since this run began"
                 print(f"election-bench: {changed}; {kept}", file=sys.stderr)

@@ -3,6 +3,7 @@
 import math
 import random
 import re
+import sys
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from functools import cache
@@ -16,7 +17,7 @@ from algorithms.model import Position
 from bench._support.text_files import read_text, read_toml
 from bench._support.toml_schema import convert_table
 from bench.errors import LoadError
-from bench.trial.network.measurements import Matrix, Measurement, RoundTrips
+from bench.trial.network.measurements import Matrix, Measurement, Reading, RoundTrips
 
 Sampler = Callable[[], int]  # the delay of the next hop, in ns, at least 1
 LinkSampler = Callable[[Position, Position], int]  # the same, from one position to another
@@ -129,7 +130,10 @@ def is_model(text: str) -> bool:
 def get_measurement(text: str) -> Measurement | None:
     """Return what a file or a bundled matrix holds, or None for a model. Each is read once."""
     if text not in _measurements and not is_model(text):
-        _measurements[text] = read_measurement(text)
+        reading = read_file(text)
+        _measurements[text] = reading.measurement
+        if not is_bundled(text):
+            print(f"election-bench: read {text!r}: {reading.describe()}", file=sys.stderr)
     return _measurements.get(text)
 
 
@@ -162,7 +166,7 @@ def place_together(matrix: Matrix, n: int) -> Matrix:
     return Matrix(tuple(widened[source] for source in places))
 
 
-def read_measurement(name: str) -> Measurement:
+def read_file(name: str) -> Reading:
     """Read a matrix, the output of ping or a column, or raise ValueError with the reason."""
     # Node processes never need them
     from bench.trial.network.ping_reader import is_ping, parse_ping
@@ -177,7 +181,9 @@ def read_measurement(name: str) -> Measurement:
             table = convert_table(read_toml(path), LatencyTable)
             table.check_square()
             matrix = Matrix(tuple(map(tuple, table.round_trip_ms)))
-            return place_together(matrix, int(nodes)) if nodes else matrix
+            return Reading(
+                place_together(matrix, int(nodes)) if nodes else matrix, "a matrix in ms"
+            )
         # Windows saves ping in the code page of its language
         text = read_text(path, fallback="latin-1")
         return parse_ping(text) if is_ping(text) else parse_table(text)

@@ -1,16 +1,26 @@
 """Define what a latency file holds, in the form in which a run stores it."""
 
+import re
 from collections.abc import Mapping
 from functools import lru_cache
 from math import sqrt
-from typing import Annotated, Any
+from statistics import median
+from typing import Annotated, Any, NamedTuple
 
 from msgspec import Meta, Struct, convert
+
+from bench._support.plural import pluralize
 
 Probe = float | None  # a round trip in ms, or None if the probe was lost
 MIN_REPLIES = 10
 MAX_PROBES = 1_000_000
 MAX_TRIP_MS = 86_400e3
+
+
+def check_size(probes: float) -> None:
+    """Raise ValueError if a file has too many probes."""
+    if probes > MAX_PROBES:
+        raise ValueError(f"it has more than {MAX_PROBES:,} probes, lost ones included; keep a part")
 
 
 class Matrix(Struct, frozen=True, tag=True):
@@ -36,8 +46,7 @@ class RoundTrips(Struct, frozen=True, tag=True):
         if len(replies) < MIN_REPLIES:
             found = f"{len(replies)} replies to {len(probes) + unplaced} probes"
             raise ValueError(f"it has {found}; measure at least {MIN_REPLIES} replies")
-        if len(probes) > MAX_PROBES:
-            raise ValueError(f"it has more than {MAX_PROBES:,} probes; keep a part")
+        check_size(len(probes) + unplaced)
         words = ["-" if trip is None else f"{trip:.6f}".rstrip("0") for trip in probes]
         return cls(" ".join(words) + " ", interval_s, unplaced)
 
@@ -67,6 +76,34 @@ def _sort_delays(trips: RoundTrips) -> tuple[int, ...]:
 
 
 Measurement = Matrix | RoundTrips
+
+
+class Reading(NamedTuple):
+    """What a file holds, and how it was understood."""
+
+    measurement: Measurement
+    source: str  # where the round trips are, and their unit
+    is_ordered: bool = False  # whether a probe without a line would show, by its number or time
+
+    def describe(self) -> str:
+        """Say what was read, so that users can compare it with what they measured."""
+        it = self.measurement
+        if isinstance(it, Matrix):
+            longest = max(map(max, it.round_trip_ms))
+            return (
+                f"{self.source}, {len(it.round_trip_ms)} places, round trips up to {longest:g} ms"
+            )
+        replies = [trip for trip in it.in_order if trip is not None]
+        found = f"{self.source}, {it.probes:,} probes, median {median(replies):.4g} ms"
+        lost = it.probes - len(replies)
+        if not lost and not self.is_ordered:
+            return f"{found}; loss and gaps cannot be known without timestamps or sequence numbers"
+        found += f", {lost:,} lost ({100 * lost / it.probes:.3g}%)"
+        if it.unplaced:
+            return f"{found}; gaps cannot be known, because only a summary counts the losses"
+        gap = max((run.count("-") for run in re.findall("(?:- )+", it.text)), default=0)
+        length = f" ({gap * it.interval_s:.3g} s)" if it.interval_s else ""
+        return f"{found}, longest gap {pluralize(gap, 'probe')}{length}" if gap else found
 
 
 def read_stored(manifest: Mapping[str, Any]) -> dict[str, Measurement]:

@@ -2,7 +2,7 @@
 
 import re
 
-from bench.trial.network.measurements import MAX_PROBES, Probe, RoundTrips
+from bench.trial.network.measurements import Probe, Reading, RoundTrips, check_size
 
 SEQUENCES = 1 << 16  # a sequence number wraps here
 MAX_REORDERING = 2000  # probes by which a late reply or a gap at the wrap may be off
@@ -11,6 +11,7 @@ HEADER = re.compile(r"ping6?(ing)?\b.* (data|bytes|octets)", re.IGNORECASE)
 REPLY = re.compile(r"(?:\S[=<] ?|\], \d+ bytes, )(\d{1,7}(?:[.,]\d+)?) ?(?:ms|мс)")
 SEQUENCE = re.compile(r"(?:seq[= ]| : \[)(\d+)")
 HOST = re.compile(r"\S+(?= +: \[)|\d+\.\d+\.\d+\.\d+|[\da-f:]*::[\da-f:]*[\da-f]")
+NO_REPLY = re.compile("no (reply|response)|timed out", re.IGNORECASE)  # may name the time waited
 TIMESTAMP = re.compile(r"\[(\d+[.,]\d+)\]")
 # Probes sent and answered, and on Linux the duration in ms
 SUMMARY = re.compile(r"^(\d+) [^\d,:=]{6,}(?:, (\d+) \D.*?(?: (\d+) ?ms)?)?$")
@@ -46,8 +47,7 @@ class Session:
     def add(self, sequence: int, trip: Probe) -> bool:
         """Record a reply or a loss. Return False if it belongs to a later start of ping."""
         index = self.locate(sequence)
-        if index > MAX_PROBES:
-            raise ValueError(f"it has more than {MAX_PROBES:,} probes; keep a part")
+        check_size(index)
         self.probes += [None] * (index + 1 - len(self.probes))
         if trip is None:
             return True
@@ -56,18 +56,20 @@ class Session:
         self.probes[index] = trip
         return True
 
+    def count_probes(self) -> int:
+        """Return the number of probes, with the lost ones that only the summary counts."""
+        replies = len(self.probes) - self.probes.count(None)
+        # With other replies, the file is a part of what the summary counts
+        if self.summary is None or int(self.summary[2] or replies) != replies:
+            return len(self.probes)
+        return max(len(self.probes), int(self.summary[1]))
+
     def complete(self) -> int:
         """Add the lost probes that only the summary counts; return how many have no known place."""
-        if self.summary is None:
-            return 0
-        replies = len(self.probes) - self.probes.count(None)
-        # Otherwise the file is a part of what the summary counts
-        if int(self.summary[2] or replies) != replies:
-            return 0
-        missing = max(0, int(self.summary[1]) - len(self.probes))
-        if self.first is None:
+        missing = self.count_probes() - len(self.probes)
+        if self.first is None and self.probes:
             return missing
-        before = min(missing, max(0, self.first - 1))
+        before = min(missing, max(0, (self.first or 0) - 1))
         self.probes = [*[None] * before, *self.probes, *[None] * (missing - before)]
         return 0
 
@@ -81,7 +83,7 @@ class Session:
         return None
 
 
-def parse_ping(text: str) -> RoundTrips:
+def parse_ping(text: str) -> Reading:
     """Read the probes of one link, or raise ValueError with the reason."""
     lists = FPING_LIST.findall(text)
     replies = filter(REPLY.search, text.splitlines())
@@ -89,7 +91,8 @@ def parse_ping(text: str) -> RoundTrips:
     if len(hosts) > 1 or len(lists) > 1:
         raise ValueError("it holds pings of several hosts; keep the worst link, or write a matrix")
     if lists:
-        return RoundTrips.of([None if word == "-" else float(word) for word in lists[0].split()])
+        trips = [None if word == "-" else float(word) for word in lists[0].split()]
+        return Reading(RoundTrips.of(trips), "fping in ms", is_ordered=True)
 
     sessions = split_sessions(text)
     if not REPLY.search(text):
@@ -97,10 +100,13 @@ def parse_ping(text: str) -> RoundTrips:
             hint = "run ping without -q, and with LC_ALL=C"
             raise ValueError(f"it has a summary, but no line with the time of a reply; {hint}")
         raise ValueError("it has 0 replies; ping a host that answers, with LC_ALL=C")
+    check_size(sum(it.count_probes() for it in sessions))
     unplaced = sum(session.complete() for session in sessions)
     probes = [probe for session in sessions for probe in session.probes]
     longest = max(sessions, key=lambda session: len(session.probes))
-    return RoundTrips.of(probes, longest.interval_s(), unplaced)
+    is_numbered = longest.first is not None and len(longest.probes) > 1
+    measured = RoundTrips.of(probes, longest.interval_s(), unplaced)
+    return Reading(measured, "ping in ms", is_numbered or longest.summary is not None)
 
 
 def split_sessions(text: str) -> list[Session]:
@@ -109,7 +115,8 @@ def split_sessions(text: str) -> list[Session]:
     is_numbered = SEQUENCE.search(text)
     for line in map(str.rstrip, text.splitlines()):
         session = sessions[-1]
-        reply = REPLY.search(line)
+        is_lost = NO_REPLY.search(line)
+        reply = None if is_lost else REPLY.search(line)
         trip = float(reply[1].replace(",", ".")) if reply else None
         if sequence := SEQUENCE.search(line):
             # A duplicate is marked in every language, as in (DUP!)
@@ -126,6 +133,6 @@ def split_sessions(text: str) -> list[Session]:
         elif summary := SUMMARY.search(line) or WINDOWS_SUMMARY.search(line):
             session.summary = summary
         # Windows does not number its probes, and writes a sentence for each lost one
-        elif not is_numbered and (reply or line.endswith((".", "。"))):
+        elif not is_numbered and (reply or is_lost or line.endswith((".", "。"))):
             session.probes.append(trip)
     return sessions

@@ -2,17 +2,11 @@
 
 import csv
 import re
-from itertools import pairwise, zip_longest
-from statistics import median_high
+from itertools import zip_longest
+from statistics import median
 
-from bench.trial.network.measurements import (
-    MAX_PROBES,
-    MAX_TRIP_MS,
-    Matrix,
-    Measurement,
-    Probe,
-    RoundTrips,
-)
+from bench.trial.network.measurements import MAX_TRIP_MS, Matrix, Probe, Reading, RoundTrips
+from bench.trial.network.probe_order import is_counter, place_probes
 
 Row = tuple[int, list[str]]  # a line's number and its cells
 
@@ -26,12 +20,13 @@ LOST_WORDS = ("", "-", "*", "lost", "timeout", "nan", "na", "n/a", "#n/a", "null
 NUMBER = re.compile(rf"(\d+[.,]?\d*(?:e[-+]?\d\d?)?|\.\d+) ?({'|'.join(MS_IN)})?", re.IGNORECASE)
 COMMENT = re.compile(r"#(?![A-Z/0]+[!?]|N/A).*")  # not an error of a spreadsheet, such as #REF!
 NO_UNIT = re.compile(r"(-|\bto |\bfrom )us\b|\bus-|'s\b", re.IGNORECASE)  # as in us-east
-TRIP_TITLE = re.compile("rtt|round|latency|delay|ping", re.IGNORECASE)
-TIME_TITLE = re.compile(r"time|epoch|^ts$", re.IGNORECASE)
+TRIP_TITLE = re.compile("rtt|round.?trip|latency|delay|ping", re.IGNORECASE)
+OTHER_TITLE = re.compile("loss|lost|jitter|stddev|mdev|ttl|bytes|status|success", re.IGNORECASE)
+MIN_UNITLESS = 0.1  # a smaller median is as likely in s as in ms
 EXPECTED = "write one round trip in ms per line, or `lost`, or save the output of ping"
 
 
-def parse_table(text: str) -> Measurement:
+def parse_table(text: str) -> Reading:
     """Read a column or a matrix, or raise ValueError with the line and the reason."""
     rows = split_cells(text)
     titles = list[str]()
@@ -41,10 +36,12 @@ def parse_table(text: str) -> Measurement:
         raise ValueError(f"it has no values; {EXPECTED}")
     # A comment in the first line may name the unit, too
     comment = COMMENT.match(text)
-    unit = find_unit(comment[0] if comment else "") or 1.0
+    unit = find_unit(comment[0] if comment else "")
     is_labelled = all(cells[0] and is_header(cells[:1]) for _, cells in rows)
     if len(rows) > 1 and {len(cells) - is_labelled for _, cells in rows} == {len(rows)}:
         return read_square(rows, titles, is_labelled, unit)
+    if all(len(cells) == 1 for _, cells in rows):
+        check_no_empty_line(text.splitlines(), rows)
     return read_column(rows, titles, unit)
 
 
@@ -77,12 +74,16 @@ def is_header(cells: list[str]) -> bool:
     return not any(is_value) and any(re.match(r"[^\d#-]", cell) for cell in words)
 
 
-def is_counter(cells: list[str]) -> bool:
-    """Return whether a column only ascends, as sequence numbers and timestamps do."""
-    if not all(re.fullmatch(r"\d+\.?\d*", cell) for cell in cells):
-        return False
-    values = list(map(float, cells))
-    return values == sorted(values) and len(set(values)) > len(values) / 2
+def check_no_empty_line(lines: list[str], rows: list[Row]) -> None:
+    """Refuse an empty line between the values of a single column: it may be an empty cell."""
+    for number in range(rows[0][0], rows[-1][0]):
+        if not lines[number - 1].strip():
+            raise ValueError(f"line {number} is empty; write `lost` for a lost probe, or delete it")
+
+
+def name_unit(unit: float | None) -> str:
+    """Name a unit, given in ms."""
+    return {1e3: "s", 1.0: "ms", 1e-3: "us", 1e-6: "ns", None: "ms (assumed)"}[unit]
 
 
 def find_unit(title: str) -> float | None:
@@ -94,7 +95,7 @@ def find_unit(title: str) -> float | None:
     return None
 
 
-def read_cell(number: int, cell: str, unit: float) -> Probe:
+def read_cell(number: int, cell: str, unit: float | None) -> Probe:
     """Return the round trip (ms) in a cell of line `number`; `unit` is the column's, in ms."""
     if cell.lower() in LOST_WORDS:
         return None
@@ -104,13 +105,15 @@ def read_cell(number: int, cell: str, unit: float) -> Probe:
     if re.fullmatch(r"[1-9]\d{0,2},\d{3}", value[1]):
         hint = "write a decimal point, and no separator of thousands"
         raise ValueError(f"line {number} has {cell!r}, whose comma is ambiguous; {hint}")
-    trip = float(value[1].replace(",", ".")) * (find_unit(value[2] or "") or unit)
+    trip = float(value[1].replace(",", ".")) * (find_unit(value[2] or "") or unit or 1.0)
     if trip > MAX_TRIP_MS:
         raise ValueError(f"line {number} has {cell[:40]!r}, which is over a day; name the unit")
     return trip
 
 
-def read_square(rows: list[Row], titles: list[str], is_labelled: bool, unit: float) -> Matrix:
+def read_square(
+    rows: list[Row], titles: list[str], is_labelled: bool, unit: float | None
+) -> Reading:
     """Read a matrix. An empty cell takes the value of the opposite direction."""
     if is_labelled and titles and titles[-len(rows) :] != [cells[0] for _, cells in rows]:
         raise ValueError("its rows and columns name different places; list them in one order")
@@ -124,61 +127,47 @@ def read_square(rows: list[Row], titles: list[str], is_labelled: bool, unit: flo
         if None in known:
             raise ValueError(f"line {rows[source][0]} lacks a round trip; fill in every link")
         filled.append(tuple(trip or 0.0 for trip in known))
-    return Matrix(tuple(filled))
+    return Reading(Matrix(tuple(filled)), f"a matrix in {name_unit(unit)}")
 
 
-def read_column(rows: list[Row], titles: list[str], unit: float) -> RoundTrips:
+def read_column(rows: list[Row], titles: list[str], unit: float | None) -> Reading:
     """Read the one column that holds round trips."""
     columns = [list(it) for it in zip_longest(*(cells for _, cells in rows), fillvalue="")]
     titles = [",".join(titles)] if len(columns) == 1 else titles + [""] * len(columns)
     chosen = choose_column(columns, titles)
-    named = find_unit(titles[chosen])
-    if named is None and (unknown := re.search(r"[(\[](.+)[)\]]", titles[chosen])):
+    title, cells = titles.pop(chosen), columns.pop(chosen)
+    if re.search("one.?way", title, re.IGNORECASE):
+        raise ValueError(f"{title!r} is no round trip; double the values, and title them rtt")
+    if find_unit(title) is None and (unknown := re.search(r"[(\[](.+)[)\]]", title)):
         raise ValueError(f"the unit {unknown[1]!r} is unknown; write s, ms, us or ns")
-    cells = zip(rows, columns[chosen], strict=True)
-    probes = [read_cell(number, cell, named or unit) for (number, _), cell in cells]
-    for title, column in zip(titles, columns, strict=False):
-        # A gap in the sequence numbers is a lost probe
-        if "seq" in title.lower() and all(map(str.isdecimal, column)):
-            steps = [after - before for before, after in pairwise(map(int, column))]
-            return RoundTrips.of(insert_losses(probes, steps))
-    for at, (title, column) in enumerate(zip(titles, columns, strict=False)):
-        if at != chosen and TIME_TITLE.search(title) and is_counter(column) and len(column) > 1:
-            return place_in_time(probes, list(map(float, column)))
-    return RoundTrips.of(probes)
+    unit = find_unit(title) or unit
+    probes = [read_cell(at, cell, unit) for (at, _), cell in zip(rows, cells, strict=True)]
+    replies = [trip for trip in probes if trip]
+    # Scripts write 0 for a lost probe. It is a time only if the others are rounded to whole ms
+    if replies and (min(replies) > 1 or not all(map(float.is_integer, replies))):
+        probes = [trip or None for trip in probes]
+    values = filter(None, map(NUMBER.fullmatch, cells))
+    unit = next((find_unit(value[2]) for value in values if value[2]), unit)
+    if replies and unit is None and median(replies) < MIN_UNITLESS:
+        raise ValueError(f"{median(replies):g} may be s or ms; title the column rtt_s or rtt_ms")
 
-
-def place_in_time(probes: list[Probe], times: list[float]) -> RoundTrips:
-    """Read a hole in the timestamps as lost probes: many scripts write no row for those."""
-    gaps = [after - before for before, after in pairwise(times)]
-    usual = median_high(gaps)
-    if not usual:
-        return RoundTrips.of(probes)
-    steps = [max(1, int(gap / usual + 0.25)) for gap in gaps]
-    is_unix_time = 1e9 < times[0] < 1e10
-    return RoundTrips.of(insert_losses(probes, steps), round(usual, 3) if is_unix_time else None)
+    others = list(zip(titles, columns, strict=False))
+    placed = place_probes(probes, others)
+    source = f"column {repr(title) if title else chosen + 1} in {name_unit(unit)}"
+    return Reading(placed or RoundTrips.of(probes), source, is_ordered=placed is not None)
 
 
 def choose_column(columns: list[list[str]], titles: list[str]) -> int:
-    """Return the index of the column of round trips, by its values or else by its title."""
+    """Return the index of the column of round trips, by its values and then by its title."""
     if len(columns) == 1:
         return 0
-    numeric = [at for at, cells in enumerate(columns) if any(map(NUMBER.fullmatch, cells))]
-    titled = [at for at in numeric if TRIP_TITLE.search(titles[at])]
-    found = titled or numeric
-    if len(found) > 1:
-        found = [at for at in found if not is_counter(columns[at])]
+    found = []
+    for at, cells in enumerate(columns):
+        is_numeric = any(map(NUMBER.fullmatch, cells))
+        if is_numeric and not is_counter(cells) and not OTHER_TITLE.search(titles[at]):
+            found.append(at)
+    found = [at for at in found if TRIP_TITLE.search(titles[at])] or found
     if len(found) != 1:
         hint = "title only one of them rtt_ms, or write a matrix with as many rows as columns"
         raise ValueError(f"{len(found)} of its columns could hold the round trips; {hint}")
     return found[0]
-
-
-def insert_losses(probes: list[Probe], steps: list[int]) -> list[Probe]:
-    """Insert a lost probe for each sequence number that the `steps` between probes skip."""
-    if sum(map(abs, steps)) > MAX_PROBES:
-        raise ValueError(f"its sequence numbers span more than {MAX_PROBES:,} probes; keep a part")
-    complete = probes[:1]
-    for step, probe in zip(steps, probes[1:], strict=True):
-        complete += [*[None] * (step - 1), probe]
-    return complete

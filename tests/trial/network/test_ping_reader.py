@@ -7,7 +7,7 @@ import pytest
 
 from bench.runs.settings import make_settings
 from bench.runs.storage.reader import read_rows
-from bench.trial.network.latency import choose_delta, make_link_sampler, read_measurement
+from bench.trial.network.latency import choose_delta, make_link_sampler, read_file
 from tests.helpers.commands import bench
 from tests.helpers.in_process import refusal
 
@@ -28,6 +28,14 @@ def save(tmp_path, text):
     return str(path)
 
 
+def read_measurement(path):
+    return read_file(path).measurement
+
+
+def newest_first(text):
+    return "".join(reversed(text.splitlines(True)))
+
+
 FORMS = {
     "whole": HEAD + lines(LINUX) + TAIL,
     "end of a long log": lines(LINUX, first=2981) + TAIL.replace("20 ", "3000 ").replace("17", "2940"),
@@ -44,6 +52,12 @@ FORMS = {
     "quoted": '"Latency (us)"\n' + lines('"{t}000"', '""'),
     "decimal comma": lines("{t},0", "lost"),
     "second column": lines("{k},{t}", "{k},"),
+    "dates": "time,rtt\n" + lines("2026-01-31 23:{k}:00,{t}", first=10),
+    "newest first": "time,rtt\n" + newest_first(lines("17672256{k}000,{t}", first=10)),
+    "zero": "status,rtt\n" + lines("Success,{t}", "TimedOut,0"),
+    "counter titled ping": "ping,time_ms\n" + lines("{k},{t}", "{k},lost"),
+    "loss column": "avg_ms,ping_loss\n" + lines("{t},0", ",100"),
+    "ping -c 1": lines(f"{HEAD}{LINUX.replace('{k}', '1')}", HEAD + "1 packets transmitted, 0 received, time 0ms"),
     "sequence column": "seq;ttl;rtt\n" + lines("{k};64;{t},0"),
 }
 
@@ -91,11 +105,33 @@ def test_the_measured_loss_applies_each_way_unless_another_is_given(tmp_path):
         ("rtt (ticks)\n1", "unit 'ticks'"),
         (lines("{t},{t},5"), "3 of its columns"),
         (HEAD + TAIL, "without -q"),
+        (lines(LINUX) + TAIL.replace("20 ", "4000000000 "), "more than 1,000,000 probes"),
+        ("host,rtt\n" + lines("db2,{t}") + lines("db3,1"), "'db2' and 'db3'"),
+        ("probe,rtt\n" + lines("{k},{t}") + "Total,340", "'Total'"),
+        ("date,rtt\n" + lines("1/{k}/2026,{t}"), "write dates as"),
+        ("time,rtt\n" + lines("17672256{k},{t}\n17672256{k},1", first=10), "repeat or go back"),
+        ("rtt\n" + lines("{t}", " "), "line 5 is empty"),
+        (lines("0.0{t}"), "may be s or ms"),
+        ("one_way_ms\n" + lines("{t}"), "no round trip"),
         (lines(LINUX) + lines(LINUX.replace("2.7", "2.8")), "several hosts"),
     ],
 )
 def test_a_refusal_names_the_cause(tmp_path, text, says):
     assert says in refusal("run", "-a", "bully", "-f", f"delay:{save(tmp_path, text)}", cwd=tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("text", "says"),
+    [
+        (FORMS["dates"], "'rtt' in ms (assumed), 20 probes, median 20 ms, 3 lost (15%), longest gap 2 probes (120 s)"),
+        ("rtt_us\n" + lines("{t}"), "in us, 17 probes, median 0.02 ms; loss and gaps cannot be known"),
+        ("0\n1\n0\n" * 5, "15 probes, median 0 ms; loss"),
+    ],
+)
+def test_what_was_read_is_printed_once(tmp_path, capsys, text, says):
+    make_settings({"algorithms": "raft", "nodes": 3, "engine": "simulate", "latency": save(tmp_path, text)}, "")
+    (line,) = capsys.readouterr().err.splitlines()
+    assert says in line
 
 
 @pytest.mark.parametrize("engine", ["simulate", "processes"])
