@@ -83,6 +83,7 @@ class Manifest(Struct, UsedAsDict):
     measurements: dict[str, Measurement] = {}  # what the latency files held, by name
     cpu_costs: list[FittedCosts] = []
     tune: dict[str, str | bool | list[str] | None] = {}  # the options of that command
+    cluster: str | None = None  # the address of the scheduler that it last ran on
     skipped: list[str] = []
     not_applicable: list[Excluded] = []
     hosts: dict[str, Any] = {}
