@@ -47,6 +47,7 @@ def sweep(  # noqa: PLR0913 (the last three are optional)
         plan: called once with the missing trials of each engine, before any runs.
     """
     run.manifest.skipped = []
+    run.manifest.cluster = cluster.address if cluster else None
     run.manifest.not_applicable = Schedule(settings, {}).list_exclusions()
     other_load = OtherLoad()
     batches = list[EngineBatch]()

@@ -1,0 +1,22 @@
+"""Format the commands that resume a run or replay a trial, from what its manifest says."""
+
+from pathlib import Path
+
+from bench._support.shell_commands import format_command
+from bench.runs.storage.manifest import Manifest
+
+
+def format_resume(folder: Path, manifest: Manifest, *options: str) -> str:
+    """Return the command that finishes a run, with further `options`."""
+    command = "tune" if manifest.tune else "run"
+    cluster = ("--cluster", manifest.cluster) if manifest.cluster else ()
+    own = manifest.settings.algorithm_arguments if manifest.settings else ()
+    return format_command(command, "--resume", *options, *cluster, "--out", folder, *own)
+
+
+def format_replay(folder: Path, manifest: Manifest, trial: int) -> str | None:
+    """Return the command that reruns a trial, or None if it spanned hosts: none does."""
+    settings = manifest.settings
+    if settings is None or any(grid.engine == "hosts" for grid in settings.grids):
+        return None
+    return format_command("replay", folder, trial, *settings.algorithm_arguments)
