@@ -23,6 +23,7 @@ from bench.runs.run_warnings import RunWarnings, describe_failure, format_exclus
 from bench.runs.single_trial import rerun_trial
 from bench.runs.start_or_resume import describe_source_changes
 from bench.runs.storage.reader import read_manifest, read_rows, stored_events
+from bench.runs.storage.rerun_commands import format_replay, format_resume
 from bench.runs.storage.writer import Run
 from bench.runs.sweep import sweep
 from bench.trial.row import Row, SystemTrial
@@ -139,7 +140,7 @@ def run_and_show(  # noqa: PLR0913
             progress.paces["projection"] = round(time.monotonic() - began, 3)
     except (KeyboardInterrupt, HarnessError) as end:
         progress.close()
-        return report_early_stop(run, settings, end, budget)
+        return report_early_stop(run, end, budget)
     progress.describe("drawing figures and report" if report else "")
     taken = time.monotonic() - start
     run.manifest.pace |= progress.paces
@@ -159,7 +160,7 @@ def run_and_show(  # noqa: PLR0913
     if not as_json:
         show_summary(run.folder, path, results, report, is_brief, show_projections)
     broken = [*verdict.broken, *verdict.failure_rate.excess_failures()]
-    print_failures(run, settings, broken)
+    print_failures(run, broken)
     no_valid_trial = verdict.no_valid_trial_reason()
     if no_valid_trial:
         click.echo(f"election-bench: {no_valid_trial}", err=True)
@@ -238,9 +239,7 @@ def show_summary(  # noqa: PLR0913 (a switch for each part)
         click.echo(f"one trial: {shown} (trials with stored events: {len(kept)})")
 
 
-def report_early_stop(
-    run: Run, settings: Settings, end: BaseException, budget: TimeBudget | None
-) -> int:
+def report_early_stop(run: Run, end: BaseException, budget: TimeBudget | None) -> int:
     """Print why a run stopped early and how to resume it, and return the exit code.
 
     A run with a time budget resumes with the rest of that budget.
@@ -248,9 +247,7 @@ def report_early_stop(
     rest: tuple[str, ...] = ()
     if budget and budget.remaining_seconds():
         rest = ("--for", f"{math.ceil(budget.remaining_seconds())}s")
-    resume = format_command(
-        "run", "--resume", *rest, "--out", run.folder, *settings.algorithm_arguments
-    )
+    resume = format_resume(run.folder, run.manifest, *rest)
     if isinstance(end, HarnessError):
         reason = f"the harness failed: {end}"
         code = 3
@@ -261,18 +258,17 @@ def report_early_stop(
     return code
 
 
-def print_failures(run: Run, settings: Settings, broken: Sequence[Row]) -> None:
+def print_failures(run: Run, broken: Sequence[Row]) -> None:
     """List the first trials that violated a property, with commands to trace and replay."""
     kept = stored_events(run.folder)
     for row in broken[:MAX_LISTED_FAILURES]:
         where = f"trial {row.trial} ({row.algorithm}, n={row.n}, {row.fault})"
-        reason = describe_failure(row)
-        replay = format_command("replay", run.folder, row.trial, *settings.algorithm_arguments)
-        commands = f"rerun: {replay}"
+        parts = [describe_failure(row)]
         if row.trial in kept:
-            trace = format_command("trace", run.folder, row.trial)
-            commands = f"inspect: {trace}; {commands}"
-        click.echo(f"election-bench: {where}: {reason}; {commands}", err=True)
+            parts.append(f"inspect: {format_command('trace', run.folder, row.trial)}")
+        if replay := format_replay(run.folder, run.manifest, row.trial):
+            parts.append(f"rerun: {replay}")
+        click.echo(f"election-bench: {where}: {'; '.join(parts)}", err=True)
     if len(broken) > MAX_LISTED_FAILURES:
         click.echo(
             f"election-bench: and {len(broken) - MAX_LISTED_FAILURES} more such trials", err=True
