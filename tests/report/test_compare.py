@@ -130,7 +130,7 @@ def test_a_run_that_was_interrupted_does_not_pass(first: Path, second: Path) -> 
         said = compare(*pair)
         assert said.exit_code == 1
         assert (
-            f"NOT COMPARED: second was interrupted after 11 trials; election-bench run --resume -o {second}"
+            f"NOT COMPARED: second was interrupted after 11 trials; election-bench run --resume --out {second}"
             in said.stdout
         )
 

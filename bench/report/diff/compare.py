@@ -22,7 +22,6 @@ import numpy as np
 import pandas as pd
 
 from bench._support.plural import pluralize
-from bench._support.shell_commands import format_command
 from bench.errors import BadInputError
 from bench.report.data.grouping import (
     ElectionKinds,
@@ -46,6 +45,7 @@ from bench.report.diff.significance import (
     rank_test,
 )
 from bench.report.narrative.hosts_network import list_hosts
+from bench.runs.storage.rerun_commands import format_resume
 from bench.trial.format_names_and_units import format_ms
 from bench.trial.loader.checksums import find_changed
 from bench.trial.loader.labels import pair
@@ -358,7 +358,7 @@ def _find_interrupted(results: Results) -> list[str]:
     """Explain why an interrupted run cannot pass."""
     if not results.metadata.is_interrupted or results.metadata.skipped:
         return []
-    command = format_command("run", "--resume", "-o", results.folder)
+    command = format_resume(results.folder, results.metadata)
     trials = pluralize(len(results.trials), "trial")
     return [f"{results.folder.name} was interrupted after {trials}; {command} finishes it"]
 

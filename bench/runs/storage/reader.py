@@ -12,6 +12,7 @@ from bench._support.text_files import check_nesting, explain_json, to_utf8
 from bench.errors import BadInputError
 from bench.runs.storage.csv_values import InvalidCellError, cell_type
 from bench.runs.storage.manifest import Manifest
+from bench.runs.storage.rerun_commands import format_resume
 from bench.runs.storage.tolerant_csv_reader import (
     Layout,
     format_problems,
@@ -151,7 +152,7 @@ def check_readable(folder: Path, every_cell: bool = False) -> None:
     trials = scan_table(folder / "trials.csv", TRIALS_TABLE, whole)
     # To run its trials again loses nothing, but a page with fewer would replace one with all
     if len(trials.rows) + len(trials.problems) < there and not every_cell:
-        again = format_command("run", "--resume", "--out", folder)
+        again = format_resume(folder, read_manifest(folder))
         left = "no trial"
         if trials.rows:
             left = f"only {len(trials.rows):,} of {there:,} trials"

@@ -239,7 +239,7 @@ def test_what_keeps_a_comparison_from_passing(tmp_path) -> None:
     comparison = compare_results(replace(before, manifest={"finished": False}), after)
     assert comparison.fails
     assert comparison.gaps == [
-        f"old was interrupted after 5 trials; election-bench run --resume -o {tmp_path}/old finishes it",
+        f"old was interrupted after 5 trials; election-bench run --resume --out {tmp_path}/old finishes it",
         "a run has no valid trial in 1 of 3 cells",
         "failed elections: 0 of 2 trials before and 3 of 3 after in a, n = 8, first election (2 such cells); "
         "so few trials cannot show whether that is noise, so run more with --trials",
