@@ -1,5 +1,6 @@
 """Connect the `hosts` engine to `run`: each election spans the machines of a Dask cluster."""
 
+import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from dataclasses import dataclass
@@ -17,7 +18,7 @@ from bench.engines.processes.measure_hop_bound import BURST, measure_delta
 from bench.engines.processes_engine import TYPICAL_HOP, ProcessesEngine, uncalibrated_sizes
 from bench.engines.processes_session import cell_key, run_cell
 from bench.engines.trial_cost_estimate import estimate_cost
-from bench.errors import BadInputError
+from bench.errors import BadInputError, HarnessError
 from bench.trial.events import Event, Log
 from bench.trial.execution_record import Execution
 from bench.trial.row import Trial
@@ -59,7 +60,12 @@ class HostsEngine(ProcessesEngine):
             self.require_cluster()
         cluster.await_hosts(2)
         with ExitStack() as agents:
-            yield HostsEngineSession(self, grids, manifest, cluster, agents)
+            try:
+                yield HostsEngineSession(self, grids, manifest, cluster, agents)
+            except HarnessError:
+                # Workers end with their scheduler, so a lost host may only be a symptom
+                cluster.check_scheduler()
+                raise
 
     def play(self, scenario: Scenario) -> tuple[Execution, Iterable[Event]]:
         self.require_cluster()
@@ -88,7 +94,9 @@ class HostsEngineSession:
     def pool(self) -> HostPool:
         """Start the agents, unless the session was opened only to check the cluster."""
         names = sorted({name for grid in self.grids for name in grid.algorithms})
-        return HostPool(self.agents.enter_context(start_hosts(self.cluster)), (*names, BURST, ECHO))
+        hosts = self.agents.enter_context(start_hosts(self.cluster))
+        print(f"{len(hosts)} hosts: {', '.join(host.name for host in hosts)}", file=sys.stderr)
+        return HostPool(hosts, (*names, BURST, ECHO))
 
     def measure(self) -> Mapping[str, Any]:
         """Return each host's machine and its round trips, and δ for each size that needs one."""

@@ -7,27 +7,30 @@ import time
 import warnings
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
 from functools import cache, partial
 from hashlib import sha256
 from pathlib import Path
 from typing import Any, TypeVar
 
 from bench._support.host.worker_pool import make_batches
-from bench._support.shell_commands import format_install_command
+from bench._support.shell_commands import format_argument, format_install_command
 from bench._support.text_files import read_text
 from bench.errors import BadInputError, HarnessError, UnrepeatableWarning, reading
 from bench.trial.loader.checksums import find_sources
+from bench.trial.loader.resolve import is_users_code
 from bench.trial.scenario import find_algorithm, is_program, load_class
 
 Task = TypeVar("Task")
 TaskResult = TypeVar("TaskResult")
 SCHEDULER_TIMEOUT = 30  # seconds in which a scheduler must answer, and have a worker
-JOIN_TIMEOUT = 5  # seconds in which workers that were started with the first must follow it
+JOIN_TIMEOUT = 5  # seconds after the last worker joined, in which another may follow
 TASKS_AHEAD = 4  # queued per worker, so that none idles
 HOST_RESOURCE = "host"  # each machine has one, so that real processes never share it
-START_WORKERS = "dask worker ADDRESS --nworkers -1 --nthreads 1"
-START_HOST = f'dask worker ADDRESS --nthreads 1 --resources "{HOST_RESOURCE}=1"'
+# Dask's nanny replaces a hash seed of 0 by its own. Python reads 00 as 0, and the nanny keeps it.
+# By default, a worker's status page listens on every interface
+START_WORKER = "PYTHONHASHSEED=00 dask worker {} --nthreads 1 --dashboard-address 127.0.0.1:0"
+START_WORKERS = f"{START_WORKER} --nworkers -1"
+START_HOST = f"{START_WORKER} --resources {HOST_RESOURCE}=1"
 
 
 # -- in a worker -----------------------------------------------------------------------------------
@@ -42,7 +45,10 @@ def hash_source() -> str:
     files: list[Path] = []
     for part in ("algorithms", "bench"):
         files += (root / part).rglob("*.py")
-    return sha256(b"".join(path.read_bytes() for path in sorted(files))).hexdigest()
+    # A wheel arranges these differently from its checkout, and workers run neither
+    moved = {root / "bench" / "package", root / "bench" / "docs"}
+    kept = sorted(path for path in files if moved.isdisjoint(path.parents))
+    return sha256(b"".join(path.read_bytes() for path in kept)).hexdigest()
 
 
 hash_source()  # now: the files may change later
@@ -75,6 +81,17 @@ def stop_profiler() -> None:
     profiler = worker.periodic_callbacks.get("profile")
     if profiler:
         worker.loop.add_callback(profiler.stop)
+
+
+def find_load_error(name: str) -> str | None:
+    """Return why this worker cannot load an algorithm, or None if it can."""
+    from distributed import get_worker
+
+    try:
+        find_algorithm(name)
+    except ValueError as error:
+        return f"worker {get_worker().address}: {error}"
+    return None
 
 
 def install_files(files: Mapping[str, str]) -> None:
@@ -110,6 +127,7 @@ class Cluster:
             install = format_install_command("distributed")
             raise BadInputError(f"--cluster needs Dask; install it with: {install}") from None
         logging.getLogger("distributed").setLevel(logging.CRITICAL)  # what matters is raised
+        self.address = address
         algorithms = tuple(algorithms)
         own = [name for name in algorithms if ".py:" in name]
         check_transferable(algorithms, own)
@@ -118,15 +136,32 @@ class Cluster:
             self.client = Client(  # type: ignore[no-untyped-call]
                 address, timeout=SCHEDULER_TIMEOUT, set_as_default=False
             )
-            self.client.wait_for_workers(1, timeout=SCHEDULER_TIMEOUT)
         except (OSError, ValueError) as error:
-            reason = f"no Dask scheduler with a worker answers at {address!r} ({error})"
-            start = f"start them with: dask scheduler; {START_WORKERS}"
-            raise BadInputError(f"--cluster: {reason}; {start}") from None
+            reason = f"no Dask scheduler answers at {address!r} ({error})"
+            page = Path(__file__).parents[2] / "docs" / "machines.md"
+            raise BadInputError(f"--cluster: {reason}; start one as in {page}") from None
+        try:
+            self.client.wait_for_workers(1, timeout=SCHEDULER_TIMEOUT)
+        except OSError:
+            raise self.refuse("the scheduler has no worker", START_WORKERS) from None
         self.check_versions()
         if own:
             self.check_seeds(own[0].rpartition(":")[0])
         self.check_threads()
+        for name in filter(is_users_code, algorithms):
+            reasons = self.run_on_each(self.list_workers(), find_load_error, name)
+            if reason := next(filter(None, reasons), ""):
+                raise BadInputError(f"--cluster: {reason}")
+
+    def refuse(self, reason: str, start: str) -> BadInputError:
+        """Return an error that ends with the command to `start` suitable workers."""
+        command = start.format(format_argument(self.address))
+        return BadInputError(f"--cluster: {reason}; start workers with: {command}")
+
+    def check_scheduler(self) -> None:
+        """Raise HarnessError if the connection to the scheduler is lost."""
+        if self.client.status != "running":
+            raise HarnessError("the Dask scheduler is gone") from None
 
     # -- what workers must be ----------------------------------------------------------------------
 
@@ -136,8 +171,10 @@ class Cluster:
             if source == hash_source():
                 continue
             if isinstance(source, OSError):
-                hint = "start it on an address that the scheduler can reach, with --host"
-                raise BadInputError(f"--cluster: worker {worker} does not answer; {hint}")
+                hint = "let the firewall pass that port, or choose one with --worker-port"
+                if worker.partition("://")[2].startswith(("127.", "[::1]")):
+                    hint = "start it on an address other than loopback, with --host"
+                raise BadInputError(f"--cluster: the scheduler cannot reach {worker}; {hint}")
             what = "has another version"
             if isinstance(source, ImportError):
                 what = "does not have election-bench"
@@ -147,13 +184,13 @@ class Cluster:
     def check_seeds(self, path: str) -> None:
         """Warn if the workers' hash seed orders sets of strings differently from ours."""
         seeds = set(self.client.run(os.getenv, "PYTHONHASHSEED").values())
-        if seeds == {"0"}:
+        if seeds <= {"0", "00"}:
             return
         why = (
             "may give other results with the same seed, because workers iterate over sets of "
             "strings in another order"
         )
-        advice = f"start them with: PYTHONHASHSEED=0 {START_WORKERS}"
+        advice = f"start them with: {START_WORKERS.format(format_argument(self.address))}"
         warnings.warn(f"--cluster: {path} {why}; {advice}", UnrepeatableWarning, 3)
 
     def check_threads(self) -> None:
@@ -161,7 +198,7 @@ class Cluster:
         for worker, entry in self.list_workers().items():
             if entry["nthreads"] > 1:
                 reason = f"worker {worker} has several threads, which share the GIL"
-                raise BadInputError(f"--cluster: {reason}; use: {START_WORKERS}")
+                raise self.refuse(reason, START_WORKERS)
 
     def list_workers(self) -> dict[str, Any]:
         """Return the scheduler's information on its workers, by address."""
@@ -174,18 +211,24 @@ class Cluster:
             if entry["resources"].get(HOST_RESOURCE):
                 machines[address] = entry["host"]
         if not machines or len(set(machines.values())) < len(machines):
-            needed = "real processes need one worker on each machine"
-            raise BadInputError(f"--cluster: {needed}, started with: {START_HOST}")
+            raise self.refuse("real processes need one worker on each machine", START_HOST)
         return list(machines)
 
     def await_hosts(self, count: int) -> None:
-        """Wait briefly for `count` hosts; raise BadInputError if there are fewer."""
-        with suppress(TimeoutError):
-            self.client.wait_for_workers(count, timeout=JOIN_TIMEOUT)
+        """Wait until no more workers join; raise BadInputError for fewer than `count` hosts."""
+        while self.seconds_since_join() < JOIN_TIMEOUT:
+            time.sleep(0.1)
         found = len(self.list_hosts())
         if found < count:
             reason = f"an election across hosts needs {count} or more, and {found} has joined"
-            raise BadInputError(f"--cluster: {reason}; start others with: {START_HOST}")
+            raise self.refuse(reason, START_HOST)
+
+    def seconds_since_join(self) -> float:
+        """Return how long ago the last worker joined, by the scheduler's clock."""
+        events = self.client.get_events("all")
+        joins = [when for when, event in events if event.get("action") == "add-worker"]
+        now: float = self.client.run_on_scheduler(time.time)  # type: ignore[no-untyped-call]
+        return now - max(joins, default=0)
 
     # -- what workers do ---------------------------------------------------------------------------
 
@@ -208,13 +251,14 @@ class Cluster:
         return self.run(work, batches, most, resources={HOST_RESOURCE: 1})
 
     def run_on_each_host(self, work: Callable[[Task], TaskResult], task: Task) -> list[TaskResult]:
-        """Run the same task on every machine at the same time.
+        """Run the same task on every machine at the same time."""
+        return self.run_on_each(self.list_hosts(), work, task)
 
-        A machine that is lost meanwhile has no result.
-        """
-        futures = {}
-        for host in self.list_hosts():
-            futures[host] = self.submit(work, [task], workers=[host], resources={HOST_RESOURCE: 1})
+    def run_on_each(
+        self, workers: Iterable[str], work: Callable[[Task], TaskResult], task: Task
+    ) -> list[TaskResult]:
+        """Run the same task on these workers. One that is lost meanwhile has no result."""
+        futures = {worker: self.submit(work, [task], workers=[worker]) for worker in workers}
         results: list[TaskResult] = []
         for host, future in futures.items():
             # The task of a lost machine would wait for its address forever

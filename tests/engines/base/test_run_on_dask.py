@@ -3,10 +3,12 @@
 import ctypes
 import json
 import os
+import re
 import shutil
 import signal
 import socket
 import subprocess
+import sys
 from collections import defaultdict
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -15,6 +17,7 @@ from itertools import pairwise
 from multiprocessing import get_context
 from pathlib import Path
 
+import psutil
 import pytest
 
 from bench import BadInputError
@@ -142,6 +145,35 @@ def test_a_file_of_the_user_reaches_the_workers_and_so_does_its_next_version(
     while not warned[-1]:  # until the scheduler knows it
         count(f"run-{len(warned)}")
     assert not any(warned[:2])
+
+
+@pytest.mark.slow
+def test_the_printed_command_starts_workers_with_our_hash_seed_and_no_open_port(
+    machines: Machines, tmp_path: Path
+) -> None:
+    (tmp_path / "mine.py").write_text((ROOT / "algorithms" / "ring" / "chang_roberts.py").read_text())
+    words = ("run", "-a", "mine.py", "-n", "3", "-f", "none", "-t", "1", "-e", "simulate", "--no-report")
+    wrong = machines.add_worker("wrong", hashes="1")
+    said = bench(*words, "--cluster", machines.address, cwd=tmp_path).stderr
+    (command,) = re.findall("start them with: (.*)", said)
+    wrong.kill()
+    # The files of a wheel, which moves one package to the top
+    site = tmp_path / "site"
+    for part in ("algorithms", "bench"):
+        shutil.copytree(ROOT / part, site / part, ignore=shutil.ignore_patterns("__pycache__", "package"))
+    path = f"{Path(sys.executable).parent}:{os.environ['PATH']}"
+    environment = os.environ | {"PATH": path, "PYTHONPATH": str(site)}
+    nannies = subprocess.Popen(command, shell=True, cwd=site, env=environment, start_new_session=True)
+    try:
+        assert "another order" not in bench(*words, "--cluster", machines.address, cwd=tmp_path).stderr
+        with distributed.Client(machines.address) as client:
+            assert set(client.run(eval, "__import__('sys').flags.hash_randomization").values()) == {0}
+        family = [psutil.Process(nannies.pid), *psutil.Process(nannies.pid).children(recursive=True)]
+        sockets = [one for process in family for one in process.net_connections()]
+        assert {one.laddr.ip for one in sockets if one.status == psutil.CONN_LISTEN} == {"127.0.0.1"}
+    finally:
+        os.killpg(nannies.pid, signal.SIGKILL)
+        nannies.wait()
 
 
 NOTING = """

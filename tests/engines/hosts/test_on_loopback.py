@@ -1,12 +1,17 @@
 """Elections across two Dask workers on loopback, which all tests here share."""
 
 import json
+import os
+import signal
 import subprocess
 from contextlib import ExitStack, contextmanager
+from threading import Timer
+from unittest.mock import patch
 
 import psutil
 import pytest
 
+from bench.engines.base.run_on_dask import Cluster
 from bench.trial.execution_record import StopReason
 from tests import ROOT
 from tests.helpers.commands import COMMAND, bench
@@ -77,7 +82,8 @@ def check_lost_host(address, workers, out):
     await_no_nodes(workers)
     kept = rows(out)
     assert 0 < len(kept) < 40
-    bench(*words, "--resume")
+    assert f"2 hosts: {', '.join(HOSTS)}" in said
+    subprocess.run(f"{said.rpartition('resume with: ')[2].strip()} --no-report", shell=True, cwd=ROOT, check=True)
     found = rows(out)
     assert len(found) == 40
     assert all(row in found for row in kept)
@@ -123,6 +129,41 @@ def test_a_users_file_runs_and_a_handler_that_hangs_is_named(cluster, tmp_path):
     assert [row["verdict"] for row in rows(tmp_path / "run")] == ["elected"]
     said = bench(*words, "-a", f"{NODES}:Hangs", "-o", str(tmp_path / "hangs"), code=2).stderr
     assert "has been handling Ping" in said
+
+
+@pytest.mark.slow
+def test_a_library_that_the_hosts_lack_is_named_before_anything_is_written(cluster, tmp_path):
+    (tmp_path / "libraries").mkdir()
+    (tmp_path / "libraries" / "only_here.py").touch()
+    home = tmp_path / "home"
+    home.mkdir()
+    source = (ROOT / "algorithms" / "ring" / "chang_roberts.py").read_text()
+    (home / "mine.py").write_text(f"import only_here\n{source}")
+    words = ("run", "-e", "hosts", "--cluster", cluster[0], "-a", "mine.py", "-n", "3", "-o", "run")
+    environment = os.environ | {"PYTHONPATH": f"{ROOT}:{tmp_path / 'libraries'}"}
+    done = subprocess.run([*COMMAND, *words], cwd=home, env=environment, capture_output=True, text=True)
+    assert (done.returncode, "only_here" in done.stderr, (home / "run").exists()) == (2, True, False)
+
+
+@pytest.mark.slow
+def test_a_late_host_is_used_and_a_dead_scheduler_is_named(tmp_path):
+    hosts = (*HOSTS, "127.0.0.3")
+    with ExitStack() as stack:
+        machines = Machines(stack, tmp_path)
+        late = [machines.add_worker(host, "--host", host, *AS_HOST) for host in hosts][-1]
+        late.send_signal(signal.SIGSTOP)
+        await_workers(tmp_path, HOSTS)
+        Timer(2, late.send_signal, [signal.SIGCONT]).start()
+        with patch("bench.engines.base.run_on_dask.JOIN_TIMEOUT", 20):
+            joined = Cluster(machines.address, ())
+            with joined.client:
+                joined.await_hosts(2)
+                assert len(joined.list_hosts()) == 3
+        words = ("run", "-e", "hosts", "--cluster", machines.address, "-a", "bully", "-n", "3", "-t", "9000")
+        with begun(*words, "-o", str(tmp_path / "run")) as run:
+            machines.scheduler.kill()
+            _, said = run.communicate(timeout=120)
+    assert "the Dask scheduler is gone" in said.splitlines()[-1]
 
 
 @pytest.mark.parametrize(
