@@ -454,10 +454,11 @@ def play(
 @one_option("--interval", metavar="DURATION", help="Time between the probes of that file.")
 @one_option("--loss", help="Probability that a message is lost.  [default: 0, or ping's]")
 @list_option(
-    "--pauses", metavar="LENGTH/PERIOD", help="Pauses of each node, or none.  [default: 500ms/1h]"
+    "--pauses", metavar="LENGTH/PERIOD", help="Pauses of each node, such as 2s/6h, or none."
 )
 @one_option("--disk", metavar="DURATION", help="Time of a write to disk.  [default: 10ms]")
-@one_option("--target", metavar="RATE", default="1/day", help="Tolerated spurious elections.")
+@one_option("--crash-rate", metavar="RATE", default="1/week", help="How often the leader crashes.")
+@one_option("--target", metavar="RATE", help="Limit on spurious elections, such as 1/day.")
 @click.option("--confirm", is_flag=True, help="Simulate for as long as the target needs.")
 @list_option(
     "--timeouts",
@@ -482,8 +483,8 @@ def play(
 @click.option("--no-report", is_flag=True, help="Write neither the plot nor a report.")
 @json_option("Print the candidates and the recommendation as a JSON object.")
 def tune(as_json: TextIO | None, **given: Any) -> None:
-    """Simulate failover time and spurious elections for a range of timeouts, and recommend the
-    shortest timeout that meets a target with a margin, and its heartbeat interval.
+    """Simulate crashes, pauses and outages for a range of timeouts, and recommend the timeout and
+    heartbeat with the least leaderless time. etcd's defaults stay unless a change gains clearly.
 
     Example: election-bench tune -a etcd -n 3 --latency 1ms --pauses 2.7s/6h
     """

@@ -1,19 +1,23 @@
-"""Estimate failover time and the spurious election rate of each timeout, and recommend one."""
+"""Estimate the leaderless time and the spurious elections of each timeout, and recommend one."""
 
 from collections.abc import Iterable, Mapping, Sequence
-from math import inf, isfinite, log, nan
+from math import inf, isfinite, log
+from statistics import fmean
 from typing import NamedTuple
 
 import msgspec
 
 from bench._support.stats import poisson_interval, quantile_with_interval, rate_per_hour
 from bench.trial.row import Trial
-from bench.tune.limits import Objection
 from bench.tune.rare_events import Cause
 
 MIN_TREND_EVENTS = 3  # fewer say too little about a rate to extrapolate from it
-MAX_MARGIN = 2  # candidates by which the trend may lengthen the recommendation
 STEADY = "loss and jitter"  # the cause of the elections of trials without a rare event
+CRASHES = "crashes"
+DEFAULT_BOUND = 1 / 24  # elections an hour from loss and jitter, to confirm without a target
+# A gain is clear if it is a third of the leaderless time, and more than 99.999% availability allows
+CLEAR_FRACTION = 1 / 3
+CLEAR_S_PER_DAY = 1.0
 
 
 class Rate(msgspec.Struct, frozen=True):
@@ -35,7 +39,14 @@ class EventTrials(NamedTuple):
     cause: Cause
     per_hour: float  # how often the event happens
     is_outlasted: bool  # whether it ends before any timer can expire
+    relative_length: float  # of the events on average, as a fraction of the simulated one
     rows: list[Trial]
+
+    @property
+    def leaderless_s_per_day(self) -> float:
+        """Return the leaderless time per event, times the frequency of the event."""
+        lost = fmean((1 - (row.availability or 0)) * (row.observed_s or 0) for row in self.rows)
+        return 24 * self.per_hour * self.relative_length * lost
 
     @property
     def rate(self) -> Rate:
@@ -57,6 +68,7 @@ class Candidate(msgspec.Struct, frozen=True, kw_only=True):
     timeout_s: float
     heartbeat_s: float
     crashes: int
+    failover_mean_s: float
     failover_p50_s: float
     failover_p50_interval_s: tuple[float, float]
     failover_p99_s: float
@@ -67,19 +79,23 @@ class Candidate(msgspec.Struct, frozen=True, kw_only=True):
     spurious_per_hour_lower: float
     spurious_per_hour_upper: float
     causes: Mapping[str, Rate]  # by `Cause`, and `STEADY`
+    leaderless_s_per_day: Mapping[str, float]  # by `Cause`, `STEADY` and `CRASHES`
+    expected_per_hour: float = 0.0  # elections from loss and jitter, even if none was seen
 
     @property
     def rare(self) -> Rate:
         """Return the rate of the elections that pauses and outages cause."""
         return sum((self.causes[cause] for cause in Cause), Rate())
 
+    @property
+    def leaderless_s(self) -> float:
+        """Return the leaderless time a day, of all causes."""
+        return sum(self.leaderless_s_per_day.values())
 
-class Recommendation(NamedTuple):
-    """The shortest timeout that is expected to meet the target."""
-
-    candidate: Candidate
-    confirmed: bool  # whether the upper bound of its rate meets the target
-    shortest: Candidate  # the shortest timeout without an objection; the trend may reject it
+    @property
+    def is_stable(self) -> bool:
+        """Return whether its elections settle on a leader."""
+        return self.observed_s > 0 and isfinite(self.failover_p50_s)
 
 
 def estimate(
@@ -99,14 +115,19 @@ def estimate(
     # A trial whose first election never settled has observed no leader
     times = [(row.observed_s or 0.0) if row.availability else 0.0 for row in steady]
     causes: dict[str, Rate] = {cause.value: Rate() for cause in Cause}
+    leaderless = dict.fromkeys(causes, 0.0)
     for event in events:
         causes[event.cause] += event.rate
+        leaderless[event.cause] += event.leaderless_s_per_day
+    # A failover that never ended counts for as long as it was observed
+    waits = [row.failover_s or row.observed_s or inf for row in counted]
     causes[STEADY] = Rate(*rate_per_hour(counts, times))
     total = sum(causes.values(), Rate())
     return Candidate(
         timeout_s=timeout_s,
         heartbeat_s=heartbeat_s,
         crashes=len(counted),
+        failover_mean_s=fmean(waits or [inf]),
         failover_p50_s=p50,
         failover_p50_interval_s=(max(0.0, p50_low), p50_high),
         failover_p99_s=p99,
@@ -117,7 +138,43 @@ def estimate(
         spurious_per_hour_lower=total.lower,
         spurious_per_hour_upper=total.upper,
         causes=causes,
+        leaderless_s_per_day=leaderless,
     )
+
+
+def add_failovers(
+    candidate: Candidate, steady_per_hour: float, crashes_per_hour: float
+) -> Candidate:
+    """Add a failover for each crash, and for each election that loss and jitter should cause."""
+    leaderless = dict(candidate.leaderless_s_per_day)
+    for cause, per_hour in ((STEADY, steady_per_hour), (CRASHES, crashes_per_hour)):
+        leaderless[cause] = 24 * per_hour * candidate.failover_mean_s if per_hour else 0.0
+    return msgspec.structs.replace(
+        candidate, leaderless_s_per_day=leaderless, expected_per_hour=steady_per_hour
+    )
+
+
+def expect_steady_rate(candidate: Candidate, candidates: Sequence[Candidate]) -> float:
+    """Return the elections an hour from loss and jitter; `candidates` are all, ascending.
+
+    "None seen" may hide a high rate. So a timeout is taken to be no better than a longer one, and
+    to continue the trend of the shorter ones as a power law, up to its upper bound.
+    """
+    seen = [it for it in candidates if it.spurious_elections and it.observed_s]
+    shorter = [it for it in seen if it.timeout_s < candidate.timeout_s]
+    if shorter != seen or not seen:
+        return max((it.causes[STEADY].per_hour for it in seen[len(shorter) :]), default=0.0)
+    upper = candidate.causes[STEADY].upper
+    anchor = seen[-1]
+    measured = [it for it in seen if it.spurious_elections >= MIN_TREND_EVENTS]
+    if len(measured) < 2:
+        # Without a trend, one step is the margin
+        return upper if candidates[candidates.index(anchor) + 1] == candidate else 0.0
+    before, last = measured[-2:]
+    slope = log(last.causes[STEADY].per_hour / before.causes[STEADY].per_hour)
+    slope /= log(last.timeout_s / before.timeout_s)
+    factor: float = (candidate.timeout_s / anchor.timeout_s) ** slope
+    return min(upper, anchor.causes[STEADY].per_hour * factor)
 
 
 def seconds_to_confirm(candidate: Candidate, target_per_hour: float) -> float:
@@ -125,58 +182,27 @@ def seconds_to_confirm(candidate: Candidate, target_per_hour: float) -> float:
 
     It is infinite if pauses and outages may use up the target.
     """
-    left = target_per_hour - candidate.rare.upper
+    left = target_per_hour - candidate.rare.upper if isfinite(target_per_hour) else DEFAULT_BOUND
     return candidate.observed_s * candidate.causes[STEADY].upper / left if left > 0 else inf
 
 
-def check_simulated(candidate: Candidate, target_per_hour: float) -> Objection | None:
-    """Return an objection to a timeout that its trials give, or None."""
-    if not candidate.observed_s or not isfinite(candidate.failover_p50_s):
-        return Objection("no stable leader", "elections that do not settle")
-    if candidate.spurious_per_hour > target_per_hour:
-        cause = max(candidate.causes, key=lambda it: candidate.causes[it].per_hour)
-        return Objection("misses the target", f"spurious elections from {cause}")
-    return None
+def recommend(allowed: Sequence[Candidate], default_s: float | None) -> Candidate | None:
+    """Choose among ascending timeouts: the default or else the shortest, unless one gains clearly.
 
-
-def recommend(
-    candidates: Sequence[Candidate], objections: Sequence[Objection | None], target_per_hour: float
-) -> Recommendation | None:
-    """Choose among ascending timeouts. Return None if there is an objection to the longest.
-
-    If the observation is too short to confirm the target, "none seen" may hide a rate far above it.
-    The trend of the shorter timeouts then decides whether a longer one is safer.
+    Of those that do, it is the nearest that is not clearly worse than the best.
     """
-    first = len(candidates)
-    while first and not objections[first - 1]:
-        first -= 1
-    eligible = candidates[first : first + MAX_MARGIN + 1]
-    if not eligible:
+    if not allowed:
         return None
-    for candidate in eligible:
-        if candidate.spurious_per_hour_upper <= target_per_hour:
-            return Recommendation(candidate, True, eligible[0])
-        expected = _extrapolate(candidates[:first], candidate.timeout_s) + candidate.rare.per_hour
-        # Without a trend, one step beyond a timeout that loss and jitter broke is the margin
-        has_margin = candidate is not eligible[0] or first == 0
-        has_margin |= candidates[first - 1].causes[STEADY].per_hour <= target_per_hour
-        if expected <= target_per_hour or (not isfinite(expected) and has_margin):
-            break
-    return Recommendation(candidate, False, eligible[0])
+    kept = next((it for it in allowed if it.timeout_s == default_s), allowed[0])
+    better = [it for it in allowed if gains_clearly(it, kept)]
+    if not better:
+        return kept
+    best = min(better, key=lambda it: it.leaderless_s)
+    good = [it for it in better if not gains_clearly(best, it)]
+    return min(good, key=lambda it: abs(it.timeout_s - kept.timeout_s))
 
 
-def _extrapolate(shorter: Sequence[Candidate], timeout_s: float) -> float:
-    """Extrapolate the rate from loss and jitter as a power law, or return NaN without a trend.
-
-    The exponent comes from the last two rates with enough events, and the line goes through the
-    longest timeout with any event.
-    """
-    measured = [one for one in shorter if one.spurious_elections >= MIN_TREND_EVENTS]
-    measured = [one for one in measured if one.observed_s]
-    if len(measured) < 2:
-        return nan
-    before, last = measured[-2:]
-    slope = log(last.causes[STEADY].per_hour / before.causes[STEADY].per_hour)
-    slope /= log(last.timeout_s / before.timeout_s)
-    anchor = [one for one in shorter if one.spurious_elections][-1]
-    return float(anchor.causes[STEADY].per_hour * (timeout_s / anchor.timeout_s) ** slope)
+def gains_clearly(candidate: Candidate, other: Candidate) -> bool:
+    """Return whether a timeout has clearly less leaderless time than another."""
+    gain = other.leaderless_s - candidate.leaderless_s
+    return gain >= max(CLEAR_S_PER_DAY, CLEAR_FRACTION * other.leaderless_s)

@@ -19,16 +19,23 @@ from bench.runs.storage.writer import Run
 from bench.runs.sweep import sweep
 from bench.trial.execution_record import StopReason
 from bench.trial.row import Row, Trial
+from bench.tune import etcd
 from bench.tune.estimates import (
     Candidate,
     EventTrials,
-    Recommendation,
-    check_simulated,
+    add_failovers,
     estimate,
+    expect_steady_rate,
     recommend,
     seconds_to_confirm,
 )
-from bench.tune.limits import Objection, check_input, choose_timeouts, find_objection
+from bench.tune.limits import (
+    Objection,
+    check_input,
+    check_simulated,
+    choose_timeouts,
+    find_objection,
+)
 from bench.tune.options import LADDER_S, TuneOptions
 from bench.tune.rare_events import Cause, RareEvent
 from bench.tune.timeout_run_parameters import Timing
@@ -37,7 +44,7 @@ from bench.tune.units import format_ms
 PILOT_TRIALS = 4  # fault-free trials of every timeout, from which their cost is known
 ENOUGH_EVENTS = 30  # spurious elections that give a rate to within about 40%
 SCREEN_MESSAGES = 150_000  # for each timeout with fewer events
-FOCUS_MESSAGES = 500_000  # for each round on the shortest timeout that may meet the target
+FOCUS_MESSAGES = 500_000  # for each round on the timeout whose rate decides
 FOCUS_ROUNDS = 2
 MAX_EXTENSIONS = 4  # longer timeouts that are added if none will do
 MIN_TRIAL_TIMEOUTS = 50  # the length of a fault-free trial, so that its edges matter little
@@ -70,10 +77,12 @@ class Experiment:
         self.steady = defaultdict[float, list[Trial]](list)
         self.heartbeat_s = dict[float, float]()
         self.stored = dict[int, Row]()  # rows of an earlier command that are not yet in the plan
+        self.stored_grids: tuple[Settings, ...] = ()
         # All options are validated before anything is written
         self.first_timeouts = choose_timeouts(options)
         for timeout in self.first_timeouts:
             self.plan(timeout)
+        Schedule(self.settings, {})  # refuses too many trials
 
     @property
     def settings(self) -> Settings:
@@ -82,7 +91,8 @@ class Experiment:
     @property
     def candidates(self) -> list[Candidate]:
         """Return the estimates so far, by ascending timeout."""
-        return [
+        options = self.options
+        simulated = [
             estimate(
                 timeout,
                 heartbeat,
@@ -92,6 +102,12 @@ class Experiment:
             )
             for timeout, heartbeat in sorted(self.heartbeat_s.items())
         ]
+        candidates = []
+        for it in simulated:
+            from_loss = options.loss_elections_per_hour(it.timeout_s, it.heartbeat_s)
+            expected = max(from_loss, expect_steady_rate(it, simulated))
+            candidates.append(add_failovers(it, expected, options.crashes_per_hour))
+        return candidates
 
     def judge(self, candidate: Candidate) -> Objection | None:
         """Return why a timeout is not recommended, or None."""
@@ -99,10 +115,14 @@ class Experiment:
         seen = check_simulated(candidate, self.options.target_per_hour)
         return known._replace(verdict=seen.verdict) if known and seen else known or seen
 
-    def recommend(self) -> Recommendation | None:
-        candidates = self.candidates
-        objections = list(map(self.judge, candidates))
-        return recommend(candidates, objections, self.options.target_per_hour)
+    def recommend(self) -> Candidate | None:
+        allowed = [it for it in self.candidates if not self.judge(it)]
+        return recommend(allowed, etcd.DEFAULT_TIMEOUT_S if self.options.is_etcd else None)
+
+    def missing_seconds(self, candidate: Candidate) -> float:
+        """Return the simulated time that is missing to confirm the rate of spurious elections."""
+        needed = seconds_to_confirm(candidate, self.options.target_per_hour)
+        return max(0.0, needed - candidate.observed_s)
 
     # -- the strategy ------------------------------------------------------------------------------
 
@@ -111,39 +131,40 @@ class Experiment:
         options = self.options
         self.run = run
         self.stored = {row.trial: row for row in read_rows(run.folder)}
+        self.stored_grids = (run.manifest.settings or self.settings).also
         announce(f"simulating {len(self.first_timeouts)} timeouts")
         self.screen(self.first_timeouts)
         rounds = 0 if options.observe_s else FOCUS_ROUNDS
         while True:
             found = self.recommend()
-            if found and found.confirmed:
-                return
-            if longer := self.next_timeout(found.candidate if found else None):
+            if longer := self.next_timeout(found):
                 announce(f"adding a timeout of {format_ms(longer)}")
                 self.plan(longer)
                 self.screen([longer])
-            elif found and rounds:
+                continue
+            if found is None or not (missing := self.missing_seconds(found)):
+                return
+            if rounds:
                 rounds -= 1
-                timeout = found.shortest.timeout_s
+                timeout = self.find_decisive(found).timeout_s
                 announce(f"observing {format_ms(timeout)} for longer")
                 self.plan_steady(timeout, FOCUS_MESSAGES / self.message_rate(timeout))
-                self.simulate()
-            elif found and options.confirm:
-                candidate = found.candidate
-                needed = seconds_to_confirm(candidate, options.target_per_hour)
-                if not isfinite(needed):
-                    return
-                announce(f"confirming {format_ms(candidate.timeout_s)}: {self.progress(candidate)}")
+            elif options.confirm and isfinite(missing):
+                done = f"{found.observed_s / (found.observed_s + missing):.0%}"
+                announce(f"confirming {format_ms(found.timeout_s)}: {done} of the simulated time")
                 # At most doubling, so that a timeout that misses the target is dropped early
-                missing = min(needed - candidate.observed_s, candidate.observed_s)
-                self.plan_steady(candidate.timeout_s, missing)
-                self.simulate()
+                self.plan_steady(found.timeout_s, min(missing, found.observed_s))
             else:
                 return
+            self.simulate()
 
-    def progress(self, candidate: Candidate) -> str:
-        needed = seconds_to_confirm(candidate, self.options.target_per_hour)
-        return f"{candidate.observed_s / needed:.0%} of the simulated time"
+    def find_decisive(self, found: Candidate) -> Candidate:
+        """Return the shortest timeout that only an unseen election may keep from being chosen."""
+        for it in self.candidates:
+            is_open = it.is_stable and it.expected_per_hour and not it.spurious_elections
+            if is_open and not find_objection(self.options, it.timeout_s, it.heartbeat_s):
+                return min(it, found, key=lambda it: it.timeout_s)
+        return found
 
     def screen(self, timeouts: Iterable[float]) -> None:
         """Run the planned trials, and top up the timeouts whose rate is still uncertain."""
@@ -209,6 +230,7 @@ class Experiment:
         for group in alike.values():
             silence, longest = max(group)
             per_hour = sum(event.per_hour for _, event in group)
+            mean_s = sum(length * event.per_hour for length, event in group) / per_hour
             is_outlasted = options.outlasts(timeout, heartbeat, longest)
             trials = 0 if is_outlasted else options.trials // 2 // len(alike)
             # An isolated follower comes back with a later term, unless Pre-Vote prevents that
@@ -218,7 +240,7 @@ class Experiment:
             for fault, nodes in faults.items():
                 if options.has_pre_vote and nodes > 1:
                     continue
-                planned = EventTrials(cause, nodes * per_hour, is_outlasted, [])
+                planned = EventTrials(cause, nodes * per_hour, is_outlasted, mean_s / silence, [])
                 self.events[timeout].append(planned)
                 timed = f"{fault},for={format_ms(round(silence, 6))}"
                 horizon = HORIZON_TIMEOUTS * timeout
@@ -255,6 +277,8 @@ class Experiment:
     def simulate(self) -> None:
         """Run and store the trials that are planned and missing."""
         settings = self.settings
+        if any(old != new for old, new in zip(self.stored_grids, settings.also, strict=False)):
+            raise BadInputError("--resume: another version planned this run; start a new one")
         schedule = Schedule(settings, {})
         for number in [number for number in self.stored if number < len(schedule)]:
             self.collect(schedule, self.stored.pop(number))

@@ -1,14 +1,14 @@
-"""Reject timeouts that the input rules out, whatever a simulation happens to see."""
+"""Reject timeouts that the input or the target rules out, and choose those to simulate."""
 
 from collections.abc import Iterator
 from itertools import chain
-from math import floor
 from typing import NamedTuple
 
 from bench.tune import etcd
-from bench.tune.options import LADDER_S, MARGIN, TuneOptions
+from bench.tune.estimates import STEADY, Candidate
+from bench.tune.options import ASSUMED_STALL, LADDER_S, MARGIN, TuneOptions
 from bench.tune.rare_events import Cause
-from bench.tune.units import HOUR_S, format_rate, format_setting
+from bench.tune.units import format_setting
 
 MIN_PROBES = 100
 MIN_CANDIDATES = 8
@@ -29,7 +29,6 @@ def find_objection(options: TuneOptions, timeout_s: float, heartbeat_s: float) -
         check_input(options),
         check_etcd(options, timeout_s, heartbeat_s),
         check_events(options, timeout_s, heartbeat_s),
-        check_loss(options, timeout_s, heartbeat_s),
     )
     return next(objections, None)
 
@@ -48,6 +47,9 @@ def check_input(options: TuneOptions) -> Iterator[Objection]:
 
 def check_events(options: TuneOptions, timeout_s: float, heartbeat_s: float) -> Iterator[Objection]:
     """Object unless the events that the timeout does not outlast with a margin are rare enough."""
+    if options.is_stall_assumed and not options.outlasts(timeout_s, heartbeat_s, ASSUMED_STALL):
+        reason = "an assumed stall of 500 ms (give your everyday stalls with --pauses)"
+        yield Objection("no margin", reason, "try longer --timeouts")
     per_hour = 0.0
     for event in sorted(options.events, key=lambda it: -it.length_s):
         if not options.outlasts(timeout_s, heartbeat_s, event):
@@ -57,8 +59,6 @@ def check_events(options: TuneOptions, timeout_s: float, heartbeat_s: float) -> 
         length = format_setting(round(event.length_s, 3))
         longer = " and longer events" if per_hour > event.per_hour else ""
         reason = f"{event.cause} of {length}{longer} ({options.format_rate(per_hour)})"
-        if event == options.assumed_stall:
-            reason = f"an assumed stall of {length} (give your everyday stalls with --pauses)"
         reason += f", with a margin of {MARGIN:g}"
         if options.is_etcd and event.cause == Cause.OUTAGES:
             reason += " and TCP's backoff"
@@ -81,17 +81,16 @@ def check_etcd(options: TuneOptions, timeout_s: float, heartbeat_s: float) -> It
         yield Objection("no margin", "TCP, which may wait 200 ms to retransmit a lost packet")
 
 
-def check_loss(options: TuneOptions, timeout_s: float, heartbeat_s: float) -> Iterator[Objection]:
-    """Object if followers lose all heartbeats of a timeout too often for the target."""
-    # With Pre-Vote, a majority would have to lose them at once
-    if options.has_pre_vote:
-        return
-    heartbeats_per_hour = (options.n - 1) * HOUR_S / heartbeat_s
-    in_a_row = floor(timeout_s / heartbeat_s + 1e-6)
-    if heartbeats_per_hour * options.loss**in_a_row > options.target_per_hour:
-        loss = f"a loss of {format_rate(100 * options.loss)}%"
-        reason = f"{loss}, which drops {in_a_row} heartbeats in a row (see --heartbeats)"
-        yield Objection("no margin", reason, "try more --heartbeats")
+def check_simulated(candidate: Candidate, target_per_hour: float) -> Objection | None:
+    """Return an objection to a timeout that its trials give, or None."""
+    if not candidate.is_stable:
+        return Objection("no stable leader", "elections that do not settle", "remove the cause")
+    if candidate.spurious_per_hour > target_per_hour:
+        cause = max(candidate.causes, key=lambda it: candidate.causes[it].per_hour)
+        return Objection("misses the target", f"spurious elections from {cause}")
+    if candidate.rare.per_hour + candidate.expected_per_hour > target_per_hour:
+        return Objection("no margin", f"spurious elections that {STEADY} are expected to cause")
+    return None
 
 
 def choose_timeouts(options: TuneOptions) -> list[float]:

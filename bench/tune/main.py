@@ -3,26 +3,27 @@
 from collections.abc import Collection, Mapping
 from contextlib import closing
 from pathlib import Path
-from textwrap import fill
+from textwrap import TextWrapper
 from typing import Any, TextIO
 
 import click
 
 from bench._support.atomic_write import make_folder, replace_file
 from bench._support.fast_imports import load_matplotlib, load_pandas
-from bench._support.shell_commands import format_command
 from bench._support.text_tables import print_rows
 from bench.errors import BadInputError
 from bench.runs.start_or_resume import resume_run, start_run
 from bench.runs.storage.reader import read_manifest
+from bench.runs.storage.rerun_commands import format_resume
 from bench.trial.loader.resolve import is_users_code
 from bench.trial.network.latency import forget_measurements, use_measurements
 from bench.tune import output
-from bench.tune.estimates import Recommendation
+from bench.tune.estimates import Candidate
 from bench.tune.experiment import Experiment
 from bench.tune.options import parse_tune_options
 
 UNSTORED = ("out", "resume", "no_report")  # options that do not change the answer
+BULLET = TextWrapper(100, initial_indent="- ", subsequent_indent="  ", break_on_hyphens=False)
 
 
 def restore_options(
@@ -37,7 +38,8 @@ def restore_options(
     for name in typed:
         if (list(given[name]) if name == "param" else given[name]) != stored[name]:
             hint = "leave it out, or start a new run"
-            raise BadInputError(f"--{name}: it differs from the run to resume; {hint}")
+            option = name.replace("_", "-")
+            raise BadInputError(f"--{option}: it differs from the run to resume; {hint}")
     algorithm = stored["algorithms"] or ""
     if is_users_code(algorithm) and "algorithms" not in typed:
         raise BadInputError(f"--resume: the run uses {algorithm!r}; if you trust it, add it as -a")
@@ -62,9 +64,7 @@ def measure(given: Mapping[str, Any], typed: Collection[str], command: str) -> E
             run.write_manifest()
             experiment.measure(run, lambda step: click.echo(f"{run.folder.name}: {step}", err=True))
         except KeyboardInterrupt:
-            named = experiment.settings.algorithm_arguments
-            again = format_command("tune", "--resume", "--out", run.folder, *named)
-            click.echo(f"to finish it: {again}", err=True)
+            click.echo(f"to finish it: {format_resume(run.folder, run.manifest)}", err=True)
             raise
     return experiment
 
@@ -84,27 +84,17 @@ def tune(
         click.echo(result, file=json_stream)
     else:
         click.echo("\n".join(output.list_answer(experiment, found)))
-        click.echo(f"\n{conditions}.")
-        unit = experiment.options.unit
-        click.echo(f"Failover time (median, p99), and spurious elections per {unit} by cause:")
+        click.echo(f"\n{conditions}.\n{output.LEGEND.format(unit=experiment.options.unit)}")
         print_rows(output.COLUMNS, output.list_rows(experiment, found))
         for note in (*output.list_notes(experiment, found), *output.list_assumptions(experiment)):
-            click.echo(
-                fill(
-                    f"{note}.",
-                    100,
-                    initial_indent="- ",
-                    subsequent_indent="  ",
-                    break_on_hyphens=False,
-                )
-            )
+            click.echo(BULLET.fill(f"{note}."))
     if not given["no_report"]:
         plot, report = write_report(experiment, found, conditions)
         click.echo(f"plot: {plot}\nreport: {report}", err=json_stream is not None)
 
 
 def write_report(
-    experiment: Experiment, found: Recommendation | None, conditions: str
+    experiment: Experiment, found: Candidate | None, conditions: str
 ) -> tuple[Path, Path]:
     """Write the trade-off plot and the run's ordinary report, and return their paths."""
     load_pandas()

@@ -3,11 +3,13 @@
 import re
 from collections import Counter
 from collections.abc import Mapping
-from math import floor, sqrt
+from math import floor, inf, sqrt
+from pathlib import Path
 from random import Random
 from statistics import fmean, median
 from typing import Any, NamedTuple
 
+import bench.services as services
 from bench.engines.base.parse_run_options import (
     Assignment,
     Options,
@@ -38,6 +40,12 @@ MARGIN = 1.5  # by which pauses and outages may be longer and more frequent than
 # etcd's alert etcdHighFsyncDurations begins at 500 ms, so shorter stalls go unnoticed
 ASSUMED_STALL = RareEvent(Cause.PAUSES, 0.5, 1.0)
 ASSUMED_DISK_S = 0.01  # etcd's FAQ asks for a 99th percentile of fsync below this
+DEFAULT_HEARTBEATS = 10
+OTHER_SYSTEMS = (
+    "consul",
+    "kubernetes",
+    "k8s",
+)  # besides those that have an adapter
 NOTHING = r"none|0+\.?0*(%|m?s)?"
 
 
@@ -47,20 +55,23 @@ class TuneOptions(NamedTuple):
     run: Options  # the algorithm, its size, parameters, seed and network
     is_etcd: bool  # whether the algorithm stands for etcd
     events: tuple[RareEvent, ...]
-    assumed_stall: RareEvent | None  # the one of `events` that the user did not describe
+    is_stall_assumed: bool  # whether a timeout must outlast `ASSUMED_STALL`
+    crash_rate: str  # of the leader, as typed
+    crashes_per_hour: float
     disk_s: float
     is_disk_assumed: bool
     interval_s: float | None  # between the probes of a file, if it is known
     typical_hop_s: float
     round_trip_s: float  # the mean of the slowest link
-    target: str  # as typed
-    target_per_hour: float
+    target: str | None  # as typed
+    target_per_hour: float  # infinite without one
     timeouts_s: tuple[float, ...]  # ascending; empty if `tune` chooses them
     heartbeats: int  # per timeout
     vary: str | None  # the parameter that is the timeout, if it was named
     trials: int  # leader crashes per timeout
     observe_s: float | None  # fault-free simulated time per timeout; None: by a message budget
     confirm: bool
+    has_detector: bool  # whether --detector was given
 
     @property
     def n(self) -> int:
@@ -91,7 +102,7 @@ class TuneOptions(NamedTuple):
     @property
     def unit(self) -> str:
         """Return the target's unit of time, a key of `HOURS_IN`."""
-        return _read_unit(self.target)
+        return _read_unit(self.target or "day")
 
     def format_rate(self, per_hour: float) -> str:
         """Format a rate in the unit of the target."""
@@ -104,6 +115,14 @@ class TuneOptions(NamedTuple):
         if timeout_s == etcd.DEFAULT_TIMEOUT_S:
             return etcd.DEFAULT_HEARTBEAT_S
         return max(1, floor(round(timeout_s * 1e3) / self.heartbeats)) / 1e3
+
+    def loss_elections_per_hour(self, timeout_s: float, heartbeat_s: float) -> float:
+        """Return how often a follower loses all heartbeats of a timeout, and deposes the leader."""
+        # With Pre-Vote, a majority would have to lose them at once
+        if self.has_pre_vote:
+            return 0.0
+        in_a_row = floor(timeout_s / heartbeat_s + 1e-6)
+        return (self.n - 1) * HOUR_S / heartbeat_s * self.loss**in_a_row
 
     def silence(self, heartbeat_s: float, event: RareEvent) -> float:
         """Return for how long (s) an event keeps a node's messages from arriving."""
@@ -132,13 +151,9 @@ def parse_tune_options(given: Mapping[str, Any]) -> TuneOptions:
         outages, loss = _split_losses(measured, interval)
         run.setdefault("loss", f"{loss:.3g}" if loss else "")
 
-    target = parse_rate(given["target"])
     pauses = [] if given["pauses"] is None else _parse_pauses(given["pauses"])
-    # Pauses that the target tolerates say nothing about the everyday stalls that limit a timeout
-    are_tolerated = 0 < MARGIN * sum(pause.per_hour for pause in pauses) <= target
-    is_stall_assumed = given["pauses"] is None or are_tolerated
-    if is_stall_assumed:
-        pauses.append(ASSUMED_STALL)
+    # Long pauses say nothing about the everyday stalls that limit a timeout
+    are_long = bool(pauses) and min(it.length_s for it in pauses) > ASSUMED_STALL.length_s
     timeouts = () if given["timeouts"] is None else _parse_timeouts(given["timeouts"], is_etcd)
     disk = ASSUMED_DISK_S
     if (text := given["disk"]) is not None:
@@ -148,14 +163,16 @@ def parse_tune_options(given: Mapping[str, Any]) -> TuneOptions:
         run=run,
         is_etcd=is_etcd,
         events=(*pauses, *outages),
-        assumed_stall=ASSUMED_STALL if is_stall_assumed else None,
+        is_stall_assumed=given["pauses"] is None or are_long,
+        crash_rate=given["crash_rate"],
+        crashes_per_hour=parse_rate(given["crash_rate"], "crash-rate"),
         disk_s=disk,
         is_disk_assumed=given["disk"] is None,
         interval_s=interval,
         typical_hop_s=typical_hop,
         round_trip_s=round_trip,
         target=given["target"],
-        target_per_hour=target,
+        target_per_hour=inf if given["target"] is None else parse_rate(given["target"]),
         timeouts_s=timeouts,
         heartbeats=parse_int(
             "heartbeats", given["heartbeats"], etcd.MIN_HEARTBEATS if is_etcd else 2
@@ -164,6 +181,7 @@ def parse_tune_options(given: Mapping[str, Any]) -> TuneOptions:
         trials=parse_int("trials", given["trials"], 1),
         observe_s=_parse_duration("observe", given["observe"]) if given["observe"] else None,
         confirm=given["confirm"],
+        has_detector=bool(given["detector"]),
     )
 
 
@@ -175,7 +193,9 @@ def _parse_run(given: Mapping[str, Any], is_etcd: bool) -> Options:
     if re.fullmatch(NOTHING, typed.get("loss", "")):
         typed["loss"] = ""
     typed.setdefault("algorithms", "bully" if given["detector"] else "raft")
-    if is_etcd:
+    if not is_etcd:
+        _refuse_system(typed["algorithms"].strip().lower())
+    else:
         typed["algorithms"] = "raft"
         for name in ("param", "vary"):
             if given[name]:
@@ -187,6 +207,14 @@ def _parse_run(given: Mapping[str, Any], is_etcd: bool) -> Options:
     if run["nodes"][0] < 3:
         raise BadInputError("--nodes: a quorum must survive the leader's crash; use at least 3")
     return run
+
+
+def _refuse_system(name: str) -> None:
+    """Refuse a real system or a recipe, and point to the rule for its TTL."""
+    if name in OTHER_SYSTEMS or services.get_adapter(name):
+        page = Path(__file__).parents[1] / "docs" / "choose.md"
+        rule = f'for a TTL or a session timeout, see "Three rules" in {page}'
+        raise BadInputError(f"--algorithms: tune has a model of etcd, but none of {name}; {rule}")
 
 
 def _split_losses(measured: RoundTrips, interval_s: float | None) -> tuple[list[RareEvent], float]:
@@ -207,9 +235,12 @@ def _split_losses(measured: RoundTrips, interval_s: float | None) -> tuple[list[
 def _measure_links(latency: str, n: int) -> tuple[float, float]:
     """Return the median hop, and the mean round trip of the slowest link (s)."""
     sample = make_link_sampler(latency, choose_delta(latency), Random(0))
-    if read_matrix(latency) is None:
+    matrix = read_matrix(latency)
+    if matrix is None:
         hops = [sample(0, 1) / 1e9 for _ in range(10_000)]
         return median(hops), 2 * fmean(hops)
+    # Further nodes only repeat these links
+    n = min(n, 2 * len(matrix))
     trips = [
         (sample(one, other) + sample(other, one)) / 1e9 for one in range(n) for other in range(one)
     ]
@@ -221,12 +252,12 @@ def _read_unit(rate: str) -> str:
     return {"h": "hour", "d": "day"}.get(unit, unit)
 
 
-def parse_rate(text: str) -> float:
+def parse_rate(text: str, option: str = "target") -> float:
     """Return a rate such as `1/day` per hour."""
     rate = re.fullmatch(rf"(\d+\.?\d*|\.\d+) ?/ ?({'|'.join(HOURS_IN)}|h|d)", text)
     if not rate or float(rate[1]) == 0:
-        units = ", ".join(HOURS_IN)
-        raise BadInputError(f"--target: {text!r} is not a rate above 0; write 1/day (per {units})")
+        hint = f"write 1/day (per {', '.join(HOURS_IN)})"
+        raise BadInputError(f"--{option}: {text!r} is not a rate above 0; {hint}")
     return float(rate[1]) / HOURS_IN[_read_unit(text)]
 
 

@@ -10,108 +10,162 @@ import msgspec
 from bench.trial.format_names_and_units import algorithm_label, format_time
 from bench.trial.network.latency import read_matrix
 from bench.tune import etcd
-from bench.tune.estimates import STEADY, Candidate, Rate, Recommendation, seconds_to_confirm
+from bench.tune.estimates import (
+    CLEAR_S_PER_DAY,
+    CRASHES,
+    DEFAULT_BOUND,
+    STEADY,
+    Candidate,
+    gains_clearly,
+)
 from bench.tune.experiment import Experiment
 from bench.tune.limits import check_input
 from bench.tune.options import HOURS_IN, TuneOptions
 from bench.tune.rare_events import Cause
 from bench.tune.units import HOUR_S, format_rate, format_setting, format_span
 
-COLUMNS = ("timeout", "failover", "p99", *map(str, Cause), STEADY, "verdict")
+CAUSES = (*map(str, Cause), STEADY, CRASHES)
+COLUMNS = (
+    "timeout",
+    "failover",
+    "p99",
+    "leaderless",
+    *Cause,
+    "loss",
+    CRASHES,
+    "elections",
+    "verdict",
+)
+LEGEND = "Failover time, leaderless time a day with its causes, and spurious elections/{unit}:"
 
 
-def list_answer(experiment: Experiment, found: Recommendation | None) -> list[str]:
-    """Return three lines: the settings, what they gain, and what limits them."""
+def list_answer(experiment: Experiment, found: Candidate | None) -> list[str]:
+    """Return the settings, what they gain, why they were chosen, and any warnings."""
     options = experiment.options
     candidates = experiment.candidates
+    target = f" for at most {options.target}" if options.target else ""
     if found is None:
         objection = experiment.judge(candidates[-1])
         assert objection is not None
         longest = format_setting(candidates[-1].timeout_s)
         can_be_longer = options.timeouts_s and not any(check_input(options))
         return [
-            f"No recommendation for at most {options.target}, among timeouts up to {longest}.",
+            f"No recommendation{target}, among timeouts up to {longest}.",
             f"Ruled out by {objection.reason}.",
             f"Next: {'leave out --timeouts' if can_be_longer else objection.remedy}.",
         ]
-    best = found.candidate
-    settings = (
-        f"timeout {format_setting(best.timeout_s)}, heartbeat {format_setting(best.heartbeat_s)}"
+    times = (
+        f"timeout {format_setting(found.timeout_s)}, heartbeat {format_setting(found.heartbeat_s)}"
     )
-    first = f"Recommended for at most {options.target}: {settings}"
-    second = f"Simulated: {_describe_outcome(options, best)}"
+    first = f"Recommended{target}: {times}"
+    second = f"Simulated: {_describe_outcome(options, found)}"
     if options.is_etcd:
-        flags = etcd.format_flags(best.timeout_s, best.heartbeat_s)
+        flags = etcd.format_flags(found.timeout_s, found.heartbeat_s)
         default = next(it for it in candidates if it.timeout_s == etcd.DEFAULT_TIMEOUT_S)
         first = f"Keep etcd's default times: {flags}"
-        if best != default:
+        if found != default:
             first = f"Recommended: {flags}"
             second += f". etcd's defaults: {_describe_outcome(options, default)}"
             if objection := experiment.judge(default):
                 second += f" ({objection.verdict})"
-    third = f"Limited by {name_limit(experiment, found)}"
-    if best.timeout_s < etcd.DEFAULT_TIMEOUT_S:
-        tolerated = format_setting(best.timeout_s - best.heartbeat_s)
-        third += f". Any stall or outage of {tolerated} that the input omits may depose the leader"
-    elif options.loss and options.interval_s and 2 * options.interval_s > best.timeout_s:
-        hidden = format_setting(round(2 * options.interval_s, 1))
-        third += f". Each lost probe may hide an outage of up to {hidden}: repeat with ping -i 0.2"
-    places = len(read_matrix(options.run.get("latency", "")) or ())
-    if places > options.n:
-        third += f". Only the first {options.n} of the matrix's {places} places have a node"
-    return [first, f"{second}.", f"{third}."]
+    warnings = [f"Warning: {it}." for it in list_warnings(experiment, found)]
+    return [first, f"{second}.", f"Limited by {name_limit(experiment, found)}.", *warnings]
 
 
 def _describe_outcome(options: TuneOptions, candidate: Candidate) -> str:
-    if not isfinite(candidate.failover_p50_s + candidate.spurious_per_hour):
+    if not candidate.is_stable:
         return "no stable leader"
     elections = "none seen"
     if candidate.spurious_per_hour:
         elections = options.format_rate(candidate.spurious_per_hour)
-    return f"failover {_format_failover(candidate.failover_p50_s)}, spurious elections: {elections}"
+    elif candidate.expected_per_hour > DEFAULT_BOUND:
+        elections += f", but {options.format_rate(candidate.expected_per_hour)} expected"
+    leaderless = f"leaderless {_format_duration(candidate.leaderless_s)} a day"
+    failover = f"failover {_format_duration(candidate.failover_p50_s)}"
+    return f"{leaderless}, {failover}, spurious elections: {elections}"
 
 
-def name_limit(experiment: Experiment, found: Recommendation) -> str:
-    """Return what rules out the timeout before the recommended one."""
-    shorter = [it for it in experiment.candidates if it.timeout_s < found.candidate.timeout_s]
+def name_limit(experiment: Experiment, found: Candidate) -> str:
+    """Return what speaks against the timeout before the recommended one."""
+    shorter = [it for it in experiment.candidates if it.timeout_s < found.timeout_s]
     if not shorter:
         return "the timeouts that were tried: none was shorter"
-    objection = experiment.judge(shorter[-1])
-    return objection.reason if objection else f"{STEADY}, by the trend of the shorter timeouts"
+    if objection := experiment.judge(shorter[-1]):
+        return objection.reason
+    return "the leaderless time: no shorter timeout that is allowed has clearly less"
 
 
-def _format_failover(duration_s: float) -> str:
-    return format_setting(float(f"{duration_s:.2g}")) if isfinite(duration_s) else "no leader"
-
-
-def list_rows(experiment: Experiment, found: Recommendation | None) -> Iterator[list[str]]:
-    """Yield the cells of each candidate, for `COLUMNS`."""
+def list_warnings(experiment: Experiment, found: Candidate) -> Iterator[str]:
+    """Yield what the recommendation costs, and what the input leaves open."""
     options = experiment.options
-    hours = HOURS_IN[options.unit]
-    described = {event.cause for event in options.events}
-    for candidate in experiment.candidates:
-        cells = [format_setting(candidate.timeout_s)]
-        cells += map(_format_failover, (candidate.failover_p50_s, candidate.failover_p99_s))
-        for cause in Cause:
-            rate = candidate.causes[cause]
-            cells.append(_format_rate(rate, hours) if cause in described else "-")
-        cells.append(_format_rate(candidate.causes[STEADY], hours))
-        verdict = "no margin"
-        if objection := experiment.judge(candidate):
+    for default in experiment.candidates:
+        if options.is_etcd and default.timeout_s == etcd.DEFAULT_TIMEOUT_S != found.timeout_s:
+            yield from _list_trades(options, found, default)
+    if options.is_etcd and found.failover_p99_s >= etcd.CLIENT_DEADLINE_S / 2:
+        yield (
+            f"a failover may take {_format_duration(found.failover_p99_s)} (p99). After 10 s "
+            "without etcd, Kubernetes' controllers exit and Patroni demotes its primary, by default"
+        )
+    if found.timeout_s < etcd.DEFAULT_TIMEOUT_S:
+        tolerated = format_setting(found.timeout_s - found.heartbeat_s)
+        yield f"any stall or outage of {tolerated} that the input omits may depose the leader"
+    elif options.loss and options.interval_s and 2 * options.interval_s > found.timeout_s:
+        hidden = format_setting(round(2 * options.interval_s, 1))
+        yield f"each lost probe may hide an outage of up to {hidden}: repeat with ping -i 0.2"
+    if found.leaderless_s_per_day[STEADY] > CLEAR_S_PER_DAY:
+        yield f"{STEADY} may still cause elections: try longer --timeouts, or --observe for longer"
+    places = len(read_matrix(options.run.get("latency", "")) or ())
+    if places > options.n:
+        yield f"only the first {options.n} of the matrix's {places} places have a node"
+
+
+def _list_trades(options: TuneOptions, found: Candidate, default: Candidate) -> Iterator[str]:
+    """Yield what becomes worse than with etcd's defaults."""
+    if found.timeout_s < default.timeout_s:
+        yield "this trades more elections, which fail writes in flight, for shorter stalls"
+        return
+    if default.is_stable:
+        is_calmer = found.spurious_per_hour < default.spurious_per_hour
+        gain = "fewer elections" if is_calmer else "a margin against elections"
+        stalls = f"{_format_duration(found.failover_p50_s)} after a crash of the leader"
+        longest = max((options.silence(found.heartbeat_s, it) for it in options.events), default=0)
+        if longest:
+            waited = _format_duration(min(longest, found.failover_p50_s))
+            stalls += f", and {waited} in the longest pause or outage"
+        before = f"The defaults replace the leader in {_format_duration(default.failover_p50_s)}"
+        yield f"this trades longer stalls for {gain}: writes stall for about {stalls}. {before}"
+    lease = etcd.shortest_lease_s(found.timeout_s)
+    yield f"etcd then raises the TTL of any lease to at least {lease} s, so locks fail over later"
+
+
+def _format_duration(duration_s: float) -> str:
+    if not isfinite(duration_s):
+        return "no leader"
+    return format_setting(round(float(f"{duration_s:.2g}"), 3))
+
+
+def list_rows(experiment: Experiment, found: Candidate | None) -> Iterator[list[str]]:
+    """Yield the cells of each candidate, for `COLUMNS`."""
+    for it in experiment.candidates:
+        parts = [it.leaderless_s_per_day[cause] for cause in CAUSES]
+        times = (it.failover_p50_s, it.failover_p99_s, it.leaderless_s, *parts)
+        cells = [_format_duration(time) if time else "-" for time in times]
+        hours = HOURS_IN[experiment.options.unit]
+        elections = "none seen"
+        if it.spurious_per_hour:
+            elections = format_rate(it.spurious_per_hour * hours)
+        elif it.expected_per_hour > DEFAULT_BOUND:
+            elections = f"{format_rate(it.expected_per_hour * hours)} expected"
+        verdict = "no clear gain"
+        if objection := experiment.judge(it):
             verdict = objection.verdict
-        elif found and candidate.timeout_s >= found.candidate.timeout_s:
-            verdict = "recommended" if candidate == found.candidate else "slower"
-        elif not found:
-            verdict = "a longer one fails"
-        yield [*cells, verdict]
-
-
-def _format_rate(rate: Rate, hours: float) -> str:
-    if not isfinite(rate.per_hour):
-        return "-"
-    if rate.upper and not rate.per_hour:
-        return f"none seen (<{format_rate(rate.upper * hours)})"
-    return format_rate(rate.per_hour * hours)
+        elif it == found:
+            verdict = "recommended"
+        elif found and it.timeout_s > found.timeout_s:
+            verdict = "slower"
+        elif found and gains_clearly(found, it):
+            verdict = "unstable"
+        yield [format_setting(it.timeout_s), *cells, elections if it.observed_s else "-", verdict]
 
 
 def describe_network(options: TuneOptions) -> str:
@@ -136,10 +190,14 @@ def list_assumptions(experiment: Experiment) -> list[str]:
     """Return what the prediction takes for granted."""
     options = experiment.options
     assumptions = [experiment.timing.describe()]
-    if options.assumed_stall:
+    assumptions.append(
+        f"The leader crashes {options.crash_rate} (--crash-rate). Each costs a mean failover, and "
+        f"so does each election from {STEADY}, whether seen or expected from shorter timeouts"
+    )
+    if options.is_stall_assumed:
         assumptions.append(
-            "Each node is assumed to stall for 500 ms once an hour: etcd's own alert on slow "
-            "disks begins only there. --pauses replaces that, unless the target tolerates them"
+            "Each node is assumed to stall for 500 ms at times, which a timeout must outlast: "
+            "etcd's own alert on slow disks begins only there. Shorter --pauses replace that"
         )
     else:
         assumptions.append("No node stalls on its CPU or its disk beyond what --pauses says")
@@ -155,7 +213,11 @@ def list_assumptions(experiment: Experiment) -> list[str]:
         outages = [event.length_s for event in options.events if event.cause == Cause.OUTAGES]
         seen = "no outage"
         if outages:
-            seen = f"outages of up to {format_time(max(outages))}, each taken to isolate a node"
+            per_day = 24 * sum(it.per_hour for it in options.events if it.cause == Cause.OUTAGES)
+            seen = f"outages of up to {format_time(max(outages))}"
+            seen += f", which are taken to isolate each node {format_rate(per_day)} times a day"
+        elif not measured.loss and not measured.interval_s:
+            seen = "neither lost probes nor timestamps, so outages may be missing"
         assumptions.append(
             f"The file has {covered}, with {seen}. It cannot show what is rarer than that, or "
             "shorter than two probes. All links are like this one"
@@ -168,36 +230,32 @@ def list_assumptions(experiment: Experiment) -> list[str]:
 
 def _confirmation_cost(experiment: Experiment, candidate: Candidate) -> tuple[float, float]:
     """Return the simulated seconds that confirm the target, and the wall seconds still needed."""
-    needed = seconds_to_confirm(candidate, experiment.options.target_per_hour)
-    messages = (needed - candidate.observed_s) * experiment.message_rate(candidate.timeout_s)
-    return needed, max(0.0, messages) / (experiment.run.manifest.messages_per_s or nan)
+    missing = experiment.missing_seconds(candidate)
+    messages = missing * experiment.message_rate(candidate.timeout_s)
+    return candidate.observed_s + missing, messages / (
+        experiment.run.manifest.messages_per_s or nan
+    )
 
 
-def list_notes(experiment: Experiment, found: Recommendation | None) -> Iterator[str]:
+def list_notes(experiment: Experiment, found: Candidate | None) -> Iterator[str]:
     """Yield what follows the table: how sure the recommendation is, and how to use it."""
     options = experiment.options
     if found is None:
         return
-    candidate = found.candidate
-    bound = f"the rate below {options.format_rate(candidate.spurious_per_hour_upper)} (95%)"
-    observed = f"{format_span(candidate.observed_s)} of simulated time"
-    needed, wall = _confirmation_cost(experiment, candidate)
-    if found.confirmed:
-        yield f"Confirmed for this model: {observed} bound {bound}"
+    bound = f"the elections from {STEADY} below {options.format_rate(found.causes[STEADY].upper)}"
+    if options.target:
+        bound = f"the rate below {options.format_rate(found.spurious_per_hour_upper)}"
+    observed = f"{format_span(found.observed_s)} of simulated time"
+    needed, wall = _confirmation_cost(experiment, found)
+    if not experiment.missing_seconds(found):
+        yield f"Confirmed for this model: {observed} bound {bound} (95%)"
     elif isfinite(wall):
         cost = f"--confirm simulates {format_span(needed)}, in about {format_span(wall)}"
-        yield f"Not confirmed: {observed} only bound {bound}. {cost}"
+        yield f"Not confirmed: {observed} only bound {bound} (95%). {cost}"
     else:
-        yield f"Not confirmed: the trials only bound {bound}. More --trials narrow that"
-    times = (candidate.timeout_s, candidate.heartbeat_s)
-    waited_out = [event for event in options.events if options.outlasts(*times, event)]
-    if any(event.length_s >= etcd.DEFAULT_TIMEOUT_S for event in waited_out):
-        yield (
-            "While the timeout waits out a pause or an outage, no leader serves either. "
-            "If you prefer an election then, raise --target"
-        )
+        yield f"Not confirmed: the trials only bound {bound} (95%). More --trials narrow that"
     if not options.is_etcd:
-        yield f"As options of run: {_format_run_options(experiment, candidate)}"
+        yield f"As options of run: {_format_run_options(experiment, found)}"
         yield "These are no settings for etcd, which elects differently: use -a etcd"
 
 
@@ -211,17 +269,18 @@ def _format_run_options(experiment: Experiment, candidate: Candidate) -> str:
     return shlex.join(words)
 
 
-def as_json(experiment: Experiment, found: Recommendation | None) -> bytes:
+def as_json(experiment: Experiment, found: Candidate | None) -> bytes:
     """Return the whole result as one JSON object."""
     options = experiment.options
     recommended: dict[str, Any] | None = None
     if found:
-        needed, wall = _confirmation_cost(experiment, found.candidate)
-        flags = etcd.format_flags(found.candidate.timeout_s, found.candidate.heartbeat_s)
-        recommended = msgspec.structs.asdict(found.candidate) | {
-            "confirmed": found.confirmed,
-            "simulated_s_to_confirm": None if found.confirmed else needed,
-            "wall_s_to_confirm": None if found.confirmed else wall,
+        needed, wall = _confirmation_cost(experiment, found)
+        is_confirmed = not experiment.missing_seconds(found)
+        flags = etcd.format_flags(found.timeout_s, found.heartbeat_s)
+        recommended = msgspec.structs.asdict(found) | {
+            "confirmed": is_confirmed,
+            "simulated_s_to_confirm": None if is_confirmed else needed,
+            "wall_s_to_confirm": None if is_confirmed else wall,
             "etcd_flags": flags if options.is_etcd else None,
             "limited_by": name_limit(experiment, found),
         }
@@ -232,6 +291,7 @@ def as_json(experiment: Experiment, found: Recommendation | None) -> bytes:
         "network": describe_network(options),
         "events": [event._asdict() for event in options.events],
         "target_per_hour": options.target_per_hour,
+        "crashes_per_hour": options.crashes_per_hour,
         "candidates": [
             msgspec.structs.asdict(candidate) | {"verdict": cells[-1]}
             for candidate, cells in zip(

@@ -13,7 +13,7 @@ from matplotlib.ticker import LogLocator, NullFormatter
 from bench.report.plots.drawing.layout import make_figure
 from bench.report.plots.drawing.style import COLOURS
 from bench.trace.figure_style_and_save import FIGURE_STYLE
-from bench.tune.estimates import Candidate, Recommendation
+from bench.tune.estimates import Candidate
 from bench.tune.options import TuneOptions
 from bench.tune.units import format_setting
 
@@ -24,21 +24,22 @@ Point = tuple[Candidate, float, tuple[float, float]]  # with a failover time and
 @mpl.rc_context(FIGURE_STYLE)
 def plot_tradeoff(
     candidates: Sequence[Candidate],
-    found: Recommendation | None,
+    found: Candidate | None,
     options: TuneOptions,
     conditions: str,
 ) -> Figure:
     """Draw the trade-off. `conditions` names the algorithm and the network."""
     title = "No timeout that was tried is recommended"
     if found:
-        title = f"A timeout of {format_setting(found.candidate.timeout_s)} is recommended"
+        title = f"A timeout of {format_setting(found.timeout_s)} is recommended"
     handles: list[Artist] = [
         Line2D([], [], color=POINTS, marker="o", label="measured"),
         Line2D(
             [], [], color=POINTS, marker="v", mfc="white", ls="", label="none seen: upper bound"
         ),
-        Line2D([], [], color=TARGET, linestyle="dashed", label=f"target: {options.target}"),
     ]
+    if options.target:
+        handles.append(Line2D([], [], color=TARGET, ls="dashed", label=f"target: {options.target}"))
     subtitle = f"{conditions} · labels: timeout · bars: 95% intervals · simulated"
     figure, (left, right) = make_figure(title, subtitle, handles, 2, (4.8, 4.2))
     stable = [one for one in candidates if one.observed_s]
@@ -47,7 +48,8 @@ def plot_tradeoff(
     right.sharey(left)
     for axis, points, name in ((left, medians, "median"), (right, tails, "99th percentile")):
         axis.set(xscale="log", yscale="log", xlabel=f"failover time, {name} (ms)")
-        axis.axhline(options.target_per_hour, color=TARGET, linestyle="dashed")
+        if options.target:
+            axis.axhline(options.target_per_hour, color=TARGET, linestyle="dashed")
         _draw_points(axis, [point for point in points if isfinite(point[1])], found)
         axis.margins(x=0.15, y=0.08)
         axis.xaxis.set_major_locator(LogLocator(subs=(1, 2, 5)))
@@ -63,7 +65,7 @@ def _height(candidate: Candidate) -> float:
     return candidate.spurious_per_hour or candidate.spurious_per_hour_upper
 
 
-def _draw_points(axis: Axes, points: Sequence[Point], found: Recommendation | None) -> None:
+def _draw_points(axis: Axes, points: Sequence[Point], found: Candidate | None) -> None:
     """Draw one quantile of the failover time. Only measured rates are joined by a line."""
     measured = [(time * 1e3, _height(one)) for one, time, _ in points if one.spurious_per_hour]
     if measured:
@@ -77,7 +79,7 @@ def _draw_points(axis: Axes, points: Sequence[Point], found: Recommendation | No
             axis.vlines(time * 1e3, *bounds, color=POINTS, linewidth=1)
         else:
             axis.plot(time * 1e3, height, color=POINTS, marker="v", mfc="white", markersize=7)
-        is_recommended = found is not None and one.timeout_s == found.candidate.timeout_s
+        is_recommended = found is not None and one.timeout_s == found.timeout_s
         axis.annotate(
             format_setting(one.timeout_s),
             (time * 1e3, height),

@@ -8,7 +8,7 @@ from bench.errors import BadInputError
 from bench.runs.engine_registry import load_algorithms
 from bench.trial.loader.resolve import parse_parameters
 from bench.tune import etcd
-from bench.tune.options import TuneOptions
+from bench.tune.options import DEFAULT_HEARTBEATS, TuneOptions
 from bench.tune.units import format_ms
 
 HEARTBEAT_NAMES = ("heartbeat", "heartbeat_interval", "period")
@@ -33,6 +33,19 @@ class Timing:
         for assignment in self.fixed:
             if assignment.name == self.parameter or assignment.owner == "heartbeat":
                 raise BadInputError(f"--param: tune chooses {assignment}; use --timeouts")
+        self._refuse_idle_options()
+
+    def _refuse_idle_options(self) -> None:
+        """Refuse an option that has no effect on this algorithm."""
+        options = self.options
+        name = "etcd" if options.is_etcd else self.algorithm
+        if options.has_detector and self.pulse is not None:
+            raise BadInputError(f"--detector: {name} has heartbeats of its own; leave it out")
+        if options.disk_s and not options.is_disk_assumed and not self.writes:
+            raise BadInputError(f"--disk: {name} writes nothing to disk; leave it out")
+        is_fixed = self.pulse is not None and self.derived.keys().isdisjoint(HEARTBEAT_NAMES)
+        if is_fixed and self.heartbeats != DEFAULT_HEARTBEATS:
+            raise BadInputError(f"--heartbeats: the heartbeat of {name} is fixed; leave it out")
 
     def _find_timeout(self, named: str | None) -> str | None:
         declared = self.node_class.parameters

@@ -65,6 +65,7 @@ VALUES = {
     "--cluster": ("tcp://127.0.0.1:1", "tcp://127.0.0.1:2"),
     "--conformance": ("x.py:One", "x.py:Two"),
     "--pauses": ("200ms/5min", "100ms/1min"),
+    "--crash-rate": ("1/day", "2/hour"),
     "--target": ("1/day", "2/hour"),
     "--timeouts": ("90ms", "20ms"),
     "--heartbeats": ("3", "4"),

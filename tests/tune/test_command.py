@@ -1,11 +1,14 @@
 """`election-bench tune`, as users run it."""
 
 import json
+from pathlib import Path
 
 import pytest
 
 from bench.cli import cli
-from bench.runs.storage.reader import read_rows
+from bench.errors import BadInputError
+from bench.runs.storage.reader import read_manifest, read_rows
+from bench.runs.storage.rerun_commands import format_resume
 from tests.helpers.commands import bench
 from tests.helpers.in_process import refusal
 
@@ -53,22 +56,38 @@ def test_a_longer_timeout_trades_failover_time_for_fewer_spurious_elections(tune
     assert "stored" not in bench("replay", result["run"], "0", cwd=tmp_path).stdout
 
 
-def test_a_pause_that_no_simulation_would_meet_decides(tune):
-    result = tune("-a", "etcd", "--pauses", "2.7s/6h", "--timeouts", "3s,5s", "--observe", "1s")
+def test_a_target_waits_out_a_pause_and_says_what_that_costs(tune):
+    result = tune("-a", "etcd", "--pauses", "2.7s/6h", "--timeouts", "3s,5s", "--observe", "1s", "--target", "1/day")
     default, _, long = result["candidates"]
     assert default["causes"]["pauses"]["per_hour"] == pytest.approx(1 / 6)
     assert long["spurious_per_hour"] == 0
-    flags, gain, limit = result["answer"]
+    flags, gain, limit, trade, lease, deadline = result["answer"]
     assert flags == "Recommended: --heartbeat-interval=500 --election-timeout=5000 --pre-vote=true"
     assert "defaults" in gain
     assert "4/day" in gain
     assert "pauses of 2.7 s" in limit
+    assert "2.7 s in the longest pause" in trade
+    assert "at least 8 s" in lease
+    assert "Patroni" in deadline
+    assert long["leaderless_s_per_day"]["pauses"] == pytest.approx(4 * 2.7)
+    assert default["leaderless_s_per_day"]["pauses"] == pytest.approx(4 * default["failover_mean_s"], rel=0.3)
+    assert long["leaderless_s_per_day"]["crashes"] == pytest.approx(long["failover_mean_s"] / 7)
+
+
+def test_an_outage_that_is_longer_than_a_failover_is_not_waited_out(tune, tmp_path):
+    (tmp_path / "ping.txt").write_text("2\n" * 1000 + "lost\n" * 8 + "2\n" * 2592)
+    words = ("--latency", "ping.txt", "--interval", "1s", "--pauses", "10ms/1min,300ms/day")
+    result = tune("-a", "etcd", *words, "--timeouts", "20s", "--observe", "1s")
+    assert result["recommended"]["timeout_s"] == 1
+    lost = result["candidates"][1]["leaderless_s_per_day"]
+    assert (lost["outages"], lost["pauses"]) == pytest.approx((24 * 9, 1440 * 0.01 + 0.3))
 
 
 def test_an_outage_of_a_file_counts_once_in_the_time_that_the_file_covers(tune, tmp_path):
     (tmp_path / "ping.txt").write_text("2\n" * 1000 + "lost\n" * 40 + "2\n" * 760)
-    words = ("--latency", "ping.txt", "--timeouts", "1s", "--observe", "1s")
-    assert "--interval" in refusal("tune", *words, cwd=tmp_path)
+    words = ("--latency", "ping.txt", "--timeouts", "1s", "--observe", "1s", "--target", "1/day")
+    with pytest.raises(BadInputError, match="--interval"):
+        tune(*words)
     # Without Pre-Vote, each of the three nodes deposes the leader when it comes back
     for algorithm, nodes in (("etcd", 1), ("raft", 3)):
         result = tune("-a", algorithm, *words, "--interval", "1s", "-o", algorithm)
@@ -83,7 +102,11 @@ def test_a_resumed_run_gives_the_same_answer(tune, tmp_path):
     manifest.write_text(json.dumps(json.loads(manifest.read_text()) | {"finished": False}))
     table.write_text("".join(table.read_text().splitlines(True)[:15]))
     assert refusal("tune", "--resume", "-o", "run", "-n", "5", cwd=tmp_path).startswith("--nodes: it differs")
+    assert format_resume(Path("run"), read_manifest(tmp_path / "run")).endswith(" tune --resume --out run")
     assert tune("--resume", "-o", "run") == whole | {"run": str(tmp_path / "run")}
+    manifest.write_text(manifest.read_text().replace("observe:for=100s", "observe:for=50s"))
+    with pytest.raises(BadInputError, match="another version"):
+        tune("--resume", "-o", "run")
 
 
 def test_confirm_simulates_until_the_bound_meets_the_target(tune):
@@ -119,7 +142,7 @@ def test_the_text_gives_bounds_flags_assumptions_and_a_plot(tmp_path):
     words = ("-a", "etcd", "-t", "5", "--timeouts", "200ms", "--observe", "1s", "-o", "run")
     text = bench("tune", *words, cwd=tmp_path).stdout
     assert text.startswith("Keep etcd's default")
-    for words in ("none seen (<", "misses the target", "Not confirmed", "3 days", "assumed to stall"):
+    for words in ("none seen", "no margin", "leaderless", "Not confirmed", "3 days", "assumed to stall"):
         assert words in text
     assert (tmp_path / "run/figures/timeout_tradeoff.png").exists()
     assert "by_parameter" in (tmp_path / "run/report.html").read_text()
@@ -130,6 +153,13 @@ def test_the_text_gives_bounds_flags_assumptions_and_a_plot(tmp_path):
     [
         "-a raft,bully",
         "-a zookeeper",
+        "-a kubernetes",
+        "--detector heartbeat -a raft",
+        "--disk 5ms -a ring",
+        "--heartbeats 4 --param raft.heartbeat=5ms",
+        "--crash-rate often",
+        "--trials 1000000",
+        "-n 10000001 --latency five-regions",
         "--interval 1s",
         "--disk fast",
         "--timeouts 60s -a etcd",

@@ -3,11 +3,13 @@
 from math import inf
 from random import Random
 
+import msgspec
 import pytest
 from scipy import stats
 
 from bench._support.stats import poisson_interval, quantile_with_interval, rate_per_hour
-from bench.tune.estimates import check_simulated, estimate, recommend, seconds_to_confirm
+from bench.tune.estimates import add_failovers, estimate, expect_steady_rate, recommend, seconds_to_confirm
+from bench.tune.limits import check_simulated
 from bench.tune.options import parse_rate
 from tests.helpers.fake_runs import make_trial
 
@@ -18,7 +20,8 @@ def candidate(timeout, events, hours=1.0, failover=1.0):
 
 
 def choose(candidates, target):
-    return recommend(candidates, [check_simulated(one, target) for one in candidates], target)
+    priced = [add_failovers(one, expect_steady_rate(one, candidates), 0) for one in candidates]
+    return recommend([one for one in priced if not check_simulated(one, target)], None)
 
 
 @pytest.mark.parametrize("count", [0.4, 1, 7, 300, 50_000])
@@ -55,19 +58,37 @@ def test_none_seen_is_a_bound_and_three_days_confirm_one_a_day():
 @pytest.mark.parametrize(
     ("events", "target", "expected"),
     [
-        ([900, 20, 0, 0], 100, (2, True)),
-        ([900, 20, 0, 0], 25, (4, True)),  # 20 may be 31
-        ([90_000, 4, 0, 0], 0.04, (4, False)),  # a steep trend
-        ([900, 20, 0, 0], 0.04, (8, False)),  # the trend is 0.44 at 4
-        ([90_000, 4, 1, 0, 0], 0.00001, (16, False)),  # one event outweighs the trend
-        ([0, 9, 0, 0], 5, (4, True)),  # a lucky short timeout does not count
-        ([0, 0, 0, 0], 0.04, (1, False)),
+        ([900, 20, 0, 0], 100, 8),  # 2 is allowed, but its 480 elections a day cost clearly more
+        ([90_000, 4, 0, 0], 0.04, 4),  # a steep trend
+        ([900, 20, 0, 0], 0.04, 8),  # the trend is 0.44 at 4
+        ([900, 20, 0, 0], inf, 8),  # which is 10 s a day
+        ([90_000, 4, 1, 0, 0], 0.00001, 16),  # one event outweighs the trend
+        ([0, 9, 0, 0], 5, 8),  # a lucky short timeout does not count, and one step is the margin
+        ([0, 0, 0, 0], 0.04, 1),
         ([900, 90, 9, 9], 1, None),
     ],
 )
-def test_the_shortest_timeout_that_meets_the_target_is_recommended(events, target, expected):
+def test_elections_that_are_only_expected_count_too(events, target, expected):
     found = choose([candidate(2**k, count) for k, count in enumerate(events)], target)
-    assert (found and (found.candidate.timeout_s, found.confirmed)) == expected
+    assert (found and found.timeout_s) == expected
+
+
+@pytest.mark.parametrize(
+    ("leaderless", "expected"),
+    [
+        ([0.01, 0.1, 0.9, 2], 3),  # less than a second
+        ([70, 80, 100, 110], 3),  # less than a third
+        ([60, 65, 100, 110], 2),  # the smaller change gains about as much
+        ([10, 65, 100, 110], 1),
+        ([300, 200, 100, 20], 4),
+    ],
+)
+def test_the_default_stays_unless_a_timeout_gains_clearly(leaderless, expected):
+    allowed = [
+        msgspec.structs.replace(candidate(timeout, 0), leaderless_s_per_day={"pauses": seconds})
+        for timeout, seconds in enumerate(leaderless, 1)
+    ]
+    assert recommend(allowed, 3).timeout_s == expected
 
 
 def test_a_timeout_without_a_failover_is_not_recommended():

@@ -6,6 +6,7 @@ import pytest
 
 from bench.cli import tune
 from bench.trial.network.table_reader import parse_table
+from bench.tune import etcd
 from bench.tune.limits import choose_timeouts, find_objection
 from bench.tune.options import parse_tune_options
 from bench.tune.rare_events import Outage, find_outages
@@ -17,12 +18,12 @@ from bench.tune.rare_events import Outage, find_outages
         ("-a etcd --latency one-region", 1, "assumed stall"),
         ("-a etcd --pauses 10s/week", 1, "assumed stall"),
         ("-a etcd --latency five-regions", 3, "ten round trips of 243.5 ms"),
-        ("-a etcd --pauses 20ms/1min,2.7s/6h,30s/month", 5, "pauses of 2.7 s"),
+        ("-a etcd --pauses 20ms/1min,2.7s/6h,30s/month --target 1/day", 5, "pauses of 2.7 s"),
         ("-a etcd --pauses none --disk 40ms", 0.5, "disk write"),
         ("-a etcd --pauses none --loss 1%", 0.5, "retransmit"),
-        ("-a etcd --pauses none --latency outage --interval 100ms", 2, "TCP's backoff"),
-        ("-a raft --pauses none --latency outage --interval 100ms", 1.5, "outages of 700 ms"),
-        ("-a raft --loss 30%", 30, "10 heartbeats in a row"),
+        ("-a etcd --pauses none --latency outage --interval 100ms --target 1/day", 2, "TCP's backoff"),
+        ("-a raft --pauses none --latency outage --interval 100ms --target 1/day", 1.5, "outages of 700 ms"),
+        ("-a etcd --pauses 2.7s/6h", 1, "assumed stall"),
         ("-a etcd --loss 30%", None, "loss above 5%"),
         ("-a etcd --latency short", None, "only 20 probes"),
     ],
@@ -53,5 +54,10 @@ def test_scattered_losses_under_congestion_do_not_add_up() -> None:
 
 def test_a_hole_in_the_timestamps_is_an_outage() -> None:
     rows = [f"{1_700_000_000 + second},10" for second in range(200) if not 50 <= second < 58]
-    measured = parse_table("\n".join(["timestamp,rtt_ms", *rows]))
+    measured = parse_table("\n".join(["timestamp,rtt_ms", *rows])).measurement
     assert (find_outages(measured.in_order), measured.interval_s) == ([Outage(8, 0)], 1)
+
+
+@pytest.mark.parametrize(("outage", "silence"), [(0.9, 1.5), (3.5, 5), (8, 9), (12.5, 16), (600, 600)])
+def test_etcd_connects_again_before_the_backoff_of_tcp_ends(outage, silence) -> None:
+    assert etcd.tcp_silence(outage, 0.1, 0) == pytest.approx(silence)

@@ -44,10 +44,8 @@ def write_ping(path):
     path.write_text("\n".join(probes))
 
 
-def tune(folder, n, latency, pauses):
-    words = ["-a", "etcd", "-n", str(n), "--latency", latency, "--pauses", pauses, "--json", "--no-report"]
-    words += ["--interval", "100ms"] if latency.endswith(".txt") else []
-    command = [sys.executable, "-m", "bench", "tune", *words]
+def tune(folder, *words):
+    command = [sys.executable, "-m", "bench", "tune", "-a", "etcd", "--json", "--no-report", *words]
     return json.loads(subprocess.run(command, cwd=folder, check=True, stdout=subprocess.PIPE).stdout)
 
 
@@ -114,7 +112,8 @@ def plan(folder):
     rows = []
     for name, n, latency, pauses, rejected in NETWORKS:
         path = str(folder / latency) if latency.endswith(".txt") else latency
-        result = tune(folder, n, path, pauses)
+        words = ["-n", str(n), "--latency", path, "--pauses", pauses, "--target", "1/day"]
+        result = tune(folder, *words, *(["--interval", "100ms"] if latency.endswith(".txt") else []))
         per_hour = sum(event["per_hour"] for event in result["events"])
         candidates = {candidate["timeout_s"]: candidate for candidate in result["candidates"]}
         for timeout in (*rejected, result["recommended"]["timeout_s"]):
