@@ -26,11 +26,11 @@ SCHEDULER_TIMEOUT = 30  # seconds in which a scheduler must answer, and have a w
 JOIN_TIMEOUT = 5  # seconds after the last worker joined, in which another may follow
 TASKS_AHEAD = 4  # queued per worker, so that none idles
 HOST_RESOURCE = "host"  # each machine has one, so that real processes never share it
-# Dask's nanny replaces a hash seed of 0 by its own. Python reads 00 as 0, and the nanny keeps it.
-# By default, a worker's status page listens on every interface
-START_WORKER = "PYTHONHASHSEED=00 dask worker {} --nthreads 1 --dashboard-address 127.0.0.1:0"
+START_WORKER = "dask worker ADDRESS --nthreads 1 --dashboard-address 127.0.0.1:0"
 START_WORKERS = f"{START_WORKER} --nworkers -1"
 START_HOST = f"{START_WORKER} --resources {HOST_RESOURCE}=1"
+# Dask's nanny ignores PYTHONHASHSEED, and replaces a 0 in its own setting. Python reads 00 as 0
+SET_HASH_SEED = """DASK_DISTRIBUTED__NANNY__PRE_SPAWN_ENVIRON='{"PYTHONHASHSEED":"00"}'"""
 
 
 # -- in a worker -----------------------------------------------------------------------------------
@@ -155,8 +155,11 @@ class Cluster:
 
     def refuse(self, reason: str, start: str) -> BadInputError:
         """Return an error that ends with the command to `start` suitable workers."""
-        command = start.format(format_argument(self.address))
-        return BadInputError(f"--cluster: {reason}; start workers with: {command}")
+        return BadInputError(f"--cluster: {reason}; start workers with: {self.fill_in(start)}")
+
+    def fill_in(self, start: str) -> str:
+        """Put the scheduler's address into a command that starts workers."""
+        return start.replace("ADDRESS", format_argument(self.address))
 
     def check_scheduler(self) -> None:
         """Raise HarnessError if the connection to the scheduler is lost."""
@@ -190,7 +193,9 @@ class Cluster:
             "may give other results with the same seed, because workers iterate over sets of "
             "strings in another order"
         )
-        advice = f"start them with: {START_WORKERS.format(format_argument(self.address))}"
+        are_hosts = any(entry["resources"] for entry in self.list_workers().values())
+        start = START_HOST if are_hosts else START_WORKERS
+        advice = f"start them with: {SET_HASH_SEED} {self.fill_in(start)}"
         warnings.warn(f"--cluster: {path} {why}; {advice}", UnrepeatableWarning, 3)
 
     def check_threads(self) -> None:

@@ -2,10 +2,9 @@
 
 import json
 import os
-import signal
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
-from threading import Timer
 from unittest.mock import patch
 
 import psutil
@@ -147,22 +146,24 @@ def test_a_library_that_the_hosts_lack_is_named_before_anything_is_written(clust
 
 @pytest.mark.slow
 def test_a_late_host_is_used_and_a_dead_scheduler_is_named(tmp_path):
-    hosts = (*HOSTS, "127.0.0.3")
     with ExitStack() as stack:
         machines = Machines(stack, tmp_path)
-        late = [machines.add_worker(host, "--host", host, *AS_HOST) for host in hosts][-1]
-        late.send_signal(signal.SIGSTOP)
+        for host in HOSTS:
+            machines.add_worker(host, "--host", host, *AS_HOST)
         await_workers(tmp_path, HOSTS)
-        Timer(2, late.send_signal, [signal.SIGCONT]).start()
-        with patch("bench.engines.base.run_on_dask.JOIN_TIMEOUT", 20):
-            joined = Cluster(machines.address, ())
-            with joined.client:
-                joined.await_hosts(2)
-                assert len(joined.list_hosts()) == 3
+        joined = Cluster(machines.address, ())
+        with joined.client, ThreadPoolExecutor() as pool:
+            with patch("bench.engines.base.run_on_dask.JOIN_TIMEOUT", 1000):
+                waiting = pool.submit(joined.await_hosts, 2)
+                machines.add_worker("late", "--host", "127.0.0.3", *AS_HOST)
+                await_workers(tmp_path, ["late"])
+                assert not waiting.done()
+            waiting.result(60)
         words = ("run", "-e", "hosts", "--cluster", machines.address, "-a", "bully", "-n", "3", "-t", "9000")
         with begun(*words, "-o", str(tmp_path / "run")) as run:
             machines.scheduler.kill()
             _, said = run.communicate(timeout=120)
+    assert "3 hosts: " in said
     assert "the Dask scheduler is gone" in said.splitlines()[-1]
 
 
