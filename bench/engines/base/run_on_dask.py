@@ -155,11 +155,12 @@ class Cluster:
 
     def refuse(self, reason: str, start: str) -> BadInputError:
         """Return an error that ends with the command to `start` suitable workers."""
-        return BadInputError(f"--cluster: {reason}; start workers with: {self.fill_in(start)}")
+        return BadInputError(f"--cluster: {reason}; {self.advise(start)}")
 
-    def fill_in(self, start: str) -> str:
-        """Put the scheduler's address into a command that starts workers."""
-        return start.replace("ADDRESS", format_argument(self.address))
+    def advise(self, start: str) -> str:
+        """Return advice that ends with a command to `start` workers for this scheduler."""
+        command = start.replace("ADDRESS", format_argument(self.address))
+        return f"start workers with this (add --host, or they listen on every interface): {command}"
 
     def check_scheduler(self) -> None:
         """Raise HarnessError if the connection to the scheduler is lost."""
@@ -195,7 +196,7 @@ class Cluster:
         )
         are_hosts = any(entry["resources"] for entry in self.list_workers().values())
         start = START_HOST if are_hosts else START_WORKERS
-        advice = f"start them with: {SET_HASH_SEED} {self.fill_in(start)}"
+        advice = self.advise(f"{SET_HASH_SEED} {start}")
         warnings.warn(f"--cluster: {path} {why}; {advice}", UnrepeatableWarning, 3)
 
     def check_threads(self) -> None:

@@ -155,7 +155,8 @@ def test_the_printed_command_starts_workers_with_our_hash_seed_and_no_open_port(
     words = ("run", "-a", "mine.py", "-n", "3", "-f", "none", "-t", "1", "-e", "simulate", "--no-report")
     wrong = machines.add_worker("wrong", hashes="1")
     said = bench(*words, "--cluster", machines.address, cwd=tmp_path).stderr
-    (command,) = re.findall("start them with: (.*)", said)
+    (command,) = re.findall(r"every interface\): (.*)", said)
+    command += " --host 127.0.0.1"
     wrong.kill()
     # The files of a wheel, which moves one package to the top
     site = tmp_path / "site"
