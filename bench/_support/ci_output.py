@@ -14,16 +14,18 @@ class JUnitCase(NamedTuple):
     group: str  # JUnit's `classname`
     name: str
     reasons: Sequence[str] = ()  # why it failed, most important first; empty if it passed
+    is_skipped: bool = False  # whether the reasons say why it did not run
 
 
 def write_junit(path: Path, suite: str, cases: Sequence[JUnitCase]) -> None:
     """Write the cases of a suite as JUnit XML."""
     root = ElementTree.Element("testsuite", name=suite, tests=str(len(cases)))
-    root.set("failures", str(sum(bool(case.reasons) for case in cases)))
+    root.set("failures", str(sum(bool(it.reasons) and not it.is_skipped for it in cases)))
     for case in cases:
         element = ElementTree.SubElement(root, "testcase", classname=case.group, name=case.name)
         if case.reasons:
-            failure = ElementTree.SubElement(element, "failure", message=case.reasons[0])
+            tag = "skipped" if case.is_skipped else "failure"
+            failure = ElementTree.SubElement(element, tag, message=case.reasons[0])
             failure.text = "\n".join(case.reasons)
     xml = ElementTree.tostring(root, encoding="unicode", xml_declaration=True)
     path.write_text(escape_controls(xml), encoding="utf-8")
