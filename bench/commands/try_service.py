@@ -73,7 +73,7 @@ from bench.commands.click_option_types import json_option, one_option, was_typed
 @one_option(
     "--max-overlap",
     metavar="DURATION",
-    help="Tolerate split brain or a stale leader for this long.",
+    help="Fail if two replicas lead, or claim to, for longer than this.",
 )
 @one_option(
     "--patience",
@@ -81,7 +81,7 @@ from bench.commands.click_option_types import json_option, one_option, was_typed
     "patience",
     default="30s",
     metavar="DURATION",
-    help="How long to wait for a leader; doubled once.",
+    help="How long to wait for a leader (doubled once) or a step-down.",
 )
 @one_option(
     "--for",
@@ -108,7 +108,9 @@ from bench.commands.click_option_types import json_option, one_option, was_typed
 @one_option("-o", "--out", metavar="FILE", help="Write the timeline of faults and leaders as CSV.")
 @json_option("Print the result as JSON, and all else to standard error.")
 @one_option("--junit", metavar="FILE", help="Also write JUnit XML to this file.")
-@one_option("--markdown", empty=True, metavar="FILE", help="Also append the table to this file.")
+@one_option(
+    "--markdown", empty=True, metavar="FILE", help="Also append the verdict and table to this file."
+)
 @click.argument("command", nargs=-1, required=True, type=click.UNPROCESSED)
 def try_(**given: Any) -> None:
     """Run replicas of COMMAND, inject faults, and check for split brain and failover.

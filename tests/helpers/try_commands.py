@@ -7,6 +7,8 @@ from tests import ROOT
 
 PROGRAMS, RECIPES = ROOT / "tests" / "services" / "programs", ROOT / "bench" / "docs" / "recipes"
 SIGNS = ("--leads", "became leader", "--stops", "lost leadership", "--for", "1s")
+# `basic` without its longest fault
+BRIEF_FAULTS = ("-f", "crash,pause,partition,shutdown,backend-restart,rolling-update")
 
 
 def find_marked(text: str) -> list[psutil.Process]:

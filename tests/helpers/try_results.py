@@ -13,6 +13,7 @@ SOUND = Finding(
     overlap=0.1,
     failover=3.0,
     ended=3.3,
+    observed=9.0,
     waited=0,
     force_killed=False,
     exits=[],

@@ -4,6 +4,7 @@ Only `renames.tsv` leads here. The steps judge as `try` does today.
 """
 
 import math
+import re
 from collections.abc import Mapping, Sequence
 from multiprocessing.connection import Connection
 from pathlib import Path
@@ -11,19 +12,41 @@ from time import monotonic_ns
 
 from msgspec.structs import replace
 
+from bench._support.ci_output import append_markdown
+from bench._support.verdict import Outcome
 from bench.errors import BadInputError
 from bench.services.infra.process_groups import SetupError
-from bench.services.probe import failover_measurements, fault_sequence, leader_faults, main, options
+from bench.services.probe import (
+    failover_measurements,
+    fault_sequence,
+    leader_faults,
+    main,
+    options,
+    outputs,
+)
 from bench.services.probe.at_requests.parallel_runner import PointResult, ProbeSettings
 from bench.services.probe.effects import Effect
 from bench.services.probe.failover_measurements import Evidence, Finding, SkippedFault
-from bench.services.probe.fault_names import BASIC_FAULTS, CRASH, NO_FAULT, RESTART
+from bench.services.probe.fault_names import BASIC_FAULTS, CRASH, NO_FAULT, REQUEST_FAULTS, RESTART
 from bench.services.probe.fault_sequence import ASSUMED_FAILOVER, FaultRunner, Work
-from bench.services.probe.judge_findings import Judged, Limits, format_missed, judge
+from bench.services.probe.judge_findings import WORK_HINT, Judged, Limits, format_missed, judge
 from bench.services.probe.multi_step_faults import FaultNotInjectedError
-from bench.services.workload.program_replicas import Replicas
+from bench.services.workload.program_replicas import Exit, Replicas
 from bench.services.workload.program_spec import Program
 from bench.trial.fault_plan import Target
+
+# Code that reports an operation, by a pattern for the program's command line
+ACT_SNIPPETS = {
+    r"python|\.py$": (
+        "import os, socket; host, port = os.environ['ELECTION_BENCH_ACT'].split(':'); "
+        "socket.socket(type=socket.SOCK_DGRAM).sendto(b'', (host, int(port)))"
+    ),
+    r"\bnode\b|\.m?js$": (
+        "const [host, port] = process.env.ELECTION_BENCH_ACT.split(':'); "
+        "require('dgram').createSocket('udp4').unref().send('', port, host)"
+    ),
+    r"\bbash\b|\.sh$": "echo > /dev/udp/${ELECTION_BENCH_ACT/://}",
+}
 
 
 def make_limits(timeout: float) -> Limits:
@@ -183,4 +206,50 @@ def strike_moments(
     trial: ProbeSettings, judged: Judged
 ) -> tuple[Sequence[PointResult], str | None]:
     """Inject faults at each kind of request; return the results, or why there are none."""
-    return main.run_request_faults(make_runner(trial, judged))
+    runner = make_runner(replace(trial, faults=[REQUEST_FAULTS]), judged)
+    for found in fault_sequence.run_all_faults(runner):  # those that measure the TTL
+        if not isinstance(found, SkippedFault):
+            main.print_row(found[0], trial.program, trial.limits)
+    return main.run_request_faults(runner)
+
+
+def unexpected_exits(judged: Judged) -> dict[int, Exit]:
+    """Return the last exit of each replica that exited without a fault."""
+    return {end.who: end for finding, _ in judged for end in finding.exits}
+
+
+def print_failures(judged: Judged) -> None:
+    """Print each violation."""
+    main.print_entries([outputs.make_entry(*it) for it in judged if it[1].wrong])
+
+
+def print_inconclusive(judged: Judged) -> None:
+    """Print the inconclusive findings."""
+    main.print_entries([outputs.make_entry(*it) for it in judged if it[1].doubt])
+
+
+def write_try_junit(path: Path, judged: Judged, unsettled: str | None = None) -> None:
+    """Write JUnit XML; `unsettled` says what else keeps the run from passing."""
+    entries = [outputs.make_entry(*it) for it in judged]
+    if unsettled:
+        entries.append(outputs.Entry("coverage", Outcome.INCONCLUSIVE, unsettled))
+    outputs.write_junit(path, entries)
+
+
+def write_try_summary(path: Path, judged: Judged, resolution: float) -> None:
+    """Append a table to a Markdown file."""
+    entries = [outputs.make_entry(*it) for it in judged]
+    append_markdown(path, [outputs.format_markdown(entries, resolution)])
+
+
+def act_snippet(command: Sequence[str]) -> str:
+    """Return code that reports an operation, in the program's language if recognized."""
+    for pattern, line in ACT_SNIPPETS.items():
+        if any(re.search(pattern, word) for word in command):
+            return line
+    return next(iter(ACT_SNIPPETS.values()))
+
+
+def format_act_hint(program: Program) -> list[str]:
+    """Return hints on how to get a verdict."""
+    return [WORK_HINT, f"    {act_snippet(program.command)}"]

@@ -7,7 +7,7 @@ import msgspec
 
 from algorithms.model import Position
 from bench.services.probe.effects import Effect
-from bench.services.probe.fault_names import CUT
+from bench.services.probe.fault_names import CUT, NO_FAULT
 from bench.services.workload.cpu_activity import Interval, find_gaps
 from bench.services.workload.leader_observer import MAX_IDLE_NS, Pace
 from bench.services.workload.leader_operations import Operation
@@ -70,6 +70,8 @@ def missing_evidence(evidence: Evidence) -> str | None:
 BASELINE_NS = 2_000_000_000
 # The line that ends a job may be read this much later than the one that begins the next
 READ_JITTER_NS = 20_000_000
+READ_ORDER_NS = 100_000_000  # lines of two replicas that are this close have no certain order
+FIRST_LINES = 4  # of the victim after a fault, for the timeline
 
 
 class LogLine(msgspec.Struct, frozen=True):
@@ -95,8 +97,6 @@ class SplitBrain(msgspec.Struct, frozen=True, kw_only=True):
     stale: int = 0  # operations of the old one after the first of the new one, if they are reported
     # how many of these a store that checks fencing tokens would accept; None without tokens
     accepted: int | None = None
-    # whether the old one worked on without a request, so that it cannot have taken the lock anew
-    sent_no_request: bool = False
 
 
 class ReusedToken(msgspec.Struct, frozen=True):
@@ -128,6 +128,15 @@ class OutdatedToken(msgspec.Struct, frozen=True, kw_only=True):
     highest: int  # the token of the new one
     count: int = 1
     duration: float = 0  # seconds from the first of them to the last
+
+
+class LateOperations(msgspec.Struct, frozen=True):
+    """Operations of the old leader after its successor's first."""
+
+    old: Position
+    new: Position
+    count: int
+    duration: float  # seconds from the first of them until one of the two stopped working
 
 
 class Leadership(msgspec.Struct, frozen=True):
@@ -169,6 +178,7 @@ class Finding(msgspec.Struct, frozen=True, kw_only=True):
     max_stall: float = 0
     stale_leader: StaleLeader | None = None  # the one that lasted longest; `overlap` omits them
     outdated: OutdatedToken | None = None  # the longest run of such operations
+    late: LateOperations | None = None
     leaderships: list[Leadership] = []
     unconfirmed_exits: list[Exit] = []  # those that did not recur when the fault was rerun
     # Only the steps in `_compat/retired/try_steps.py` set these two
@@ -204,7 +214,11 @@ def measure_fault(replicas: Replicas, fault: str, fired: list[FiredFault], over:
     exits = [end for end in replicas.exits if end.time > began and end.who != victim]
 
     waits = blocked_intervals(replicas, intervals, over)
-    overlap = measure_overlap(intervals, waits, began, over)
+    split_brain = find_split_brain(replicas, intervals, waits, fired, over)
+    # A claim counts in full against `--max-overlap`, and if idleness excuses nothing
+    is_excused = split_brain and split_brain.idle_means_blocked and not replicas.tolerated_overlap
+    excused = waits if is_excused or replicas.program.logs_jobs else []
+    overlap = measure_overlap(intervals, excused, began, over)
     spans = count_leaders(intervals, began, over, waits)
     gaps = [right - left for left, right, leaders in spans if not leaders]
     last_led = max((interval.end for interval in intervals), default=began)
@@ -226,12 +240,13 @@ def measure_fault(replicas: Replicas, fault: str, fired: list[FiredFault], over:
         force_killed=victim in replicas.force_killed,
         exits=exits,
         never_logged_stop=never_logs_stop(replicas),
-        log_lines=list_log_lines(replicas, began, over),
-        split_brain=find_split_brain(replicas, intervals, waits, fired, over),
+        log_lines=list_log_lines(replicas, began, over, victim),
+        split_brain=split_brain,
         ignores_sigterm=replicas.ignores_sigterm,
         max_stall=max(stalls) / 1e9,
         stale_leader=find_stale_leader(intervals, began, over),
         outdated=find_outdated_token(sorted([*replicas.detector.operations]), began),
+        late=find_late_operations(replicas, fired[-2].time if ended else began),
         leaderships=[describe_leadership(interval, began, over) for interval in intervals],
     )
 
@@ -333,11 +348,40 @@ def find_outdated_token(operations: Sequence[Operation], began: int) -> Outdated
     return max(found, key=lambda it: it.duration, default=None)
 
 
-def list_log_lines(replicas: Replicas, began: int, over: int) -> list[LogLine]:
-    """Return the output of all replicas around a fault."""
+def find_late_operations(replicas: Replicas, began: int) -> LateOperations | None:
+    """Return what the leader at `began` (ns) did after its successor's first operation.
+
+    Return None if it did nothing, if the replicas take turns anyway, or if tokens decide.
+    """
+    detector = replicas.detector
+    operations = sorted(it for it in [*detector.operations] if not it.token)
+    if detector.pace.takes_turns or not operations:
+        return None
+    old = max((it for it in operations if it.time <= began), default=operations[0]).who
+    first = next((it for it in operations if it.time > began and it.who != old), None)
+    if first is None:
+        return None
+    since = first.time if replicas.program.sends_datagrams else first.time + READ_ORDER_NS
+    last = detector.last_operation_ns[first.who]
+    # It may rightly lead once its successor is down, or has handed over to its next incarnation
+    ends = [when for who, when in detector.stops if who == first.who and when > first.time]
+    if replicas.starts[old] > began:
+        ends.append(max(replicas.starts[old], last))
+    until = min(ends, default=FOREVER)
+    late = [it.time for it in operations if it.who == old and since < it.time < until]
+    if not late:
+        return None
+    return LateOperations(old, first.who, len(late), max(0, min(late[-1], last) - late[0]) / 1e9)
+
+
+def list_log_lines(
+    replicas: Replicas, began: int, over: int, victim: Position | None = None
+) -> list[LogLine]:
+    """Return the lines on leadership around a fault, and the first ones of its victim."""
     said = []
     for who, output in enumerate(replicas.outputs):
-        for line in output.leadership_lines(began, over):
+        first = output.first_lines(began, over)[:FIRST_LINES] if who == victim else []
+        for line in sorted({*first, *output.leadership_lines(began, over)}):
             said.append(LogLine((line.time - began) / 1e9, who, line.text))
     return sorted(said, key=lambda line: line.after)
 
@@ -415,6 +459,8 @@ def find_split_brain(
     _, claimed = measure_both(pair)
     since = max(began, old.begin, new.begin)
     worked, tells = classify_activity(replicas, old, began, (since, since + claimed), over)
+    if fired[0].name == NO_FAULT and replicas.program.stops:  # nothing kept it from stepping down
+        worked = True
     stale, accepted = count_stale(sorted([*replicas.detector.operations]), old.position, new)
     return SplitBrain(
         old=old.position,
@@ -427,18 +473,7 @@ def find_split_brain(
         idle_means_blocked=tells,
         stale=stale,
         accepted=accepted,
-        sent_no_request=works_without_requests(replicas, old.position, new.position, began),
     )
-
-
-def works_without_requests(replicas: Replicas, old: Position, new: Position, began: int) -> bool:
-    """Return whether `old` performed operations after one of `new`, with no request since then."""
-    last_sent = replicas.proxy.last_sent_ns
-    if last_sent[new] < began:  # the lock is not behind the proxy
-        return False
-    later = [it.who for it in sorted([*replicas.detector.operations]) if it.time > last_sent[old]]
-    # A single line may have been read late
-    return new in later and later[later.index(new) :].count(old) > 1
 
 
 def classify_activity(
@@ -450,24 +485,13 @@ def classify_activity(
     still = replicas.cpu
     background = still.background_threads(replicas.detector.intervals, over)
     since, until = both
-    # A leader that never steps down is not blocked on a reply
-    worked = old.end > over or bool(still.work_intervals(old.position, since, until, background))
-
-    if has_fallen_silent(replicas, old.position, since):
-        return False, False
+    worked = bool(still.work_intervals(old.position, since, until, background))
 
     fault_free = since  # end of its fault-free period
     if old.begin < began:
         fault_free = began
     begin = max(old.begin, fault_free - BASELINE_NS)
     return worked, bool(still.work_intervals(old.position, begin, fault_free, background))
-
-
-def has_fallen_silent(replicas: Replicas, who: Position, since: int) -> bool:
-    """Return whether leaders keep repeating their claim, but `who` has not after `since` (ns)."""
-    claims = [[line for line in output.changes if line.leads] for output in replicas.outputs]
-    repeats = sum(map(len, claims)) > len(replicas.detector.intervals)
-    return repeats and never_logs_stop(replicas) and all(it.time < since for it in claims[who])
 
 
 def count_stale(

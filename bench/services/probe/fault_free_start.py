@@ -1,19 +1,20 @@
 """Watch fresh replicas before their fault, and learn whether one leads or they take turns."""
 
 import time
-from collections.abc import Sized
 from itertools import pairwise, permutations
 from statistics import median
 
 from bench.services.infra.process_groups import SetupError
-from bench.services.probe.leader_faults import MIN_TURNS, STARTUP_TIMEOUT_FACTOR, explain_no_leader
+from bench.services.probe.leader_faults import STARTUP_TIMEOUT_FACTOR, explain_no_leader
 from bench.services.workload.leader_observer import MAX_IDLE_NS, MIN_TURN_GAP_NS, Pace
 from bench.services.workload.program_replicas import Replicas
 from bench.trial.execution_record import measure_leadership
 
 MIN_OUTPUT_TIMEOUT = 5.0  # seconds without new kinds of output before giving up on a first leader
-TURN_TAKING_TIME = 2.0  # further seconds of watching if the leader has changed by itself
-REQUESTS_PER_LOCK = 2  # one to take it, and one to release it
+TURN_TAKING_TIME = 2.0  # further seconds of watching if the replicas may take turns
+MIN_TURNS = 3  # leaders in a row that show that replicas take the lock for each job
+# If two replicas raced for each operation, one would win this many in a row in under 1% of runs
+MIN_SOLE_PERIODS = 8
 
 
 def await_first_leader(replicas: Replicas, timeout: float) -> None:
@@ -41,27 +42,55 @@ def observe_start(replicas: Replicas, timeout: float, lead_in: float) -> None:
     Raises:
         SetupError: if no replica leads, or none reports a second operation.
     """
-    detector = replicas.detector
     await_first_leader(replicas, timeout)
     if replicas.endpoints:
         everyone = range(len(replicas.outputs))
         replicas.supervise_until(lambda: all(map(replicas.count_accepted, everyone)), timeout / 2)
     replicas.supervise_until(None, lead_in)
-    if detector.operations or replicas.program.logs_jobs:
-        # The wait for the next one shows how rare they can be
-        record: Sized = detector.operations or detector.intervals
-        seen = len(record)
-        patience = STARTUP_TIMEOUT_FACTOR * timeout
-        if not replicas.supervise_until(lambda: len(record) > seen, patience) and seen == 1:
-            how = "use --leads for a line that announces a leader, or raise --timeout"
-            if replicas.program.logs_jobs:
-                how = "--stops must match the end of each job; if it is a step-down, leave it out"
-            raise SetupError(f"there was only one operation in {patience:g} s; {how}")
-    if len({it.position for it in detector.intervals}) > 1 or not detector.open_intervals:
-        replicas.supervise_until(None, TURN_TAKING_TIME)
+    learn_pace(replicas, timeout)
+    replicas.supervise_until(lambda: len(replicas.poll_leaders()) < 2, replicas.tolerated_overlap)
     if replicas.program.logs_leadership:
         check_leads_pattern(replicas)
-    detector.pace = measure_pace(replicas)
+
+
+def learn_pace(replicas: Replicas, timeout: float) -> None:
+    """Watch replicas that have a leader and set their pace, unless earlier ones have shown it."""
+    if replicas.detector.pace.turn_gap_ns is not None:
+        return
+    since = 0
+    watch_turns(replicas, since, timeout)
+    if replicas.tolerated_overlap and measure_pace(replicas, since).takes_turns:
+        # It may only have been an overlap at the start
+        replicas.supervise_until(None, replicas.tolerated_overlap)
+        since = time.monotonic_ns()
+        watch_turns(replicas, since, timeout)
+    replicas.detector.pace = measure_pace(replicas, since)
+
+
+def watch_turns(replicas: Replicas, since: int, timeout: float) -> None:
+    """Watch the replicas until what they did after `since` (ns) shows whether they take turns."""
+    detector = replicas.detector
+    record = detector.operations or detector.intervals
+    seen = len(record)
+    reports_work = detector.operations or replicas.program.logs_jobs
+    if reports_work or len(detector.intervals) > 1 or not detector.open_intervals:
+        replicas.supervise_until(None, TURN_TAKING_TIME)
+    if not reports_work:
+        return
+    # The wait for the next operation shows how rare they can be
+    patience = STARTUP_TIMEOUT_FACTOR * timeout
+    if not replicas.supervise_until(lambda: len(record) > seen, patience) and seen == 1:
+        how = "use --leads for a line that announces a leader, or raise --timeout"
+        if replicas.program.logs_jobs:
+            how = "--stops must match the end of each job; if it is a step-down, leave it out"
+        raise SetupError(f"there was only one operation in {patience:g} s; {how}")
+
+    def is_decided() -> bool:
+        pace = measure_pace(replicas, since)
+        return pace.takes_turns or not pace.is_ambiguous
+
+    replicas.supervise_until(lambda: not find_only_handover(replicas, since), timeout / 2)
+    replicas.supervise_until(is_decided, timeout)
 
 
 def check_leads_pattern(replicas: Replicas) -> None:
@@ -78,28 +107,38 @@ def check_leads_pattern(replicas: Replicas) -> None:
             raise SetupError(f"--leads: it matches {first} and {second}, {how}")
 
 
-def measure_pace(replicas: Replicas) -> Pace:
-    """Describe how the replicas have led so far."""
-    turns = replicas.detector.list_turns()
-    operations = sorted([*replicas.detector.operations])
+def find_only_handover(replicas: Replicas, since: int) -> int | None:
+    """Return when another replica took over, if that happened exactly once after `since` (ns)."""
+    operations = sorted(it for it in [*replicas.detector.operations] if it.time >= since)
+    times = [two.time for one, two in pairwise(operations) if one.who != two.who]
+    return times[0] if len(times) == 1 else None
+
+
+def measure_pace(replicas: Replicas, since: int) -> Pace:
+    """Describe how the replicas have led after `since` (ns); a single handover is no turn."""
+    since = find_only_handover(replicas, since) or since
+    turns = [turn for turn in replicas.detector.list_turns() if turn.end >= since]
+    operations = sorted(it for it in [*replicas.detector.operations] if it.time >= since)
     workers = {turn.position for turn in turns}
+    gap = replicas.detector.turn_gap_ns
     if replicas.program.logs_jobs:
-        return Pace(takes_turns=True, has_sole_worker=len(workers) == 1)
+        return Pace(takes_turns=True, has_sole_worker=len(workers) == 1, turn_gap_ns=gap)
     if not operations:
-        return Pace(takes_turns=len(turns) >= MIN_TURNS)
+        return Pace(takes_turns=len(turns) >= MIN_TURNS, turn_gap_ns=gap)
     has_tokens = any(operation.token for operation in operations)
-    requests = sum(replicas.proxy.requests[who] for who in workers)
+    first, last = operations[0].time, operations[-1].time
     if len(workers) == 1:
         period = max((two.time - one.time for one, two in pairwise(operations)), default=0)
-        is_rare = period > MAX_IDLE_NS / 2
-        may_lock_each = is_rare or requests >= REQUESTS_PER_LOCK * len(operations)
         return Pace(
-            period_ns=period if is_rare else 0, is_ambiguous=may_lock_each and not has_tokens
+            period_ns=period if 2 * period > MAX_IDLE_NS else 0,
+            is_ambiguous=last - first <= MIN_SOLE_PERIODS * period and not has_tokens,
+            turn_gap_ns=max(gap, 2 * period),
         )
 
-    _, overlap = measure_leadership(turns, operations[0].time, operations[-1].time)
+    _, overlap = measure_leadership(turns, first, last)
     if overlap:
+        requests = sum(replicas.proxy.requests[who] for who in workers)
         may_lock_each = not 0 < requests < len(operations)
     else:  # single operations cannot overlap, whatever the replicas do
         may_lock_each = median(turn.end - turn.begin for turn in turns) < MIN_TURN_GAP_NS
-    return Pace(takes_turns=True, is_ambiguous=may_lock_each and not has_tokens)
+    return Pace(takes_turns=True, is_ambiguous=may_lock_each and not has_tokens, turn_gap_ns=gap)

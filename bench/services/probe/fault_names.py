@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from bench.services.probe.injection_points import RequestFault
 
-# The values that findings, JUnit files and the Python API hold. The first six predate `-f`
+# The values that findings and the Python API hold. The first six predate `-f`
 CRASH, PAUSE, CUT, SHUTDOWN = "crash", "hang", "cut off", "SIGTERM"
 RESTART, UPDATE = "service restart", "rolling update"
 LONG_PAUSE = "long-pause"
@@ -52,7 +52,7 @@ FAULTS = {
     LATE_CRASH: FaultKind(LATE_CRASH, 3, 12),
     REQUEST_FAULTS: FaultKind("requests", 0, 0),  # `--for` sets their duration
 }
-BASIC_FAULTS = (CRASH, PAUSE, CUT, SHUTDOWN, RESTART, UPDATE)
+BASIC_FAULTS = (CRASH, PAUSE, CUT, SHUTDOWN, RESTART, UPDATE, LATE_CRASH)
 CLOCK_FAULTS = (CLOCK_FORWARD, CLOCK_BACK)
 # The rows of the faults at injection points
 POINT_NAMES: dict[str, str] = {

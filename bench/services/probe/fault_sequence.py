@@ -5,7 +5,6 @@ No fault inherits anything from another, so its outcome does not depend on which
 
 import signal
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import suppress
 from functools import partial
 from multiprocessing.connection import Connection
 from pathlib import Path
@@ -44,6 +43,7 @@ from bench.services.probe.leader_faults import (
     start_backends,
 )
 from bench.services.probe.multi_step_faults import SCRIPTS, FaultNotInjectedError, run_script
+from bench.services.workload.leader_observer import Pace
 from bench.services.workload.program_replicas import Replicas
 from bench.services.workload.program_spec import Program
 
@@ -53,17 +53,19 @@ EXIT_RERUNS = 2
 JOB_RERUNS = 2  # of a fault that came between two jobs
 LEAD_IN = 1.0  # seconds for which the replicas run before a fault
 MIN_LONG_LEAD_IN = 15.0  # the same before a late crash
+NEED_TTL = (*SCRIPTS, faults.LATE_CRASH, faults.REQUEST_FAULTS)
 
 Work = Callable[[Connection, Path], None]
 
 
-class Attempt(msgspec.Struct, frozen=True, kw_only=True):
+class Attempt(msgspec.Struct, frozen=True):
     """One injection of a fault. Times are in seconds."""
 
     fault: str
     lead_in: float
     ttl: float  # the failover time after a silent leader
     has_ever_led: bool  # whether a replica of an earlier attempt did
+    pace: Pace  # as an earlier attempt measured it, if one did
 
 
 class Progress(msgspec.Struct, frozen=True):
@@ -85,6 +87,7 @@ def probe(trial: ProbeSettings, attempt: Attempt, pipe: Connection, folder: Path
         replicas = Replicas(program, trial.n, trial.through, folder)
         replicas.backends = backends
         replicas.has_ever_led = attempt.has_ever_led
+        replicas.detector.pace = attempt.pace
         replicas.tolerated_overlap = trial.limits.overlap or 0
         replicas.monitor_cpu()
         found = inject(replicas, trial, attempt, pipe)
@@ -113,7 +116,7 @@ def inject(
     start = measure_without_fault(replicas)
     if start.pace.is_ambiguous and start.pace.takes_turns:
         return msgspec.structs.replace(start, overlap=0, split_brain=None)
-    if start.split_brain and judge_safety(start, trial.program, limits).wrong:
+    if judge_safety(start, trial.program, limits) != Judgement():
         return start
 
     pipe.send(Progress(f"{name}: waiting for a single leader, up to {timeout:g} s for each step"))
@@ -156,6 +159,7 @@ class FaultRunner:
 
     Attributes:
         evidence: of all attempts so far.
+        pace: of the replicas, as the first attempt measured it.
         failovers: by fault, the last finding in which another replica took over.
     """
 
@@ -163,29 +167,31 @@ class FaultRunner:
         self.trial = trial
         self.receive = receive
         self.evidence = Evidence(connections={}, stopped=False, skipped=[])
+        self.pace = trial.pace
         self.failovers: dict[str, Finding] = {}
         self.tried: set[str] = set()
 
-    def calibrate(self) -> Finding | None:
-        """Return the failover after a silent leader, which stands in for the TTL; None if none is.
-
-        Its fault runs now if it was not chosen.
-        """
-        # A lock that lasts as long as its connection survives a pause, but not a partition
-        silencing = [faults.PAUSE, faults.CUT] if self.trial.through else [faults.PAUSE]
-        for fault in silencing:
-            if fault not in self.tried:
-                with suppress(FaultNotInjectedError):
-                    self.run(fault)
-            if fault in self.failovers:
-                return self.failovers[fault]
-        return None
+    @property
+    def silent_failover(self) -> Finding | None:
+        """Return the failover after a silent leader, which stands in for the TTL, or None."""
+        return self.failovers.get(faults.PAUSE) or self.failovers.get(faults.CUT)
 
     @property
     def ttl(self) -> float:
         """Return the failover time after a silent leader, in seconds."""
-        found = self.calibrate()
+        found = self.silent_failover
         return found.failover if found and found.failover else ASSUMED_FAILOVER
+
+    def plan_faults(self) -> Iterator[str]:
+        """Yield the chosen faults, and before one that needs the TTL, those that measure it."""
+        # A lock that lasts as long as its connection survives a pause, but not a partition
+        silencing = [faults.PAUSE, faults.CUT] if self.trial.through else [faults.PAUSE]
+        for fault in self.trial.faults:
+            if fault in NEED_TTL and self.trial.at is None:
+                yield from (
+                    it for it in silencing if not self.silent_failover and it not in self.tried
+                )
+            yield fault
 
     def attempt(self, fault: str, lead_in: float) -> Finding:
         """Inject a fault once, after `lead_in` seconds without one.
@@ -194,8 +200,7 @@ class FaultRunner:
             BadInputError: if no replica of the program has ever led.
             FaultNotInjectedError: if this attempt failed for another reason.
         """
-        ttl = self.ttl if fault in SCRIPTS else 0
-        attempt = Attempt(fault=fault, lead_in=lead_in, ttl=ttl, has_ever_led=bool(self.tried))
+        attempt = Attempt(fault, lead_in, self.ttl, bool(self.tried), self.pace)
         try:
             [(found, evidence)] = self.receive(partial(probe, self.trial, attempt))
         except BadInputError as error:
@@ -208,6 +213,7 @@ class FaultRunner:
         if isinstance(found, SkippedFault):
             raise FaultNotInjectedError(found.reason)
         finding: Finding = found
+        self.pace = finding.pace
         if finding.fault == fault and finding.failover:
             self.failovers[fault] = finding
         return finding
@@ -231,7 +237,9 @@ class FaultRunner:
         if fault == faults.LATE_CRASH:
             lead_in = max(MIN_LONG_LEAD_IN, 2 * self.ttl)
         finding, verdict = self.judge_attempt(fault, lead_in)
-        if verdict == Judgement() and finding.missing and not finding.exits:
+        # A lock that outlasts a fault is no failure if that fault was only to measure the TTL
+        has_no_ttl = fault not in self.trial.faults and finding.missing == Effect.SUCCESSOR
+        if has_no_ttl or (verdict == Judgement() and finding.missing):
             raise FaultNotInjectedError(format_missed(finding))
         is_liveness_failure = verdict.wrong and not verdict.is_split_brain
         if is_liveness_failure and stays_leaderless(finding, self.trial.limits):
@@ -258,7 +266,7 @@ class FaultRunner:
         """Crash a leader twice as late; return a violation if the failover is slower again."""
         again, verdict = self.judge_attempt(faults.LATE_CRASH, 2 * lead_in)
         if again.gap <= first.gap + lead_in / 2:
-            return (again, verdict) if verdict.wrong else None
+            return None if verdict == Judgement() else (again, verdict)
         early = f"{first.gap:.1f} s after {lead_in:.0f} s as leader"
         late = f"{again.gap:.1f} s after {2 * lead_in:.0f} s"
         seen = f"The failover time grows with the time for which the leader led: {early}, {late}."
@@ -267,11 +275,12 @@ class FaultRunner:
 
 
 def run_all_faults(runner: FaultRunner) -> Iterator[tuple[Finding, Judgement] | SkippedFault]:
-    """Test each chosen fault of the leader in turn, and yield its outcome."""
+    """Test each planned fault of the leader in turn, and yield its outcome."""
     reason: str | None = None  # for skipping the remaining faults
-    for fault in runner.trial.faults:
+    for fault in runner.plan_faults():
         if reason:
-            yield SkippedFault(fault, reason)
+            if fault in runner.trial.faults:
+                yield SkippedFault(fault, reason)
         elif fault != faults.REQUEST_FAULTS:
             try:
                 finding, verdict = runner.run(fault)

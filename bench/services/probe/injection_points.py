@@ -13,7 +13,7 @@ from bench._compat.old_injection_points import OLD_TEMPLATES, OLD_TERMINATING
 
 
 class RequestFault(StrEnum):
-    """A fault that can be injected at a request; the value names its JUnit test case."""
+    """A fault that can be injected at a request."""
 
     PAUSE_BEFORE = "hangs before"
     PAUSE_AFTER = "hangs after"

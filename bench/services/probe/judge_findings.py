@@ -1,19 +1,16 @@
-"""Judge the findings of `try`, and format them for the terminal and for CI.
+"""Judge the findings of `try`, and explain them.
 
-Files never contain the program's output, which could include passwords.
+A judgement never quotes the program's output, which could include passwords.
 """
 
-import csv
-import re
 from collections.abc import Sequence
-from pathlib import Path
 
 import msgspec
 
-import bench._support.ci_output as ci
 import bench.services.probe.fault_names as faults
+from bench._support.plural import pluralize
 from bench._support.text_files import escape_controls
-from bench._support.text_tables import as_markdown, make_table
+from bench._support.verdict import Outcome
 from bench.services.infra.process_groups import SHUTDOWN_GRACE
 from bench.services.probe.effects import Effect
 from bench.services.probe.failover_measurements import (
@@ -26,7 +23,7 @@ from bench.services.probe.failover_measurements import (
 )
 from bench.services.probe.fault_names import CUT, NO_FAULT, RESTART, UPDATE, name_fault
 from bench.services.probe.injection_points import RequestFault
-from bench.services.workload.program_replicas import ACT_VARIABLE
+from bench.services.workload.program_replicas import ACT_VARIABLE, Exit, format_last_output
 from bench.services.workload.program_spec import Program
 
 SHOWN_LINES = 12  # of the replicas' output around a fault
@@ -75,19 +72,23 @@ GLOBAL_FAULT_PHRASES = {
 }
 # seconds for which a resumed leader may use its old token: it needs a round trip to notice
 MIN_OUTDATED_TIME = 0.3
+ROUNDING = 1e-6  # seconds by which a sum of times may be off
 TERM_HINT = (
     "If the old leader cannot commit, as in Raft, capture its term with (?P<term>\\d+) in --leads, "
     "or tolerate the overlap with --max-overlap."
 )
 AMBIGUOUS_TURNS = (
-    "Several replicas perform operations, which may be turns with a lock for each or split brain; "
-    "log the start and the end of each job for --operation START --stops END, or a fencing token."
+    "Several replicas perform operations, which may be turns with a lock for each or split brain."
 )
-SECOND_WORKER = (
-    "One replica worked before the fault and two for {overlap:.1f} s after it, "
-    "which is split brain unless each operation takes the lock anew; "
-    "a fencing token settles that, and -f partition may."
+JOB_HINT = (
+    "If each job takes the lock anew, log its start and its end for --operation START --stops END, "
+    "or log a fencing token."
 )
+WORK_HINT = (
+    "If it logs each operation as leader, use --operation PATTERN without --leads and --stops; "
+    f"otherwise let it send a UDP datagram to {ACT_VARIABLE} for each."
+)
+OVERLAP_HINT = "--max-overlap sets how long two replicas may lead; a longer overlap fails."
 UNENDED_OVERLAP = (
     "Two replicas still led when the observation ended, before --max-overlap had passed; "
     "lower that, or raise --timeout."
@@ -96,21 +97,6 @@ LATE_JOB = (
     "Replica {victim} resumed a job after another had begun one, so its result may be stale; "
     "if a fencing token or a transaction protects it, accept that with --max-overlap 0.2s."
 )
-SPLIT_BRAIN = "Split brain"  # how such a violation begins
-TIMELINE_COLUMNS = ("fault", "time_s", "replica", "event", "term")
-
-# Code that reports an operation, by a pattern for the program's command line
-ACT_SNIPPETS = {
-    r"python|\.py$": (
-        "import os, socket; host, port = os.environ['ELECTION_BENCH_ACT'].split(':'); "
-        "socket.socket(type=socket.SOCK_DGRAM).sendto(b'', (host, int(port)))"
-    ),
-    r"\bnode\b|\.m?js$": (
-        "const [host, port] = process.env.ELECTION_BENCH_ACT.split(':'); "
-        "require('dgram').createSocket('udp4').unref().send('', port, host)"
-    ),
-    r"\bbash\b|\.sh$": "echo > /dev/udp/${ELECTION_BENCH_ACT/://}",
-}
 
 
 class Limits(msgspec.Struct, frozen=True):
@@ -128,11 +114,15 @@ class Judgement(msgspec.Struct, frozen=True):
 
     wrong: str = ""
     doubt: str = ""
+    is_split_brain: bool = False  # whether that is the violation
+    advice: tuple[str, ...] = ()  # on how to get a clearer verdict; a report gives each once
 
     @property
-    def is_split_brain(self) -> bool:
-        """Return whether the violation is a split brain."""
-        return self.wrong.startswith(SPLIT_BRAIN)
+    def outcome(self) -> Outcome:
+        """Return the verdict."""
+        if self.wrong:
+            return Outcome.FAIL
+        return Outcome.INCONCLUSIVE if self.doubt else Outcome.PASS
 
 
 Judged = Sequence[tuple[Finding, Judgement]]
@@ -147,6 +137,21 @@ def severity(judged: tuple[Finding, Judgement]) -> tuple[bool, bool, bool, float
 
 def judge(finding: Finding, program: Program, limits: Limits) -> Judgement:
     """Judge a finding, and explain the cause where it is known."""
+    verdict = judge_leadership(finding, program, limits)
+    if not finding.exits:
+        return verdict
+    exits = {format_exit(end): None for end in finding.exits}
+    lines = filter(None, (verdict.wrong, *exits, verdict.doubt))
+    return msgspec.structs.replace(verdict, wrong="\n".join(lines), doubt="")
+
+
+def format_exit(end: Exit) -> str:
+    """Describe an unprovoked exit."""
+    return f"Replica {end.who + 1} exited {end.how}, although no fault was injected into it."
+
+
+def judge_leadership(finding: Finding, program: Program, limits: Limits) -> Judgement:
+    """Judge whether at most one replica led, and whether one did soon enough."""
     happened, _ = FAULT_PHRASES[finding.fault]
     what = f"Replica {finding.victim + 1} {happened}"
     safety = judge_safety(finding, program, limits)
@@ -164,7 +169,7 @@ def judge(finding: Finding, program: Program, limits: Limits) -> Judgement:
 def judge_safety(finding: Finding, program: Program, limits: Limits) -> Judgement:
     """Judge whether two replicas led at once, and whether their tokens protect a store."""
     if finding.pace.is_ambiguous and finding.pace.takes_turns:
-        return Judgement(doubt=AMBIGUOUS_TURNS)
+        return Judgement(doubt=AMBIGUOUS_TURNS, advice=(JOB_HINT, OVERLAP_HINT))
     if judgement := judge_overlap(finding, program, limits):
         return judgement
     if violation := find_fencing_violation(finding, limits):
@@ -173,29 +178,33 @@ def judge_safety(finding: Finding, program: Program, limits: Limits) -> Judgemen
         return Judgement(doubt=UNENDED_OVERLAP)
     if program.logs_jobs and limits.overlap is None and resumes_stale_job(finding):
         return Judgement(doubt=LATE_JOB.format(victim=finding.victim + 1))
+    late = finding.late
+    if late is not None and (limits.overlap is None or late.duration > limits.overlap):
+        seen = f"Replica {late.old + 1} performed {pluralize(late.count, 'operation')}"
+        unless = "which is split brain unless it had taken the lock anew"
+        doubt = f"{seen} after the first of replica {late.new + 1}, {unless}."
+        return Judgement(doubt=doubt, advice=(JOB_HINT, OVERLAP_HINT))
     return Judgement()
 
 
 def judge_overlap(finding: Finding, program: Program, limits: Limits) -> Judgement | None:
     """Judge two leaders at once; return None if there were none, or only too briefly."""
-    tolerated = limits.overlap or 0
     split_brain = finding.split_brain
-    if split_brain is None:
+    if split_brain is None or finding.overlap < max(limits.resolution, limits.overlap or 0):
         return None
-    if split_brain.worked and finding.overlap >= max(limits.resolution, tolerated):
-        was_isolated = finding.fault == CUT and split_brain.victim_kept_leading
-        may_have_relocked = not (was_isolated or split_brain.sent_no_request)
-        if finding.pace.is_ambiguous and may_have_relocked:
-            return Judgement(doubt=SECOND_WORKER.format(overlap=finding.overlap))
-        return Judgement(wrong=explain_overlap(finding, program, split_brain))
+    was_isolated = finding.fault == CUT and split_brain.victim_kept_leading
+    if finding.pace.is_ambiguous and not was_isolated:
+        seen = f"One replica worked before the fault and two for {format_length(finding)} after it"
+        doubt = f"{seen}, which is split brain unless each operation takes the lock anew."
+        return Judgement(doubt=doubt, advice=(JOB_HINT,))
+    if split_brain.worked or limits.overlap is not None:
+        wrong = explain_overlap(finding, program, split_brain)
+        return Judgement(wrong=wrong, is_split_brain=True, advice=list_term_hints(program))
     # A busy machine alone can cause a shorter overlap
-    least = max(effective_resolution([finding], program, limits.resolution), tolerated)
-    tried_again = not split_brain.worked and finding.overlap >= least
-    # It used no CPU throughout, but it may just have had no work
-    had_no_work = not split_brain.idle_means_blocked and split_brain.claimed >= least
-    if tried_again or had_no_work:
-        return Judgement(doubt=explain_doubt(finding, program, split_brain))
-    return None
+    if finding.overlap < effective_resolution([finding], program, limits.resolution):
+        return None
+    advice = (*list_term_hints(program), OVERLAP_HINT, WORK_HINT)
+    return Judgement(doubt=explain_doubt(finding, program, split_brain), advice=advice)
 
 
 def find_fencing_violation(finding: Finding, limits: Limits) -> str | None:
@@ -223,9 +232,9 @@ def is_cut_short(finding: Finding) -> bool:
     """Return whether only the end of the observation or of a partition ended a split brain."""
     if finding.split_brain is None:
         return False
-    until = finding.split_brain.until
+    until = finding.split_brain.since + finding.split_brain.claimed
     healed = finding.ended if finding.fault == CUT else None
-    return until is None or (healed is not None and until >= healed)
+    return until >= (healed or finding.observed) - ROUNDING
 
 
 def resumes_stale_job(finding: Finding) -> bool:
@@ -264,7 +273,7 @@ def judge_liveness(finding: Finding, program: Program, limits: Limits, what: str
     if finding.pause > limits.leaderless:
         seen = f"{what}, and the leader used almost no CPU time for {finding.pause:.1f} s; {limit}."
         unknown = "Its log does not show whether it worked then, or only retried a request."
-        return Judgement(doubt="\n".join((seen, unknown, *format_act_hint(program))))
+        return Judgement(doubt=f"{seen}\n{unknown}", advice=(WORK_HINT,))
     return Judgement()
 
 
@@ -373,8 +382,7 @@ def explain_overlap(finding: Finding, program: Program, split_brain: SplitBrain)
     unless = ""
     if finding.never_logged_stop and split_brain.until is None:
         unless = f", unless replica {split_brain.old + 1} stepped down without a --stops line"
-    length = f"{'at least ' if is_cut_short(finding) else ''}{finding.overlap:.2f} s"
-    reasons: list[str | None] = [f"{SPLIT_BRAIN} for {length}{unless}. {seen}"]
+    reasons: list[str | None] = [f"Split brain for {format_length(finding)}{unless}. {seen}"]
     if split_brain.victim_kept_leading:
         reasons.append(explain_cause(finding, program, split_brain))
     if split_brain.stale:
@@ -383,8 +391,6 @@ def explain_overlap(finding: Finding, program: Program, split_brain: SplitBrain)
         if split_brain.accepted is not None:
             checked = f"; a store that checks tokens would accept {split_brain.accepted:,} of them"
         reasons.append(f"{old} after replica {split_brain.new + 1} took over{checked}.")
-    if program.needs_addresses and (program.leads or program.ask) and not program.reports_terms:
-        reasons.append(TERM_HINT)
     return "\n".join(filter(None, reasons))
 
 
@@ -418,35 +424,24 @@ def explain_doubt(finding: Finding, program: Program, split_brain: SplitBrain) -
     if not split_brain.idle_means_blocked:
         seen = f"{old} was mostly idle even before the fault, so its CPU time does not show work"
     unknown = "only --operation can show whether both worked"
-    both = f"Two replicas claimed to lead for {split_brain.claimed:.1f} s; {unknown}."
+    both = f"Two replicas claimed to lead for {format_length(finding)}; {unknown}."
     lines = (
         f"{both} {format_split_brain(finding, split_brain)}",
         cause,
         f"That is by their logs; {seen}.",
-        *format_act_hint(program),
     )
     return "\n".join(filter(None, lines))
 
 
-def format_act_hint(program: Program) -> list[str]:
-    """Return hints on how to get a verdict; the first ones need no change to the program."""
-    hints = [
-        "If it logs each operation as leader, use --operation PATTERN instead of --leads.",
-        "If it logs the start and the end of each job, use --operation START --stops END.",
-        f"Or leave out --leads, and send a datagram to {ACT_VARIABLE} for each operation:",
-        f"    {act_snippet(program.command)}",
-    ]
-    if program.needs_addresses:
-        return [TERM_HINT, *hints]
-    return hints
+def list_term_hints(program: Program) -> tuple[str, ...]:
+    """Return the hint on terms if the replicas elect among themselves, and name none."""
+    fits = program.has_peers and (program.leads or program.ask) and not program.reports_terms
+    return (TERM_HINT,) if fits else ()
 
 
-def act_snippet(command: Sequence[str]) -> str:
-    """Return code that reports an operation, in the program's language if recognized."""
-    for pattern, line in ACT_SNIPPETS.items():
-        if any(re.search(pattern, word) for word in command):
-            return line
-    return next(iter(ACT_SNIPPETS.values()))
+def format_length(finding: Finding) -> str:
+    """Format the duration of split brain for a sentence, as `format_overlap` does for the table."""
+    return format_overlap(finding, 0).replace(">", "at least")
 
 
 def format_time(time: float, least: float) -> str:
@@ -466,71 +461,13 @@ def format_timeline(finding: Finding) -> list[str]:
     for line in finding.log_lines[:SHOWN_LINES]:
         text = escape_controls(line.text)[:SHOWN_WIDTH]
         events.append((line.after, f"replica {line.who + 1}: {text}"))
-    return [f"{when:8.1f} s  {what}" for when, what in sorted(events)]
+    lines = [f"{when:8.1f} s  {what}" for when, what in sorted(events, key=lambda it: it[0])]
+    for who, last in {end.who: end.last for end in finding.exits}.items():
+        lines.append(f"Replica {who + 1} exited; {escape_controls(format_last_output(last))}")
+    return lines
 
 
 def format_overlap(finding: Finding, least: float) -> str:
     """Format the duration of split brain, with `>` if only the trial ended it."""
     text = format_time(finding.overlap, least)
     return f"> {text}" if finding.overlap >= least and is_cut_short(finding) else text
-
-
-def list_columns(has_terms: bool) -> list[str]:
-    """Return the headings of the table of faults."""
-    columns = ["fault", "leaderless", "split brain"]
-    return [*columns, "stale leader"] if has_terms else columns
-
-
-def list_cells(finding: Finding, resolution: float, has_terms: bool) -> list[str]:
-    """Return the row of a fault in that table."""
-    cells = [
-        name_fault(finding.fault),
-        format_time(finding.gap, resolution),
-        format_overlap(finding, resolution),
-    ]
-    if has_terms:
-        stale = finding.stale_leader
-        cells.append(format_time(stale.duration if stale else 0, resolution))
-    return cells
-
-
-def write_timeline(path: Path, named: Sequence[tuple[str, Finding]]) -> None:
-    """Write as CSV when each of the named faults began and ended, and who led around it."""
-    with path.open("w", newline="", encoding="utf-8") as file:
-        writer = csv.writer(file)
-        writer.writerow(TIMELINE_COLUMNS)
-        for name, finding in named:
-            events: list[tuple[float, int, str, int | None]] = [(0, finding.victim, "inject", None)]
-            if finding.ended is not None:
-                events.append((finding.ended, finding.victim, "heal", None))
-            for it in finding.leaderships:
-                events.append((it.begin, it.who, "lead", it.term))
-                if it.end is not None:
-                    events.append((it.end, it.who, "stop", it.term))
-            for when, who, event, term in sorted(events, key=lambda event: event[0]):
-                writer.writerow((name, f"{when:.3f}", who + 1, event, term))
-
-
-def write_try_junit(path: Path, judged: Judged, unsettled: str | None = None) -> None:
-    """Write JUnit XML with a test case for each fault; inconclusive ones fail too.
-
-    `unsettled` says what else keeps the run from passing, if anything does.
-    """
-    cases = []
-    for finding, verdict in judged:
-        reason = verdict.wrong or verdict.doubt
-        cases.append(ci.JUnitCase("leader", finding.fault, reason.splitlines()))
-    if unsettled:
-        cases.append(ci.JUnitCase("leader", "coverage", [unsettled]))
-    ci.write_junit(path, "election-bench try", cases)
-
-
-def write_try_summary(path: Path, judged: Judged, resolution: float) -> None:
-    """Append a table to a Markdown file, such as a CI job summary."""
-    has_terms = any(finding.stale_leader for finding, _ in judged)
-    rows = [
-        (*list_cells(finding, resolution, has_terms), verdict.wrong or verdict.doubt)
-        for finding, verdict in judged
-    ]
-    table = make_table((*list_columns(has_terms), "finding"), rows)
-    ci.append_markdown(path, [as_markdown(table) + "\n"])

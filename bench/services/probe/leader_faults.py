@@ -46,13 +46,12 @@ from bench.trial.fault_plan import (
 
 STARTUP_TIMEOUT_FACTOR = 2  # the first election may take this many times as long as a failover
 PATIENCE_FACTOR = 2  # a fault that has left no leader by `--timeout` gets this many times as long
-SPLIT_BRAIN_WINDOW = 10.0  # seconds for which the old leader is observed after a new one emerges
+SPLIT_BRAIN_WINDOW = 10.0  # seconds for which two leaders are watched at least
 SETTLE_TIME = 1.0  # seconds without a leader change after which a fault is over
 FRESH_TURN_NS = 50_000_000  # for this long after it began, a job is unlikely to be over
 MAX_INJECTION_ATTEMPTS = 3  # the target may exit by itself just before the injection
 PREPARE_TIMEOUT = 120.0  # seconds
 SHOWN_LAST_LINES = 3  # of a replica's output, if no pattern matched
-MIN_TURNS = 3  # leaders in a row that show that replicas take the lock for each job
 SHOWN_ANSWER_LENGTH = 200  # characters of an answer that did not match
 # Each targets the leader; a rolling update targets every replica in turn
 FAULT_ACTIONS: dict[str, Callable[[Target], Action]] = {
@@ -66,11 +65,21 @@ FAULT_ACTIONS: dict[str, Callable[[Target], Action]] = {
 SURVIVABLE_FAULTS = (faults.PAUSE, faults.CUT, faults.FOLLOWER_PAUSE, faults.FOLLOWER_PARTITION)
 
 
+def step_down_timeout(replicas: Replicas, timeout: float) -> float:
+    """Return for how many seconds a verdict needs two leaders to be watched.
+
+    Operations show split brain at once. A claim counts by when it ends, so it gets `timeout`.
+    """
+    is_claim = replicas.program.logs_leadership or replicas.program.reports_terms
+    period = replicas.detector.pace.period_ns / 1e9
+    return max(timeout if is_claim else 0, 2 * period, 1.5 * replicas.tolerated_overlap)
+
+
 class ProbeControl(GroupControl):
     """Control replicas under a fault whose duration depends on their reaction.
 
     The fault lasts until another replica leads, and then until the victim has stepped down or
-    `SPLIT_BRAIN_WINDOW` has passed.
+    `step_down_timeout` has passed.
 
     Parameters:
         timeout: how long to wait for a leader after the fault, in seconds.
@@ -84,7 +93,9 @@ class ProbeControl(GroupControl):
         period = replicas.detector.pace.period_ns / 1e9  # rare operations take longer to show
         timeout += 2 * period
         super().__init__(replicas, max(SETTLE_TIME, period), timeout)
-        self.window_ns = max(SPLIT_BRAIN_WINDOW, 2 * period, 1.5 * replicas.tolerated_overlap) * 1e9
+        window = max(SPLIT_BRAIN_WINDOW, step_down_timeout(replicas, timeout / PATIENCE_FACTOR))
+        self.window_ns = round(window * 1e9)
+        self.takes_turns = replicas.detector.pace.takes_turns  # then no leader will be stable
         self.replicas = replicas
         self.timeout = timeout
         self.deadline_ns = self.clock + round(timeout * 1e9)
@@ -102,7 +113,6 @@ class ProbeControl(GroupControl):
         [self.injected] = mark_fault(faults.NO_FAULT, NO_NODE, 0)  # the fault itself, not its end
         self.effects: EffectObserver | None = None
         self.missing: Effect | None = None  # what the fault has not caused
-        self.turns: list[Position] = []  # the sole leaders since the fault began or ended
 
     def begin(self) -> int:
         self.settle_time = self.settle_time_after_faults
@@ -126,7 +136,6 @@ class ProbeControl(GroupControl):
 
     def mark_injection(self, fired: FiredFault, first: bool) -> None:
         self.fired = fired
-        self.turns.clear()
         self.fault_active = first
         if first:
             self.since = 0
@@ -148,19 +157,6 @@ class ProbeControl(GroupControl):
         assert self.effects is not None
         self.missing = self.effects.find_missing(self.victim, self.injected.time)
 
-    def poll_leaders(self) -> set[Position]:
-        found = super().poll_leaders()
-        if len(found) == 1 and {*self.turns[-1:]} != found:
-            self.turns += found
-        return found
-
-    @property
-    def takes_turns(self) -> bool:
-        """Return whether the replicas pass the lock around, so that no leader will be stable."""
-        detector = self.replicas.detector
-        has_changed = len(self.turns) >= MIN_TURNS and bool(detector.operations)
-        return detector.pace.takes_turns or has_changed
-
     def agreed_leader(self) -> Position | None:
         if self.fault_active:
             return min(self.leaders - {self.victim}, default=None)
@@ -171,7 +167,7 @@ class ProbeControl(GroupControl):
         if not self.fault_active:
             self.since = self.since or now
             if len(self.leaders) > 1:
-                return now > self.since + self.window_ns
+                return self.is_window_over()
             # The next fault must hit a replica that holds the lock
             if any(map(self.replicas.detector.is_resting, self.leaders)):
                 return False
@@ -186,9 +182,14 @@ class ProbeControl(GroupControl):
         self.since = self.since or now
         if self.is_shutdown and self.victim in self.replicas.pids:  # it may be finishing its work
             return False
-        window_over = now > self.since + self.window_ns
         is_stable = self.takes_turns or now > since + STABLE_LEADER_TIME * 1e9
-        return is_stable and (window_over or not leads_on)
+        return (not leads_on or self.is_window_over()) and is_stable
+
+    def is_window_over(self) -> bool:
+        """Return whether the old leader has had its time to step down, past any deadline."""
+        end = self.since + self.window_ns
+        self.deadline_ns = max(self.deadline_ns, end + round(SETTLE_TIME * 1e9))
+        return self.clock > end
 
 
 def run_fault(replicas: Replicas, fault: str, limits: Limits) -> Finding | None:

@@ -7,7 +7,7 @@ import os
 import shlex
 import tempfile
 import time
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from multiprocessing.connection import Connection
 from pathlib import Path
@@ -17,6 +17,7 @@ from typing import Any, TextIO
 import click
 import msgspec
 
+from bench._support.ci_output import append_markdown
 from bench._support.plural import pluralize
 from bench._support.text_files import check_writable, escape_controls
 from bench._support.verdict import Outcome, Verdict
@@ -24,6 +25,7 @@ from bench.errors import BadInputError, HarnessError
 from bench.services.infra import pid_namespace
 from bench.services.infra.netns import namespace_hint
 from bench.services.infra.supervisor import Supervisor
+from bench.services.probe import fault_names, outputs
 from bench.services.probe.at_requests.parallel_runner import (
     OUT_OF_TIME,
     POINT_MISSED,
@@ -44,18 +46,12 @@ from bench.services.probe.failover_measurements import (
     SkippedFault,
     missing_evidence,
 )
-from bench.services.probe.fault_names import (
-    CLOCK_FAULTS,
-    NO_FAULT,
-    PAUSE,
-    REQUEST_FAULTS,
-    estimate_seconds,
-    name_fault,
-)
+from bench.services.probe.fault_names import CLOCK_FAULTS, NO_FAULT, REQUEST_FAULTS, name_fault
 from bench.services.probe.fault_sequence import (
     ASSUMED_FAILOVER,
     FaultRunner,
     Progress,
+    Work,
     run_all_faults,
 )
 from bench.services.probe.judge_findings import (
@@ -67,15 +63,11 @@ from bench.services.probe.judge_findings import (
     format_skipped,
     format_success,
     format_timeline,
-    list_cells,
-    list_columns,
-    write_timeline,
-    write_try_junit,
-    write_try_summary,
 )
 from bench.services.probe.leader_faults import PATIENCE_FACTOR
 from bench.services.probe.options import plan_probe as plan_probe
-from bench.services.workload.program_replicas import Exit, format_last_output
+from bench.services.probe.outputs import Entry, make_entry
+from bench.services.workload.program_replicas import omit_output
 from bench.services.workload.program_spec import Program
 from bench.services.workload.replica_setup import find_libfaketime
 
@@ -97,9 +89,7 @@ def check_disk_space(reasons: Iterable[str | None]) -> None:
             raise BadInputError(add_disk_hint(reason))
 
 
-def report_disk_full(
-    work: Callable[[Connection, Path], None], pipe: Connection, folder: Path
-) -> None:
+def report_disk_full(work: Work, pipe: Connection, folder: Path) -> None:
     """Run a supervisor's work, and send an error message if the disk is full."""
     try:
         work(pipe, folder)
@@ -113,7 +103,7 @@ SHOWN_COMMAND_LENGTH = 200  # characters
 EXIT_CODES = {Outcome.PASS: 0, Outcome.FAIL: 1, Outcome.INCONCLUSIVE: 3}
 NO_EVIDENCE = Evidence(connections={}, stopped=False, skipped=[])
 INTERRUPTED = "the run was interrupted"
-PROGRESS_INTERVAL = 30.0  # seconds of silence after which a line says what takes so long
+PROGRESS_INTERVAL = 20.0  # seconds of silence after which a line says what takes so long
 TYPICAL_SEARCH_FAILOVERS = 40  # how many failover times the injection points take
 SIGTERM_IGNORED_NOTE = """
 The program did not react to SIGTERM: it has no handler, and Linux drops such signals for PID 1 of a
@@ -152,29 +142,31 @@ class ProbeReport(msgspec.Struct, frozen=True):
         return effective_resolution(findings, self.trial.program, self.trial.limits.resolution)
 
     @property
-    def verdict(self) -> Verdict:
-        """Return the outcome, and the longest split brain or else the first finding."""
+    def entries(self) -> list[Entry]:
+        """Return what every output renders: split brain by its duration, then all else in order."""
         ordered = sorted(self.judged, key=lambda it: -it[0].overlap if it[1].is_split_brain else 0)
-        judged = [(name_fault(finding.fault), verdict) for finding, verdict in ordered]
-        wrong = [(name, verdict.wrong) for name, verdict in judged if verdict.wrong]
-        if wrong:
-            return Verdict(Outcome.FAIL, format_reason(wrong))
-        if exits := unexpected_exits(self.faults):
-            return Verdict(Outcome.FAIL, format_exit(exits[min(exits)]))
-        if doubts := [(name, verdict.doubt) for name, verdict in judged if verdict.doubt]:
-            return Verdict(Outcome.INCONCLUSIVE, format_reason(doubts))
+        entries = [make_entry(*it) for it in ordered]
+        entries += map(self.judge_skipped, self.evidence.skipped)
         if reason := self.find_open_question():
-            return Verdict(Outcome.INCONCLUSIVE, reason)
-        return Verdict(Outcome.PASS, self.format_pass())
+            entries.append(Entry(name_fault(REQUEST_FAULTS), Outcome.INCONCLUSIVE, reason))
+        return entries
+
+    @property
+    def verdict(self) -> Verdict:
+        """Return the outcome of the run, and its reason."""
+        return outputs.find_verdict(self.entries) or Verdict(Outcome.PASS, self.format_pass())
+
+    def judge_skipped(self, skipped: SkippedFault) -> Entry:
+        """Return the entry of a fault that was not tested."""
+        name = name_fault(skipped.fault)
+        # It does not apply or only measures the TTL, or it depends on libfaketime
+        is_optional = skipped.fault not in self.trial.faults or skipped.fault in CLOCK_FAULTS
+        is_excused = is_optional and skipped.fault not in self.trial.named and self.judged
+        outcome = None if is_excused and skipped.reason != INTERRUPTED else Outcome.INCONCLUSIVE
+        return Entry(name, outcome, f"{name} was not tested: {omit_output(skipped.reason)}")
 
     def find_open_question(self) -> str | None:
-        """Return why the absence of a violation is not a pass, or None if it is one."""
-        for it in self.evidence.skipped:
-            # Clock faults depend on an optional library, and on the program's language
-            is_optional = it in self.trial.inapplicable or it.fault in CLOCK_FAULTS
-            is_excused = is_optional and it.fault not in self.trial.named and self.judged
-            if not is_excused or it.reason == INTERRUPTED:
-                return f"{name_fault(it.fault)} was not tested: {it.reason}"
+        """Return why the injection points allow no pass even without a violation, or None."""
         for result in self.points:
             if result.is_unresolved:
                 return f"a failure was not rerun before --for ran out: {result.point.describe()}"
@@ -182,13 +174,11 @@ class ProbeReport(msgspec.Struct, frozen=True):
         required = [it for it in self.points if it.is_required]
         recurring = [it for it in required if it.skip_reason != POINT_MISSED]
         if 2 * len(recurring) < len(required):
-            return f"no violation {self.format_coverage()}, but most requests did not recur"
+            return f"tested {self.format_coverage()}, but most requests did not recur"
         for result in recurring:
-            if result.skip_reason:
-                how = (
-                    "raise --for" if result.skip_reason == OUT_OF_TIME else result.point.describe()
-                )
-                return f"no violation {self.format_coverage()}, but {result.skip_reason}: {how}"
+            if why := result.skip_reason:
+                how = "raise --for" if why == OUT_OF_TIME else result.point.describe()
+                return f"tested {self.format_coverage()}, but {omit_output(why)}: {how}"
         return None
 
     @property
@@ -204,22 +194,19 @@ class ProbeReport(msgspec.Struct, frozen=True):
 
     def format_coverage(self) -> str:
         """Format these numbers as a part of a sentence."""
-        faults, points = self.coverage.values()
-        where = []
-        if faults["total"]:
-            where.append(f"in {faults['tested']} of {pluralize(faults['total'], 'fault')}")
-        if points["total"]:
-            where.append(
-                f"at {points['tested']} of {pluralize(points['total'], 'injection point')}"
-            )
-        return " and ".join(where)
+        nouns = (("in", "fault"), ("at", "injection point"))
+        return " and ".join(
+            f"{word} {count['tested']} of {pluralize(count['total'], noun)}"
+            for (word, noun), count in zip(nouns, self.coverage.values(), strict=True)
+            if count["total"]
+        )
 
     def format_pass(self) -> str:
         """Format what a pass rests on."""
         findings = [finding for finding, _ in self.judged]
         limits = self.trial.limits
         what = "no split brain"
-        if limits.overlap and any(it.overlap >= limits.resolution for it in findings):
+        if limits.overlap:
             what = f"no overlap above {limits.overlap:g} s"
         elif any(finding.pace.period_ns for finding in findings):
             what += f" above {self.resolution:.1f} s"
@@ -237,6 +224,8 @@ class ProbeReport(msgspec.Struct, frozen=True):
         claims = [it.split_brain.claimed - it.overlap for it in findings if it.split_brain]
         if max(claims, default=0) >= self.resolution:
             yield f"a blocked leader logged its end up to {max(claims):.1f} s late"
+        if outdated := sum(it.outdated.count for it in findings if it.outdated):
+            yield f"a store must reject {pluralize(outdated, 'operation')} with an outdated token"
         if any(finding.pace.takes_turns for finding in findings):
             yield "the replicas took turns"
         if flukes := find_suspects(self.points):
@@ -264,13 +253,12 @@ class ProbeReport(msgspec.Struct, frozen=True):
     def as_json(self) -> dict[str, Any]:
         """Return the object that `--json` prints; it holds no output of the program."""
         faults = [
-            {"fault": name_fault(finding.fault), **describe_outcome(finding, verdict)}
-            for finding, verdict in self.faults
+            {"fault": name_fault(it[0].fault), **make_entry(*it).as_json()} for it in self.faults
         ]
         points = [
             {
                 "at": result.point.describe(),
-                **describe_outcome(*result.worst()),
+                **make_entry(*result.worst()).as_json(),
                 "attempts": len(result.judged),
                 "failures": result.count_suspect(),
                 "confirmed": result.is_confirmed,
@@ -282,42 +270,14 @@ class ProbeReport(msgspec.Struct, frozen=True):
         skipped |= {it.point.describe(): it.skip_reason for it in self.points if it.skip_reason}
         return {
             **self.verdict.as_json(),
+            "findings": [{"fault": it.name, **it.as_json()} for it in self.entries],
             "coverage": self.coverage,
             "faults": faults,
             "injection_points": points,
-            "not_tested": skipped,
+            "not_tested": {name: omit_output(reason) for name, reason in skipped.items()},
             "resolution_s": round(self.resolution, 3),
             "duration_s": round(self.faults_s + self.points_s, 1),
         }
-
-
-def describe_outcome(finding: Finding, verdict: Judgement) -> dict[str, Any]:
-    """Return the JSON keys that faults and injection points share."""
-    outcome = Outcome.INCONCLUSIVE if verdict.doubt else Outcome.PASS
-    stale = finding.stale_leader
-    return {
-        "verdict": Outcome.FAIL if verdict.wrong else outcome,
-        "reason": verdict.wrong or verdict.doubt or None,
-        "replica": finding.victim + 1,
-        "leaderless_s": round(finding.gap, 3),
-        "split_brain_s": round(finding.overlap, 3),
-        "stale_leader_s": round(stale.duration, 3) if stale else None,
-    }
-
-
-def format_reason(findings: Sequence[tuple[str, str]]) -> str:
-    """Format the first sentence of the first fault's finding, and name the other faults."""
-    (name, text), *others = findings
-    sentence = text.splitlines()[0].partition(". ")[0].removesuffix(".")
-    reason = f"{name}: {sentence[0].lower()}{sentence[1:]}"
-    if others:
-        reason += f" (also: {', '.join(other for other, _ in others)})"
-    return reason
-
-
-def format_exit(end: Exit) -> str:
-    """Describe an unprovoked exit."""
-    return f"replica {end.who + 1} exited {end.how}, although no fault was injected into it"
 
 
 def try_service(
@@ -334,11 +294,13 @@ def try_service(
             check_writable(option, Path(file))
     report = run_probe(trial)
     if junit:
-        write_try_junit(Path(junit), report.judged, report.find_open_question())
+        outputs.write_junit(Path(junit), report.entries)
     if markdown:
-        write_try_summary(Path(markdown), report.judged, trial.limits.resolution)
+        table = outputs.format_markdown(report.entries, trial.limits.resolution)
+        verdict = escape_controls(report.verdict.format_line())
+        append_markdown(Path(markdown), [verdict, *outputs.list_advice(report.entries), table])
     if out:
-        write_timeline(Path(out), report.list_named_findings())
+        outputs.write_timeline(Path(out), report.list_named_findings())
     print_report(report)
     if as_json is not None:
         click.echo(json.dumps(report.as_json(), indent=2), as_json)
@@ -354,10 +316,14 @@ def run_probe(trial: ProbeSettings) -> ProbeReport:
     """
     trial = msgspec.structs.replace(trial, program=fall_back_to_service(trial.program))
     click.echo(describe_trial(trial.program, trial.n, trial.through))
-    click.echo(format_estimate(trial))
-    print_cells(list_columns(trial.program.reports_terms))
+    failover = trial.expected_failover or ASSUMED_FAILOVER
+    in_vain = format_duration(2 * PATIENCE_FACTOR * trial.limits.patience)  # it is rerun
+    estimate = format_estimate(trial, trial.faults, failover)
+    click.echo(f"Expect {estimate}; a fault that leaves no leader adds {in_vain}.")
+    print_cells(outputs.list_columns(trial.program.reports_terms))
     began = time.monotonic()
-    runner = FaultRunner(trial, receive)
+    status = StatusLine()
+    runner = FaultRunner(trial, partial(receive, status=status))
     judged: list[tuple[Finding, Judgement]] = []
     skipped: list[SkippedFault] = []
     results: Sequence[PointResult] = []
@@ -366,9 +332,15 @@ def run_probe(trial: ProbeSettings) -> ProbeReport:
         for found in run_all_faults(runner):
             if isinstance(found, SkippedFault):
                 skipped.append(found)
-            else:
-                judged.append(found)
-                print_row(found[0], trial.program, trial.limits)
+                continue
+            finding, _ = found
+            print_row(finding, trial.program, trial.limits)
+            left = [fault for fault in trial.faults if fault not in runner.tried]
+            if finding.fault not in (*trial.faults, NO_FAULT):
+                status.print("that fault was added, since its failover time stands in for the TTL")
+            if left and finding.failover and not any(it.failover for it, _ in judged):
+                status.print(f"still {format_estimate(trial, left, finding.failover)}")
+            judged.append(found)
         require_evidence(judged, runner.evidence)
         before = time.monotonic() - began
         if REQUEST_FAULTS in trial.faults and REQUEST_FAULTS not in {it.fault for it in skipped}:
@@ -387,15 +359,14 @@ def run_probe(trial: ProbeSettings) -> ProbeReport:
     return ProbeReport(trial, judged, results, evidence, before, took)
 
 
-def format_estimate(trial: ProbeSettings) -> str:
-    """Format how long the run will take, and what that assumes."""
-    failover = trial.expected_failover or ASSUMED_FAILOVER
-    faults = [fault for fault in trial.faults if fault != REQUEST_FAULTS]
-    if {*faults} & {*CLOCK_FAULTS} and find_libfaketime() is None:
+def format_estimate(trial: ProbeSettings, left: Sequence[str], failover: float) -> str:
+    """Format how long the faults that are `left` take if a failover takes that many seconds."""
+    faults = [fault for fault in left if fault != REQUEST_FAULTS]
+    if find_libfaketime() is None:
         faults = [fault for fault in faults if fault not in CLOCK_FAULTS]
     parts = []
     if faults:
-        duration = format_duration(estimate_seconds(faults, failover))
+        duration = format_duration(fault_names.estimate_seconds(faults, failover))
         parts.append(f"{duration} for {pluralize(len(faults), 'fault')}")
     if trial.at is not None:
         parts.append(f"{format_duration(10 * failover + 10)} for one injection point")
@@ -406,9 +377,7 @@ def format_estimate(trial: ProbeSettings) -> str:
             search_time = min(search_time, TYPICAL_SEARCH_FAILOVERS * failover)
         duration = format_duration(search_time + 10 * failover)
         parts.append(f"{duration} for injection points")
-    in_vain = 2 * PATIENCE_FACTOR * trial.limits.patience  # it is rerun
-    slower = f"a fault that leaves no leader adds {format_duration(in_vain)}"
-    return f"Expect about {' and '.join(parts)} if a failover takes {failover:g} s; {slower}."
+    return f"about {' and '.join(parts)} if a failover takes {failover:.1f} s"
 
 
 def format_duration(seconds: float) -> str:
@@ -420,12 +389,10 @@ def format_duration(seconds: float) -> str:
 
 def print_report(report: ProbeReport) -> None:
     """Print the findings, then what was not tested, and the verdict."""
-    print_failures(report.judged)
-    print_inconclusive(report.judged)
-    for line in format_reproduction(report.trial, report.points):
-        click.echo(line)
+    print_entries(report.entries)
     print_sigterm_note(report.faults)
     notes = [
+        *format_reproduction(report.trial, report.points),
         *format_coverage(report.points),
         *format_longer_search(report.trial, report.points, report.points_s),
         *format_skipped(report.evidence.skipped),
@@ -443,7 +410,7 @@ def print_report(report: ProbeReport) -> None:
 
 def print_row(finding: Finding, program: Program, limits: Limits) -> None:
     """Print the table row of one fault."""
-    print_cells(list_cells(finding, limits.resolution, program.reports_terms))
+    print_cells(outputs.list_cells(finding, limits.resolution, program.reports_terms))
 
 
 def print_cells(cells: Sequence[str]) -> None:
@@ -459,18 +426,18 @@ def run_request_faults(runner: FaultRunner) -> tuple[Sequence[PointResult], str 
     """
     trial = runner.trial
     if trial.at is None:
-        failover = runner.calibrate()
+        failover = runner.silent_failover
         if failover is None:
             return [], "no replica took over from a paused or partitioned leader"
         trial = msgspec.structs.replace(
             trial,
             longest=runner.ttl,
-            pace=failover.pace,
-            pause_fails_over=failover.fault == PAUSE,
+            pace=runner.pace,
+            pause_fails_over=failover.fault == fault_names.PAUSE,
         )
     trial = msgspec.structs.replace(trial, end=time.monotonic() + trial.search_time)
     results: Sequence[PointResult] = []
-    for found in receive(partial(search_points, trial)):
+    for found in runner.receive(partial(search_points, trial)):
         if isinstance(found, SkippedFault):
             return [], found.reason
         if isinstance(found, int):
@@ -515,34 +482,28 @@ def require_evidence(judged: Judged, evidence: Evidence) -> None:
         raise BadInputError(lack)
 
 
-def unexpected_exits(judged: Judged) -> dict[int, Exit]:
-    """Return the last exit of each replica that exited without a fault."""
-    return {end.who: end for finding, _ in judged for end in finding.exits}
+def print_entries(entries: Sequence[Entry]) -> None:
+    """Print each violation and inconclusive finding with its timeline, and then the advice."""
+    for it in entries:
+        if it.finding and it.reason:
+            click.echo("\n".join((f"\n{it.name}: {it.reason}", *format_timeline(it.finding))))
+    if advice := outputs.list_advice(entries):
+        click.echo("\n".join(("", *advice)))
 
 
-def print_failures(judged: Judged) -> None:
-    """Print each violation."""
-    for finding, verdict in judged:
-        if verdict.wrong:
-            print_finding(finding, verdict.wrong)
-    for _, end in sorted(unexpected_exits(judged).items()):
-        last = escape_controls(format_last_output(end.last))
-        click.echo(f"\nUnexpected exit: {format_exit(end)}; {last}")
+class StatusLine:
+    """Say on standard error what a run does, at least every `PROGRESS_INTERVAL`."""
+
+    def __init__(self) -> None:
+        self.due = time.monotonic() + PROGRESS_INTERVAL
+
+    def print(self, text: str) -> None:
+        """Print a line now."""
+        click.echo(f"  ({text})", err=True)
+        self.due = time.monotonic() + PROGRESS_INTERVAL
 
 
-def print_inconclusive(judged: Judged) -> None:
-    """Print the inconclusive findings."""
-    for finding, verdict in judged:
-        if verdict.doubt:
-            print_finding(finding, verdict.doubt)
-
-
-def print_finding(finding: Finding, text: str) -> None:
-    """Print what was found after a fault, and the timeline."""
-    click.echo("\n".join((f"\n{name_fault(finding.fault)}: {text}", *format_timeline(finding))))
-
-
-def receive(work: Callable[[Connection, Path], None]) -> Iterator[Any]:
+def receive(work: Work, status: StatusLine | None = None) -> Iterator[Any]:
     """Run `work` under a supervisor, yield what it sends, and clean up afterwards.
 
     Raises:
@@ -553,11 +514,12 @@ def receive(work: Callable[[Connection, Path], None]) -> Iterator[Any]:
     except OSError as failure:
         check_disk_space([str(failure)])
         raise
-    doing = "still testing"
+    status = status or StatusLine()
+    doing = "setting up"
     try:
         while True:
-            while not supervisor.pipe.poll(PROGRESS_INTERVAL):
-                click.echo(f"  ({doing})", err=True)
+            while not supervisor.pipe.poll(max(0, status.due - time.monotonic())):
+                status.print(doing)
             match supervisor.pipe.recv():
                 case None:
                     return

@@ -238,7 +238,9 @@ def run_script(replicas: Replicas, fault: str, timeout: float, ttl: float) -> Fi
     SCRIPTS[fault](script)
     missing = script.find_missing_effect()
     ended = time.monotonic_ns()
-    replicas.restore()
+    # A crashed leader that returns could take up a lock that is stuck for all others
+    if missing != Effect.SUCCESSOR or script.victim in replicas.pids:
+        replicas.restore()
     due = script.due or ended
     # A restarted replica needs this long before it can do harm
     warmup = min(script.expiry, (replicas.detector.intervals[0].begin - replicas.began) / 1e9)

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 import msgspec
 
 from bench.services.probe.judge_findings import Judgement
-from bench.services.probe.main import ProbeReport, format_exit, unexpected_exits
+from bench.services.probe.main import ProbeReport
 
 
 class TriedFault(msgspec.Struct, frozen=True, kw_only=True):
@@ -58,9 +58,6 @@ def list_tried_faults(report: ProbeReport) -> Iterator[TriedFault]:
             doubt=verdict.doubt,
             seen=int(bool(verdict.wrong or verdict.doubt)),
         )
-    for end in unexpected_exits(report.faults).values():
-        wrong = format_exit(end)
-        yield TriedFault(name="no fault", leaderless=0, overlap=0, wrong=wrong, seen=1)
 
 
 def list_tried_points(report: ProbeReport) -> Iterator[TriedFault]:

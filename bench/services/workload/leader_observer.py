@@ -36,13 +36,14 @@ TIMESPEC = Struct("ll")
 
 
 class Pace(msgspec.Struct, frozen=True, kw_only=True):
-    """How replicas lead while no fault is active."""
+    """How replicas lead while no fault is active. A run measures that once."""
 
     takes_turns: bool = False  # whether the leader keeps changing, as with a lock for each job
     has_sole_worker: bool = False  # whether those turns are all jobs of the same replica
     period_ns: int = 0  # the longest time between a sole leader's operations, if these are rare
     # whether each operation may have a lock of its own, so that interleaving proves nothing
     is_ambiguous: bool = False
+    turn_gap_ns: int | None = None  # the time without an operation that ends a turn, once measured
 
 
 class LeaderDetector:
@@ -160,8 +161,8 @@ class LeaderDetector:
     @property
     def turn_gap_ns(self) -> int:
         """Return the time without an operation after which a replica has finished its turn."""
-        if self.pace.period_ns:
-            return self.max_idle_ns
+        if self.pace.turn_gap_ns is not None:
+            return self.pace.turn_gap_ns
         usual = median_low([*self.spacings] or [0])
         return min(MAX_IDLE_NS, max(MIN_TURN_GAP_NS, TURN_GAP_FACTOR * usual))
 

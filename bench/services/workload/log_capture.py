@@ -122,6 +122,11 @@ class Output:
         near = {line for line in [*self.changes, *self.lines] if line.number in numbers}
         return sorted(line for line in near if begin <= line.time <= end)
 
+    def first_lines(self, begin: int, end: int) -> list[Line]:
+        """Return the first line of each template in [begin, end], of those that are still kept."""
+        lines = [line for line in [*self.lines] if begin <= line.time <= end]
+        return sorted({line.template: line for line in reversed(lines)}.values())
+
     def tail(self, count: int = 1) -> str:
         """Return the last `count` non-empty lines, joined into one."""
         texts = [line.text.strip() for line in [*self.lines]]

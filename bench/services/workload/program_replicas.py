@@ -92,6 +92,11 @@ def format_last_output(text: str, lines: int = 1) -> str:
     return f"the last lines that it printed: {text}"
 
 
+def omit_output(message: str) -> str:
+    """Cut an error message before it quotes the program, whose output may contain passwords."""
+    return re.split(r"; [^;]*(?:it printed|last answer|narrow --stops): ", message)[0]
+
+
 def read_signal_masks(pid: int) -> dict[str, set[int]]:
     """Return the signals that a process catches, ignores and blocks, by their names in `/proc`."""
     lines = Path(f"/proc/{pid}/status").read_text(errors="replace").splitlines()

@@ -94,12 +94,22 @@ class Program(msgspec.Struct, frozen=True, kw_only=True):
     stored: bool = False
 
     @property
+    def templates(self) -> str:
+        """Return all text that may contain placeholders."""
+        texts = (*self.command, self.ask, self.init, self.after_start, *self.files.values())
+        return " ".join(filter(None, texts))
+
+    @property
+    def has_peers(self) -> bool:
+        """Return whether the replicas are given each other's addresses."""
+        return "{peers" in self.templates or PEER_TEMPLATE.search(self.templates) is not None
+
+    @property
     def needs_addresses(self) -> bool:
         """Return whether each replica needs its own IP address."""
-        texts = (*self.command, self.ask, self.init, self.after_start, *self.files.values())
-        text = " ".join(filter(None, texts))
-        names = {found[1] for found in PLACEHOLDER.finditer(text)}
-        return bool(names & {"address", "peers"} or PEER_TEMPLATE.search(text))
+        return self.has_peers or any(
+            it[1] == "address" for it in PLACEHOLDER.finditer(self.templates)
+        )
 
     @property
     def logs_leadership(self) -> bool:

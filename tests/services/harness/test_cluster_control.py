@@ -118,6 +118,7 @@ def test_a_copy_that_ends_by_itself_is_replaced_as_soon_as_it_runs() -> None:
     group.ignores_sigterm, unheard = False, [True, False]  # it has just started, and then it handles SIGTERM
     group.drops_sigterm = lambda _: unheard.pop(0)
     group.tolerated_overlap = 0
+    group.program = Program(command=["sh"])
     stage = ProbeControl(group, timeout=1, target=NodeAt(1))
     assert not stage.is_ready(1)
     assert stage.is_ready(1)

@@ -7,6 +7,7 @@ import subprocess
 import sys
 from collections.abc import Iterator
 from functools import partial
+from itertools import cycle
 from types import SimpleNamespace
 
 import pytest
@@ -15,12 +16,12 @@ from msgspec.structs import replace
 from bench.services.probe import main
 from bench.services.probe.at_requests.parallel_runner import ProbeSettings
 from bench.services.probe.effects import REQUIRED_EFFECTS, Effect
-from bench.services.probe.failover_measurements import Finding, works_without_requests
+from bench.services.probe.failover_measurements import Finding
 from bench.services.probe.fault_names import BACKEND_OUTAGE, CRASH, CUT, FAULTS, LATE_CRASH, PAUSE, REQUEST_FAULTS
-from bench.services.probe.fault_sequence import Attempt, FaultRunner, Progress
+from bench.services.probe.fault_sequence import Attempt, FaultRunner, Progress, run_all_faults
 from bench.services.probe.main import NO_EVIDENCE
 from bench.services.probe.multi_step_faults import FaultNotInjectedError
-from bench.services.workload.leader_operations import Operation
+from bench.services.workload.leader_observer import Pace
 from bench.services.workload.program_spec import Program
 from tests import ROOT
 from tests.helpers.commands import bench
@@ -33,7 +34,7 @@ HABITS = ("--", sys.executable, str(PROGRAMS / "habits.py"))
 NO_LEADER = replace(SOUND, failover=None, gap=60, final_gap=60)
 
 
-def make_runner(*findings: Finding) -> tuple[FaultRunner, list[Attempt]]:
+def make_runner(*findings: Finding, faults: tuple[str, ...] = ()) -> tuple[FaultRunner, list[Attempt]]:
     """Return a runner whose attempts have these outcomes, and the list of its attempts."""
     attempts = []
 
@@ -41,7 +42,7 @@ def make_runner(*findings: Finding) -> tuple[FaultRunner, list[Attempt]]:
         attempts.append(work.args[1])
         yield replace(findings[len(attempts) - 1], fault=attempts[-1].fault), NO_EVIDENCE
 
-    trial = ProbeSettings(Program(command=["x"]), 3, {"URL": ""}, replace(LIMITS, leaderless=99), end=0)
+    trial = ProbeSettings(Program(command=["x"]), 3, {}, replace(LIMITS, leaderless=99), end=0, faults=faults)
     return FaultRunner(trial, receive), attempts
 
 
@@ -57,10 +58,31 @@ def test_a_fault_without_its_effect_is_not_tested() -> None:
 @pytest.mark.parametrize("chosen", [(), (CRASH,), (PAUSE,)])
 def test_the_length_of_a_fault_does_not_depend_on_the_others(chosen: tuple) -> None:
     crash = [replace(SOUND, failover=1)] * (CRASH in chosen)
-    runner, attempts = make_runner(*crash, replace(SOUND, failover=17), SOUND)
-    for fault in (*chosen, BACKEND_OUTAGE):
-        runner.run(fault)
+    runner, attempts = make_runner(*crash, replace(SOUND, failover=17), SOUND, faults=(*chosen, BACKEND_OUTAGE))
+    assert [finding.fault for finding, _ in run_all_faults(runner)][-2:] == [PAUSE, BACKEND_OUTAGE]
     assert attempts[-1].ttl == 17
+
+
+@pytest.mark.quick
+@pytest.mark.parametrize(
+    ("pause", "outcomes"),
+    [
+        (replace(SOUND, force_killed=True), ["FAIL", "PASS"]),
+        (replace(NO_LEADER, missing=Effect.SUCCESSOR), [None, "PASS"]),  # its lock has no TTL
+    ],
+)
+def test_whatever_is_seen_while_the_ttl_is_measured_is_reported(pause: Finding, outcomes: list[str]) -> None:
+    runner, attempts = make_runner(pause, SOUND, faults=(BACKEND_OUTAGE,))
+    assert (runner.ttl, attempts) == (3, [])
+    assert [it[1].outcome if isinstance(it, tuple) else None for it in run_all_faults(runner)] == outcomes
+
+
+@pytest.mark.quick
+def test_later_faults_get_the_pace_that_the_first_one_measured() -> None:
+    pace = Pace(takes_turns=True, turn_gap_ns=5)
+    runner, attempts = make_runner(replace(SOUND, pace=pace), SOUND, faults=(CRASH, PAUSE))
+    assert len([*run_all_faults(runner)]) == 2
+    assert [it.pace for it in attempts] == [Pace(), pace]
 
 
 @pytest.mark.quick
@@ -74,30 +96,30 @@ def test_no_leader_fails_only_if_a_rerun_has_none_either() -> None:
 @pytest.mark.quick
 @pytest.mark.parametrize(("gaps", "fails"), [((4,), False), ((20, 20), False), ((20, 35), True)])
 def test_a_late_crash_fails_if_the_failover_time_keeps_growing(gaps: tuple, fails: bool) -> None:
-    runner, _ = make_runner(SOUND, *(replace(SOUND, gap=gap) for gap in gaps))
+    runner, _ = make_runner(*(replace(SOUND, gap=gap) for gap in gaps))
     assert bool(runner.run(LATE_CRASH)[1].wrong) == fails
 
 
-@pytest.mark.quick
-@pytest.mark.parametrize(
-    ("last_sent", "workers", "expected"),
-    [((2, 9), "01010", True), ((5, 9), "01010", False), ((2, 0), "01010", False), ((1, 9), "00011", False)],
-    ids=["silent", "asks-again", "bypass", "turns"],
-)
-def test_work_without_a_request_had_no_lock_of_its_own(last_sent: tuple, workers: str, expected: bool) -> None:
-    operations = [Operation(time, int(who), 0, 0) for time, who in enumerate(workers, 2)]
-    replicas = SimpleNamespace(
-        proxy=SimpleNamespace(last_sent_ns=last_sent), detector=SimpleNamespace(operations=operations)
-    )
-    assert works_without_requests(replicas, old=0, new=1, began=1) == expected
+def test_short_steps_do_not_put_off_the_status_line(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture
+) -> None:
+    clock = SimpleNamespace(now=0.0)
 
+    def poll(timeout: float) -> bool:
+        """Deliver a message at each multiple of 9 s."""
+        left = 9 - clock.now % 9
+        clock.now += min(left, timeout)
+        return left <= timeout
 
-def test_a_long_wait_says_what_it_waits_for(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture) -> None:
-    polls = iter([True, False, True])
-    pipe = SimpleNamespace(poll=lambda _: next(polls), recv=iter([Progress("pause: waiting"), None]).__next__)
+    pipe = SimpleNamespace(poll=poll, recv=cycle([Progress("pause: waiting"), None]).__next__)
     monkeypatch.setattr(main, "Supervisor", lambda _: SimpleNamespace(pipe=pipe, close=int))
-    assert [*main.receive(print)] == []
-    assert capsys.readouterr().err == "  (pause: waiting)\n"
+    monkeypatch.setattr(main, "time", SimpleNamespace(monotonic=lambda: clock.now))
+    status = main.StatusLine()
+    for _ in range(6):
+        assert [*main.receive(print, status)] == []
+    lines = capsys.readouterr().err.splitlines()
+    assert len(lines) == clock.now // main.PROGRESS_INTERVAL == 5
+    assert "  (pause: waiting)" in lines
 
 
 def test_a_pattern_that_matches_followers_is_named() -> None:
@@ -114,16 +136,16 @@ def test_a_pattern_that_matches_followers_is_named() -> None:
         ("long-lease", "-f crash --timeout 10s", 0, r"in 1 of 1 fault; longest leaderless time 1\d"),
         ("discovers", "-f partition --timeout 3s", 3, "bypasses the proxy to reach 127.0.0.1"),
         ("discovers", "-f backend-restart,follower-partition,backend-outage --timeout 3s", 3, "bypasses"),
-        ("scans", "-f basic", 3, "--operation START --stops END"),
+        ("scans", "-f basic", 3, "turns with a lock for each"),
         ("jobs", "-f crash,partition,rolling-update --stops done", 0, "in 3 of 3 faults"),
         ("unlocked-jobs", "-f crash --stops done", 1, "no fault: split brain"),
         ("rare", "-f partition", 1, "partition: split brain"),
         ("rare", "-f partition --stops done", 1, "partition: split brain"),
         ("forgets", "-f pause", 1, "pause: split brain"),
         ("forgets", "-f pause --max-overlap 12s", 1, "pause: split brain for at least 1[2-9]"),
-        ("numb", "-f backend-restart --timeout 4s", 1, "lost the backend briefly, and never led again"),
-        ("adds", "-f late-crash", 1, "failover time grows"),
-        ("renews", "-f late-crash", 0, "in 1 of 1 fault"),
+        ("numb", "-f backend-restart --timeout 4s", 1, "backend-restart"),
+        ("adds", "-f late-crash --max-overlap 1s", 1, "failover time grows"),
+        ("renews", "-f late-crash --max-overlap 1s", 0, "in 2 of 2 faults"),
     ],
 )
 def test_the_last_line_on_a_program_with_a_habit(habit: str, options: str, code: int, says: str) -> None:

@@ -7,6 +7,7 @@ import subprocess
 import sys
 from collections.abc import Sequence
 from pathlib import Path
+from types import SimpleNamespace
 
 import election_bench
 import msgspec
@@ -15,6 +16,7 @@ import pytest
 from bench import BadInputError
 from bench.services.infra.process_groups import wait_until
 from bench.services.infra.supervisor import TRIAL_VARIABLE
+from bench.services.probe.at_requests import inject
 from bench.services.probe.at_requests.inject import NO_SUCCESSOR, ObservedRequest, Recording
 from bench.services.probe.at_requests.parallel_runner import OUT_OF_TIME, POINT_MISSED, PointResult, ProbeSettings
 from bench.services.probe.at_requests.search import PRIORITY_ORDER, list_deep_points, list_points
@@ -32,6 +34,7 @@ from bench.services.probe.judge_findings import Judgement
 from bench.services.probe.main import NO_EVIDENCE, ProbeReport
 from bench.services.probe.options import plan_probe
 from bench.services.probe.result import make_result
+from bench.services.workload.leader_observer import LeaderDetector
 from bench.services.workload.program_spec import Program
 from tests import ROOT
 from tests.helpers.commands import bench
@@ -150,6 +153,19 @@ def test_what_had_no_time_comes_with_the_command_that_goes_on() -> None:
     assert format_longer_search(trial, [make_strike(0), make_strike()], took=60) == []
 
 
+@pytest.mark.quick
+@pytest.mark.parametrize(("leaders", "restarted"), [(set(), False), ({1}, True)])
+def test_a_crashed_victim_returns_only_after_another_has_led(
+    leaders: set[int], restarted: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(inject, "SETTLE_TIME_AFTER_FAULT", 0)
+    pids = {1: 1}
+    replicas = SimpleNamespace(pids=pids, restart_at={}, detector=LeaderDetector(), poll_leaders=lambda: leaders)
+    replicas.recover = pids.setdefault
+    inject.settle(replicas, victim=0, injected_ns=0, timeout=0.01, max_failover=0)
+    assert (0 in pids) == restarted
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("flaw", ["", *CARELESS])
 def test_one_careless_line_is_found_at_its_moment(flaw: str, tmp_path: Path) -> None:
@@ -160,7 +176,14 @@ def test_one_careless_line_is_found_at_its_moment(flaw: str, tmp_path: Path) -> 
     program = tmp_path / "worker.py"
     program.write_text(text.replace(line, careless) if flaw else text)
     signs = ("--leads", "became leader", "--stops", "stopped leading", "--through", "REDIS_URL=redis")
-    words = ("try", *signs, "--at", moment if flaw else "the ending leader hangs before EVAL GET DEL")
+    words = (
+        "try",
+        *signs,
+        "--max-overlap",
+        "0.2s",
+        "--at",
+        moment if flaw else "the ending leader hangs before EVAL GET DEL",
+    )
     told = bench(*words, "--", sys.executable, str(program), code=int(bool(flaw))).stdout
     assert bool(re.search(r"Reproduced [23]/3", told)) == bool(flaw)
 
@@ -228,7 +251,10 @@ def test_an_injection_that_did_not_land_is_not_a_pass(points: list, skipped: lis
 def test_the_last_line_names_split_brain_first() -> None:
     trial = ProbeSettings(Program(command=["worker"]), 3, {}, LIMITS, end=0)
     crash = msgspec.structs.replace(SOUND, fault="crash")
-    judged = [(crash, Judgement(wrong="No leader.")), (SOUND, Judgement(wrong="Split brain for 2 s."))]
+    judged = [
+        (crash, Judgement(wrong="No leader.")),
+        (SOUND, Judgement(wrong="Split brain for 2 s.", is_split_brain=True)),
+    ]
     assert ProbeReport(trial, judged, [], NO_EVIDENCE).verdict.reason == "partition: split brain for 2 s (also: crash)"
 
 
@@ -266,7 +292,7 @@ def test_a_leader_that_asks_a_separated_server_is_found(any_server: bool, tmp_pa
     program.write_text(text.replace("ANY_SERVER = False", f"ANY_SERVER = {any_server}"))
     signs = ("--leads", "became leader", "--stops", "stopped leading", "--through", "ETCD_URL=etcd")
     at = "the leader and its server are separated from the other servers at POST /v3/kv/range"
-    bench("try", *signs, "--at", at, "--", sys.executable, str(program), code=int(any_server))
+    bench("try", *signs, "--max-overlap", "0.2s", "--at", at, "--", sys.executable, str(program), code=int(any_server))
 
 
 @pytest.mark.slow

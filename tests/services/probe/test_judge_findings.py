@@ -1,15 +1,19 @@
 """What is said of a service: a sentence for each thing that may be wrong, and files that hold none of its output."""
 
 import math
-from pathlib import Path
 from typing import Any
-from xml.etree import ElementTree
 
 import msgspec
 import pytest
 
 from bench.services.probe.effects import Effect
-from bench.services.probe.failover_measurements import OutdatedToken, ReusedToken, SplitBrain, StaleLeader
+from bench.services.probe.failover_measurements import (
+    LateOperations,
+    OutdatedToken,
+    ReusedToken,
+    SplitBrain,
+    StaleLeader,
+)
 from bench.services.probe.fault_names import NO_FAULT
 from bench.services.probe.judge_findings import (
     Judgement,
@@ -20,8 +24,6 @@ from bench.services.probe.judge_findings import (
     format_success,
     format_timeline,
     judge,
-    write_try_junit,
-    write_try_summary,
 )
 from bench.services.workload.leader_observer import Pace
 from bench.services.workload.program_replicas import Program
@@ -38,7 +40,8 @@ OUTDATED = OutdatedToken(old=0, token=5, new=1, highest=6, count=40, duration=1)
 
 def two(**changes: Any) -> dict[str, Any]:
     """The changes of a finding in which two copies led."""
-    return {"overlap": 2, "split_brain": msgspec.structs.replace(RIVALS, **changes)}
+    split_brain = msgspec.structs.replace(RIVALS, **changes)
+    return {"overlap": 2, "split_brain": split_brain, "observed": 9 if split_brain.until else 5}
 
 
 @pytest.mark.parametrize(
@@ -53,7 +56,7 @@ def two(**changes: Any) -> dict[str, Any]:
         (two(old=1, new=0, victim_kept_leading=False), "replica 1 led again from 3.0 s on"),
         ({"fault": "rolling update", "gap": 3.0}, ""),
         ({"gap": 9.0, "missing": Effect.STOPPED}, ""),  # the real leader may still lead
-        (two() | {"missing": Effect.STOPPED}, "Split brain for at least 2.00 s"),
+        (two() | {"missing": Effect.STOPPED}, "Split brain for at least 2.0 s"),
         ({"gap": 5.1}, "no leader for 5.1 s; --max-failover is 5 s"),
         ({"gap": 30.0, "final_gap": 30.0}, "no leader for 30.0 s, until"),
         ({"failover": None, "gap": 0.0}, ""),  # it keeps its lock, and nothing is wrong with that
@@ -77,37 +80,43 @@ def test_a_sentence_says_what_is_wrong(changes: dict[str, Any], says: str) -> No
     assert verdict.doubt == ""
 
 
-@pytest.mark.parametrize(
-    "changes",
-    [
-        two(worked=False),  # it woke up now and then
-        two(idle_means_blocked=False) | {"overlap": 0},  # it stood still, but it had no work before, either
-    ],
-)
-@pytest.mark.parametrize(("command", "line"), [("python x", "import os"), ("node x", "dgram"), ("./x.sh", "/dev/udp")])
-def test_nobody_can_tell_whether_a_client_worked_or_tried_again(changes: dict, command: str, line: str) -> None:
+@pytest.mark.parametrize("until", [5.0, None], ids=["steps-down", "outlasts-the-observation"])
+@pytest.mark.parametrize(("tolerated", "outcome"), [(None, "INCONCLUSIVE"), (1.0, "FAIL")])
+def test_a_claim_without_work_fails_only_beyond_a_limit(
+    until: float | None, tolerated: float | None, outcome: str
+) -> None:
+    finding = msgspec.structs.replace(SOUND, fault="hang", **two(worked=False, until=until))
+    verdict = judge(finding, PROGRAM, msgspec.structs.replace(LIMITS, overlap=tolerated))
+    assert verdict.outcome == outcome
+    assert f"for {'' if until else 'at least '}2.0 s" in verdict.wrong + verdict.doubt
+
+
+@pytest.mark.parametrize(("tolerated", "outcome"), [(None, "INCONCLUSIVE"), (0.5, "INCONCLUSIVE"), (2, "PASS")])
+def test_an_operation_after_the_successors_first_passes_only_within_a_limit(
+    tolerated: float | None, outcome: str
+) -> None:
+    finding = msgspec.structs.replace(SOUND, late=LateOperations(0, 1, count=2, duration=1))
+    assert judge(finding, PROGRAM, msgspec.structs.replace(LIMITS, overlap=tolerated)).outcome == outcome
+
+
+@pytest.mark.parametrize(("command", "is_raft"), [("env SELF={address} ./manager", False), ("./raft {peers:1}", True)])
+def test_advice_fits_the_program(command: str, is_raft: bool) -> None:
     program = Program(command=command.split(), leads="leads")
-    verdict = judge(msgspec.structs.replace(SOUND, **changes), program, LIMITS)
-    assert verdict.wrong == ""
-    assert "claimed to lead for 2.0 s" in verdict.doubt
-    assert "--operation" in verdict.doubt
-    assert line in verdict.doubt.splitlines()[-1]
+    advice = " ".join(judge(msgspec.structs.replace(SOUND, **two(worked=False)), program, LIMITS).advice)
+    assert "--operation" in advice
+    assert "import" not in advice
+    assert ("Raft" in advice) == is_raft
 
 
-@pytest.mark.parametrize(
-    "changes", [two(worked=False) | {"overlap": 0.3}, two(idle_means_blocked=False, claimed=0.3) | {"overlap": 0}]
-)
-def test_a_doubt_needs_more_than_a_busy_machine_causes(changes: dict[str, Any]) -> None:
-    finding = msgspec.structs.replace(SOUND, **changes)
+def test_a_doubt_needs_more_than_a_busy_machine_causes() -> None:
+    finding = msgspec.structs.replace(SOUND, **two(worked=False) | {"overlap": 0.3})
     assert judge(finding, PROGRAM, LIMITS).doubt
     assert judge(msgspec.structs.replace(finding, max_stall=0.2), PROGRAM, LIMITS) == Judgement()
 
 
-@pytest.mark.parametrize(
-    ("fault", "silent", "fails"), [("hang", False, False), ("hang", True, True), ("cut off", False, True)]
-)
-def test_rare_operations_fail_if_one_cannot_have_had_the_lock(fault: str, silent: bool, fails: bool) -> None:
-    finding = msgspec.structs.replace(SOUND, fault=fault, pace=Pace(is_ambiguous=True), **two(sent_no_request=silent))
+@pytest.mark.parametrize(("fault", "fails"), [("hang", False), ("cut off", True)])
+def test_rare_operations_fail_if_one_cannot_have_had_the_lock(fault: str, fails: bool) -> None:
+    finding = msgspec.structs.replace(SOUND, fault=fault, pace=Pace(is_ambiguous=True), **two())
     verdict = judge(finding, PROGRAM, LIMITS)
     assert (verdict.is_split_brain, "two for 2.0 s after it" in verdict.doubt) == (fails, not fails)
 
@@ -138,7 +147,8 @@ def test_an_overlap_that_did_not_end_by_itself_is_not_known_to_be_tolerable(chan
     ("changes", "text"),
     [
         (two(), "2.0 s"),
-        (two(until=None), "> 2.0 s"),
+        (two(until=None) | {"fault": "hang"}, "> 2.0 s"),
+        (two(until=None) | {"fault": "hang", "observed": 9}, "2.0 s"),  # the other one stepped down
         (two() | {"ended": 5.0}, "> 2.0 s"),  # it was let back
         (two() | {"ended": 5.0, "fault": "hang"}, "2.0 s"),
         ({}, "—"),
@@ -174,15 +184,5 @@ def test_a_verdict_says_which_overlaps_a_busy_machine_may_have_hidden() -> None:
     assert effective_resolution(findings, Program(command=["x"]), 0.05) == 0.05
 
 
-def test_lines_are_shown_but_not_written_to_files(tmp_path: Path) -> None:
+def test_the_timeline_escapes_what_a_replica_printed() -> None:
     assert format_timeline(SOUND)[1] == r"     3.0 s  replica 2: leads, \x1b[1mpassword=secret"
-    judged = [(SOUND, Judgement()), (SOUND, Judgement(wrong="Two led.\nWhy | how"))]
-    write_try_junit(tmp_path / "junit.xml", judged)
-    write_try_summary(tmp_path / "summary.md", judged, 0.2)
-    suite = ElementTree.parse(tmp_path / "junit.xml").getroot()
-    assert (suite.get("tests"), suite.get("failures")) == ("2", "1")
-    assert (tmp_path / "summary.md").read_text().splitlines()[-2:] == [
-        "| partition | — | — | Two led. Why \\| how |",
-        "",
-    ]
-    assert "secret" not in (tmp_path / "junit.xml").read_text() + (tmp_path / "summary.md").read_text()

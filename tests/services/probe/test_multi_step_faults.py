@@ -28,6 +28,7 @@ from bench.services.probe.fault_sequence import confirm_exits
 from bench.services.probe.judge_findings import FAULT_PHRASES, judge
 from bench.services.probe.multi_step_faults import SCRIPTS, FaultScript, run_script
 from bench.services.probe.options import plan_probe
+from bench.services.workload.leader_observer import Pace
 from bench.services.workload.program_replicas import Exit, Replicas
 from bench.services.workload.program_spec import Program
 from bench.services.workload.replica_setup import find_libfaketime
@@ -53,6 +54,7 @@ def test_every_fault_has_a_name_a_phrase_and_steps() -> None:
     assert FAULTS.keys() - FAULT_PHRASES.keys() == {REQUEST_FAULTS}
     assert parse_faults("partition, hang") == (PAUSE, CUT)
     assert parse_faults("basic,crash") == BASIC_FAULTS
+    assert LATE_CRASH in BASIC_FAULTS
 
 
 def test_options_override_the_keys_of_a_file(tmp_path: Path) -> None:
@@ -103,6 +105,7 @@ def test_the_steps_of_a_long_pause_find_a_leader_that_revives_its_lease(tmp_path
     command = (sys.executable, "-S", str(PROGRAMS / "lease_file.py"), "{shared}", "revives")
     program = Program(command=command, operation=r"wrote (?P<token>\d+)")
     with closing(Replicas(program, 2, (), tmp_path)) as replicas:
+        replicas.detector.pace = Pace(turn_gap_ns=200_000_000)  # as the first fault of a run finds
         observe_start(replicas, timeout=30, lead_in=0)
         finding = run_script(replicas, LONG_PAUSE, timeout=30, ttl=0.8)
     assert judge(finding, program, LIMITS).wrong
@@ -115,9 +118,9 @@ def test_the_steps_of_a_long_pause_find_a_leader_that_revives_its_lease(tmp_path
 def test_a_long_pause_finds_a_leader_that_revives_its_lease(tmp_path: Path) -> None:
     found = try_lease("revives", "long-pause", 1, "-o", str(tmp_path / "timeline.csv"))
     assert found["verdict"] == "FAIL"
-    assert [it["fault"] for it in found["faults"]] == ["long-pause"]
+    assert [it["fault"] for it in found["faults"]] == ["pause", "long-pause"]
     with (tmp_path / "timeline.csv").open() as file:
-        rows = [*csv.DictReader(file)]
+        rows = [row for row in csv.DictReader(file) if row["fault"] == "long-pause"]
     old, successor, again, *_ = (who for who, _ in groupby(row["replica"] for row in rows if row["event"] == "lead"))
     assert old == again != successor
 
@@ -125,7 +128,7 @@ def test_a_long_pause_finds_a_leader_that_revives_its_lease(tmp_path: Path) -> N
 @pytest.mark.slow
 def test_a_correct_lease_passes() -> None:
     found = try_lease("none", "crash,long-pause,follower-crash,follower-pause,staggered-start", 0)
-    assert [it["verdict"] for it in found["faults"]] == ["PASS"] * 5
+    assert [it["verdict"] for it in found["faults"]] == ["PASS"] * 6
 
 
 @pytest.mark.slow
@@ -135,7 +138,7 @@ def test_a_clock_jump_finds_a_lease_on_the_wall_clock(bug: str, verdict: str) ->
     if find_libfaketime() is None:
         pytest.skip("apt install libfaketime")
     found = try_lease(bug, "clock-back", int(verdict == "FAIL"))
-    assert [it["verdict"] for it in found["faults"]] == [verdict]
+    assert [it["verdict"] for it in found["faults"]] == ["PASS", verdict]
 
 
 @pytest.mark.slow

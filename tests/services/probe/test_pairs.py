@@ -13,6 +13,7 @@ import pytest
 from tests import ROOT
 from tests.helpers.commands import run_command
 from tests.helpers.needs import need_system
+from tests.helpers.try_commands import BRIEF_FAULTS
 from tests.services.programs.pairs.ledger import find_overlap
 
 PAIRS = ROOT / "tests" / "services" / "programs" / "pairs"
@@ -69,16 +70,8 @@ def test_try_finds_two_leaders_where_the_ledgers_have_two(
 def try_program(program: Path, ledger: Path, *signs: str, **given: str) -> CompletedProcess[str]:
     """Try a service that writes a ledger."""
     environment = {"LEDGER": str(ledger), "PYTHONPATH": str(PAIRS), **given}
-    words = (
-        "election-bench",
-        "try",
-        "--for",
-        "1s",
-        *signs,
-        "--",
-        sys.executable,
-        str(program),
-    )
+    faults = () if "-f" in signs else BRIEF_FAULTS
+    words = ("election-bench", "try", *faults, *signs, "--", sys.executable, str(program))
     return run_command(*words, environment=environment, together=True)
 
 

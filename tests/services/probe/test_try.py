@@ -15,6 +15,7 @@ from threading import Thread
 
 import psutil
 import pytest
+from msgspec.structs import replace
 
 from bench.commands.try_service import try_
 from bench.errors import BadInputError
@@ -32,10 +33,11 @@ from bench.services.workload.service_toml import Service
 from tests import ROOT
 from tests.helpers.commands import bench, run_command
 from tests.helpers.needs import need, need_containers, need_networks, need_system
-from tests.helpers.try_commands import KUBECONFIG, PROGRAMS, RECIPES, SIGNS, find_marked
+from tests.helpers.try_commands import BRIEF_FAULTS, KUBECONFIG, PROGRAMS, RECIPES, SIGNS, find_marked
 from tests.helpers.try_results import LIMITS
 
 WORKER = ROOT / "bench" / "docs" / "programs" / "worker.py"
+LOCAL_FAULTS = ("-f", "crash,pause,shutdown,rolling-update")
 DEAF_CLIENT = """
 import os, socket, time
 host, port = os.environ["LOCK"].split(":")
@@ -63,13 +65,13 @@ def try_leases(folder: Path, how: str, code: int, *options: str) -> str:
 
 @pytest.mark.costly
 def test_a_sound_service_has_always_one_leader_again(tmp_path: Path) -> None:
-    told = try_leases(tmp_path, "", 0)
+    told = try_leases(tmp_path, "", 0, *LOCAL_FAULTS)
     _, _, table = told.partition("\nfault ")
-    rows = table.splitlines()[1:5]
+    rows = [line for line in table.splitlines() if not line.startswith("  (")][1:5]
     assert [line.split()[0] for line in rows] == ["crash", "pause", "shutdown", "rolling-update"]
     assert all(line.endswith("—") for line in rows)
-    assert "\nNot tested: partition, backend-restart; " in told
-    assert told.splitlines()[-1].startswith("PASS: no split brain in 4 of 6 faults")
+    assert re.search(r"\ncrash .*\n  \(still about \d+ s for 3 faults if a failover takes", told)
+    assert told.splitlines()[-1].startswith("PASS: no split brain in 4 of 4 faults")
 
 
 @pytest.mark.parametrize(
@@ -78,13 +80,13 @@ def test_a_sound_service_has_always_one_leader_again(tmp_path: Path) -> None:
         ("quits", 2, r"replica \d exited 3 times with exit code 1 before any replica led; .*: no configuration"),
         ("background", 2, "the program went to the background; start it so that it stays in the foreground"),
         pytest.param("greedy", 1, r"\nno fault .* \d\.\d s\n", marks=pytest.mark.slow),
-        pytest.param("silent", 1, "it did so silently", marks=pytest.mark.slow),
+        pytest.param("silent", 3, "it did so silently", marks=pytest.mark.slow),
         pytest.param("deaf", 1, "still ran 10 s later", marks=pytest.mark.slow),
     ],
 )
 def test_a_program_that_misbehaves_gets_a_clear_line(how: str, code: int, says: str, tmp_path: Path) -> None:
     # In a container, what went to the background ends with process 1
-    options = ("--as", "service") if how == "background" else ()
+    options = ("--as", "service") if how == "background" else LOCAL_FAULTS
     assert re.search(says, try_leases(tmp_path, how, code, *options))
 
 
@@ -155,9 +157,10 @@ def test_a_restart_of_the_backend_finds_a_leader_that_does_not_notice_it(
         program = Program(command=[sys.executable, "-S", "-c", DEAF_CLIENT], leads="became leader", environment=given)
         with closing(Replicas(program, 2, given, tmp_path)) as replicas:
             observe_start(replicas, timeout=30, lead_in=0)
-            finding = run_script(replicas, RESTART, timeout=30, ttl=1)
+            finding = run_script(replicas, RESTART, timeout=2, ttl=1)
     assert (finding.missing, finding.split_brain.until) == (None, None)
-    assert "still led at the end" in judge(finding, program, LIMITS).wrong
+    assert "still led at the end" in judge(finding, program, LIMITS).doubt  # it only sleeps
+    assert judge(finding, program, replace(LIMITS, overlap=0.5)).is_split_brain
 
 
 @pytest.mark.slow
@@ -175,6 +178,8 @@ def test_a_leader_that_does_not_notice_that_its_service_restarted_leads_beside_a
             "became leader",
             "--patience",
             "2s",
+            "--max-overlap",
+            "1s",
         )
         given = {"LOCK": f"127.0.0.1:{server.getsockname()[1]}"}
         done = run_command(*words, "--", sys.executable, "-c", DEAF_CLIENT, environment=given, together=True)
@@ -189,7 +194,7 @@ def test_a_leader_that_relies_on_an_alarm_leads_on_in_a_container(words: tuple, 
     need_system("redis-lock")
     need_containers()
     command = (sys.executable, str(PROGRAMS / "alarm.py"), *words)
-    signs = ("--through", "REDIS_URL=redis", "--leads", "became leader", "--for", "1s")
+    signs = ("--through", "REDIS_URL=redis", "--leads", "became leader", "--max-overlap", "1s", "--timeout", "10s")
     bench("try", *signs, "-f", "partition", "--", *command, code=code)
     bench("try", *signs, "-f", "partition", "--as", "service", "--", *command)
 
@@ -220,6 +225,8 @@ def test_a_service_gives_up_a_leader_that_is_cut_off_for_long(words: tuple, two:
         "DATABASE_URL=postgres",
         "--leads",
         "became leader",
+        "--max-overlap",
+        "0.5s",
         "--",
         *command,
         code=1,
@@ -235,8 +242,7 @@ def test_a_program_may_be_as_a_compose_file_has_it(tmp_path: Path) -> None:
     (tmp_path / "app.yml").write_text("redis: redis:6379")
     program = f"{sys.executable} {PROGRAMS / 'composed.py'} /dev/stdout"
     options = (
-        "--for",
-        "1s",
+        *BRIEF_FAULTS,
         "--through",
         "REDIS_HOST:REDIS_PORT=redis",
         "--leads",
@@ -279,7 +285,7 @@ def test_programs_in_any_language_and_of_any_kind(words: tuple, program: tuple, 
 
 def try_recipe(through: str, *command: str, cwd: Path = ROOT) -> None:
     """Try a program that we recommend."""
-    signs = ("--leads", "became leader", "--stops", "stopped leading", "--through", through, "--for", "1s")
+    signs = ("--leads", "became leader", "--stops", "stopped leading", "--through", through, *BRIEF_FAULTS)
     told = bench("try", *signs, "--", *command, cwd=cwd).stdout
     assert told.count("—\n") == 6, told
 
@@ -314,7 +320,7 @@ def test_the_program_for_kubernetes_never_leads_beside_another(tmp_path: Path) -
     with subprocess.Popen([sys.executable, str(PROGRAMS / "leases_api.py")], stdout=subprocess.PIPE, text=True) as api:
         assert api.stdout is not None
         (tmp_path / "config").write_text(KUBECONFIG.format(api.stdout.readline().strip()))
-        signs = ("--leads", "became leader", "--stops", "stopped leading", "--for", "1s")
+        signs = ("--leads", "became leader", "--stops", "stopped leading", *BRIEF_FAULTS)
         words = ("election-bench", "try", "--through", "KUBECONFIG", *signs, "--", sys.executable, str(path))
         done = run_command(*words, environment={"KUBECONFIG": str(tmp_path / "config")})
         api.kill()

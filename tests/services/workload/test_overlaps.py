@@ -45,8 +45,6 @@ def look(
         )
     sight = SimpleNamespace(intervals=reigns, operations=acts)
     copies: Any = SimpleNamespace(program=Program(command=["x"], leads="x" * bool(ran)), detector=sight, cpu=still)
-    copies.outputs = []
-    copies.proxy = SimpleNamespace(last_sent_ns=[0, 0, 0])
     fired = [
         FiredFault("cut off", "cut", 0, 10 * S, confirmed=10 * S),
         FiredFault("cut off", "heal", 0, 10 * S, confirmed=round(sure * S)),
@@ -97,6 +95,11 @@ def test_stillness_says_nothing_of_a_leader_that_mostly_sleeps() -> None:
     idle = [(0, 8 + second, 8.02 + second) for second in range(3)]  # it renews its lock
     assert look(reigns, [(0, 1, 11)]).idle_means_blocked
     assert not look(reigns, idle).idle_means_blocked
+
+
+@pytest.mark.parametrize("end", [20, 0], ids=["steps-down", "outlasts-the-observation"])
+def test_a_sleeping_leader_does_not_work_however_long_it_claims_to_lead(end: float) -> None:
+    assert not look([reign(0, 1, end), reign(1, 12)], [(0, 8, 8.02)]).worked
 
 
 def test_acts_are_counted_from_the_first_one_of_the_next_leader() -> None:

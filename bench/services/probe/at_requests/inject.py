@@ -12,8 +12,14 @@ from bench.services.infra.process_groups import Servers, SetupError
 from bench.services.infra.proxy import BLACKHOLED, REPLY_DROP_DELAY, Connection, TapProxy
 from bench.services.probe.at_requests.protocol_parsers import RequestParser
 from bench.services.probe.failover_measurements import Finding, mark_fault, measure_fault
+from bench.services.probe.fault_free_start import learn_pace
 from bench.services.probe.injection_points import InjectionPoint, RequestFault, Role
-from bench.services.probe.leader_faults import PATIENCE_FACTOR, STARTUP_TIMEOUT_FACTOR
+from bench.services.probe.leader_faults import (
+    PATIENCE_FACTOR,
+    STARTUP_TIMEOUT_FACTOR,
+    step_down_timeout,
+)
+from bench.services.workload.leader_observer import Pace
 from bench.services.workload.program_replicas import Replicas
 from bench.services.workload.program_spec import Program
 from bench.trial.execution_record import FiredFault
@@ -246,7 +252,9 @@ def run_injection_point(
             break
         replicas.arm(replicas.point.then)
     settle(replicas, fired[-1].position, fired[-2].time, timeout, max_failover)
-    return measure_fault(replicas, first.fault, fired, time.monotonic_ns())
+    finding = measure_fault(replicas, first.fault, fired, time.monotonic_ns())
+    # A replica may exit as a consequence of the fault in another one
+    return msgspec.structs.replace(finding, exits=[])
 
 
 def inject_once(
@@ -354,9 +362,10 @@ def settle(
     while True:
         time.sleep(LEADER_POLL_INTERVAL)
         now = time.monotonic()
-        if victim not in replicas.pids and victim not in replicas.restart_at:
-            replicas.recover(victim)  # replace it after its shutdown, as a rolling update does
         current = replicas.poll_leaders()
+        # Another must lead first: the victim could take up a lock that is stuck for all others
+        if current and victim not in replicas.pids and victim not in replicas.restart_at:
+            replicas.recover(victim)
         if current != leaders:
             leaders = current
             changed = now
@@ -366,6 +375,8 @@ def settle(
             settle_time += 1.2 * max_failover
         if len(leaders) == 1 and now > changed + settle_time:
             return
+        if len(leaders) > 1 and now < changed + step_down_timeout(replicas, timeout):
+            continue
         if leaders and now > began + 2 * max_failover + SETTLE_TIME_AFTER_FAULT:
             return
         if now > changed + PATIENCE_FACTOR * timeout:
@@ -379,6 +390,7 @@ class Recording(msgspec.Struct, frozen=True):
     periodic: set[ObservedRequest]  # those among them that recur
     longest: float  # the longest failover time so far, in seconds
     listens: bool = False  # whether replicas listen on fixed ports, which would conflict
+    pace: Pace = Pace()
 
 
 def record_requests(replicas: TappedReplicas, timeout: float, max_failover: float) -> Recording:
@@ -389,6 +401,8 @@ def record_requests(replicas: TappedReplicas, timeout: float, max_failover: floa
     leaders = replicas.detector.open_intervals
     replicas.supervise_until(lambda: leaders, STARTUP_TIMEOUT_FACTOR * timeout)
     replicas.supervise_until(None, max(MIN_RECORDING_TIME, max_failover))
+    if replicas.detector.intervals:
+        learn_pace(replicas, timeout)
     listens = replicas.listens_on_fixed_port()
     if not max_failover:
         max_failover = measure_failover(replicas, timeout)
@@ -406,7 +420,7 @@ def record_requests(replicas: TappedReplicas, timeout: float, max_failover: floa
     counts = Counter(observed)
     often = {one for one, count in counts.items() if count >= MIN_REPEATS}
     found = [one for one in counts if one.role != Role.FOLLOWER or one in often]
-    return Recording(found, often, max_failover, listens)
+    return Recording(found, often, max_failover, listens, replicas.detector.pace)
 
 
 def measure_failover(replicas: TappedReplicas, timeout: float) -> float:

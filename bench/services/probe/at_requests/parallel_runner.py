@@ -4,7 +4,7 @@ import os
 import shutil
 import time
 from collections import deque
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import partial
 from multiprocessing import Pipe
@@ -139,6 +139,7 @@ def tapped_replicas(
         n = trial.n  # they may need a quorum
     replicas = TappedReplicas(program, n, trial.through, folder, point, services)
     replicas.detector.pace = trial.pace
+    replicas.tolerated_overlap = trial.limits.overlap or 0
     replicas.monitor_cpu()
     try:
         yield replicas
@@ -196,6 +197,7 @@ class InjectionScheduler:
         start_interval: seconds between the starts of two injections.
         pool_delay: seconds by which a new pool delays the next start.
         duration: seconds that one injection takes.
+        on_result: called after each attempt.
     """
 
     def __init__(self, trial: ProbeSettings, folder: Path) -> None:
@@ -209,6 +211,7 @@ class InjectionScheduler:
         self.start_interval = 0.0
         self.pool_delay = 0.0
         self.duration = 0.0
+        self.on_result: Callable[[], None] = lambda: None
 
     def make_folder(self, what: str) -> Path:
         """Return a new directory path for an injection or a pool."""
@@ -278,7 +281,7 @@ class InjectionScheduler:
         patience = min(self.trial.limits.patience, 4 * found.longest + 8)
         limits = replace(self.trial.limits, patience=patience)
         self.trial = replace(
-            self.trial, longest=found.longest, limits=limits, listens=found.listens
+            self.trial, longest=found.longest, limits=limits, listens=found.listens, pace=found.pace
         )
         return found
 
@@ -331,6 +334,7 @@ class InjectionScheduler:
             if one.pool is not None and found != WORKER_KILLED:
                 found = self.release_pool(one.pool) or found
             self.store(one.result, found)
+            self.on_result()
 
     def release_pool(self, pool: ServerPool) -> str | None:
         """Return a pool to the free list; return what went wrong with it, or None."""

@@ -34,6 +34,7 @@ from bench.services.probe.at_requests.parallel_runner import (
 )
 from bench.services.probe.failover_measurements import SkippedFault
 from bench.services.probe.fault_names import REQUEST_FAULTS
+from bench.services.probe.fault_sequence import Progress
 from bench.services.probe.injection_points import InjectionPoint, RequestFault, Role
 
 # Roles and faults, starting with those at which careless programs fail most often
@@ -126,6 +127,8 @@ def search_points(trial: ProbeSettings, pipe: Connection, folder: Path) -> None:
         kind = result.point.role, result.point.fault
         result.is_essential = kind in ESSENTIAL_KINDS or trial.at is not None
     pipe.send(len(results))
+    scheduler.on_result = lambda: pipe.send(count_progress(results))
+    scheduler.on_result()
     run_and_confirm(scheduler, results)
     if trial.at is not None and results[0].skip_reason:
         reason = explain_missed_point(trial.at, results[0].skip_reason, recording.requests)
@@ -135,6 +138,12 @@ def search_points(trial: ProbeSettings, pipe: Connection, folder: Path) -> None:
     # Only the cleanup remains, and it needs no SIGTERM
     signal.signal(signal.SIGTERM, signal.SIG_IGN)
     pipe.send(None)
+
+
+def count_progress(results: Sequence[PointResult]) -> Progress:
+    """Return how far the search has come."""
+    tested = f"{sum(bool(it.judged) for it in results)} of {len(results)} injection points tested"
+    return Progress(f"{tested}, {len(find_suspects(results))} to confirm")
 
 
 def explain_missed_point(

@@ -38,8 +38,6 @@ def summarize_points(results: Sequence[PointResult]) -> Judged:
         if settled:
             worst = max(settled, key=lambda result: severity(result.worst()))
             finding, verdict = worst.worst()
-            # A replica may exit as a consequence of the fault in another one
-            finding = msgspec.structs.replace(finding, exits=[])
             rows.append((finding, add_reproduction(verdict, worst)))
     return rows
 

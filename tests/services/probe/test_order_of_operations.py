@@ -1,0 +1,98 @@
+"""Whether replicas take turns is decided without faults; after that, the order of operations counts."""
+
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from bench.services.probe.failover_measurements import find_late_operations, list_log_lines
+from bench.services.probe.fault_free_start import measure_pace
+from bench.services.workload.leader_observer import LeaderDetector, Pace
+from bench.services.workload.log_capture import Line, Output
+from bench.services.workload.program_spec import Program
+from bench.trial.execution_record import measure_leadership
+
+pytestmark = pytest.mark.quick
+MS = 1_000_000
+STEP = 300 * MS
+BEGAN = STEP // 2  # the fault comes after the first operation
+
+
+def play(events: str, operation: str | None = None) -> Any:
+    """Return replicas with an event each `STEP`: a digit is an operation, k kills replica 1, r restarts replica 0."""
+    replicas = SimpleNamespace(program=Program(command=["x"], operation=operation), detector=LeaderDetector())
+    replicas.starts = {0: 0, 1: 0}
+    replicas.proxy = SimpleNamespace(requests=[0, 0])
+    for index, event in enumerate(events):
+        if event == "k":
+            replicas.detector.on_stop(1, index * STEP, permanently=True)
+        elif event == "r":
+            replicas.starts[0] = index * STEP
+        else:
+            replicas.detector.on_operation(int(event), index * STEP, 0)
+    return replicas
+
+
+@pytest.mark.parametrize(
+    ("events", "count"),
+    [
+        ("00111", 0),
+        ("01011", 1),
+        ("01100", 2),  # the successor may only have run out of work
+        ("011k00", 0),  # as in a long pause
+        ("011r00", 0),  # its next incarnation has taken over
+        ("011r01", 1),
+        ("0110r", 1),
+    ],
+)
+def test_operations_after_the_successors_first_are_counted(events: str, count: int) -> None:
+    late = find_late_operations(play(events), BEGAN)
+    assert (late.count if late else 0) == count
+
+
+def test_replicas_that_take_turns_have_no_late_operations() -> None:
+    replicas = play("0101")
+    replicas.detector.pace = Pace(takes_turns=True)
+    assert find_late_operations(replicas, BEGAN) is None
+
+
+@pytest.mark.parametrize(("operation", "is_late"), [(None, True), ("work", False)], ids=["datagrams", "lines"])
+def test_only_datagrams_have_an_exact_order(operation: str | None, is_late: bool) -> None:
+    replicas = play("01", operation)
+    replicas.detector.on_operation(0, STEP + MS, 0)
+    assert (find_late_operations(replicas, BEGAN) is not None) == is_late
+
+
+def test_a_burst_of_the_new_leader_does_not_turn_split_brain_into_turns() -> None:
+    replicas = play("0" * 10)
+    detector = replicas.detector
+    detector.pace = measure_pace(replicas, 0)
+    for index in range(200):
+        detector.on_operation(1, 10 * STEP + index, 0)
+    for index in range(11, 31):
+        detector.on_operation(index % 2, index * STEP, 0)
+    _, overlap = measure_leadership(detector.list_turns(), 0, 31 * STEP)
+    assert overlap >= 17 * STEP
+
+
+@pytest.mark.parametrize(
+    ("events", "since", "takes_turns", "is_ambiguous"),
+    [
+        ("0" * 10, 0, False, False),
+        ("11" + "0" * 10, 0, False, False),  # as when a replica with a higher priority starts later
+        ("000", 0, False, True),  # it may have won three races
+        ("0101" + "0" * 10, 0, True, True),
+        ("0101" + "0" * 10, 4 * STEP, False, False),  # after a tolerated overlap at the start
+    ],
+)
+def test_the_pace_without_faults(events: str, since: int, takes_turns: bool, is_ambiguous: bool) -> None:
+    pace = measure_pace(play(events), since)
+    assert (pace.takes_turns, pace.is_ambiguous) == (takes_turns, is_ambiguous)
+
+
+def test_the_timeline_has_the_victims_first_line_of_each_kind() -> None:
+    output = Output("won", "gave up", print)
+    texts = ["before", *(f"job {number}" for number in range(9)), "lost"]
+    output.lines.extend(Line(number, number, text, None) for number, text in enumerate(texts))
+    lines = list_log_lines(SimpleNamespace(outputs=[output, output]), 1, 99, victim=1)
+    assert [(line.who, line.text) for line in lines] == [(1, "job 0"), (1, "lost")]

@@ -1,0 +1,82 @@
+"""The terminal, the exit code, JUnit, Markdown and JSON say the same about a run."""
+
+import io
+import json
+from pathlib import Path
+from xml.etree import ElementTree
+
+import pytest
+from msgspec.structs import replace
+
+from bench.services.probe import main
+from bench.services.probe.at_requests.parallel_runner import OUT_OF_TIME, PointResult, ProbeSettings
+from bench.services.probe.failover_measurements import Finding, SkippedFault, SplitBrain
+from bench.services.probe.fault_names import CLOCK_BACK, CRASH, CUT, PAUSE, SHUTDOWN
+from bench.services.probe.injection_points import InjectionPoint, RequestFault, Role
+from bench.services.probe.judge_findings import OVERLAP_HINT, judge
+from bench.services.probe.result import make_result
+from bench.services.workload.program_replicas import Exit
+from bench.services.workload.program_spec import Program
+from tests.helpers.try_results import LIMITS, SOUND
+
+pytestmark = pytest.mark.quick
+
+PROGRAM = Program(command=["./manager"], leads="leads")
+BOTH = SplitBrain(old=0, new=1, since=3.0, until=4.77, claimed=1.77)
+WORKS = replace(SOUND, fault=PAUSE, overlap=1.77, split_brain=BOTH)
+SLEEPS = replace(WORKS, split_brain=replace(BOTH, worked=False))
+EXITS = replace(SOUND, fault=SHUTDOWN, exits=[Exit(2, 0, "with exit code 1", "password=secret")])
+POINT = InjectionPoint(RequestFault.LOST_REPLY, Role.LEADER, "GET")
+AT_POINT = replace(WORKS, fault=POINT.fault)
+CONFIRMED = PointResult(POINT, [(AT_POINT, judge(AT_POINT, PROGRAM, LIMITS))] * 3)
+JUNIT_TAGS = {"PASS": [], "FAIL": ["failure"], "INCONCLUSIVE": ["failure"], None: ["skipped"]}
+
+
+def make_report(found: list[Finding | SkippedFault | PointResult]) -> main.ProbeReport:
+    judged = [(it, judge(it, PROGRAM, LIMITS)) for it in found if isinstance(it, Finding)]
+    points = [it for it in found if isinstance(it, PointResult)]
+    evidence = replace(main.NO_EVIDENCE, skipped=[it for it in found if isinstance(it, SkippedFault)])
+    return main.ProbeReport(ProbeSettings(PROGRAM, 3, {}, LIMITS, end=0), judged, points, evidence)
+
+
+@pytest.mark.parametrize(
+    ("found", "expected", "code"),
+    [
+        ([SOUND, SkippedFault(CLOCK_BACK, "no libfaketime")], {"partition": "PASS", "clock-back": None}, 0),
+        ([SOUND, WORKS], {"pause": "FAIL", "partition": "PASS"}, 1),
+        ([EXITS], {"shutdown": "FAIL"}, 1),
+        ([SLEEPS, replace(SLEEPS, fault=CRASH)], {"pause": "INCONCLUSIVE", "crash": "INCONCLUSIVE"}, 3),
+        ([SkippedFault(CUT, "no replica led; it printed: secret")], {"partition": "INCONCLUSIVE"}, 3),
+        ([SOUND, CONFIRMED], {"lost reply": "FAIL", "partition": "PASS"}, 1),
+        ([SOUND, PointResult(POINT, skip_reason=OUT_OF_TIME)], {"partition": "PASS", "requests": "INCONCLUSIVE"}, 3),
+    ],
+)
+def test_all_outputs_agree(found: list, expected: dict, code: int, tmp_path: Path, monkeypatch, capsys) -> None:
+    report = make_report(found)
+    monkeypatch.setattr(main, "run_probe", lambda _: report)
+    junit, markdown, printed = tmp_path / "junit.xml", tmp_path / "summary.md", io.StringIO()
+    assert main.try_service(str(junit), str(markdown), as_json=printed, command=["true"], leads="x") == code
+    terminal = capsys.readouterr().out
+    result = json.loads(printed.getvalue())
+    summary = markdown.read_text().splitlines()
+    _, _, *rows = ([cell.strip() for cell in line.split("|")[1:-1]] for line in summary if line.startswith("|"))
+    suite = ElementTree.parse(junit).getroot()
+    tried = make_result(report)
+
+    assert terminal.splitlines()[-1] == summary[0] == f"{result['verdict']}: {result['reason']}"
+    assert (tried.verdict, tried.reason, tried.sound) == (result["verdict"], result["reason"], code == 0)
+    assert (suite.get("failures") == "0") == (code == 0)
+    assert {it["fault"]: it["verdict"] for it in result["findings"]} == expected
+    for entry, case, row in zip(result["findings"], suite, rows, strict=True):
+        reason = entry["reason"] or ""
+        assert entry["fault"] == case.get("name") == row[0]
+        assert [it.tag for it in case] == JUNIT_TAGS[entry["verdict"]]
+        assert row[-2:] == [reason.replace("\n", " "), entry["verdict"] or "not tested"]
+        assert "".join(case.itertext()) == reason
+        if reason and "replica" in entry:
+            assert f"\n{entry['fault']}: {reason}\n" in terminal
+        if entry.get("split_brain_s", 0) > LIMITS.resolution:
+            assert row[2] == f"{entry['split_brain_s']:.1f} s"
+            assert f" for {row[2]}" in reason
+    assert terminal.count(OVERLAP_HINT) == summary.count(OVERLAP_HINT) == (SLEEPS in found)
+    assert "secret" not in junit.read_text() + markdown.read_text() + printed.getvalue()
