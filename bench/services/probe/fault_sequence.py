@@ -1,6 +1,7 @@
 """Run the chosen faults one after the other, each on fresh replicas and backends.
 
-No fault inherits anything from another, so its outcome does not depend on which were chosen.
+A fault inherits only the TTL and the pace of the replicas, so its outcome does not depend on which
+others were chosen.
 """
 
 import signal

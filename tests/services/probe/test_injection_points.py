@@ -22,7 +22,7 @@ from bench.services.probe.at_requests.parallel_runner import OUT_OF_TIME, POINT_
 from bench.services.probe.at_requests.search import PRIORITY_ORDER, list_deep_points, list_points
 from bench.services.probe.at_requests.summary import format_coverage, format_longer_search, summarize_points
 from bench.services.probe.failover_measurements import Evidence, SkippedFault
-from bench.services.probe.fault_names import CLOCK_BACK, CLOCK_FORWARD, REQUEST_FAULTS
+from bench.services.probe.fault_names import CLOCK_BACK, CLOCK_FORWARD, FAULTS, REQUEST_FAULTS
 from bench.services.probe.injection_points import (
     OLD_TEMPLATES,
     TEMPLATES,
@@ -243,6 +243,7 @@ def test_a_result_in_python_says_everything() -> None:
 )
 def test_an_injection_that_did_not_land_is_not_a_pass(points: list, skipped: list, code: int) -> None:
     trial = ProbeSettings(Program(command=["worker"]), 3, {"REDIS_URL": "redis"}, LIMITS, end=0, named=[CLOCK_FORWARD])
+    trial = msgspec.structs.replace(trial, faults=[*FAULTS])
     evidence = Evidence(connections={}, stopped=True, skipped=skipped)
     assert ProbeReport(trial, [(SOUND, Judgement())], points, evidence).exit_code == code
 
