@@ -187,11 +187,10 @@ class FaultRunner:
         """Yield the chosen faults, and before one that needs the TTL, those that measure it."""
         # A lock that lasts as long as its connection survives a pause, but not a partition
         silencing = [faults.PAUSE, faults.CUT] if self.trial.through else [faults.PAUSE]
+        added = (it for it in silencing if it not in self.trial.faults and not self.silent_failover)
         for fault in self.trial.faults:
             if fault in NEED_TTL and self.trial.at is None:
-                yield from (
-                    it for it in silencing if not self.silent_failover and it not in self.tried
-                )
+                yield from added
             yield fault
 
     def attempt(self, fault: str, lead_in: float) -> Finding:
@@ -280,8 +279,7 @@ def run_all_faults(runner: FaultRunner) -> Iterator[tuple[Finding, Judgement] | 
     reason: str | None = None  # for skipping the remaining faults
     for fault in runner.plan_faults():
         if reason:
-            if fault in runner.trial.faults:
-                yield SkippedFault(fault, reason)
+            yield SkippedFault(fault, reason)
         elif fault != faults.REQUEST_FAULTS:
             try:
                 finding, verdict = runner.run(fault)

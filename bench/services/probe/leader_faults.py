@@ -111,6 +111,8 @@ class ProbeControl(GroupControl):
         self.fault_active = False
         self.since = 0  # when another leader appeared during the fault; later, when the fault ended
         [self.injected] = mark_fault(faults.NO_FAULT, NO_NODE, 0)  # the fault itself, not its end
+        self.failover_ns = 0
+        self.watch_until = 0  # no leader counts as stable before this
         self.effects: EffectObserver | None = None
         self.missing: Effect | None = None  # what the fault has not caused
 
@@ -147,6 +149,9 @@ class ProbeControl(GroupControl):
         else:
             self.since = self.clock
             self.observe_effects()
+            if self.fault in SURVIVABLE_FAULTS and self.replicas.detector.operations:
+                # Nothing shows that the old leader knows its loss, so it is watched for a TTL
+                self.watch_until = self.clock + self.failover_ns
         timeout = self.timeout
         if first and self.is_shutdown:  # a graceful shutdown may be slow
             timeout += SHUTDOWN_GRACE
@@ -169,7 +174,7 @@ class ProbeControl(GroupControl):
             if len(self.leaders) > 1:
                 return self.is_window_over()
             # The next fault must hit a replica that holds the lock
-            if any(map(self.replicas.detector.is_resting, self.leaders)):
+            if now < self.watch_until or any(map(self.replicas.detector.is_resting, self.leaders)):
                 return False
             is_fresh_turn = self.takes_turns and now < since + FRESH_TURN_NS
             return super().is_settled(self.since if is_fresh_turn else since)
@@ -180,6 +185,7 @@ class ProbeControl(GroupControl):
         if not self.leaders - {self.victim}:
             return False
         self.since = self.since or now
+        self.failover_ns = self.since - self.injected.time
         if self.is_shutdown and self.victim in self.replicas.pids:  # it may be finishing its work
             return False
         is_stable = self.takes_turns or now > since + STABLE_LEADER_TIME * 1e9

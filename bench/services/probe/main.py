@@ -338,7 +338,7 @@ def run_probe(trial: ProbeSettings) -> ProbeReport:
             left = [fault for fault in trial.faults if fault not in runner.tried]
             if finding.fault not in (*trial.faults, NO_FAULT):
                 status.print("that fault was added, since its failover time stands in for the TTL")
-            if left and finding.failover and not any(it.failover for it, _ in judged):
+            if left and finding.failover and [*runner.failovers] == [finding.fault]:
                 status.print(f"still {format_estimate(trial, left, finding.failover)}")
             judged.append(found)
         require_evidence(judged, runner.evidence)

@@ -238,9 +238,11 @@ def run_script(replicas: Replicas, fault: str, timeout: float, ttl: float) -> Fi
     SCRIPTS[fault](script)
     missing = script.find_missing_effect()
     ended = time.monotonic_ns()
+    fired = mark_fault(fault, script.victim, script.began)
     # A crashed leader that returns could take up a lock that is stuck for all others
     if missing != Effect.SUCCESSOR or script.victim in replicas.pids:
         replicas.restore()
+        fired += mark_fault(fault, script.victim, ended)
     due = script.due or ended
     # A restarted replica needs this long before it can do harm
     warmup = min(script.expiry, (replicas.detector.intervals[0].begin - replicas.began) / 1e9)
@@ -250,7 +252,6 @@ def run_script(replicas: Replicas, fault: str, timeout: float, ttl: float) -> Fi
     await_leader(replicas, max(script.expiry, timeout - waited), SETTLE_TIME)
     over = time.monotonic_ns()
 
-    fired = mark_fault(fault, script.victim, script.began, ended)
     spans = count_leaders(replicas.detector.list_turns(), due, over)
     gap = max((right - left for left, right, leaders in spans if not leaders), default=0) / 1e9
     return replace(

@@ -17,7 +17,16 @@ from bench.services.probe import main
 from bench.services.probe.at_requests.parallel_runner import ProbeSettings
 from bench.services.probe.effects import REQUIRED_EFFECTS, Effect
 from bench.services.probe.failover_measurements import Finding
-from bench.services.probe.fault_names import BACKEND_OUTAGE, CRASH, CUT, FAULTS, LATE_CRASH, PAUSE, REQUEST_FAULTS
+from bench.services.probe.fault_names import (
+    BACKEND_OUTAGE,
+    CRASH,
+    CUT,
+    FAULTS,
+    LATE_CRASH,
+    NO_FAULT,
+    PAUSE,
+    REQUEST_FAULTS,
+)
 from bench.services.probe.fault_sequence import Attempt, FaultRunner, Progress, run_all_faults
 from bench.services.probe.main import NO_EVIDENCE
 from bench.services.probe.multi_step_faults import FaultNotInjectedError
@@ -75,6 +84,14 @@ def test_whatever_is_seen_while_the_ttl_is_measured_is_reported(pause: Finding, 
     runner, attempts = make_runner(pause, SOUND, faults=(BACKEND_OUTAGE,))
     assert (runner.ttl, attempts) == (3, [])
     assert [it[1].outcome if isinstance(it, tuple) else None for it in run_all_faults(runner)] == outcomes
+
+
+@pytest.mark.quick
+def test_faults_that_cannot_run_are_each_named_once() -> None:
+    runner, _ = make_runner(faults=(CRASH, PAUSE, BACKEND_OUTAGE, LATE_CRASH))
+    runner.run = lambda _: (replace(SOUND, fault=NO_FAULT), None)
+    _, *skipped = run_all_faults(runner)
+    assert tuple(it.fault for it in skipped) == runner.trial.faults
 
 
 @pytest.mark.quick

@@ -369,9 +369,10 @@ def settle(
         if current != leaders:
             leaders = current
             changed = now
-        # A leader that has stopped renewing its lock gets a rival only when the lock expires
+        # A leader that has stopped renewing its lock gets a rival only when the lock expires. One
+        # that was deposed may perform another operation for as long
         settle_time = SETTLE_TIME_AFTER_FAULT
-        if not has_successor_since(replicas, victim, injected_ns):
+        if replicas.detector.operations or not has_successor_since(replicas, victim, injected_ns):
             settle_time += 1.2 * max_failover
         if len(leaders) == 1 and now > changed + settle_time:
             return
