@@ -29,6 +29,12 @@ class SkippedFault(msgspec.Struct, frozen=True):
     reason: str
 
 
+class Progress(msgspec.Struct, frozen=True):
+    """What a worker does now; it is printed if that takes long."""
+
+    text: str
+
+
 class Evidence(msgspec.Struct, frozen=True, kw_only=True):
     """Whether the replicas exercised the endpoints and patterns that they were given."""
 

@@ -22,6 +22,7 @@ from bench.services.probe.effects import Effect
 from bench.services.probe.failover_measurements import (
     Evidence,
     Finding,
+    Progress,
     SkippedFault,
     collect_evidence,
 )
@@ -67,12 +68,6 @@ class Attempt(msgspec.Struct, frozen=True):
     ttl: float  # the failover time after a silent leader
     has_ever_led: bool  # whether a replica of an earlier attempt did
     pace: Pace  # as an earlier attempt measured it, if one did
-
-
-class Progress(msgspec.Struct, frozen=True):
-    """What a worker does now; it is printed if that takes long."""
-
-    text: str
 
 
 def probe(trial: ProbeSettings, attempt: Attempt, pipe: Connection, folder: Path) -> None:

@@ -43,17 +43,12 @@ from bench.services.probe.at_requests.summary import (
 from bench.services.probe.failover_measurements import (
     Evidence,
     Finding,
+    Progress,
     SkippedFault,
     missing_evidence,
 )
 from bench.services.probe.fault_names import CLOCK_FAULTS, NO_FAULT, REQUEST_FAULTS, name_fault
-from bench.services.probe.fault_sequence import (
-    ASSUMED_FAILOVER,
-    FaultRunner,
-    Progress,
-    Work,
-    run_all_faults,
-)
+from bench.services.probe.fault_sequence import ASSUMED_FAILOVER, FaultRunner, Work, run_all_faults
 from bench.services.probe.judge_findings import (
     Judged,
     Judgement,

@@ -16,7 +16,7 @@ from msgspec.structs import replace
 from bench.services.probe import main
 from bench.services.probe.at_requests.parallel_runner import ProbeSettings
 from bench.services.probe.effects import REQUIRED_EFFECTS, Effect
-from bench.services.probe.failover_measurements import Finding
+from bench.services.probe.failover_measurements import Finding, Progress
 from bench.services.probe.fault_names import (
     BACKEND_OUTAGE,
     CRASH,
@@ -27,7 +27,7 @@ from bench.services.probe.fault_names import (
     PAUSE,
     REQUEST_FAULTS,
 )
-from bench.services.probe.fault_sequence import Attempt, FaultRunner, Progress, run_all_faults
+from bench.services.probe.fault_sequence import Attempt, FaultRunner, run_all_faults
 from bench.services.probe.main import NO_EVIDENCE
 from bench.services.probe.multi_step_faults import FaultNotInjectedError
 from bench.services.workload.leader_observer import Pace

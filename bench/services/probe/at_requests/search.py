@@ -32,9 +32,8 @@ from bench.services.probe.at_requests.parallel_runner import (
     find_suspects,
     severity,
 )
-from bench.services.probe.failover_measurements import SkippedFault
+from bench.services.probe.failover_measurements import Progress, SkippedFault
 from bench.services.probe.fault_names import REQUEST_FAULTS
-from bench.services.probe.fault_sequence import Progress
 from bench.services.probe.injection_points import InjectionPoint, RequestFault, Role
 
 # Roles and faults, starting with those at which careless programs fail most often
