@@ -12,6 +12,7 @@ from contextlib import suppress
 from typing import Any
 
 from bench._support.host.children import reset_sigchld
+from bench._support.host.platforms import IS_LINUX, IS_WINDOWS
 from bench.engines.processes.control.prestart_launcher import (
     add_working_directory,
     launch,
@@ -35,6 +36,7 @@ ASCII_FALLBACKS = {
     "≤": "<=",
     "≥": ">=",
     "µ": "u",
+    "δ": "delta",
     "…": "...",
 }
 # Errors of a disk that is full, read-only or failing
@@ -75,9 +77,11 @@ def open_standard_streams() -> None:
             mode = "r" if name == "stdin" else "w"
             setattr(sys, name, open(descriptor, mode))  # noqa: SIM115
     codecs.register_error("spell-out", encode_as_ascii)
+    # In a pipe or a file, Windows would use a legacy code page
+    encoding = "utf-8" if IS_WINDOWS and "PYTHONIOENCODING" not in os.environ else None
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
-            stream.reconfigure(errors="spell-out")
+            stream.reconfigure(encoding=encoding, errors="spell-out")
 
 
 def restart_with_fixed_hash_seed() -> None:
@@ -88,9 +92,17 @@ def restart_with_fixed_hash_seed() -> None:
     """
     if os.environ.get("PYTHONHASHSEED") == "0" or sys.argv[1:2] in (["run"], ["try"]):
         return
-    if any(":" in word or ".py" in word for word in sys.argv[1:]):
-        command = [sys.executable, *sys.orig_argv[1:]]
-        os.execve(sys.executable, command, os.environ | {"PYTHONHASHSEED": "0"})
+    if not any(":" in word or ".py" in word for word in sys.argv[1:]):
+        return
+    command = [sys.executable, *sys.orig_argv[1:]]
+    environment = os.environ | {"PYTHONHASHSEED": "0"}
+    if not IS_WINDOWS:
+        os.execve(sys.executable, command, environment)
+    import subprocess
+
+    # There `execve` would exit at once, with code 0. The child handles Ctrl-C
+    signal.signal(signal.SIGINT, lambda *_: None)
+    sys.exit(subprocess.call(command, env=environment))
 
 
 default_format_warning = warnings.formatwarning
@@ -121,7 +133,7 @@ def main() -> None:
             # `nohup` asks to ignore some
             if signal.getsignal(one) is not signal.SIG_IGN:
                 signal.signal(one, interrupt)
-        if hasattr(os, "sched_setscheduler") and needs_nodes(sys.argv[1:]):
+        if IS_LINUX and needs_nodes(sys.argv[1:]):
             # A profile may still choose another engine. Then the launcher exits with this process
             prestarted.append(launch())
         sys.exit(run_cli())
@@ -149,6 +161,7 @@ def run_cli() -> int:
             prog_name=format_invocation(),
             complete_var="_ELECTION_BENCH_COMPLETE",
             standalone_mode=False,
+            windows_expand_args=False,  # --conformance expands its own pattern
         )
         return code or 0
     except click.Abort as abort:

@@ -16,9 +16,9 @@ from typing import Any
 from bench._compat.old_members import restore_members
 from bench._compat.renames_lookup import has_submodules, lookup
 
-ROOT, _, _ = __file__.rpartition("/bench/")
+ROOT = os.path.abspath(os.path.join(__file__, os.pardir, os.pardir, os.pardir))
 # A checkout keeps `election_bench` in `bench/package`; an installation has it beside `bench`
-HOMES = {"election_bench": f"{ROOT}/bench/package", "algorithms": ROOT}
+HOMES = {"election_bench": os.path.join(ROOT, "bench", "package"), "algorithms": ROOT}
 our_algorithms: dict[str, ModuleType] = {}  # by name, if the user has a package of that name, too
 
 
@@ -53,10 +53,11 @@ def find_ours(name: str) -> ModuleSpec | None:
     spec = PathFinder.find_spec(name, [HOMES[name]])
     if name != "algorithms":
         return spec
-    with suppress(OSError), open(f"{ROOT}/algorithms/__init__.py", "rb") as catalogue:
+    folder = os.path.join(ROOT, "algorithms")
+    with suppress(OSError), open(os.path.join(folder, "__init__.py"), "rb") as catalogue:
         if b"ALGORITHMS" in catalogue.read():
             return spec
-    overwritten = f"another distribution has overwritten {ROOT}/algorithms"
+    overwritten = f"another distribution has overwritten {folder}"
     raise ImportError(f"{overwritten}; install election-bench in an environment of its own")
 
 
@@ -68,7 +69,7 @@ def using_our_algorithms() -> Iterator[None]:
     """
     imported = sys.modules.get("algorithms")
     theirs = imported.__spec__ if imported else PathFinder.find_spec("algorithms")
-    ours = f"{ROOT}/algorithms/__init__.py"
+    ours = os.path.join(ROOT, "algorithms", "__init__.py")
     # A directory without `__init__.py` counts only if it has been imported
     origin = getattr(theirs, "origin", None) or ("" if imported else ours)
     if theirs is None or os.path.realpath(origin) == os.path.realpath(ours):

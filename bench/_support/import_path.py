@@ -11,7 +11,7 @@ from importlib.machinery import ModuleSpec, PathFinder
 from types import ModuleType
 
 # The directory that contains `bench`
-SUITE_ROOT = os.path.abspath(__file__).rpartition("/bench/")[0]
+SUITE_ROOT = os.path.abspath(os.path.join(__file__, os.pardir, os.pardir, os.pardir))
 folders = set[str]()  # users' directories on `sys.path`
 # These try optional imports such as `pyarrow`, and never mean a user's file
 USED_LIBRARIES = frozenset(

@@ -1,6 +1,7 @@
 """Format commands that users can paste, matching how this program was started."""
 
 import os
+import re
 import shlex
 import sys
 from functools import cache
@@ -8,17 +9,21 @@ from importlib.util import find_spec
 from pathlib import Path
 from shutil import which
 
+from bench._support.host.platforms import IS_WINDOWS
+
 NAME = "election-bench"
+PROGRAM_FILE = f"{NAME}.exe" if IS_WINDOWS else NAME
 
 
 def format_program(path: str) -> str:
     """Return how to type a program: its name if it is on PATH, otherwise its path."""
-    name = os.path.basename(path)
-    found = which(name)
-    if found is not None and os.path.abspath(found) == os.path.abspath(path):
-        return name
-    near = os.path.relpath(path)
-    return shlex.quote(path if near.startswith("..") else near)
+    program = Path(os.path.abspath(path))
+    found = which(program.name)
+    if found is not None and Path(os.path.abspath(found)) == program:
+        return program.name
+    if program.is_relative_to(Path.cwd()):
+        return format_argument(program.relative_to(Path.cwd()))
+    return format_argument(path)
 
 
 def read_uvx() -> list[str]:
@@ -48,11 +53,12 @@ def format_invocation() -> str:
         return f"{format_program(sys.executable)} -m {package}"
     uvx = read_uvx()
     if uvx:
-        return shlex.join(uvx)
-    program = sys.argv[0]
+        return format_arguments(*uvx)
+    started = sys.argv[0]
     # For a script or a notebook
-    if os.path.basename(program) != NAME:
-        program = os.path.join(os.path.dirname(sys.executable), NAME)
+    if os.path.basename(started) not in (NAME, PROGRAM_FILE):
+        started = sys.executable
+    program = os.path.join(os.path.dirname(started), PROGRAM_FILE)
     if os.path.exists(program):
         return format_program(program)
     return f"{format_program(sys.executable)} -m bench"
@@ -62,7 +68,21 @@ def format_argument(word: object) -> str:
     """Quote one word for the shell. A `Path` never looks like an option."""
     if isinstance(word, Path) and str(word).startswith("-"):
         word = f"./{word}"
-    return shlex.quote(str(word))
+    return quote_for_windows(str(word)) if IS_WINDOWS else shlex.quote(str(word))
+
+
+def quote_for_windows(word: str) -> str:
+    """Quote one word for cmd, which knows only double quotes; PowerShell accepts them, too."""
+    if re.fullmatch(r"[\w+=:./\\-]+", word):
+        return word
+    # The program itself splits its command line, and takes a backslash before a quote for an escape
+    escaped = re.sub(r'(\\+)(?="|$)', r"\1\1", word).replace('"', '""')
+    return f'"{escaped}"'
+
+
+def format_arguments(*words: object) -> str:
+    """Quote words for the shell, and join them."""
+    return " ".join(map(format_argument, words))
 
 
 def format_command(*words: object) -> str:
@@ -70,16 +90,16 @@ def format_command(*words: object) -> str:
 
     In a clone it may be `.venv/bin/election-bench trace 'my run' 0`.
     """
-    return f"{format_invocation()} {' '.join(map(format_argument, words))}"
+    return f"{format_invocation()} {format_arguments(*words)}"
 
 
 def typed_command() -> str:
     """Return the command line as typed, for the manifest of a run."""
-    return f"{NAME} {shlex.join(sys.argv[1:])}"
+    return f"{NAME} {format_arguments(*sys.argv[1:])}"
 
 
 def format_install_command(*packages: str) -> str:
     """Return the command that installs packages into this program's environment."""
     python = format_program(sys.executable)
     start = f"{python} -m pip install" if find_spec("pip") else f"uv pip install --python {python}"
-    return f"{start} {shlex.join(packages)}"
+    return f"{start} {format_arguments(*packages)}"

@@ -1,8 +1,9 @@
-"""Stand in for the engines with real processes on Windows and macOS, and suggest alternatives."""
+"""Stand in for the engines with real processes where they cannot run, and suggest alternatives."""
 
 from collections.abc import Iterable, Sequence
 from typing import NoReturn
 
+from bench._support.host.platforms import NEEDS_FORK
 from bench.engines.algorithm_engine import AlgorithmEngine
 from bench.engines.base.interface import Settings
 from bench.engines.base.parse_run_options import Options
@@ -17,14 +18,14 @@ class UnsupportedProcessesEngine(AlgorithmEngine):
     """The `processes` engine on a platform that cannot run it."""
 
     name = "processes"
-    about = "one real process for each node; only on Linux"
-    instead = (
-        "add -e simulate to run in virtual time, or use Linux in a virtual machine, such as WSL on "
-        "Windows"
-    )
+    about = "one real process for each node; only on Linux, macOS and WSL"
+    reason = f"{NEEDS_FORK}; run and trace can use -e simulate"
 
     def refuse(self) -> NoReturn:
-        raise BadInputError(f"--engine: real {self.name} need Linux; {self.instead}")
+        raise BadInputError(self.reason)
+
+    def check_sizes(self, sizes: Sequence[int]) -> None:
+        self.refuse()
 
     def make_grids(self, options: Options, plans: Sequence[Faults], profile: str) -> list[Settings]:
         self.refuse()
@@ -38,5 +39,5 @@ class UnsupportedHostsEngine(UnsupportedProcessesEngine):
 
     name = "hosts"
     about = "one real process for each node, on several machines; only on Linux"
-    instead = "run the command on one of them"
+    reason = "--engine: real hosts need Linux; run the command on one of them"
     spans_hosts = True

@@ -10,6 +10,7 @@ from msgspec import to_builtins
 from msgspec.structs import replace
 
 from bench._support.host.adaptive_pool import run_concurrently
+from bench._support.host.platforms import IS_LINUX
 from bench.engines.algorithm_engine import AlgorithmEngine
 from bench.engines.base.interface import Finished, Job, Planned
 from bench.engines.processes.interactive import read_observation
@@ -94,7 +95,8 @@ class ProcessesSession:
         """Return δ for each size, the typical hop time, and the nodes' scheduling policy."""
         if not self.sizes:
             return {}
-        return {**measure_speed(self.pool, self.sizes), "policy": "SCHED_BATCH"}
+        policy = "SCHED_BATCH" if IS_LINUX else ""
+        return {**measure_speed(self.pool, self.sizes), "policy": policy}
 
     def run(self, job: Job, planned: Sequence[Planned]) -> Iterator[Finished]:
         """Run trials; concurrent trials finish out of order."""

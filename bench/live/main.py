@@ -12,6 +12,7 @@ from typing import Any
 import click
 import msgspec
 
+from bench._support.host.platforms import IS_MACOS, IS_WINDOWS
 from bench._support.shell_commands import format_command
 from bench.errors import BadInputError
 from bench.live.private_http_server import PageResponse, PageServer, RequestRefusedError
@@ -103,7 +104,8 @@ def open_browser(address: str, folder: Path) -> None:
     Other users can read the browser's command line, and the address contains the secret. So the
     browser gets a redirecting file in a private `folder`.
     """
-    if not {"DISPLAY", "WAYLAND_DISPLAY"} & os.environ.keys():
+    has_desktop = IS_MACOS or IS_WINDOWS or {"DISPLAY", "WAYLAND_DISPLAY"} & os.environ.keys()
+    if not has_desktop:
         return
     redirect = folder / "live.html"
     redirect.write_text(f'<!doctype html><meta http-equiv="refresh" content="0; url={address}">')

@@ -9,13 +9,15 @@ import secrets
 from collections.abc import Callable, Iterator
 from hmac import compare_digest
 from http import HTTPStatus
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
+from socketserver import ThreadingTCPServer
 from threading import Thread
 from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
 from msgspec import MsgspecError
 
+from bench._support.host.platforms import IS_WINDOWS
 from bench.errors import ElectionBenchError
 
 # On any port, since requests may come through a tunnel
@@ -57,18 +59,25 @@ class RequestRefusedError(ElectionBenchError):
 Respond = Callable[[str, bytes | None], PageResponse]
 
 
-class PageServer(ThreadingHTTPServer):
+class PageServer(ThreadingTCPServer):
     """An HTTP server on a daemon thread.
+
+    Unlike `http.server.HTTPServer` it does not look up its own name, which can take long on macOS.
 
     Parameters:
         respond: handles requests; an error that it raises becomes a 403 response.
         port: the port to listen on; 0 for any free one.
     """
 
+    daemon_threads = True
+    # On Windows, this would let two servers share a port
+    allow_reuse_address = not IS_WINDOWS
+
     def __init__(self, respond: Respond, port: int = 0) -> None:
         super().__init__(("127.0.0.1", port), Handler)
         self.respond = respond
         self.secret = secrets.token_urlsafe(24)
+        self.server_port = self.server_address[1]
         self.address = f"http://127.0.0.1:{self.server_port}/{self.secret}/"
         Thread(target=self.serve_forever, daemon=True).start()
 

@@ -52,6 +52,7 @@ class LiveSession:
         keep: Callable[[Settings, Finished], None] | None = None,
     ) -> None:
         self.keep = keep
+        options = {"engine": "processes", **options}  # also where the default is the simulator
         first = single_trial_settings(options)
         self.engine = get_engine(first.engine)
         (self.algorithm,) = first.algorithms

@@ -189,7 +189,9 @@ def show_game(options: VerifyOptions | None, out: str | None, port: int, browse:
             folder = end.enter_context(TemporaryDirectory(prefix="election-bench-"))
             open_browser(address, Path(folder))
         with suppress(KeyboardInterrupt):
-            Event().wait()
+            # On Windows, Ctrl-C interrupts a sleep, but no wait for a lock
+            while True:
+                time.sleep(3600)
 
 
 def write_files(site: GameSite, out: Path) -> None:

@@ -2,9 +2,9 @@
 
 from msgspec.structs import replace
 
+from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
 from bench.engines.base.interface import Job, Settings
 from bench.engines.fit_cpu_costs import FittedCosts, fit_costs
-from bench.engines.non_linux import UnsupportedProcessesEngine
 from bench.errors import BadInputError
 from bench.runs.engine_registry import get_engine
 from bench.runs.plan.trial_numbering import Schedule
@@ -69,9 +69,9 @@ def read_measured(source: str) -> list[Row]:
 
 def calibrate(grids: list[Settings]) -> list[Row]:
     """Run a few fault-free elections of the grids' algorithms on real processes."""
+    if not HAS_FORK:
+        raise BadInputError(f"--cores: {NEEDS_FORK}; add --costs RUN with a stored run")
     engine = get_engine("processes")
-    if isinstance(engine, UnsupportedProcessesEngine):
-        raise BadInputError("--cores: calibration needs Linux; add --costs RUN with a stored run")
     reference = calibration_grid(Settings(algorithms=REFERENCE_ALGORITHMS, nodes=REFERENCE_SIZES))
     settings = replace(reference, also=tuple(map(calibration_grid, grids)))
     with engine.open(settings.grids, {}) as session:

@@ -3,13 +3,13 @@
 To add an engine, name its class in `ENGINES`. It is imported on first use.
 """
 
-import os
 from collections.abc import Iterable
 from functools import cache
 from itertools import chain
 
 import bench.services as services
 from algorithms.model import Node
+from bench._support.host.platforms import HAS_FORK, IS_LINUX
 from bench.engines.base.interface import Engine, Settings
 from bench.errors import BadInputError
 from bench.trial.loader.resolve import is_users_code
@@ -21,8 +21,10 @@ ENGINES = {
     "hosts": "bench.engines.hosts_engine:HostsEngine",
     "systems": services.ENGINE,
 }
-if not hasattr(os, "sched_setscheduler"):  # only Linux has what real processes need
+DEFAULT_ENGINE = "processes" if HAS_FORK else "simulate"
+if not HAS_FORK:
     ENGINES["processes"] = "bench.engines.non_linux:UnsupportedProcessesEngine"
+if not IS_LINUX:
     ENGINES["hosts"] = "bench.engines.non_linux:UnsupportedHostsEngine"
     ENGINES["systems"] = services.UNSUPPORTED_ENGINE
 

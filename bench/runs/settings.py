@@ -1,6 +1,7 @@
 """Build validated settings from options and a profile, before anything is written."""
 
-import shlex
+import os
+import sys
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from difflib import get_close_matches
@@ -11,7 +12,8 @@ import msgspec
 
 import bench.services as services
 from algorithms import ALGORITHMS
-from bench._support.shell_commands import format_command
+from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
+from bench._support.shell_commands import format_arguments, format_command
 from bench._support.text_files import expand_home, read_toml
 from bench.engines.base.interface import Engine, Settings
 from bench.engines.base.parse_run_options import (
@@ -28,6 +30,7 @@ from bench.engines.base.parse_run_options import (
 from bench.engines.base.validate_grid import check_start
 from bench.errors import BadInputError, LoadError, reading
 from bench.runs.engine_registry import (
+    DEFAULT_ENGINE,
     ENGINES,
     check_distributable,
     check_local,
@@ -94,7 +97,7 @@ def read_profile(name: str) -> dict[str, Any]:
 
     `name` is a built-in profile or a path.
     """
-    is_path = "/" in name or name.endswith(".toml")
+    is_path = os.path.dirname(name) or name.endswith(".toml")
     path = Path(name) if is_path else PROFILES / f"{name}.toml"
     try:
         options = read_toml(path)
@@ -239,6 +242,8 @@ def choose_settings(options: dict[str, Any], profile: str, spread: bool = False)
     if settings.project and "project" in options:
         check_projectable(settings)
     Schedule(settings, {}).check_possible()
+    if not HAS_FORK and "engine" not in options:
+        print(f"election-bench: using the simulator, because {NEEDS_FORK}", file=sys.stderr)
     return settings
 
 
@@ -298,7 +303,7 @@ def make_grids(options: Options, profile: str, chosen: bool) -> list[Settings]:
             raise BadInputError(f"--{option}: nothing is given; write for example {example}")
     known = known_names(options["algorithms"])
     names = read_algorithms(options["algorithms"], known)
-    preferred = get_engine(canonical_spelling(options.get("engine", "processes"), ENGINES))
+    preferred = get_engine(canonical_spelling(options.get("engine", DEFAULT_ENGINE), ENGINES))
     groups = group_names(names, known, preferred)
     check_supported(options, names[0], [engine for engine, _ in groups])
     plans = read_faults(options, preferred.takes_latency, chosen)
@@ -442,7 +447,7 @@ def settings_of(manifest: Manifest, named: str) -> Settings:
         if is_users_code(name) and canonical_name(name) not in trusted
     ]
     if foreign:
-        add = shlex.join(settings.algorithm_arguments)
+        add = format_arguments(*settings.algorithm_arguments)
         raise BadInputError(
             f"the run uses {foreign[0]!r}, which is not part of the suite; "
             f"if you trust it, add {add}"

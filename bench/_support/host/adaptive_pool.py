@@ -46,7 +46,8 @@ def has_spare_capacity(idle: float = MIN_IDLE_PERCENT) -> bool:
 
     processors = psutil.cpu_times_percent()
     memory, available = read_memory()
-    busy = 100 - processors.idle - processors.iowait - processors.nice
+    waiting = getattr(processors, "iowait", 0)  # only Linux tells it from idle time
+    busy = 100 - processors.idle - waiting - processors.nice
     share = (psutil.cpu_count() or 1) / count_cores()
     return busy * share < 100 - idle and available > memory / 4
 

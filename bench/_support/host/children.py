@@ -19,13 +19,10 @@ def start_child(command: list[str], environment: Mapping[str, str], **more: Any)
     return os.posix_spawn(command[0], command, environment, setsigdef=SIGNALS_TO_RESET, **more)
 
 
-def await_child(pid: int, options: int = 0) -> bool:
-    """Call `waitpid` with `options`, and return whether the child has exited."""
-    try:
-        ended, _ = os.waitpid(pid, options)
-    except ChildProcessError:
-        return True
-    return ended == pid
+def await_child(pid: int) -> None:
+    """Wait until a child has exited."""
+    with suppress(ChildProcessError):
+        os.waitpid(pid, 0)
 
 
 def kill_child(pid: int) -> None:
@@ -33,6 +30,36 @@ def kill_child(pid: int) -> None:
     with suppress(ProcessLookupError):
         os.kill(pid, signal.SIGKILL)
     await_child(pid)
+
+
+def kill_group(group: int) -> None:
+    """Kill what is left of a process group."""
+    # macOS refuses to signal a group of zombies
+    with suppress(ProcessLookupError, PermissionError):
+        os.killpg(group, signal.SIGKILL)
+
+
+class GuardedGroup:
+    """A new process group that is killed when this process exits, even by SIGKILL.
+
+    Its leader is a shell that waits for the end of a pipe, the lifeline. The members need not
+    cooperate, so they may be paused or busy.
+    """
+
+    # The kernel sends SIGHUP to an orphaned group that has a paused member
+    GUARD = "trap '' HUP; read line; kill -s KILL 0"
+
+    def __init__(self) -> None:
+        reader, self.lifeline = os.pipe()
+        streams = [(os.POSIX_SPAWN_DUP2, reader, 0)]
+        self.id = start_child(["/bin/sh", "-c", self.GUARD], {}, file_actions=streams, setpgroup=0)
+        os.close(reader)
+
+    def close(self) -> None:
+        """Kill all members now."""
+        kill_group(self.id)
+        await_child(self.id)
+        os.close(self.lifeline)
 
 
 def reset_sigchld() -> None:

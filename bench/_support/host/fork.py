@@ -6,22 +6,24 @@ import signal
 import sys
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Any
+
+from bench._support.host.platforms import HAS_FORK, IS_LINUX, IS_MACOS
 
 KILL = 9  # SIGKILL, which Windows does not name
 PR_SET_PDEATHSIG = 1
-_prctl: Any = None  # loaded once before forking, which saves a seventh of the start-up time
-with suppress(AttributeError, TypeError):  # only Linux has it
-    _prctl = ctypes.CDLL(None).prctl
+# Loaded once before forking, which saves a seventh of the start-up time
+prctl = ctypes.CDLL(None).prctl if IS_LINUX else None
 
 
 def die_with_parent(parent: int, how: int = KILL) -> None:
-    """Have the kernel signal this process when `parent` exits (PR_SET_PDEATHSIG).
+    """Have Linux signal this process when `parent` exits (PR_SET_PDEATHSIG).
 
-    If the parent has already exited, the signal is sent now.
+    If the parent has already exited, the signal is sent now. Other systems have no such call, and
+    rely on a lifeline: see `GuardedGroup` and `SpawnedProcess`.
     """
-    if _prctl is not None:
-        _prctl(PR_SET_PDEATHSIG, how)
+    if prctl is None:
+        return
+    prctl(PR_SET_PDEATHSIG, how)
     if os.getppid() != parent:
         os.kill(os.getpid(), how)
 
@@ -53,5 +55,8 @@ def fork(work: Callable[[], None], log: "os.PathLike[str]") -> int:
 
 
 def is_fork_safe() -> bool:
-    """Return whether `fork` exists and this is the only Python thread."""
-    return hasattr(os, "fork") and len(sys._current_frames()) == 1
+    """Return whether `fork` exists and this is the only Python thread.
+
+    On macOS, system libraries start threads that Python does not see.
+    """
+    return HAS_FORK and not IS_MACOS and len(sys._current_frames()) == 1

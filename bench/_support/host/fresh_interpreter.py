@@ -7,16 +7,18 @@ prints a traceback.
 
 import os
 import signal
+import subprocess
 import sys
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from multiprocessing import Pipe
 from multiprocessing.connection import Connection
+from threading import Thread
 from typing import Any
 
 import bench._support.import_path as standard
-from bench._support.host.children import await_child, start_child
-from bench._support.host.fork import KILL
+from bench._support.host.children import reset_sigchld
+from bench._support.host.platforms import IS_LINUX
 from bench.errors import REPEATABLE
 
 # A terminal sends these to the whole process group, but only the parent should react. Windows lacks
@@ -29,8 +31,31 @@ BOOTSTRAP_CODE = f"""
 import sys
 sys.path.insert(0, {standard.SUITE_ROOT!r})
 from bench._support.host.fresh_interpreter import begin
-begin()
+begin(int(sys.argv[1]))
 """
+
+if sys.platform == "win32":
+    from multiprocessing.connection import PipeConnection as Connection
+
+    @contextmanager
+    def passing(handle: int) -> Iterator[dict[str, Any]]:
+        """Yield the options of `Popen` for a child that inherits `handle` and ignores Ctrl-C."""
+        os.set_handle_inheritable(handle, True)
+        yield {
+            "startupinfo": subprocess.STARTUPINFO(lpAttributeList={"handle_list": [handle]}),
+            "creationflags": subprocess.CREATE_NEW_PROCESS_GROUP,
+        }
+
+else:
+
+    @contextmanager
+    def passing(handle: int) -> Iterator[dict[str, Any]]:
+        """Yield the options of `Popen` for a child that inherits `handle` and ignores Ctrl-C."""
+        before = signal.pthread_sigmask(signal.SIG_BLOCK, TERMINAL_SIGNALS)
+        try:
+            yield {"pass_fds": [handle]}
+        finally:
+            signal.pthread_sigmask(signal.SIG_SETMASK, before)
 
 
 class SpawnedProcess:
@@ -38,16 +63,12 @@ class SpawnedProcess:
 
     def __init__(self, work: Callable[..., None], *given: Any) -> None:
         self.pipe, there = Pipe()
-        with there:  # it becomes the standard input, so no other process inherits it
-            streams = [(os.POSIX_SPAWN_DUP2, there.fileno(), 0)]
-            command = [sys.executable, "-P", "-c", BOOTSTRAP_CODE]
-            self.pid = start_child(
-                command,
-                os.environ | REPEATABLE,
-                file_actions=streams,
-                setsigmask=TERMINAL_SIGNALS,
+        command = [sys.executable, "-P", "-c", BOOTSTRAP_CODE, str(there.fileno())]
+        with there, passing(there.fileno()) as options:
+            self.process = subprocess.Popen(
+                command, stdin=subprocess.PIPE, env=os.environ | REPEATABLE, **options
             )
-        self.ended = False
+        self.pid = self.process.pid
         try:
             self.pipe.send((sys.path, standard.folders))
             self.pipe.send((work, given))
@@ -58,34 +79,42 @@ class SpawnedProcess:
             raise
 
     def is_alive(self) -> bool:
-        return not self.wait(os.WNOHANG)
+        return self.process.poll() is None
 
-    def wait(self, options: int = 0) -> bool:
-        """Call `waitpid` with `options`, and return whether the process has exited."""
-        if not self.ended:
-            self.ended = await_child(self.pid, options)
-        return self.ended
+    def wait(self) -> None:
+        self.process.wait()
 
-    def end(self, how: int = KILL) -> None:
-        """Signal the process, reap it and close the pipe."""
-        if self.is_alive():
-            os.kill(self.pid, how)
-            self.wait()
-        self.pipe.close()
+    def end(self, how: int | None = None) -> None:
+        """Kill the process, or send it the signal `how`; then reap it and close the pipes."""
+        with self.pipe, self.process:
+            if how is None:
+                self.process.kill()
+            else:
+                self.process.send_signal(how)
 
 
-def begin() -> None:
+def begin(handle: int) -> None:
     """Receive a function from the parent and call it: the entry point of the child."""
-    # The pipe arrives as standard input, which is then replaced by /dev/null
-    pipe = Connection(os.dup(0))
-    nothing = os.open(os.devnull, os.O_RDONLY)
-    os.dup2(nothing, 0)
-    os.close(nothing)
+    pipe = Connection(handle)
+    # Linux has `die_with_parent`, which needs no thread
+    if not IS_LINUX:
+        Thread(target=exit_at_end_of, args=[os.dup(0)], daemon=True).start()
+    with open(os.devnull) as nothing:
+        os.dup2(nothing.fileno(), 0)
+    reset_sigchld()
     for name in TERMINAL_SIGNALS:
         signal.signal(name, signal.SIG_IGN)
-    # Otherwise its own children would inherit the blocked signals
-    signal.pthread_sigmask(signal.SIG_UNBLOCK, TERMINAL_SIGNALS)
+    if sys.platform != "win32":
+        # Otherwise its own children would inherit the pipe and the blocked signals
+        os.set_inheritable(handle, False)
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, TERMINAL_SIGNALS)
     with suppress(EOFError, ConnectionError):  # the parent has already exited
         standard.set_path(*pipe.recv())
         work, given = pipe.recv()
         work(pipe, *given)
+
+
+def exit_at_end_of(lifeline: int) -> None:
+    """Exit when the parent does, and so closes its end of a pipe to which it never writes."""
+    os.read(lifeline, 1)
+    os._exit(1)

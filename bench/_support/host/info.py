@@ -2,6 +2,8 @@
 
 import os
 import platform
+from collections.abc import Callable
+from contextlib import suppress
 from math import ceil
 from pathlib import Path
 
@@ -9,20 +11,25 @@ CONTROL_GROUPS = Path("/sys/fs/cgroup")  # where Linux shows control groups
 
 
 def machine() -> dict[str, object]:
-    """Describe this machine for the manifest of a run, in plain types."""
-    import psutil
-
-    return {
-        "system": platform.system(),
-        "release": platform.release(),
-        "python": platform.python_version(),
-        "cpu": cpu_name(),
-        "cores": count_cores(),
-        "memory_gb": round(read_memory()[0] / 1e9, 1),
-        "load": [round(load, 2) for load in psutil.getloadavg()],
-        "host": platform.node(),
-        "marks": machine_fingerprints(),
+    """Describe this machine for the manifest of a run, without the facts that it withholds."""
+    readers: dict[str, Callable[[], object]] = {
+        "system": platform.system,
+        "release": platform.release,
+        "python": platform.python_version,
+        "cpu": cpu_name,
+        "cores": count_cores,
+        "memory_gb": lambda: round(read_memory()[0] / 1e9, 1),
+        # Windows has none; psutil's imitation of it begins at 0
+        "load": lambda: [round(load, 2) for load in os.getloadavg()],
+        "host": platform.node,
+        "marks": machine_fingerprints,
     }
+    facts = {}
+    for name, read in readers.items():
+        # No fact is worth a run, and each system fails in its own way
+        with suppress(Exception):
+            facts[name] = read()
+    return facts
 
 
 def machine_fingerprints() -> list[str]:
@@ -43,7 +50,10 @@ def machine_fingerprints() -> list[str]:
 
 def host_and_load() -> dict[str, str | float]:
     """Return the `host` and `load` columns of a row."""
-    return {"host": platform.node(), "load": round(os.getloadavg()[0], 2)}
+    columns: dict[str, str | float] = {"host": platform.node()}
+    with suppress(OSError):
+        columns["load"] = round(os.getloadavg()[0], 2)
+    return columns
 
 
 def cpu_name() -> str:

@@ -8,10 +8,12 @@ from typing import NamedTuple
 import msgspec
 
 from bench._support.host.info import read_cgroup_limits, read_lines, read_memory
+from bench._support.host.platforms import IS_LINUX
 
 NODE_BYTES = 1_600_000  # memory of a node process after an election, including the kernel's part
 TABLE_BYTES = 14  # n² times in all: each node has a kernel table with the descriptors of all nodes
 SPARE_DESCRIPTORS = 64
+OPEN_MAX = 10_240  # macOS reports no hard limit on open files, but may refuse a higher soft one
 MAX_NODES = 65_535  # a frame has 16 bits for a position
 LOG_BYTES = 5 << 29  # of all event logs together; the system gives memory only to what is written
 RECORD_BYTES = 80  # of one event in a log
@@ -79,18 +81,23 @@ def check_limits(n: int, limits: SystemLimits | None = None) -> None:
 
 def read_limits() -> SystemLimits:
     """Return the current limits of this machine."""
-    import resource  # Windows has none
-
-    _, descriptors = resource.getrlimit(resource.RLIMIT_NOFILE)
     _, available = read_memory()
     groups = read_cgroup_limits("pids")
     return SystemLimits(
-        descriptors=inf if descriptors == resource.RLIM_INFINITY else descriptors,
+        descriptors=read_descriptor_limit(),
         user=read_user_limit(),
         kernel=read_kernel_limit(),
         group=min(groups, key=lambda group: group[0] - group[1], default=(inf, 0)),
         memory=available,
     )
+
+
+def read_descriptor_limit() -> int:
+    """Return the highest limit on open files that this process may give itself."""
+    import resource  # Windows has none
+
+    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    return max(soft, OPEN_MAX) if hard == resource.RLIM_INFINITY else hard
 
 
 def read_user_limit() -> tuple[float, int]:
@@ -114,7 +121,7 @@ def read_kernel_limit() -> tuple[float, int]:
 
 
 def count_threads(user: int) -> int:
-    """Count the threads of `user`, which is what RLIMIT_NPROC limits."""
+    """Count the threads of `user`, which RLIMIT_NPROC limits; outside Linux, the processes."""
     import psutil
 
     threads = 0
@@ -122,5 +129,5 @@ def count_threads(user: int) -> int:
         # Both are None for a process that we may not inspect
         uids = process.info["uids"]
         if uids and uids.real == user:
-            threads += process.info["num_threads"] or 0
+            threads += (process.info["num_threads"] or 0) if IS_LINUX else 1
     return threads

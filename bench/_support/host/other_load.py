@@ -5,16 +5,25 @@ The load average cannot tell: it includes the run's own processes.
 
 import os
 import time
+from math import isnan, nan
+
+from bench._support.host.platforms import IS_WINDOWS
 
 
 def read_foreign_cpu_seconds() -> float:
     """Return the CPU seconds of the whole machine, less those of this process and its children.
 
-    A child counts once it has been reaped. Time that a hypervisor stole counts as foreign.
+    A child counts once it has been reaped. Time that a hypervisor stole counts as foreign. The
+    result is NaN if the system does not tell.
     """
     import psutil
 
-    times = psutil.cpu_times()._asdict()
+    if IS_WINDOWS:  # it does not report the time of children
+        return nan
+    try:
+        times = psutil.cpu_times()._asdict()
+    except (OSError, psutil.Error):
+        return nan
     # Guest time is included in user time
     not_busy = ("idle", "iowait", "guest", "guest_nice")
     busy: float = sum(seconds for name, seconds in times.items() if name not in not_busy)
@@ -30,9 +39,12 @@ class OtherLoad:
         self.before = read_foreign_cpu_seconds()
 
     def read(self) -> float | None:
-        """Return that number, or None within a second: the kernel counts in ticks of 10 ms."""
+        """Return that number, or None if it is unknown.
+
+        So it is within a second, because the kernel counts in ticks of 10 ms.
+        """
         elapsed = time.monotonic() - self.began
         if elapsed < 1:
             return None
         used = read_foreign_cpu_seconds() - self.before
-        return round(max(0.0, used / elapsed), 2)
+        return None if isnan(used) else round(max(0.0, used / elapsed), 2)

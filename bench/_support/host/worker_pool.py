@@ -12,12 +12,14 @@ from typing import Generic, TypeVar, cast
 from bench._support.host.fork import die_with_parent
 from bench._support.host.fresh_interpreter import TERMINAL_SIGNALS, SpawnedProcess
 from bench._support.host.info import count_cores
+from bench._support.host.platforms import IS_WINDOWS
 from bench.errors import HarnessError
 
 Task = TypeVar("Task")
 TaskResult = TypeVar("TaskResult")
 MAX_BATCH_ATTEMPTS = 3  # then the run is aborted
 MAX_BATCH_SIZE = 32
+MAX_WINDOWS_WORKERS = 61  # as in `concurrent.futures`: one call can wait for no more pipes
 
 
 def worker_main(
@@ -56,10 +58,7 @@ def map_in_order(work: Callable[[Task], TaskResult], tasks: Sequence[Task]) -> I
     If a worker is killed, for example by the OOM killer, its batch is retried, for at most
     `MAX_BATCH_ATTEMPTS` attempts.
     """
-    if not hasattr(os, "posix_spawn"):  # Windows
-        yield from map(work, tasks)
-        return
-    cores = count_cores()
+    cores = min(count_cores(), MAX_WINDOWS_WORKERS) if IS_WINDOWS else count_cores()
     batches = make_batches(tasks, cores)
     pool = WorkerPool(work, batches)
     try:

@@ -8,7 +8,8 @@ from typing import Any, Self
 
 import msgspec
 
-from bench._support.host.children import await_child, kill_child
+from bench._support.host.children import GuardedGroup, await_child, kill_child
+from bench._support.host.platforms import IS_LINUX
 from bench.engines.processes.collect.build_execution import make_execution
 from bench.engines.processes.control.node_group import ACK_TIMEOUT
 from bench.engines.processes.control.prestart_launcher import launch, prestarted
@@ -85,7 +86,12 @@ class Processes(NodePool):
         self.ring = False
         self.opened: Opened | None = None
         self.prepared: Open | None = None
-        descriptor, self.launcher = prestarted.pop() if prestarted else launch()
+        # Only Linux can end the launcher and the nodes with their parents
+        self.group = None if IS_LINUX else GuardedGroup()
+        if self.group is not None:
+            descriptor, self.launcher = launch(setpgroup=self.group.id)
+        else:
+            descriptor, self.launcher = prestarted.pop() if prestarted else launch()
         self.pipe = Connection(descriptor)
         self.decode = msgspec.msgpack.Decoder(LauncherReply).decode
 
@@ -107,6 +113,9 @@ class Processes(NodePool):
             kill_child(self.launcher)
         else:
             await_child(self.launcher)
+        if self.group is not None:
+            self.group.close()
+            self.group = None
 
     # -- requests ----------------------------------------------------------------------------------
 

@@ -10,6 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from algorithms import ALGORITHMS
+from bench.trial.loader.infer_class_name import has_directory
 from bench.trial.loader.user_classes import split_name
 from bench.trial.loader.user_modules import OURS
 
@@ -51,7 +52,7 @@ def _find_file(algorithm: str) -> tuple[Path, Path, Path] | None:
     Return None if it has no file.
     """
     name, its_class = split_name(algorithm)
-    is_path = name.endswith((".py", ".toml")) or (not its_class and "/" in name)
+    is_path = name.endswith((".py", ".toml")) or (not its_class and has_directory(name))
     if is_path:
         file = Path(name).absolute()
         return file, file.parent, file.parent
@@ -92,7 +93,7 @@ def find_sources(algorithm: str) -> dict[str, Path]:
             with suppress(SyntaxError, ValueError):
                 waiting += _find_imported(one, home)
     ordered = [*found[:1], *sorted(found[1:])]
-    return {str(one.relative_to(inside)): one for one in ordered}
+    return {one.relative_to(inside).as_posix(): one for one in ordered}
 
 
 def hash_sources(algorithm: str) -> dict[str, str]:

@@ -4,10 +4,18 @@ import ast
 import os
 from pathlib import Path
 
+from bench._support.host.platforms import HAS_FORK
+
+
+def has_directory(name: str) -> bool:
+    """Return whether a name is a path with a directory, such as `./elect`."""
+    return bool(os.path.dirname(name))
+
 
 def add_class_name(name: str) -> str:
     """Return `file.py:Class` for a file with a single algorithm, or else `name` itself."""
-    is_program = "/" in name and os.access(name, os.X_OK)
+    # On Windows, every file counts as executable
+    is_program = HAS_FORK and has_directory(name) and os.access(name, os.X_OK)
     if is_program or not name.endswith(".py"):
         return name
     classes = list_algorithm_classes(name)

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 from contextlib import suppress
-from pathlib import PurePosixPath
+from pathlib import PurePath, PurePosixPath
 
 from algorithms import ALGORITHMS
 from algorithms.model import Model
@@ -15,7 +15,7 @@ MAJORITY = "a majority"  # what an algorithm with a quorum needs
 
 def _path_of(name: str) -> Parts:
     """Split an algorithm's path into its parts."""
-    *folders, file = PurePosixPath(name).parts
+    *folders, file = PurePath(name).parts
     # A program is typed with a folder, even in its own
     if is_program(name):
         file = f"./{file}"

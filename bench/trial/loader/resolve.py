@@ -8,8 +8,9 @@ from typing import Any, ClassVar, Protocol
 from algorithms import ALGORITHMS
 from algorithms.model import Node, Parameter, Periodic
 from bench._support.exec_errors import explain_format
+from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
 from bench.errors import LoadError
-from bench.trial.loader.infer_class_name import list_algorithm_classes
+from bench.trial.loader.infer_class_name import has_directory, list_algorithm_classes
 from bench.trial.loader.user_classes import forget_changed, load_class, split_name
 from bench.trial.loader.user_modules import note_content, read_content
 
@@ -19,13 +20,13 @@ SHARED_RNGS: dict[str, list[Any]] = {}
 
 def is_users_code(name: str) -> bool:
     """Return whether a name refers to user code, which runs only if a command names it."""
-    return ":" in name or "/" in name or name.endswith(".toml")
+    return ":" in name or has_directory(name) or name.endswith(".toml")
 
 
 def is_program(name: str) -> bool:
     """Return whether a name is the path of an external program."""
     _, its_class = split_name(name)
-    return "/" in name and not its_class and not name.endswith(".toml")
+    return has_directory(name) and not its_class and not name.endswith(".toml")
 
 
 @cache
@@ -37,15 +38,18 @@ def find_algorithm(name: str) -> type[Node]:
     """
     if name in ALGORITHMS:
         return ALGORITHMS[name]
-    if is_program(name):
+    if is_program(name) and HAS_FORK:
         from bench.trial.loader.external.node import load_program  # most runs need none
 
         note_content(name, read_content(name))
         return load_program(name)
-    if ":" not in name:
+    _, its_class = split_name(name)
+    if not its_class:
         if name.endswith(".py"):
             example, *_ = *list_algorithm_classes(name), "MyRing"
             raise ValueError(f"{name} is a file; name its class, too, such as {name}:{example}")
+        if is_program(name):
+            raise ValueError(f"{name} is a program, and {NEEDS_FORK}; name a file.py:Class")
         unfit = explain_format(name)
         raise ValueError(unfit or f"no algorithm {name!r}; {suggest_algorithm(name)}")
     return prepare_class(name)

@@ -9,6 +9,7 @@ from types import FunctionType, ModuleType
 
 from algorithms import ALGORITHMS
 from bench.errors import LoadError
+from bench.trial.loader.infer_class_name import has_directory
 from bench.trial.loader.tracebacks import explain_class_file, explain_loading, find_user_line
 from bench.trial.loader.user_modules import (
     OURS,
@@ -61,10 +62,11 @@ def name_class(kind: type) -> str:
 def split_name(name: str) -> tuple[str, str]:
     """Split `path/to/file.py:Class` into the file or module and the class.
 
-    The class is an empty string if the name has none. A colon in a directory name does not count.
+    The class is an empty string if the name has none. The colon of a directory or drive does not
+    count.
     """
     place, _, attribute = name.rpartition(":")
-    if not place or "/" in attribute:
+    if not place or has_directory(attribute):
         return name, ""
     return place, attribute
 
@@ -86,10 +88,10 @@ def load_class(name: str) -> type:
         raise LoadError(f"cannot load {name!r}: {hidden}; write it to a file, such as elect.py")
     # Otherwise `lab.ipynb` would load the `lab.py` beside it
     unfit = "" if place.endswith(".py") else explain_class_file(place)
-    is_named = "/" in place or "." in place
+    is_named = has_directory(place) or "." in place
     if is_named and unfit and os.path.isfile(place):
         raise LoadError(unfit)
-    if "/" in place or place.endswith(".py"):
+    if has_directory(place) or place.endswith(".py"):
         check_file(place)
     try:
         module = load_module(place)

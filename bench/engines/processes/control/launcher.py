@@ -18,6 +18,7 @@ from typing import assert_never
 import msgspec
 
 from bench._support.host.fork import die_with_parent
+from bench._support.host.node_capacity import read_descriptor_limit
 from bench.engines.processes.control.interactive_trial import InteractiveTrialRunner, decode_request
 from bench.engines.processes.control.node_group import NodeGroup, TrialAbortedError
 from bench.engines.processes.control.trial_runner import TrialRunner
@@ -162,7 +163,7 @@ def prepare_process() -> Connection:
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     signal.signal(signal.SIGALRM, check_main_thread)
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
+    resource.setrlimit(resource.RLIMIT_NOFILE, (read_descriptor_limit(), hard))
     warm_up_interpreter()
     gc.enable()
     return Connection(descriptor)

@@ -19,6 +19,7 @@ from multiprocessing.connection import Connection
 from algorithms.model import Position
 from bench._support.host.fork import die_with_parent
 from bench._support.host.node_capacity import LOG_BYTES
+from bench._support.host.platforms import IS_LINUX
 from bench.engines.processes.ipc import pipe_frames
 from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.ipc.log_records import CRASH_POINT, RECORD, last_record
@@ -32,7 +33,7 @@ from bench.trial.scenario import Scenario
 ACK_TIMEOUT = 10.0  # seconds that a node may take to acknowledge a command
 # Seconds that the launcher may oversleep; each node adds a thousandth of this
 MAX_OVERSLEEP = 1.0
-# This clock keeps running while the machine is suspended
+# This clock keeps running while the machine is suspended; on macOS, CLOCK_MONOTONIC does
 BOOTTIME = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
 # Frames that do not complete an election message
 UNCOUNTED = pipe_frames.MORE_FOLLOWS | pipe_frames.IS_COMMAND | pipe_frames.FROM_DETECTOR
@@ -261,9 +262,10 @@ class NodeGroup(NodeControl):
 
     def run_node(self, position: Position) -> None:
         """Run the node at `position` in a newly forked process."""
-        with suppress(OSError):  # a container may forbid it, and so may `chrt --idle`
-            # Fewer preemptions: a hop costs a third less
-            os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
+        if IS_LINUX:
+            with suppress(OSError):  # a container may forbid it, and so may `chrt --idle`
+                # Fewer preemptions: a hop costs a third less
+                os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
         os.close(self.parent.fileno())
         worker = self.make_worker(position)
         self.acknowledged[position] = self.command_number

@@ -12,12 +12,17 @@ import sys
 from socket import socketpair
 
 # The root of this suite, which the launcher needs before it can import `bench._support.import_path`
-SUITE = os.path.abspath(__file__).rpartition("/bench/")[0]
+SUITE = os.path.abspath(os.path.join(__file__, *[os.pardir] * 5))
 prestarted: list[tuple[int, int]] = []  # results of `launch` that no engine uses yet
 
 
-def launch(module: str = "bench.engines.processes.control.launcher") -> tuple[int, int]:
-    """Start a launcher, the `main` of `module`; return its connection's descriptor and its pid."""
+def launch(
+    module: str = "bench.engines.processes.control.launcher", **options: int
+) -> tuple[int, int]:
+    """Start a launcher, the `main` of `module`; return its connection's descriptor and its pid.
+
+    The `options` are those of `os.posix_spawn`.
+    """
     # The launcher itself runs this file before it can find `bench`
     from bench._support.host.children import start_child
     from bench.errors import REPEATABLE
@@ -33,6 +38,7 @@ def launch(module: str = "bench.engines.processes.control.launcher") -> tuple[in
                 (os.POSIX_SPAWN_DUP2, 2, 1),
             ],
             setsigmask=[signal.SIGINT],  # Ctrl-C in the terminal: the parent decides
+            **options,
         )
     return ours.detach(), pid
 

@@ -3,10 +3,12 @@
 import resource
 
 from algorithms.model import Position
+from bench._support.host.platforms import IS_MACOS
 from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.ipc.log_records import RECORD, Record
 from bench.engines.processes.ipc.shared_memory import SharedMemory
 
+MAXRSS_PER_KB = 1024 if IS_MACOS else 1  # macOS counts bytes
 RECORD_SIZE = RECORD.size
 pack_record = RECORD.pack_into
 
@@ -53,5 +55,5 @@ class Journal:
         usage = resource.getrusage(resource.RUSAGE_SELF)
         words = self.words
         words[shm.CPU] = int((usage.ru_utime + usage.ru_stime) * 1e9)
-        words[shm.RSS] = usage.ru_maxrss
+        words[shm.RSS] = usage.ru_maxrss // MAXRSS_PER_KB
         words[shm.SWITCHES] = usage.ru_nvcsw + usage.ru_nivcsw

@@ -12,6 +12,7 @@ from typing import NoReturn
 
 from bench._support.host.children import await_child, start_child
 from bench._support.host.fork import is_fork_safe
+from bench._support.import_path import SUITE_ROOT
 from bench._support.text_files import MAX_NESTING
 from bench.errors import ElectionBenchError
 from bench.trial.loader.external import START_TIMEOUT
@@ -66,14 +67,13 @@ def spawn_reaper(path: str, *descriptors: int) -> int:
 
     This is slower than a fork. The `descriptors` are those that `supervise_program` takes.
     """
-    home, _, _ = os.path.abspath(__file__).rpartition("/bench/")
     # They get numbers there that none of them has here, so that none takes another's place
     first = max(descriptors) + 1
     there = range(first, first + len(descriptors))
     moves = [(os.POSIX_SPAWN_DUP2, *pair) for pair in zip(descriptors, there, strict=True)]
     its_input, its_output, lifeline, report = there
     code = (
-        f"import sys; sys.path.insert(0, {home!r}); "
+        f"import sys; sys.path.insert(0, {SUITE_ROOT!r}); "
         "from bench.trial.loader.external.reaper import supervise_program; "
         f"supervise_program({path!r}, ({its_input}, {its_output}), {lifeline}, {report})"
     )

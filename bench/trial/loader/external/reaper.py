@@ -2,10 +2,10 @@
 
 A node may be killed at any time, and a program may start children that leave its process group and
 ignore SIGTERM. The reaper sits between the two. As a subreaper it inherits all these children, and
-kills them as soon as the program or the node exits.
+kills them as soon as the program or the node exits. Only Linux has subreapers; elsewhere it kills
+the program's process group.
 """
 
-import ctypes
 import os
 import select
 import signal
@@ -16,12 +16,11 @@ from pathlib import Path
 from typing import NoReturn
 
 from bench._support.exec_errors import explain_exec_error
-from bench._support.host.children import reset_sigchld
+from bench._support.host.children import kill_group
+from bench._support.host.fork import die_with_parent, prctl
 
 UNSTARTED = "cannot be started"
-PR_SET_PDEATHSIG = 1
 PR_SET_CHILD_SUBREAPER = 36
-SYS_PIDFD_OPEN = 434
 TAIL = 4096  # bytes of standard error that are kept
 
 
@@ -47,7 +46,6 @@ def supervise_program(path: str, ends: tuple[int, int], lifeline: int, report: i
     """
     # This process is a fork of the node's, and must not go on as a second one, whatever happens
     try:
-        reset_sigchld()
         os.write(report, run_program(path, ends, lifeline))
     finally:
         os._exit(0)
@@ -55,9 +53,10 @@ def supervise_program(path: str, ends: tuple[int, int], lifeline: int, report: i
 
 def run_program(path: str, ends: tuple[int, int], lifeline: int) -> bytes:
     """Do the work of `supervise_program`, and return its report."""
-    prctl = ctypes.CDLL(None).prctl
     os.setpgid(0, 0)  # signals of the terminal are for the command line alone
-    prctl(PR_SET_CHILD_SUBREAPER, 1)
+    if prctl is not None:
+        prctl(PR_SET_CHILD_SUBREAPER, 1)
+    exits = watch_child_exits()
     errors, errors_end = os.pipe()
     try:
         program = subprocess.Popen(
@@ -65,16 +64,19 @@ def run_program(path: str, ends: tuple[int, int], lifeline: int) -> bytes:
             stdin=ends[0],
             stdout=ends[1],
             stderr=errors_end,
-            preexec_fn=partial(prctl, PR_SET_PDEATHSIG, signal.SIGKILL),
+            process_group=0,
+            preexec_fn=partial(die_with_parent, os.getpid()),
         )
     except OSError as error:
         return f"{UNSTARTED}: {explain_exec_error(path, error)}\n".encode()
     for descriptor in (*ends, errors_end):
         os.close(descriptor)
 
-    tail = read_until_end(program, lifeline, errors)
+    tail = read_until_end(program, exits, lifeline, errors)
     ending = describe_exit(program.poll())
-    end_descendants()
+    kill_group(program.pid)
+    if prctl is not None:
+        end_descendants()
     os.set_blocking(errors, False)
     with suppress(BlockingIOError):
         while said := os.read(errors, TAIL):
@@ -82,32 +84,36 @@ def run_program(path: str, ends: tuple[int, int], lifeline: int) -> bytes:
     return ending.encode() + b"\n" + tail
 
 
-def read_until_end(program: subprocess.Popen[bytes], lifeline: int, errors: int) -> bytes:
+def watch_child_exits() -> int:
+    """Return a descriptor from which a byte can be read for each SIGCHLD."""
+    reader, writer = os.pipe()
+    os.set_blocking(writer, False)
+    signal.set_wakeup_fd(writer)
+    signal.signal(signal.SIGCHLD, lambda *_: None)
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGCHLD])
+    return reader
+
+
+def read_until_end(
+    program: subprocess.Popen[bytes], exits: int, lifeline: int, errors: int
+) -> bytes:
     """Wait until the program ends or the lifeline breaks.
 
     Returns the end of what the program wrote to its standard error meanwhile.
     """
     tail = b""
     poll = select.poll()
-    for descriptor in (open_pidfd(program.pid), lifeline, errors):
+    for descriptor in (exits, lifeline, errors):
         poll.register(descriptor, select.POLLIN)
-    while {descriptor for descriptor, _ in poll.poll()} == {errors}:
-        said = os.read(errors, TAIL)
-        tail = (tail + said)[-TAIL:]
-        if not said:
-            poll.unregister(errors)
+    while program.poll() is None and lifeline not in (ready := dict(poll.poll())):
+        if exits in ready:
+            os.read(exits, 1)
+        if errors in ready:
+            said = os.read(errors, TAIL)
+            tail = (tail + said)[-TAIL:]
+            if not said:
+                poll.unregister(errors)
     return tail
-
-
-def open_pidfd(pid: int) -> int:
-    """Return a descriptor that becomes readable when a process exits.
-
-    Pythons that were built for old kernels, such as conda's, lack `os.pidfd_open`.
-    """
-    descriptor: int = ctypes.CDLL(None, use_errno=True).syscall(SYS_PIDFD_OPEN, pid, 0)
-    if descriptor < 0:
-        raise OSError(ctypes.get_errno(), "pidfd_open failed")
-    return descriptor
 
 
 def describe_exit(code: int | None) -> str:
