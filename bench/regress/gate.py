@@ -6,12 +6,12 @@ from functools import partial
 from itertools import chain
 from typing import Any, NamedTuple
 
+from bench._support.host.platforms import HAS_FORK
 from bench._support.host.worker_pool import map_in_order
 from bench.regress.baseline import Entry, algorithm_label
 from bench.regress.complexity_limits import Budget, check_scaling
 from bench.regress.exact_cases import CaseResult, increase_over_baseline
 from bench.regress.exact_checks import check_cases
-from bench.regress.process_parity import run_on_processes
 from bench.regress.sampled.cases import SampledCase, parse_case_name
 from bench.regress.sampled.coverage_selection import choose_sampled_cases
 from bench.regress.sampled.mean_comparison import (
@@ -40,11 +40,14 @@ def run_gate(
     """
     passed = list[tuple[Scenario, CaseResult]]()
     for result, scenario in simulate_cases(labels, known, budget):
-        if result.fails or scenario is None:
+        if result.fails or scenario is None or not HAS_FORK:
             yield result
         else:
             passed.append((scenario, result))
-    yield from run_on_processes(tuple(labels), passed)
+    if passed:
+        from bench.regress.process_parity import run_on_processes  # Windows cannot import it
+
+        yield from run_on_processes(tuple(labels), passed)
 
 
 def simulate_cases(

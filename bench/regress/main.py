@@ -36,7 +36,7 @@ from bench.regress.output import (
 )
 from bench.regress.sampled.mean_comparison import count_messages
 from bench.regress.show_side_by_side import format_side_by_side
-from bench.regress.verdict_output import conclude
+from bench.regress.verdict_output import conclude, note_missing_parity
 from bench.runs.engine_registry import load_algorithms
 
 Writer = Callable[[Path, Sequence[CaseResult]], None]
@@ -95,7 +95,7 @@ def run_and_judge(  # noqa: PLR0913
         verdict = update_baseline(path, stored, labels, results, because)
     else:
         verdict = print_summary(path, stored, labels, results)
-    return conclude(verdict, as_json, cases=[*map(case_as_json, results)])
+    return conclude(note_missing_parity(verdict), as_json, cases=[*map(case_as_json, results)])
 
 
 # -- options -------------------------------------------------------------------------------------

@@ -5,10 +5,18 @@ from typing import TextIO
 
 import click
 
+from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
 from bench._support.text_files import escape_controls
 from bench._support.verdict import Outcome, Verdict
 
 EXIT_CODES = {Outcome.PASS: 0, Outcome.FAIL: 1, Outcome.INCONCLUSIVE: 3, Outcome.ERROR: 3}
+
+
+def note_missing_parity(verdict: Verdict) -> Verdict:
+    """Add to a verdict that no count was checked on real processes, if this system has none."""
+    if HAS_FORK:
+        return verdict
+    return Verdict(verdict.outcome, f"{verdict.reason}; parity was not checked: {NEEDS_FORK}")
 
 
 def conclude(verdict: Verdict, as_json: TextIO | None, **details: object) -> int:

@@ -147,6 +147,9 @@ def limit_load_time() -> Iterator[None]:
     def interrupt(_signal: int, _frame: FrameType | None) -> None:
         raise HandlerTimeoutError
 
+    if not hasattr(signal, "SIGVTALRM"):  # on Windows, only `GRADING_TIMEOUT` applies
+        yield
+        return
     signal.signal(signal.SIGVTALRM, interrupt)
     # Repeat every second, because the file may catch the exception
     signal.setitimer(signal.ITIMER_VIRTUAL, LOAD_CPU_LIMIT, 1)

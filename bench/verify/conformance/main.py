@@ -15,12 +15,14 @@ from typing import TextIO
 import msgspec
 
 from algorithms.model import Node
+from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
 from bench._support.plural import pluralize
 from bench._support.verdict import Outcome, Verdict
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes import open_processes
+from bench.errors import BadInputError
 from bench.regress.oracle.checked_simulation import CheckedSimulator, NonconformingError
 from bench.regress.oracle.theorem_check import Runner
-from bench.regress.verdict_output import conclude
+from bench.regress.verdict_output import conclude, note_missing_parity
 from bench.trial.scenario import find_algorithm
 from bench.verify.conformance.cost_checks import check_claims, check_witness
 from bench.verify.conformance.fault_checks import (
@@ -64,7 +66,7 @@ CHECKS: tuple[CheckFunction, ...] = (  # in the order in which they are printed
 )
 RUNNERS: dict[str, Callable[[str], AbstractContextManager[Runner]]] = {  # by name of the engine
     "simulate": lambda algorithm: nullcontext(CheckedSimulator()),
-    "processes": lambda algorithm: Processes((algorithm,)),
+    "processes": open_processes,
 }
 
 
@@ -97,6 +99,8 @@ def list_checks(node_class: type[Node]) -> dict[CheckFunction, str | None]:
         reasons[check_minority] = "one live node is enough"
     if model.channels != "lossy":
         reasons[check_adversity] = "its channels are reliable"
+    if not HAS_FORK:
+        reasons[check_parity] = NEEDS_FORK
     return reasons
 
 
@@ -114,6 +118,8 @@ def run_conformance(algorithm: str, engine_name: str, as_json: TextIO | None = N
     A pattern such as `handed-in/*.py:MyRing` stands for several files, and each gets one line.
     Returns the exit code, which is 1 if a check failed.
     """
+    if engine_name == "processes" and not HAS_FORK:
+        raise BadInputError(f"--engine: {NEEDS_FORK}; leave it out")
     if "*" in algorithm:
         return report_failures(grade(algorithm, engine_name, find_first_failure), "file", as_json)
     find_algorithm(algorithm)  # or a `ValueError` says that there is none
@@ -143,7 +149,7 @@ def report_failures(failures: Mapping[str, str | None], noun: str, as_json: Text
         {noun: name, "verdict": Outcome.FAIL if failure else Outcome.PASS, "reason": failure}
         for name, failure in failures.items()
     ]
-    return conclude(verdict, as_json, **{f"{noun}s": entries})
+    return conclude(note_missing_parity(verdict), as_json, **{f"{noun}s": entries})
 
 
 def run_check(check: Check) -> NonconformingError | None:

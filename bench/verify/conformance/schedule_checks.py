@@ -10,7 +10,7 @@ from contextlib import AbstractContextManager, nullcontext
 import msgspec
 
 from algorithms.model import Id
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes import open_processes
 from bench.regress.oracle.checked_simulation import (
     CheckedSimulator,
     HistoryMonitor,
@@ -136,7 +136,7 @@ def check_parity(algorithm: str, engine: Runner) -> None:
         scenarios += draw_scenarios(long, 5, 12, "processes", (2, 3, 4))
     opened: AbstractContextManager[Runner] = nullcontext(engine)
     if engine.deterministic:
-        opened = Processes((algorithm, long))
+        opened = open_processes(algorithm, long)
     with opened as processes:
         for scenario in scenarios:
             compare_engines(processes, scenario)
