@@ -8,6 +8,9 @@ import re
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
+from bench._support.host.platforms import IS_LINUX, NEEDS_LINUX
+from bench.errors import BadInputError
+
 if TYPE_CHECKING:
     from bench.services.model import Recipe, System
     from bench.services.probe.result import Tried
@@ -78,8 +81,15 @@ def missing_dependencies(name: str) -> dict[str, str]:
     return catalogue.missing_dependencies(load_adapter(name))
 
 
+def require_linux() -> None:
+    """Refuse any other system, where the probe cannot even be imported."""
+    if not IS_LINUX:
+        raise BadInputError(NEEDS_LINUX)
+
+
 def try_service(**options: Any) -> int:
     """Probe a program with the options of `election-bench try`, and return the exit code."""
+    require_linux()
     from bench.services.probe import main
 
     return main.try_service(**options)
@@ -87,6 +97,7 @@ def try_service(**options: Any) -> int:
 
 def probe_program(**options: Any) -> "Tried":
     """Probe a program like `try_service`, and return the full result."""
+    require_linux()
     from bench.services.probe import main, result
 
     report = main.run_probe(main.plan_probe(**options))

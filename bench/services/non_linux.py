@@ -1,5 +1,6 @@
 """Stand in for the `systems` engine on Windows and macOS, and say what works there."""
 
+from bench._support.host.platforms import NEEDS_LINUX
 from bench.engines.non_linux import UnsupportedProcessesEngine
 from bench.services.catalogue import RECIPES, SYSTEMS
 
@@ -10,7 +11,7 @@ class Systems(UnsupportedProcessesEngine):
     name = "systems"
     about = "real servers such as etcd; only on Linux"
     exclusive = True
-    instead = "use a virtual machine, such as WSL on Windows"
+    reason = NEEDS_LINUX
 
     def kind_of(self, name: str) -> str | None:
         if name in RECIPES or name.endswith(".toml"):
