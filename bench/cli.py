@@ -504,8 +504,7 @@ def calibrate(nodes: str, quick: bool, as_json: bool) -> None:
     Example: election-bench calibrate -n 8,64
     """
     from bench._support.text_tables import print_rows
-    from bench.commands.calibrate.measure_overhead import measure_machine
-    from bench.engines.processes_engine import ProcessesEngine
+    from bench.runs.engine_registry import get_engine
 
     try:
         sizes = tuple(int(word) for word in nodes.split(","))
@@ -515,7 +514,9 @@ def calibrate(nodes: str, quick: bool, as_json: bool) -> None:
         ) from None
     if min(sizes) < 1:
         raise BadInputError(f"--nodes: {min(sizes)} is too small; it must be at least 1")
-    ProcessesEngine().check_sizes(sizes if quick else (*sizes, 256))
+    get_engine("processes").check_sizes(sizes if quick else (*sizes, 256))
+    from bench.commands.calibrate.measure_overhead import measure_machine  # only after that check
+
     rows = measure_machine(sizes, quick)
     if as_json:
         click.echo(json.dumps(rows))

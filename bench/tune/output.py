@@ -1,12 +1,12 @@
 """Present the result of `tune` as an answer and a table, or as JSON."""
 
-import shlex
 from collections.abc import Iterator
 from math import isfinite, nan
 from typing import Any
 
 import msgspec
 
+from bench._support.shell_commands import format_arguments
 from bench.trial.format_names_and_units import algorithm_label, format_time
 from bench.trial.network.latency import read_matrix
 from bench.tune import etcd
@@ -266,7 +266,7 @@ def _format_run_options(experiment: Experiment, candidate: Candidate) -> str:
         words += ["--param", assignment]
     for name, value in options.items():
         words += [f"--{name}", value]
-    return shlex.join(words)
+    return format_arguments(*words)
 
 
 def as_json(experiment: Experiment, found: Candidate | None) -> bytes:

@@ -17,7 +17,7 @@ and 24 µs on another. These changes were also tried there [measured]:
 import os
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
 from statistics import median
@@ -206,7 +206,8 @@ def measure_machine(sizes: Sequence[int], quick: bool = False) -> list[dict[str,
                 }
             )
         if not quick:
-            lines.append(measure_memory(engine))
+            with suppress(psutil.AccessDenied):  # macOS tells only root
+                lines.append(measure_memory(engine))
     return [dict.fromkeys(SPEED_COLUMNS, "") | line for line in lines]
 
 
