@@ -4,7 +4,7 @@ RUN ?= results/latest
 FOR ?= 1h
 TESTS ?= # more options of pytest, such as -x
 BIN := .venv/bin
-UV := $(shell command -v uv)
+UV := $(shell command -v uv 2>/dev/null)
 # Packages are installed uncompiled, so each of the many processes would compile them again
 unexport PYTHONDONTWRITEBYTECODE
 
@@ -17,7 +17,7 @@ INSTALL = $(BIN)/python -m pip install --no-compile --disable-pip-version-check 
 endif
 
 .PHONY: setup setup-all help package clean bench-quick bench bench-full bench-faults systems systems-full live report
-.PHONY: check test test-costly test-all test-again test-slow test-package test-browser test-browser-slow test-perf regress
+.PHONY: check test test-costly test-all test-again test-slow test-package test-windows test-browser test-browser-slow test-perf regress
 .PHONY: mutants mutation historic-bugs doubt rankings ttl families scale raft-paper papers libraries endurance survivors perf
 .PHONY: docs pictures pages versions
 
@@ -95,7 +95,7 @@ report: .venv/installed # write the report of a stored run again: make report RU
 
 PYTEST = $(BIN)/pytest --benchmark-disable --ignore=tests/browser --ignore=tests/package --ignore=tests/perf
 # More workers than cores, because many tests wait, most of them for real systems
-WORKERS ?= $$(($$(nproc) * 3 / 2 + 1))
+WORKERS ?= $$(($$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) * 3 / 2 + 1))
 
 # Runs the tests with these markers: in parallel, and then those that depend on timing, alone.
 # pytest exits with 5 if there are none of the latter.
@@ -125,6 +125,9 @@ test-slow: setup # the exhaustive tests, which CI runs every night
 
 test-package: setup # build the wheel, install it elsewhere and run every command; needs the package index
 	$(BIN)/pytest tests/package $(TESTS)
+
+test-windows: package # run the commands of the wheel with a Windows Python under Wine; needs root, wine and micromamba
+	$(BIN)/python -m tests.tools.wine dist/*.whl $(TESTS)
 
 test-browser: $(BIN)/playwright # the report and the other web pages in a browser; needs Chromium
 	$(BIN)/pytest tests/browser -m 'not slow' $(TESTS)

@@ -33,3 +33,16 @@ jobs:
       - uses: actions/checkout@v6
       - run: sudo apt-get update && sudo apt-get install -y debian-archive-keyring debootstrap
       - run: sudo .ci/bare-machine make bench-quick test-all
+
+  wine:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.11"
+      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends iproute2 wine wine64
+      - run: |
+          "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/mamba" --override-channels --channel conda-forge micromamba
+      - run: sudo -E env "PATH=$PATH:$RUNNER_TEMP/mamba/bin" make test-windows PYTHON=python

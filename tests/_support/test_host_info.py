@@ -2,7 +2,6 @@
 
 import os
 import resource
-from math import inf
 from pathlib import Path
 
 import pytest
@@ -100,4 +99,14 @@ def test_processes_are_counted_by_the_tightest_group(groups: Path) -> None:
     found = node_capacity.read_limits()
     assert found.group == (100, 40)
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    assert found.descriptors == (inf if hard == resource.RLIM_INFINITY else hard)
+    assert found.descriptors == (node_capacity.OPEN_MAX if hard == resource.RLIM_INFINITY else hard)
+
+
+def test_a_fact_that_the_system_withholds_is_left_out(monkeypatch: pytest.MonkeyPatch) -> None:
+    def refuse() -> None:
+        raise RuntimeError("PdhAddEnglishCounterW failed")
+
+    whole = machine.machine()
+    monkeypatch.setattr(os, "getloadavg", refuse)
+    monkeypatch.setattr("psutil.virtual_memory", refuse)
+    assert whole.keys() - machine.machine().keys() == {"load", "memory_gb"}

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from bench._support.shell_commands import NAME
+from bench._support.shell_commands import NAME, quote_for_windows
 from tests import ROOT
 
 PYTHON = Path(sys.executable)
@@ -42,3 +42,18 @@ def test_a_command_starts_as_the_program_was_started(clone: Path) -> None:
     outside = printed(str(clone / ".venv" / "bin" / NAME), cwd=clone.parent.parent, path=other)
     assert shlex.split(outside)[0].endswith(f"my lab/.venv/bin/{NAME}")
     assert re.fullmatch(r"\S*python\S* -m bench trace 'my run' 0", printed(sys.executable, "-m", "bench", cwd=clone))
+
+
+@pytest.mark.parametrize(
+    ("word", "quoted"),
+    [
+        (r"C:\runs\first", r"C:\runs\first"),
+        ("my run", '"my run"'),
+        ("a&b", '"a&b"'),
+        ("", '""'),
+        ("my runs\\", r'"my runs\\"'),
+        (r'say \"no"', r'"say \\""no"""'),
+    ],
+)
+def test_windows_gets_double_quotes(word: str, quoted: str) -> None:
+    assert quote_for_windows(word) == quoted

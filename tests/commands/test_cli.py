@@ -30,6 +30,7 @@ from bench.trial.scenario import load_class
 from tests import ROOT
 from tests.helpers.commands import COMMAND, bench
 from tests.helpers.in_process import refusal
+from tests.helpers.needs import need_linux
 from tests.helpers.run_rows import rows
 from tests.helpers.waiting import wait_until
 
@@ -161,6 +162,7 @@ def test_a_simulation_goes_on_if_the_system_kills_a_worker(tmp_path: Path) -> No
 
 @pytest.mark.costly
 def test_a_trial_in_which_somebody_else_kills_a_node_runs_again(tmp_path: Path) -> None:
+    need_linux()
     out = tmp_path / "run"
     words = (
         "run",

@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from tests.helpers.commands import COMMAND, bench
-from tests.helpers.needs import need_system
+from tests.helpers.needs import need_linux, need_system
 
 RUN = ("run", "-a", "ring,bully", "-n", "3", "-t", "1", "-f", "none", "-e", "simulate", "-o")
 
@@ -116,6 +116,7 @@ def test_a_command_works_below_a_program_that_ignores_its_children(tmp_path):
 @pytest.mark.costly
 @pytest.mark.parametrize("words", [("list",), ("trace", "-a", "bully", "-n", "3", "-e", "simulate"), ("--help",)])
 def test_output_that_cannot_be_written_is_said_to_be_that(words):
+    need_linux()
     with open("/dev/full", "w") as full:
         done = subprocess.run([*COMMAND, *words], stdout=full, stderr=subprocess.PIPE, text=True, check=False)
     assert done.stderr == "election-bench: cannot write the output: No space left on device\n"

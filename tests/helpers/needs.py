@@ -7,6 +7,7 @@ import shutil
 
 import pytest
 
+from bench._support.host.platforms import IS_LINUX
 from bench.services.catalogue import missing_dependencies
 from bench.services.harness.resolve_adapter import load_adapter
 from bench.services.infra import pid_namespace
@@ -24,6 +25,12 @@ PACKAGES = {  # of Debian, by program
 }
 
 
+def need_linux() -> None:
+    """Skip the test on any other system."""
+    if not IS_LINUX:
+        pytest.skip("it needs Linux")
+
+
 def need(*programs: str) -> None:
     """Skip the test unless these programs are installed."""
     for program in programs:
@@ -33,17 +40,20 @@ def need(*programs: str) -> None:
 
 def need_system(name: str) -> None:
     """Skip the test unless a real system or a recipe is installed, with its service and its client."""
+    need_linux()
     if missing := missing_dependencies(load_adapter(name)):
         pytest.skip("; ".join(f"{part} is not installed: {how}" for part, how in missing.items()))
 
 
 def need_networks() -> None:
     """Skip the test unless this machine lets the suite make networks of its own."""
+    need_linux()
     if not VirtualNetwork.is_allowed():
         pytest.skip(f"this machine forbids network namespaces: {namespace_hint()}")
 
 
 def need_containers() -> None:
     """Skip the test unless this machine lets the suite start a program as process 1."""
+    need_linux()
     if not pid_namespace.is_allowed():
         pytest.skip(f"this machine forbids process namespaces: {namespace_hint()}")

@@ -18,7 +18,6 @@ from bench.trial.row import make_row
 from bench.trial.scenario import Scenario
 from tests import ROOT
 
-pytestmark = pytest.mark.skipif(not sys.platform.startswith("linux"), reason="these are limits of Linux")
 PAGE = os.sysconf("SC_PAGE_SIZE")
 
 

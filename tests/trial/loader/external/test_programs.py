@@ -7,6 +7,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+import psutil
 import pytest
 from click.testing import CliRunner
 
@@ -20,21 +21,15 @@ from bench.trial.scenario import Scenario, find_algorithm
 from tests import ROOT
 from tests.helpers.commands import run_command
 from tests.helpers.external_programs import make_program
+from tests.helpers.needs import need_linux
 from tests.helpers.sizes import small_and_full
 from tests.helpers.waiting import wait_until
 
 
 def processes_of(folder: Path) -> list[str]:
     """Command lines of all programs in a folder and of their children, which name it, too."""
-    found = []
-    for entry in Path("/proc").glob("[0-9]*/cmdline"):
-        try:
-            line = entry.read_bytes().replace(b"\0", b" ").decode()
-        except OSError:
-            continue
-        if str(folder) in line and " -m bench " not in line:
-            found.append(line)
-    return found
+    lines = [" ".join(process.info["cmdline"] or ()) for process in psutil.process_iter(["cmdline"])]
+    return [line for line in lines if str(folder) in line and " -m bench " not in line]
 
 
 def await_no_processes(folder: Path) -> None:
@@ -149,6 +144,7 @@ def test_only_nesting_counts_towards_its_limit(line: bytes, too_deep: bool) -> N
 
 
 def test_a_program_ends_with_all_its_children(tmp_path: Path) -> None:
+    need_linux()  # they leave its process group
     path = make_program(tmp_path, "start-parent")
     with Processes((path,)) as engine:
         assert engine.run(choose_scenario(path, 1, 4)).stop == "quiescent"
@@ -157,6 +153,7 @@ def test_a_program_ends_with_all_its_children(tmp_path: Path) -> None:
 
 
 def test_a_killed_command_leaves_no_program(tmp_path: Path) -> None:
+    need_linux()
     path = make_program(tmp_path, "start-parent")
     words = ["run", "-a", path, "-n", "3", "-t", "1000", "--delta", "1ms", "-o", str(tmp_path / "run")]
     command = subprocess.Popen(

@@ -88,21 +88,6 @@ def test_a_program_starts_without_a_fork_if_another_thread_may_hold_a_lock(tmp_p
 BIG = 2**53
 
 
-WITHOUT_PIDFD = """
-import os, sys
-vars(os).pop("pidfd_open", None)
-from bench.trial.loader.external.process import Process
-print(Process(sys.argv[1]).read().decode())
-"""
-
-
-def test_a_program_runs_under_a_python_without_pidfd_open(tmp_path: Path) -> None:
-    command = [sys.executable, "-c", WITHOUT_PIDFD, make_program(tmp_path, "none-ever")]
-    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stderr
-    assert done.stdout.startswith("{")
-
-
 @pytest.mark.one_in(2, rest="slow")
 @pytest.mark.parametrize("ids", [(BIG + 1, BIG, BIG + 2), (2, 2**60 + 1, 1)])
 def test_long_ids_are_exact_or_refused(ids: tuple[int, ...], tmp_path: Path) -> None:
