@@ -12,6 +12,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from algorithms import ALGORITHMS
+from bench._support.host.platforms import IS_LINUX
 from bench.engines.processes.node_pool import Processes
 from bench.trial.faults import FAULTS
 
@@ -44,6 +45,7 @@ OWN = tuple(
     )
 )
 
+collect_ignore = [] if IS_LINUX else ["services", "engines/hosts", "engines/processes/test_limits_of_linux.py"]
 
 # Why a test may be skipped where everything is installed, as in CI: each line begins a reason
 MAY_BE_SKIPPED = ("Python reads annotations at once until 3.13",)

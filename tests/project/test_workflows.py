@@ -86,7 +86,7 @@ def test_every_runner_is_pinned() -> None:
     """`ubuntu-latest` moves to new releases, which lack programs that a workflow calls."""
     for path in (*WORKFLOWS, *(ROOT / "bench" / "docs").glob("*.md")):
         for runner in re.findall(r"runs-on: (.*)", path.read_text()):
-            assert re.fullmatch(r"ubuntu-\d\d\.04", runner), path.name
+            assert re.fullmatch(r"ubuntu-\d\d\.04|macos-\d\d|windows-\d{4}", runner), path.name
 
 
 def test_make_help_lists_every_target() -> None:
