@@ -10,6 +10,7 @@ from typing import Any, TextIO
 
 import click
 
+from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
 from bench._support.shell_commands import format_command, format_invocation, typed_command
 from bench.commands.click_option_types import (
     given_options,
@@ -503,8 +504,11 @@ def calibrate(nodes: str, quick: bool, as_json: bool) -> None:
 
     Example: election-bench calibrate -n 8,64
     """
+    if not HAS_FORK:
+        raise BadInputError(f"calibrate: {NEEDS_FORK}")
     from bench._support.text_tables import print_rows
-    from bench.runs.engine_registry import get_engine
+    from bench.commands.calibrate.measure_overhead import measure_machine
+    from bench.engines.processes_engine import ProcessesEngine
 
     try:
         sizes = tuple(int(word) for word in nodes.split(","))
@@ -514,9 +518,7 @@ def calibrate(nodes: str, quick: bool, as_json: bool) -> None:
         ) from None
     if min(sizes) < 1:
         raise BadInputError(f"--nodes: {min(sizes)} is too small; it must be at least 1")
-    get_engine("processes").check_sizes(sizes if quick else (*sizes, 256))
-    from bench.commands.calibrate.measure_overhead import measure_machine  # only after that check
-
+    ProcessesEngine().check_sizes(sizes if quick else (*sizes, 256))
     rows = measure_machine(sizes, quick)
     if as_json:
         click.echo(json.dumps(rows))
