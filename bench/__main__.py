@@ -133,7 +133,7 @@ def main() -> None:
             # `nohup` asks to ignore some
             if signal.getsignal(one) is not signal.SIG_IGN:
                 signal.signal(one, interrupt)
-        if IS_LINUX and needs_nodes(sys.argv[1:]):
+        if needs_nodes(sys.argv[1:]) and IS_LINUX:
             # A profile may still choose another engine. Then the launcher exits with this process
             prestarted.append(launch())
         sys.exit(run_cli())

@@ -24,9 +24,6 @@ class UnsupportedProcessesEngine(AlgorithmEngine):
     def refuse(self) -> NoReturn:
         raise BadInputError(self.reason)
 
-    def check_sizes(self, sizes: Sequence[int]) -> None:
-        self.refuse()
-
     def make_grids(self, options: Options, plans: Sequence[Faults], profile: str) -> list[Settings]:
         self.refuse()
 

@@ -8,8 +8,10 @@ import pytest
 
 from bench._support.host import info as machine
 from bench._support.host import node_capacity
+from bench._support.host.adaptive_pool import has_spare_capacity
 from bench._support.host.info import count_cores, read_cgroup_limits, read_lines, read_memory
 from bench._support.host.node_capacity import check_limits
+from bench._support.host.other_load import OtherLoad
 
 MB = 10**6
 
@@ -102,11 +104,17 @@ def test_processes_are_counted_by_the_tightest_group(groups: Path) -> None:
     assert found.descriptors == (node_capacity.OPEN_MAX if hard == resource.RLIM_INFINITY else hard)
 
 
-def test_a_fact_that_the_system_withholds_is_left_out(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_no_fact_that_the_system_withholds_is_an_error(monkeypatch: pytest.MonkeyPatch) -> None:
     def refuse() -> None:
-        raise RuntimeError("PdhAddEnglishCounterW failed")
+        raise PermissionError
 
     whole = machine.machine()
-    monkeypatch.setattr(os, "getloadavg", refuse)
-    monkeypatch.setattr("psutil.virtual_memory", refuse)
+    for name in ("os.getloadavg", "psutil.virtual_memory", "psutil.cpu_times", "psutil.cpu_times_percent"):
+        monkeypatch.setattr(name, refuse)
     assert whole.keys() - machine.machine().keys() == {"load", "memory_gb"}
+    assert machine.host_and_load().keys() == {"host"}
+    assert not has_spare_capacity()
+    check_limits(4)
+    load = OtherLoad()
+    load.began -= 2
+    assert load.read() is None

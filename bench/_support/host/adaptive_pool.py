@@ -44,7 +44,10 @@ def has_spare_capacity(idle: float = MIN_IDLE_PERCENT) -> bool:
     """
     import psutil
 
-    processors = psutil.cpu_times_percent()
+    try:
+        processors = psutil.cpu_times_percent()
+    except OSError:
+        return False
     memory, available = read_memory()
     waiting = getattr(processors, "iowait", 0)  # only Linux tells it from idle time
     busy = 100 - processors.idle - waiting - processors.nice

@@ -4,7 +4,7 @@ import os
 import platform
 from collections.abc import Callable
 from contextlib import suppress
-from math import ceil
+from math import ceil, inf
 from pathlib import Path
 
 CONTROL_GROUPS = Path("/sys/fs/cgroup")  # where Linux shows control groups
@@ -29,7 +29,7 @@ def machine() -> dict[str, object]:
         # No fact is worth a run, and each system fails in its own way
         with suppress(Exception):
             facts[name] = read()
-    return facts
+    return {name: fact for name, fact in facts.items() if fact != inf}
 
 
 def machine_fingerprints() -> list[str]:
@@ -79,10 +79,14 @@ def read_memory() -> tuple[float, float]:
     """Return the total and the available memory for this process and its children, in bytes.
 
     The kernel reports those of the whole machine, but kills processes at the limit of their cgroup.
+    Both are infinite if it does not tell.
     """
     import psutil
 
-    whole = psutil.virtual_memory()
+    try:
+        whole = psutil.virtual_memory()
+    except OSError:
+        return inf, inf
     total = whole.total
     available = whole.available
     for most, current in read_cgroup_limits("memory"):

@@ -22,7 +22,7 @@ def read_foreign_cpu_seconds() -> float:
         return nan
     try:
         times = psutil.cpu_times()._asdict()
-    except (OSError, psutil.Error):
+    except OSError:
         return nan
     # Guest time is included in user time
     not_busy = ("idle", "iowait", "guest", "guest_nice")

@@ -43,8 +43,7 @@ def find_algorithm(name: str) -> type[Node]:
 
         note_content(name, read_content(name))
         return load_program(name)
-    _, its_class = split_name(name)
-    if not its_class:
+    if ":" not in name or is_program(name):
         if name.endswith(".py"):
             example, *_ = *list_algorithm_classes(name), "MyRing"
             raise ValueError(f"{name} is a file; name its class, too, such as {name}:{example}")
