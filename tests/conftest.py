@@ -12,7 +12,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from algorithms import ALGORITHMS
-from bench._support.host.platforms import IS_LINUX
+from bench._support.host.platforms import IS_LINUX, NEEDS_LINUX
 from bench.engines.processes.node_pool import Processes
 from bench.trial.faults import FAULTS
 
@@ -58,6 +58,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
     report = yield
+    if not IS_LINUX and report.failed and NEEDS_LINUX in report.longreprtext:  # it names a real system
+        report.outcome, report.longrepr = "skipped", (str(item.path), 0, NEEDS_LINUX)
     if item.config.option.complete and isinstance(report.longrepr, tuple):  # it is skipped, and not expected to fail
         reason = report.longrepr[2].removeprefix("Skipped: ")
         if not reason.startswith(MAY_BE_SKIPPED):

@@ -6,6 +6,7 @@ from typing import Any, NamedTuple
 
 import pytest
 
+from bench._support.host.platforms import IS_LINUX
 from bench.engines.base.parse_run_options import OPTIONS
 from bench.errors import BadInputError
 from bench.runs.plan.trial_numbering import Schedule
@@ -96,6 +97,8 @@ TARGETS = {
     "recipe": real_target("etcd-lease", "ttl=1"),
     "system": real_target("etcd", "election=200"),
 }
+if not IS_LINUX:
+    del TARGETS["recipe"], TARGETS["system"]
 
 
 def understand(target: Target, options: dict[str, Any]) -> list[object] | None:
