@@ -66,8 +66,9 @@ CHECKS: tuple[CheckFunction, ...] = (  # in the order in which they are printed
 )
 RUNNERS: dict[str, Callable[[str], AbstractContextManager[Runner]]] = {  # by name of the engine
     "simulate": lambda algorithm: nullcontext(CheckedSimulator()),
-    "processes": open_processes,
 }
+if HAS_FORK:
+    RUNNERS["processes"] = open_processes
 
 
 class Check(msgspec.Struct, frozen=True):
@@ -118,7 +119,7 @@ def run_conformance(algorithm: str, engine_name: str, as_json: TextIO | None = N
     A pattern such as `handed-in/*.py:MyRing` stands for several files, and each gets one line.
     Returns the exit code, which is 1 if a check failed.
     """
-    if engine_name == "processes" and not HAS_FORK:
+    if engine_name not in RUNNERS:
         raise BadInputError(f"--engine: {NEEDS_FORK}; leave it out")
     if "*" in algorithm:
         return report_failures(grade(algorithm, engine_name, find_first_failure), "file", as_json)
