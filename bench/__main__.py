@@ -96,13 +96,13 @@ def restart_with_fixed_hash_seed() -> None:
         return
     command = [sys.executable, *sys.orig_argv[1:]]
     environment = os.environ | {"PYTHONHASHSEED": "0"}
-    if not IS_WINDOWS:
-        os.execve(sys.executable, command, environment)
-    import subprocess
+    if IS_WINDOWS:
+        import subprocess
 
-    # There `execve` would exit at once, with code 0. The child handles Ctrl-C
-    signal.signal(signal.SIGINT, lambda *_: None)
-    sys.exit(subprocess.call(command, env=environment))
+        # There `execve` would exit at once, with code 0. The child handles Ctrl-C
+        signal.signal(signal.SIGINT, lambda *_: None)
+        sys.exit(subprocess.call(command, env=environment))
+    os.execve(sys.executable, command, environment)
 
 
 default_format_warning = warnings.formatwarning
