@@ -38,6 +38,11 @@ ASCII_FALLBACKS = {
     "µ": "u",
     "δ": "delta",
     "…": "...",
+    "─": "-",
+    "†": "+",
+    "‡": "++",
+    "§": "$",
+    "¶": "^",
 }
 # Errors of a disk that is full, read-only or failing
 DISK_ERRNOS = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG, errno.EIO, errno.EROFS)
