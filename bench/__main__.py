@@ -43,6 +43,7 @@ ASCII_FALLBACKS = {
     "‡": "++",
     "§": "$",
     "¶": "^",
+    "°": "o",
 }
 # Errors of a disk that is full, read-only or failing
 DISK_ERRNOS = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG, errno.EIO, errno.EROFS)

@@ -1,6 +1,6 @@
 """Write the captions and tables of `report --paper` as LaTeX."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 import pandas as pd
@@ -25,6 +25,7 @@ from bench.trial.format_names_and_units import (
 
 DIRECTORY = r"\benchdir"  # the macro by which a document says where the files are
 PREAMBLE = rf"\providecommand{{{DIRECTORY}}}{{.}}"
+MAX_ROWS = 36  # of a table, so that it fits on a page with its caption
 # Suffixes of the keys of a line
 INTERVAL = ", interval"
 BEST = ", best"
@@ -141,15 +142,25 @@ def _describe_interval(results: Results) -> str:
 
 def list_algorithm_tables(results: Results) -> list[LatexTable]:
     """List for each size a table of the elections' costs, and one of the failover times."""
-    elections = []
-    failovers = []
+    elections = list[LatexTable]()
+    failovers = list[LatexTable]()
     for sheet in list_sheets(results):
         stem = f"table-{sheet.n}-nodes"
-        if plain := [it for it in sheet.sections if it.is_scored or it.setup.is_first]:
-            elections.append(_make_table(sheet, plain, stem, [MESSAGES, LATENCY]))
-        if faulty := [it for it in sheet.sections if not it.setup.is_first]:
-            failovers.append(_make_table(sheet, faulty, f"{stem}-failover", [FAILOVER]))
+        plain = [it for it in sheet.sections if it.is_scored or it.setup.is_first]
+        elections += _make_tables(sheet, plain, stem, [MESSAGES, LATENCY])
+        faulty = [it for it in sheet.sections if not it.setup.is_first]
+        failovers += _make_tables(sheet, faulty, f"{stem}-failover", [FAILOVER])
     return [*elections, *failovers]
+
+
+def _make_tables(
+    sheet: Sheet, sections: Sequence[Section], stem: str, measures: Sequence[Measure]
+) -> Iterator[LatexTable]:
+    """Yield as many tables as it takes for each to fit on a page."""
+    step = max(1, MAX_ROWS // (1 + len(sheet.list_algorithms(sections))))
+    for number, first in enumerate(range(0, len(sections), step), 1):
+        own_stem = f"{stem}-{number}" if first else stem
+        yield _make_table(sheet, sections[first : first + step], own_stem, measures)
 
 
 def _make_table(
@@ -188,7 +199,7 @@ def _make_line(sheet: Sheet, section: Section, name: str, measures: Sequence[Mea
         "Algorithm": sheet.label(name),
         "Election": section.setup.title,
         "Elected": f"{ending.elected:,}/{ending.trials:,}",
-        "Outcome": ending.text,
+        "Outcome": ending.text.replace(" in ", " ").replace(" of ", "/"),
     }
     for measure in measures:
         cell = section.columns[measure][name]

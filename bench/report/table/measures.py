@@ -15,7 +15,7 @@ class Caveat(Enum):
     TIMERS = "‡", "random timers decide how many nodes start"
     PERIODIC = "§", "elects by periodic messages, which do not count"
     DETECTION = "¶", "detects faults differently ({detector})"
-    UNPROMISED = "!", "ran outside its model, so one leader is not guaranteed"
+    UNPROMISED = "°", "ran outside its model, so one leader is not guaranteed"
     HEALED = "#", "no successor before the fault ended"
 
     def __init__(self, mark: str, text: str) -> None:
