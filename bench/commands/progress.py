@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import click
 
 from bench._support.plural import pluralize
+from bench._support.progress_clock import note_progress, progress_by_clock
 from bench.engines.base.interface import Planned, Settings
 from bench.runs.plan.duration_estimate import Estimate, read_pace
 from bench.runs.plan.time_budget import DEFAULT_REPORT_SECONDS, MIN_TRIALS, TimeBudget
@@ -18,8 +19,6 @@ if TYPE_CHECKING:
     from rich.progress import Progress as Bar
 
 MIN_PACE_SAMPLE_S = 0.5  # shorter batches say too little about an engine's speed
-LINE_INTERVAL_S = 5.0  # the least time between two lines of progress in a pipe
-MAX_LINES = 6  # of a run that takes as long as expected
 DEFAULT_PROJECTION_SECONDS = 22.0  # unless an earlier run on this machine measured it
 
 
@@ -79,8 +78,8 @@ class Countdown:
 class Progress:
     """The progress of a whole run, over all of its engines, always on stderr.
 
-    On a terminal it is one bar with the remaining time, otherwise a few lines. The run is expected
-    to take `tail` seconds after its last trial.
+    On a terminal it is one bar with the remaining time, otherwise a line now and then. The run is
+    expected to take `tail` seconds after its last trial.
     """
 
     def __init__(self, label: str, budget: TimeBudget | None = None, tail: float = 0.0) -> None:
@@ -99,13 +98,14 @@ class Progress:
         self.finished = 0  # trials
         self.total = 0
         self.paces = dict[str, float]()  # the ratio of actual to expected time of each engine
-        self.printed = self.started  # when the last line was printed
-        self.line_interval = LINE_INTERVAL_S
         self.bar: Bar | None = None
         if sys.stderr.isatty():
             self.draw_bar(label)
         else:
             click.echo(f"{label}: calibrating", err=True)
+            if command := click.get_current_context(silent=True):
+                command.with_resource(progress_by_clock())
+            note_progress("calibrating")
 
     def draw_bar(self, label: str) -> None:
         """Start the progress bar."""
@@ -132,7 +132,6 @@ class Progress:
             self.waiting[engine] = Estimate(missing, read_pace(engine))
             self.total += len(missing)
         seconds = self.seconds_after_batch()
-        self.line_interval = max(LINE_INTERVAL_S, seconds / MAX_LINES)
         if self.total and self.bar is None:
             click.echo(describe_plan(self.total, seconds, self.budget), err=True)
         elif self.total and self.budget and self.bar is not None:
@@ -179,8 +178,7 @@ class Progress:
         if self.bar is not None:
             scenario = (latest or self.missing[0]).scenario
             self.update_bar(f"n={scenario.n} {scenario.algorithm} {scenario.fault}")
-        elif self.estimate.left and self.finished < self.total:
-            self.print_line(now)
+        note_progress(self)
 
     def update_bar(self, description: str) -> None:
         """Fill the bar by time, because some trials take a thousand times as long as others."""
@@ -194,13 +192,9 @@ class Progress:
             description=description,
         )
 
-    def print_line(self, now: float) -> None:
-        """Print how far the run is, at most once per `line_interval`."""
-        if now < self.printed + self.line_interval:
-            return
-        self.printed = now
-        count = f"{self.finished:,} of {self.total:,} trials after {now - self.started:.0f} s"
-        click.echo(f"{count}, about {self.left}", err=True)
+    def __str__(self) -> str:
+        """Say how far the run is."""
+        return f"{self.finished:,} of {self.total:,} trials, about {self.left}"
 
     def describe(self, what: str) -> None:
         """Show what the command is doing after the last trial."""
@@ -208,6 +202,7 @@ class Progress:
             self.left.until = None
         if self.bar is not None:
             self.update_bar(what)
+        note_progress(what or self)
 
     def close(self) -> None:
         """Restore the terminal."""

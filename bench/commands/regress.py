@@ -37,10 +37,13 @@ from bench.commands.click_option_types import json_option, list_option, one_opti
 def regress(**given: Any) -> None:
     """Fail if an algorithm sends more messages than its baseline, budget or claims allow.
 
-    The last line is PASS (exit code 0) or FAIL (1), with the reason.
+    The last line is PASS (exit code 0) or FAIL (1), and counts the cases. It is INCONCLUSIVE (3) if
+    the machine stalled in every attempt at a case.
 
     Example: election-bench regress -a mine.py --update
     """
+    from bench._support.progress_clock import progress_by_clock
     from bench.regress.main import run_and_judge
 
-    sys.exit(run_and_judge(**given))
+    with progress_by_clock():
+        sys.exit(run_and_judge(**given))

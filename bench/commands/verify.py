@@ -70,6 +70,9 @@ def verify(name: str | None, engine: str | None, as_json: TextIO | None, **given
 
     Example: election-bench verify -a chang_roberts -n 4 --crashes 1
     """
+    from bench._support.progress_clock import progress_by_clock
+
+    click.get_current_context().with_resource(progress_by_clock())
     if name is not None:
         from bench.trial.loader.infer_class_name import add_class_name
         from bench.verify.conformance.main import run_conformance

@@ -4,16 +4,15 @@
 violations.
 """
 
-import time
 from collections.abc import Sequence
 from functools import cache
 from typing import NamedTuple
 
-import click
 import msgspec
 from psutil import Process
 
 from algorithms.model import Id
+from bench._support.progress_clock import note_progress
 from bench.engines.simulate.nontermination import diagnose_nontermination
 from bench.trace.narration import name_by_ids
 from bench.verify.describe_search_limits import SAMPLE_WALKS
@@ -34,7 +33,6 @@ from bench.verify.replay_walk_shrink import Walk, find_by_random_walks, follow_s
 from bench.verify.simulation_checks import FailedElection, find_failed_election
 
 MAX_MEMORY = 4e9  # bytes of this process, after which a search is given up
-PROGRESS_INTERVAL = 10.0  # seconds between two progress lines
 # A search with so many states is given up if a simulated election fails. If terms rise forever, it
 # would fill the memory without a counterexample
 STATES_BEFORE_SIMULATION = 8_000
@@ -135,7 +133,7 @@ def search_or_simulate(options: VerifyOptions, system: StateSpace) -> SearchResu
 
 
 def search_one(options: VerifyOptions, system: StateSpace) -> SearchResult:
-    """Search one system, and print the progress."""
+    """Search one system, and note the progress."""
     system.may_continue = ProgressMonitor(format_heading(system))
     return explore(system, options.limit)
 
@@ -205,14 +203,12 @@ def format_heading(system: StateSpace) -> str:
 
 
 class ProgressMonitor:
-    """Prints a long search's progress on stderr, and ends it before it fills the memory."""
+    """Notes the progress of a search, and ends it before it fills the memory."""
 
     def __init__(self, heading: str) -> None:
         self.heading = heading
-        self.due = time.monotonic() + PROGRESS_INTERVAL
+        note_progress(heading)
 
     def __call__(self, states: int) -> bool:
-        if time.monotonic() > self.due:
-            self.due = time.monotonic() + PROGRESS_INTERVAL
-            click.echo(f"{self.heading}: {states:,} states so far", err=True)
+        note_progress(f"{self.heading}: {states:,} states so far")
         return Process().memory_info().rss < MAX_MEMORY

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Sequence
 
 import msgspec
 
+from bench._support.progress_clock import count_progress
 from bench.trial.events import Event
 from bench.trial.execution_record import EventKind
 from bench.verify.explorer.enumerate_moves import StateSpace
@@ -344,7 +345,7 @@ def find_by_random_walks(
 
     Returns the number of that walk and its shrunk counterexample, or `walks` and None.
     """
-    for number in range(walks):
+    for number in count_progress(range(walks), walks, "random walks"):
         fault_probability = FAULT_PROBABILITIES[number % len(FAULT_PROBABILITIES)]
         rng = random.Random(f"{seed}/{number}")
         walk = random_walk(system, rng, fault_probability, max_steps)

@@ -64,7 +64,7 @@ def test_in_a_pipe_it_is_plain_and_short(tmp_path: Path) -> None:
     assert "\x1b" not in done.stdout + done.stderr
     lines = done.stderr.splitlines()
     assert lines[1] == "24 trials, about 1 s"
-    assert all(re.fullmatch(r"\d+ of 24 trials after \d+ s, about .* left", line) for line in lines[2:-1])
+    assert all(re.fullmatch(r"after \d+ s: \d+ of 24 trials, about .* left", line) for line in lines[2:-1])
     assert re.fullmatch(r"24 trials after [\d.]+ s", lines[-1])
     assert re.search(SUMMARY, done.stdout)
 

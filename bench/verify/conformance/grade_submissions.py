@@ -20,6 +20,7 @@ from typing import NamedTuple
 from bench._support.host.fork import die_with_parent
 from bench._support.host.fresh_interpreter import SpawnedProcess
 from bench._support.host.info import count_cores
+from bench._support.progress_clock import count_progress
 from bench._support.text_files import read_text
 from bench.errors import BadInputError
 from bench.trial.loader.handler_timeout import HandlerTimeoutError
@@ -60,7 +61,7 @@ def grade(pattern: str, engine: str, find_failure: FailureFinder) -> dict[str, s
     with ThreadPoolExecutor(count_cores()) as pool:
         algorithms = [add_class_name(path + suffix) for path in found]
         verdicts = pool.map(lambda it: grade_algorithm(it, engine, find_failure), algorithms)
-        for path, failure in zip(found, verdicts, strict=True):
+        for path, failure in zip(found, count_progress(verdicts, len(found), "files"), strict=True):
             failures[path] = failure
             line = f"FAILED  {path}: {failure}" if failure else f"ok      {path}"
             if path in duplicates:

@@ -16,6 +16,7 @@ import msgspec
 
 from algorithms.model import Node
 from bench._support.plural import pluralize
+from bench._support.progress_clock import note_progress
 from bench._support.verdict import Outcome, Verdict
 from bench.engines.processes.node_pool import Processes
 from bench.regress.oracle.checked_simulation import CheckedSimulator, NonconformingError
@@ -123,6 +124,7 @@ def run_conformance(algorithm: str, engine_name: str, as_json: TextIO | None = N
             if check.run is None:
                 print(f"n/a     {check.name}: {check.reason}")
                 continue
+            note_progress(f"checking {check.name}")
             wrong = run_check(check)
             failures[check.name] = None if wrong is None else str(wrong)
             if wrong is None:
