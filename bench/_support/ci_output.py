@@ -31,5 +31,7 @@ def write_junit(path: Path, suite: str, cases: Sequence[JUnitCase]) -> None:
 
 def append_markdown(path: Path, parts: Sequence[str]) -> None:
     """Append paragraphs and tables to a Markdown file, such as the summary of a job."""
+    # A blank line ends what another step wrote, even if that lacks its last line break
+    gap = "\n\n" if path.is_file() and path.stat().st_size else ""
     with path.open("a", encoding="utf-8") as file:
-        file.write("\n\n".join(parts) + "\n")
+        file.write(gap + "\n\n".join(parts) + "\n")

@@ -404,7 +404,7 @@ def save_counterexample(walk: Walk, system: StateSpace, stem: Path, text: str) -
     from bench.trace.print_or_export import save
 
     stem.parent.mkdir(parents=True, exist_ok=True)
-    stem.with_suffix(".txt").write_text(text)
+    stem.with_suffix(".txt").write_text(text, encoding="utf-8")
     counterexample = make_counterexample_log(walk, system)
     drawn = {".svg": "drawn", ".html": "to step through"}
     for suffix in drawn:

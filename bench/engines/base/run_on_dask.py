@@ -86,7 +86,7 @@ def install_files(files: Mapping[str, str]) -> None:
     os.chdir(tempfile.mkdtemp(dir=get_worker().local_directory))  # Dask deletes it
     for name, text in files.items():
         Path(name).parent.mkdir(parents=True, exist_ok=True)
-        Path(name).write_text(text)
+        Path(name).write_text(text, encoding="utf-8")
     own_files.clear()
     own_files.update(files)
     load_class.cache_clear()  # perhaps an earlier version
