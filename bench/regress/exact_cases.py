@@ -3,8 +3,10 @@
 `exact_checks` runs them.
 """
 
+import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
+from enum import StrEnum, auto
 from itertools import product
 from typing import Any
 
@@ -18,7 +20,12 @@ from bench.regress.oracle.theorem_check import (
     variants,
 )
 from bench.regress.sampled.cases import format_case_parameters
-from bench.regress.sampled.mean_comparison import MeanChange, format_percent_change
+from bench.regress.sampled.mean_comparison import (
+    MeanChange,
+    format_count,
+    format_percent_change,
+    is_message_type,
+)
 from bench.trial.execution_record import Execution, classify
 from bench.trial.faults import Fault
 from bench.trial.network.topology import graphs_of
@@ -43,7 +50,8 @@ class Increase(msgspec.Struct, frozen=True):
 
     def __str__(self) -> str:
         change = format_percent_change(self.before, self.now)
-        text = f"{self.kind}: {self.now:.6g} sent, {self.before:.6g} {self.reference}{change}"
+        counts = f"{format_count(self.now)} sent, {format_count(self.before)} {self.reference}"
+        text = f"{self.kind}: {counts}{change}"
         return text if self.cause is None else f"{text}, mostly in response to {self.cause}"
 
 
@@ -56,15 +64,32 @@ def increase_over_theorem(sent: Mapping[str, int], expected: Mapping[str, int]) 
     return Increase(kind, expected.get(kind, 0), sent[kind], "by the theorem")
 
 
-def increase_over_baseline(changes: Sequence[MeanChange], limit: float) -> Increase | None:
-    """Return the largest significant rise of a message type, with the event that causes it."""
-    causes = [it for it in changes if " after " in it.kind and it.z_score > limit]
-    if not causes:
+def increase_over_baseline(
+    worse: Sequence[MeanChange], changes: Sequence[MeanChange]
+) -> Increase | None:
+    """Return the message type that rose most among `worse`, with its cause among `changes`."""
+    types = [it for it in worse if is_message_type(it.kind)]
+    if not types:
         return None
-    largest = max(causes, key=lambda change: change.now - change.before)
-    kind, _, cause = largest.kind.partition(" after ")
-    total = next((it for it in changes if it.kind == kind and it.now > it.before), largest)
-    return Increase(kind, round(total.before, 1), round(total.now, 1), "in the baseline", cause)
+    largest = max(types, key=lambda it: it.rise)
+    prefix = f"{largest.kind} after "
+    causes = {it.kind.removeprefix(prefix): it.rise for it in changes if it.kind.startswith(prefix)}
+    cause = max(causes, key=causes.__getitem__, default=None)
+    return Increase(largest.kind, largest.before, largest.now, "in the baseline", cause)
+
+
+class Status(StrEnum):
+    """What became of a case. Each case has one, and only the first two fail the gate."""
+
+    BROKEN = auto()  # it violates a claim, a budget or a property
+    WORSE = auto()
+    INVALID = auto()  # the machine stalled in every attempt on real processes
+    ACCEPTED = auto()  # worse, for a reason that the user gave
+    BETTER = auto()
+    UNCHANGED = auto()
+    NEW = auto()  # the baseline lacks it
+    GONE = auto()  # only the baseline has it
+    WITHIN_LIMITS = "within limits"  # no baseline holds it: only claims or a budget are checked
 
 
 class CaseResult(msgspec.Struct):
@@ -89,32 +114,52 @@ class CaseResult(msgspec.Struct):
     increase: Increase | None = None
     agreement: str | None = None  # what a passing count agrees with, if not theorem or baseline
     because: str | None = None  # the reason with which `--update` accepts a higher count
+    invalid: str | None = None  # why real processes could not confirm it
+
+    @property
+    def n(self) -> int:
+        """Return the number of nodes, or 0 if the name has none."""
+        found = re.search(r" n=(\d+)$", self.name)
+        return int(found[1]) if found else 0
+
+    @property
+    def rise(self) -> int:
+        """Return how many more messages an exact case sends than in the baseline."""
+        if self.before is None or self.messages is None:
+            return 0
+        return self.messages - self.before
 
     @property
     def has_grown(self) -> bool:
-        """Return whether it sends more than in the baseline, or no longer exists."""
-        if self.worse:
-            return True
-        if self.before is None:
-            return False
-        return self.messages is None or self.messages > self.before
+        return bool(self.worse) or self.rise > 0
+
+    @property
+    def status(self) -> Status:
+        if self.wrong:
+            return Status.BROKEN
+        if self.has_grown:
+            return Status.ACCEPTED if self.because else Status.WORSE
+        if self.invalid:
+            return Status.INVALID
+        if self.messages is None:
+            return Status.GONE
+        if self.better or self.rise < 0:
+            return Status.BETTER
+        if self.before is not None or self.mean_before is not None:
+            return Status.UNCHANGED
+        return Status.WITHIN_LIMITS if self.varies else Status.NEW
 
     @property
     def fails(self) -> bool:
-        return bool(self.wrong) or (self.has_grown and not self.because)
+        return self.status in (Status.BROKEN, Status.WORSE)
 
     @property
-    def move(self) -> str:
-        """Describe how it differs from the baseline; an empty string if it does not."""
-        moved = [*self.worse, *self.better]
-        if moved:
-            return f"{self.name}: {', '.join(moved)}"
-        if self.before is None or self.before == self.messages:
-            return ""
-        if self.messages is None:
-            return f"{self.name}: gone"
-        share = format_percent_change(self.before, self.messages)
-        return f"{self.name}: {self.before} -> {self.messages}{share}"
+    def changes(self) -> list[str]:
+        """Describe how its counts rose above the baseline's, or else how they fell."""
+        if self.before is None or not self.rise:
+            return self.worse or self.better
+        share = format_percent_change(self.before, self.before + self.rise)
+        return [f"{self.before} -> {self.messages}{share}"]
 
 
 def make_case_scenario(algorithm: str, n: int, rep: int = 0, **given: Any) -> Scenario:

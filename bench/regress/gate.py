@@ -7,6 +7,7 @@ from itertools import chain
 from typing import Any, NamedTuple
 
 from bench._support.host.worker_pool import map_in_order
+from bench._support.progress_clock import count_progress
 from bench.regress.baseline import Entry, algorithm_label
 from bench.regress.complexity_limits import Budget, check_scaling
 from bench.regress.exact_cases import CaseResult, increase_over_baseline
@@ -23,6 +24,7 @@ from bench.regress.sampled.mean_comparison import (
     count_messages,
     count_needed_trials,
     make_sample,
+    select_decisive,
     simulate_trials,
     z_threshold,
 )
@@ -68,9 +70,8 @@ def simulate_cases(
 
 def map_parallel(work: Callable[[Any], Any], items: Sequence[Any]) -> Iterator[Any]:
     """Apply `work` to each item in order, on all cores if there are several items."""
-    if len(items) > 1:
-        return map_in_order(work, items)
-    return map(work, items)
+    done = map_in_order(work, items) if len(items) > 1 else map(work, items)
+    return count_progress(done, len(items), "simulation jobs")
 
 
 def run_job(job: str | tuple[SampledCase, range], budget: Budget | None = None) -> Any:
@@ -140,10 +141,12 @@ def compare_sampled_cases(
     again = dict[SampledCase, PartialSample]()
     for (situation, before), look in zip(samples.items(), looks, strict=True):
         now = make_sample(look)
+        if now.same == before.same:
+            now = before
         result = compare_sampled_case(
             labels[situation.algorithm], situation, before, now, INITIAL_Z_THRESHOLD
         )
-        if now.same == before.same or result.worse:
+        if now is before or result.worse:
             yield result
         else:
             again[situation] = PartialSample(look, before.trials)
@@ -165,6 +168,8 @@ def compare_sampled_case(
     A mean has changed if it moved by more than `limit` standard errors.
     """
     changes = compare_means(before, now)
+    decisive = select_decisive(changes, limit)
+    worse = [change for change in decisive if change.rise > 0]
     return CaseResult(
         label + situation.name,
         count_messages(now),
@@ -172,9 +177,9 @@ def compare_sampled_case(
         algorithm=situation.algorithm,
         when=str(situation),
         varies=True,
-        worse=[str(change) for change in changes if change.z_score > limit],
-        better=[str(change) for change in changes if change.z_score < -limit],
-        increase=increase_over_baseline(changes, limit),
+        worse=[str(change) for change in worse],
+        better=[str(change) for change in decisive if change.rise < 0],
+        increase=increase_over_baseline(worse, changes),
         mean_before=count_messages(before),
     )
 

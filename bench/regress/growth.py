@@ -30,10 +30,10 @@ def fit_growth(results: Sequence[CaseResult]) -> list[Growth]:
     """Fit every series of at least three sizes, by least squares on log-log axes."""
     series = defaultdict[tuple[str, str], list[Point]](list)  # by name and algorithm
     for result in results:
-        name, _, n = result.name.partition(" n=")
+        name, _, _ = result.name.partition(" n=")
         is_fixed = result.when and " under " not in name
-        if result.messages and int(n) >= MIN_FIT_NODES and is_fixed:
-            point = (math.log(int(n)), math.log(result.messages))
+        if result.messages and result.n >= MIN_FIT_NODES and is_fixed:
+            point = (math.log(result.n), math.log(result.messages))
             series[name, result.algorithm].append(point)
     return [
         fit_series(name, algorithm, points)

@@ -13,9 +13,8 @@ from typing import TextIO
 
 import click
 
-from bench._support.plural import pluralize
 from bench._support.text_files import check_writable
-from bench._support.verdict import Outcome, Verdict
+from bench._support.verdict import Verdict
 from bench.engines.base.parse_run_options import read_algorithms
 from bench.errors import BadInputError
 from bench.regress.baseline import BASELINE, Baseline, Entry, algorithm_label, read_baseline
@@ -24,12 +23,14 @@ from bench.regress.complexity_limits import Budget, list_unchecked_classes, pars
 from bench.regress.exact_cases import CaseResult
 from bench.regress.gate import run_gate
 from bench.regress.output import (
+    FAILING,
     case_as_json,
+    first_by_algorithm,
+    format_totals,
+    judge_cases,
     print_baseline_gaps,
-    print_failures,
     print_source_changes,
     show_outcome,
-    worst_by_algorithm,
     write_gate_junit,
     write_gate_summary,
     write_smaller_is_better,
@@ -81,12 +82,11 @@ def run_and_judge(  # noqa: PLR0913
         check_baseline(path, stored, labels, must_fit=bool(baseline) or in_ci())
 
     results = collect_results(labels, stored.entries, budget, exit_first)
-    if not exit_first and not update:
+    if not (exit_first and results[-1].fails):
         results += find_missing_cases(stored, labels, results)
     accept_growth(results, because)
     # Before any output, because its reader may be gone
     write_gate_files(files, results)
-    print_failures(results)
     show_outcome(results, () if quiet else names, verbose)
     for name in names:
         for text in list_unchecked_classes(name):
@@ -191,7 +191,7 @@ def find_missing_cases(
     labels: Mapping[str, str],
     results: Sequence[CaseResult],
 ) -> list[CaseResult]:
-    """Return a failing result for each baseline case that did not run."""
+    """Return a result for each baseline case that did not run."""
     ran = {result.name for result in results}
     # Earlier versions had cases that this version replaced
     old = stored.totals_only
@@ -214,19 +214,14 @@ def print_summary(
     results: Sequence[CaseResult],
 ) -> Verdict:
     """Print how the results compare with the baseline, and return the verdict."""
-    outcome = Outcome.FAIL if any(result.fails for result in results) else Outcome.PASS
-    broken = sum(bool(result.wrong) for result in results)
-    total = pluralize(len(results), "case")
-    if not path.exists():
-        hint = f"there is no baseline {path} to compare with; --update writes one"
-        return Verdict(outcome, f"{total}: {broken} broken; {hint}")
-    print_baseline_gaps(path, stored, labels, results)
-    grown = [result for result in results if result.has_grown]
-    for name, result in worst_by_algorithm(grown).items():
-        print_source_changes(name, path, result)
-    compared = sum(result.name in stored.entries for result in results)
-    cases = f"{total}, {compared:,} of them in {path}"
-    return Verdict(outcome, f"{cases}: {broken} broken, {len(grown)} worse")
+    totals = format_totals(results)
+    if path.exists():
+        print_baseline_gaps(path, stored, labels, results)
+    else:
+        totals += f"; there is no baseline {path} to compare with, and --update writes one"
+    for result in first_by_algorithm(results, *FAILING):
+        print_source_changes(result.algorithm, path, result)
+    return Verdict(judge_cases(results), totals)
 
 
 # -- one election, before and now ----------------------------------------------------------------

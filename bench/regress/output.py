@@ -1,5 +1,6 @@
 """Present the gate's results on the terminal and in files for CI."""
 
+from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 
@@ -14,37 +15,43 @@ from bench._support.text_files import escape_controls
 from bench._support.text_tables import as_markdown, make_table
 from bench._support.verdict import Outcome
 from bench.regress.baseline import BASELINE, Baseline, algorithm_label
-from bench.regress.exact_cases import CaseResult
+from bench.regress.exact_cases import CaseResult, Status
 from bench.regress.growth import fit_growth, show_growth
+from bench.regress.sampled.mean_comparison import format_count
 from bench.regress.show_side_by_side import list_changes
+
+FAILING = (Status.BROKEN, Status.WORSE)
+MARKS = {  # that begin the line of a case
+    Status.BROKEN: "FAIL",
+    Status.WORSE: "WORSE",
+    Status.INVALID: "INVALID",
+    Status.BETTER: "moved",
+    Status.GONE: "gone",
+}
+SIGNS = {Outcome.PASS: "✅", Outcome.FAIL: "❌", Outcome.INCONCLUSIVE: "⚠️"}
+MAX_LISTED_CASES = 5  # of one status in Markdown
 
 # -- one case ------------------------------------------------------------------------------------
 
 
 def describe_case(result: CaseResult, brief: bool = False) -> str:
     """Format the result of a case as one line, with only its main reason if `brief`."""
-    if result.wrong:
-        mark = "FAIL"
-    elif result.fails:
-        mark = "WORSE"
-    else:
-        mark = "ok  "
-    says = format_reason(result, brief) if result.fails else format_agreement(result)
-    line = f"{mark} {result.name}: {says}"
+    line = f"{MARKS.get(result.status, 'ok  ')} {result.name}: "
+    line += format_reason(result, brief) or format_agreement(result)
     return escape_controls(line).replace("\n", "\\n")
 
 
 def format_reason(result: CaseResult, brief: bool = False) -> str:
-    """Describe why a case fails, and in which scenario."""
-    reasons = [*result.wrong, *result.worse]
+    """Describe how a case deviates, and in which scenario; an empty string if it does not."""
+    if result.status == Status.GONE:
+        return "only the baseline has it"
+    if result.status == Status.INVALID:
+        return f"on real processes: {result.invalid}"
+    reasons = result.wrong or result.changes
     if brief:
         reasons = [str(result.increase)] if result.increase else reasons[:1]
     why = "; ".join(reasons)
-    if not why and result.has_grown:
-        _, _, why = result.move.rpartition(": ")
-    if not result.when:
-        return why
-    return f"{why}, in {result.when}"
+    return f"{why}, in {result.when}" if why and result.when else why
 
 
 def format_agreement(result: CaseResult) -> str:
@@ -65,53 +72,49 @@ def format_agreement(result: CaseResult) -> str:
 # -- all cases, on the terminal ------------------------------------------------------------------
 
 
-def print_failures(results: Sequence[CaseResult]) -> None:
-    """Print one line for each algorithm that fails: its clearest case, and one reason."""
-    for result in worst_by_algorithm(results).values():
-        click.echo(describe_case(result, brief=True))
+def select_cases(results: Iterable[CaseResult], *statuses: Status) -> list[CaseResult]:
+    """Return the cases with these statuses, those first that are easiest to understand."""
+    return sorted((it for it in results if it.status in statuses), key=severity, reverse=True)
 
 
-def worst_by_algorithm(results: Iterable[CaseResult]) -> dict[str, CaseResult]:
-    """Return the failing case of each algorithm that shows best what is wrong."""
-    worst = dict[str, CaseResult]()
-    for result in sorted(results, key=clarity, reverse=True):
-        if result.fails:
-            worst.setdefault(result.algorithm, result)
-    return worst
+def severity(result: CaseResult) -> tuple[bool, bool, int, int]:
+    """Rank a case: a violation is highest, then what `--show` can print, then the smallest."""
+    return bool(result.wrong), bool(result.when), -result.n, -(result.messages or 0)
 
 
-def clarity(result: CaseResult) -> tuple[bool, bool, bool, bool, float]:
-    """Rank a failure by how much it explains.
+def first_by_algorithm(results: Iterable[CaseResult], *statuses: Status) -> list[CaseResult]:
+    """Return the first case of each algorithm that `select_cases` selects."""
+    first = dict[str, CaseResult]()
+    for result in select_cases(results, *statuses):
+        first.setdefault(result.algorithm, result)
+    return list(first.values())
 
-    A violation comes first, then a named message type, a case without faults, one with default
-    parameters, and the largest relative growth.
-    """
-    is_broken, growth = severity(result)
-    is_fault_free = " under " not in result.name or " under none" in result.name
-    has_defaults = "[" not in result.name
-    return is_broken, result.increase is not None, is_fault_free, has_defaults, round(growth, 1)
+
+def format_totals(results: Sequence[CaseResult]) -> str:
+    """Count the cases by status, as in `12 cases: 8 worse, 4 unchanged`."""
+    counts = Counter(result.status for result in results)
+    parts = [f"{counts[status]:,} {status}" for status in Status if counts[status]]
+    return f"{pluralize(len(results), 'case')}: {', '.join(parts)}"
 
 
 def show_outcome(results: Sequence[CaseResult], names: Iterable[str], verbose: bool) -> None:
-    """Print the counts that fell, and a line for each of the named algorithms.
+    """Print one case of each algorithm for each way to deviate, and the totals of those named.
 
     If `verbose`, also print every case, and how the counts grow with n.
     """
+    for statuses in (FAILING, [Status.INVALID], [Status.BETTER], [Status.GONE]):
+        for result in first_by_algorithm(results, *statuses):
+            click.echo(describe_case(result, brief=True))
     if verbose:
         for result in results:
             click.echo(describe_case(result))
         show_growth(fit_growth(results))
-    for result in results:
-        if result.move and not result.fails:
-            click.echo(f"moved {result.move}")
     for name in names:
         cases = [result for result in results if result.algorithm == name]
-        failing = sum(result.fails for result in cases)
-        total = pluralize(len(cases), "case")
-        if failing:
-            click.echo(f"FAIL {name}: {total}, {failing} failing; -v lists them")
-        else:
-            click.echo(f"ok   {name}: {total}")
+        if any(result.fails for result in cases):
+            click.echo(f"FAIL {name}: {format_totals(cases)}; -v lists them")
+        elif cases:
+            click.echo(f"ok   {name}: {format_totals(cases)}")
 
 
 def print_baseline_gaps(
@@ -120,8 +123,7 @@ def print_baseline_gaps(
     labels: Mapping[str, str],
     results: Sequence[CaseResult],
 ) -> None:
-    """Print which cases the baseline lacks, and where its counts are too high."""
-    new = [it for it in results if it.before is None and it.messages is not None and not it.varies]
+    """Print why the baseline should be updated, if it could hide a regression."""
     old = sorted(stored.totals_only.intersection(labels.values()))
     if old:
         lacks = (
@@ -129,24 +131,20 @@ def print_baseline_gaps(
             "--update adds them"
         )
         click.echo(f"{path} has only totals of {', '.join(old)}, from an earlier version: {lacks}")
-    elif new:
-        cases = pluralize(len(new), "case is", "cases are")
-        click.echo(f"{cases} not in {path} yet; --update adds what is missing")
-    lower = [result for result in results if result.move and not result.fails]
-    if lower:
-        cases = pluralize(len(lower), "case is", "cases are")
-        risk = "would hide a regression; --update lowers the baseline"
-        click.echo(f"{cases} higher in {path} than now, and {risk}")
+    elif outdated := select_cases(results, Status.BETTER, Status.NEW, Status.GONE):
+        risk = "that could hide a regression, and --update rewrites it"
+        click.echo(f"{path} is out of date in {format_totals(outdated)}; {risk}")
 
 
-def print_source_changes(name: str, path: Path, worst: CaseResult) -> None:
+def print_source_changes(name: str, path: Path, first: CaseResult) -> None:
     """Print the commits since the baseline, and the command that shows their effect."""
+    if not name:  # the result stands for all cases that did not run on real processes
+        return
     changes = list_changes(name, path)
     if changes:
         click.echo(f"{name} has changed since {path} was written: {'; '.join(changes[:3])}")
-    if worst.messages is None or not worst.when:
-        return
-    click.echo(f"see such an election as it was and as it is: {format_show_command(worst, path)}")
+    if first.when:
+        click.echo(f"see such an election before and now: {format_show_command(first, path)}")
 
 
 def format_show_command(result: CaseResult, path: Path) -> str:
@@ -165,8 +163,9 @@ def case_as_json(result: CaseResult) -> dict[str, object]:
     return {
         "case": result.name,
         "algorithm": result.algorithm,
-        "verdict": Outcome.FAIL if result.fails else Outcome.PASS,
-        "reason": format_reason(result) if result.fails else None,
+        "verdict": judge_cases([result]),
+        "status": result.status,
+        "reason": format_reason(result) if result.fails or result.invalid else None,
         "messages": result.messages,
         "baseline": baseline_count(result),
     }
@@ -177,9 +176,9 @@ def write_gate_junit(path: Path, results: Sequence[CaseResult]) -> None:
     cases = []
     for result in results:
         name = escape_controls(result.name)
-        reasons = [*result.wrong]
-        if result.has_grown and not result.because:
-            reasons.append(result.move)
+        reasons = []
+        if judge_cases([result]) != Outcome.PASS:
+            reasons = result.wrong or [format_reason(result)]
         cases.append(JUnitCase(algorithm_label(name), name, [*map(escape_controls, reasons)]))
     write_junit(path, "election-bench regress", cases)
 
@@ -187,7 +186,9 @@ def write_gate_junit(path: Path, results: Sequence[CaseResult]) -> None:
 def write_smaller_is_better(path: Path, results: Sequence[CaseResult]) -> None:
     """Write the `customSmallerIsBetter` JSON that github-action-benchmark reads."""
     entries = [
-        {"name": result.name, "unit": "messages", "value": result.messages} for result in results
+        {"name": result.name, "unit": "messages", "value": result.messages}
+        for result in results
+        if result.messages is not None
     ]
     path.write_bytes(msgspec.json.encode(entries))
 
@@ -197,70 +198,51 @@ def write_gate_summary(
     results: Sequence[CaseResult],
     baseline: Path = BASELINE,
 ) -> None:
-    """Append a Markdown summary: failures first, then accepted counts, then those that fell.
-
-    It begins with the worst case, and the command that shows it.
-    """
-    failed = [result for result in results if result.fails]
-    accepted = [result for result in results if result.because]
-    moved = [result for result in results if result.move and not (result.fails or result.because)]
-    parts = [f"✅ Message counts: {len(failed)} of {len(results)} cases fail"]
-    if failed:
-        parts = [format_headline(results, max(failed, key=severity), baseline)]
-        parts.append(tabulate_counts("fails", "why", failed, map(format_reason, failed)))
-    if accepted:
-        because = escape_markdown(accepted[0].because or "")
-        parts.append(f"Higher than before, and accepted: {len(accepted)}, because {because}")
-        parts.append(tabulate_counts("case", "higher", accepted, map(format_reason, accepted)))
-    if moved:
-        lower = [", ".join(result.better) for result in moved]
-        parts.append(f"Lower than the baseline, which does not fail: {len(moved)}")
-        parts.append(tabulate_counts("case", "lower", moved, lower))
+    """Append a Markdown summary: the verdict, then the smallest cases of each way to deviate."""
+    parts = [format_headline(results, baseline)]
+    for status in (*FAILING, Status.INVALID, Status.ACCEPTED, Status.BETTER, Status.GONE):
+        cases = select_cases(results, status)
+        if not cases:
+            continue
+        caption = f"{len(cases):,} {status}"
+        if cases[0].because:
+            caption += f", because {escape_markdown(cases[0].because)}"
+        # Every algorithm has a row, however many cases another one has
+        listed = first_by_algorithm(cases, status)
+        listed += [it for it in cases[:MAX_LISTED_CASES] if it not in listed]
+        if len(listed) < len(cases):
+            caption += f" (the {len(listed)} smallest; `-v` lists all)"
+        parts += [f"{caption}:", tabulate_counts(listed)]
     append_markdown(path, parts)
 
 
-def severity(result: CaseResult) -> tuple[bool, float]:
-    """Rank a failure: a violated theorem comes first, then the largest growth."""
-    growth = 0.0
-    before = baseline_count(result)
-    if before and result.messages is not None:
-        growth = result.messages / before
-    return bool(result.wrong), growth
+def judge_cases(results: Sequence[CaseResult]) -> Outcome:
+    if any(result.fails for result in results):
+        return Outcome.FAIL
+    return Outcome.INCONCLUSIVE if select_cases(results, Status.INVALID) else Outcome.PASS
 
 
-def format_headline(results: Sequence[CaseResult], worst: CaseResult, baseline: Path) -> str:
-    """Format what got worse, by how much, and the command that shows it."""
-    failed = sum(result.fails for result in results)
-    what = f"❌ Message counts: {failed} of {len(results)} cases fail"
-    lines = [f"{what}, above all {escape_markdown(worst.name)}"]
-    lines.append(f"By how much: {escape_markdown(format_reason(worst, brief=True))}")
-    if worst.algorithm and worst.when and worst.messages is not None:
-        lines.append(f"See it: {quote_markdown(format_show_command(worst, baseline))}")
-    return "\n".join(f"- {line}" for line in lines)
+def format_headline(results: Sequence[CaseResult], baseline: Path) -> str:
+    """Format the totals, and the smallest failing case with the command that shows it."""
+    lines = [f"{SIGNS[judge_cases(results)]} Message counts in {format_totals(results)}"]
+    for first in select_cases(results, *FAILING)[:1]:
+        reason = f"{first.name}: {format_reason(first, brief=True)}"
+        lines.append(f"Start with {escape_markdown(reason)}")
+        if first.when:
+            lines.append(f"See it: {quote_markdown(format_show_command(first, baseline))}")
+    return "\n\n".join(lines)
 
 
-def tabulate_counts(
-    first: str,
-    last: str,
-    results: Sequence[CaseResult],
-    remarks: Iterable[str],
-) -> str:
-    """Format the counts of some cases, before and now, as a Markdown table.
-
-    `first` heads the column of case names, and `last` the column of remarks.
-    """
+def tabulate_counts(results: Sequence[CaseResult]) -> str:
+    """Format the counts of some cases, before and now, as a Markdown table."""
     rows = [
-        (result.name, format_count(baseline_count(result)), format_count(result.messages), remark)
-        for result, remark in zip(results, remarks, strict=True)
+        (it.name, format_count(baseline_count(it)), format_count(it.messages), format_reason(it))
+        for it in results
     ]
-    columns = (first, "messages in the baseline", "messages now", last)
+    columns = ("case", "messages in the baseline", "messages now", "what changed")
     return as_markdown(make_table(columns, rows))
 
 
 def baseline_count(result: CaseResult) -> int | None:
     """Return a case's total in the baseline; the mean if it varies."""
     return result.mean_before if result.varies else result.before
-
-
-def format_count(count: int | None) -> str:
-    return "—" if count is None else str(count)

@@ -9,13 +9,15 @@ from queue import SimpleQueue
 
 import msgspec
 
+from bench._support.progress_clock import count_progress
 from bench.engines.processes.node_pool import Processes
 from bench.regress.exact_cases import CaseResult, count_by_kind
+from bench.regress.oracle.stalls import StalledError, run_watched
 from bench.regress.oracle.theorem_check import check_trial, delta_of
 from bench.trial.scenario import Scenario
 
 PROCESS_HORIZON = 10.0  # seconds: a healthy trial takes a tenth of it
-PROCESS_ATTEMPTS = 3  # for a case without a theorem
+PROCESS_ATTEMPTS = 5  # for a case without a theorem
 # Many trials wait for a timeout. On two cores, this many engines take a third of the time of one
 PARALLEL_ENGINES = 4
 MAX_FAILING_SECONDS = 10.0  # spent in failing trials; after that, cases run only in simulation
@@ -37,7 +39,8 @@ def run_on_processes(
         stack.callback(pool.shutdown, cancel_futures=True)
         # Cases of the same size reuse a cluster
         by_size = sorted(passed, key=lambda case: case[0].n)
-        yield from pool.map(engines.check, by_size)
+        done = pool.map(engines.check, by_size)
+        yield from count_progress(done, len(passed), "cases on real processes")
     if engines.failing >= MAX_FAILING_SECONDS:
         wrong = f"trials failed for {MAX_FAILING_SECONDS:.0f} s; the rest ran in simulation alone"
         yield CaseResult("real processes", None, [wrong])
@@ -61,6 +64,8 @@ class EnginePool:
                 result.wrong = [f"on real processes: {wrong}" for wrong in wrongs]
                 if wrongs:
                     self.failing += time.monotonic() - began
+        except StalledError as error:
+            result.invalid = str(error)
         finally:
             self.free.put(processes)
         return result
@@ -83,10 +88,19 @@ def repeat_on_processes(
     """Describe how a trial on real processes deviates from `counts`.
 
     On a busy machine it may deviate once, so only a deviation in every attempt is reported.
+
+    Raises:
+        StalledError: if the machine stalled in all of them.
     """
+    wrong = list[str]()
     for _ in range(PROCESS_ATTEMPTS):
-        seen = count_by_kind(processes.run(scenario))
+        execution, has_stalled = run_watched(processes.run, scenario)
+        seen = count_by_kind(execution)
         if seen == counts:
             return []
-    changed = [kind for kind in counts | seen if seen[kind] != counts[kind]]
-    return [f"{kind}: {seen[kind]} sent, {counts[kind]} in simulation" for kind in changed]
+        if not has_stalled:
+            changed = [kind for kind in counts | seen if seen[kind] != counts[kind]]
+            wrong = [f"{kind}: {seen[kind]} sent, {counts[kind]} in simulation" for kind in changed]
+    if not wrong:
+        raise StalledError(PROCESS_ATTEMPTS)
+    return wrong

@@ -3,20 +3,23 @@
 import inspect
 import subprocess
 import sys
+import tarfile
 from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager
 from io import BytesIO
-from itertools import zip_longest
+from itertools import chain, takewhile, zip_longest
 from pathlib import Path
 from shutil import get_terminal_size
-from tarfile import TarFile
 from tempfile import TemporaryDirectory
+from typing import NamedTuple
 
 import msgspec
 
+from bench._support.plural import pluralize
 from bench.engines.simulate.recording import record
-from bench.regress.exact_cases import make_cases
+from bench.regress.exact_cases import count_by_kind, make_cases
+from bench.regress.exact_checks import check_detection, check_recovery
 from bench.regress.sampled.cases import parse_case_name
 from bench.regress.sampled.mean_comparison import INITIAL_TRIALS
 from bench.trace.narration import describe_events
@@ -24,7 +27,8 @@ from bench.trial.execution_record import EventKind
 from bench.trial.scenario import Scenario, find_algorithm, is_program
 
 MAX_COLUMN_WIDTH = 76  # characters
-MAX_SHOWN_EVENTS = 200
+MAX_SHOWN_EVENTS = 40
+CONTEXT_EVENTS = 3  # that are shown before the first difference
 
 # -- git history ---------------------------------------------------------------------------------
 
@@ -80,8 +84,10 @@ def baseline_version(algorithm: str, baseline: Path) -> Iterator[str | None]:
     packed = git_output(source.parent, "archive", revision) if revision else b""
     with TemporaryDirectory() as folder:
         if packed:
-            with TarFile(fileobj=BytesIO(packed)) as archive:
-                archive.extractall(folder, filter="data")
+            with tarfile.TarFile(fileobj=BytesIO(packed)) as archive:
+                # Python has filters since 3.11.4
+                archive.extraction_filter = getattr(tarfile, "data_filter", None)
+                archive.extractall(folder)
         old = Path(folder, source.name)
         if not old.exists():
             yield None
@@ -96,11 +102,18 @@ def baseline_version(algorithm: str, baseline: Path) -> Iterator[str | None]:
 # -- two elections -------------------------------------------------------------------------------
 
 
+class Election(NamedTuple):
+    """A simulated election."""
+
+    lines: list[str]  # one for each event
+    sent: Counter[str]  # messages by type
+
+
 def format_side_by_side(algorithm: str, case: str, baseline: Path) -> Iterator[str]:
     """Yield an election of a case in two columns: at the baseline's revision, and now.
 
-    Of a sampled case, the first election that differs is shown. If git has no earlier version, only
-    the current election is shown.
+    It begins at their first difference. Of a sampled case, the election is shown whose count rose
+    most. If git has no earlier version, only the current election is shown.
 
     Raises:
         ValueError: if there is no such case.
@@ -110,42 +123,62 @@ def format_side_by_side(algorithm: str, case: str, baseline: Path) -> Iterator[s
         if former is None:
             name = source_file(algorithm).name
             yield f"now (git has no {name} of the time when {str(baseline)!r} was written)"
-            yield from list_events(scenarios[0])[0]
+            yield from format_excerpt(list_events(scenarios[0]), 0)
             return
-        for scenario in scenarios:
-            now, sent_now = list_events(scenario)
-            earlier = msgspec.structs.replace(scenario, algorithm=former)
-            then, sent_then = list_events(earlier)
-            if sent_then != sent_now:
-                break
+        pairs = [
+            (
+                list_events(msgspec.structs.replace(scenario, algorithm=former)),
+                list_events(scenario),
+            )
+            for scenario in scenarios
+        ]
+    revision = find_baseline_revision(baseline)
+    differing = [(then, now) for then, now in pairs if then != now]
+    if not differing:
+        yield f"now (the same at {revision}, the last commit of {str(baseline)!r} in this clone)"
+        yield from format_excerpt(pairs[0][1], 0)
+        return
+    then, now = max(differing, key=lambda pair: pair[1].sent.total() - pair[0].sent.total())
+    same = len(list(takewhile(lambda both: both[0] == both[1], zip_longest(then.lines, now.lines))))
+    start = max(0, same - CONTEXT_EVENTS)
     terminal = get_terminal_size((160, 24)).columns
     width = min(MAX_COLUMN_WIDTH, (terminal - 3) // 2)
-    head = f"before ({find_baseline_revision(baseline)})"
-    yield f"{head:{width}}   now"
-    for left, right in zip_longest(then, now, fillvalue=""):
+    lefts = [f"before ({revision})", *format_excerpt(then, start)]
+    for left, right in zip_longest(lefts, ["now", *format_excerpt(now, start)], fillvalue=""):
         yield f"{left[:width]:{width}}   {right[:width]}".rstrip()
+
+
+def format_excerpt(election: Election, start: int) -> Iterator[str]:
+    """Yield the counts of an election, and some of its events from number `start` on."""
+    yield ", ".join(f"{number} {kind}" for kind, number in election.sent.items())
+    if start:
+        yield f"... {pluralize(start, 'event')} alike"
+    end = start + MAX_SHOWN_EVENTS
+    yield from election.lines[start:end]
+    if rest := election.lines[end:]:
+        yield f"... and {pluralize(len(rest), 'more event')}"
 
 
 def case_scenarios(algorithm: str, case: str) -> list[Scenario]:
     """Return the one scenario of an exact case, or the initial trials of a sampled case."""
-    fixed = dict(make_cases(algorithm))
-    if case in fixed:
-        return [fixed[case]]
-    situation = parse_case_name(algorithm, case)
-    return [situation.scenario(rep) for rep in range(INITIAL_TRIALS)]
+    if " under " in case:
+        situation = parse_case_name(algorithm, case)
+        return [situation.scenario(rep) for rep in range(INITIAL_TRIALS)]
+    parity = chain(check_recovery(algorithm), check_detection(algorithm))
+    for name, scenario in chain(make_cases(algorithm), ((it.name, its) for it, its in parity)):
+        if name == case and scenario:
+            return [scenario]
+    raise ValueError(case)
 
 
-def list_events(scenario: Scenario) -> tuple[list[str], Counter[str]]:
-    """Return one line per event of an election, and its message counts by type."""
+def list_events(scenario: Scenario) -> Election:
+    """Simulate an election, and describe its events."""
     execution, events = record(scenario)
-    sent = Counter({kind.__name__: number for kind, number in execution.sent.items()})
-    lines = [", ".join(f"{number} {kind}" for kind, number in sent.items())]
+    lines = []
     for event, words in describe_events(events, scenario.ids):
         if event.what not in (EventKind.RECEIVE, EventKind.TIMER):
             where = ""
             if event.node >= 0:
                 where = f"node {scenario.ids[event.node]} "
             lines.append(f"{event.time / 1e6:8.3f} ms  {where}{words}")
-    if len(lines) > MAX_SHOWN_EVENTS:
-        lines[MAX_SHOWN_EVENTS:] = [f"... and {len(lines) - MAX_SHOWN_EVENTS:,} more events"]
-    return lines, sent
+    return Election(lines, count_by_kind(execution))

@@ -23,7 +23,14 @@ from bench.regress.exact_checks import check_bounds, check_heartbeats, check_mea
 from bench.regress.growth import fit_growth
 from bench.regress.oracle.checked_simulation import CheckedSimulator
 from bench.regress.oracle.theorem_check import Runner, check_trial, max_messages
-from bench.regress.output import describe_case, print_baseline_gaps, write_gate_junit, write_gate_summary
+from bench.regress.output import (
+    describe_case,
+    format_totals,
+    judge_cases,
+    print_baseline_gaps,
+    write_gate_junit,
+    write_gate_summary,
+)
 from bench.regress.sampled.cases import SAMPLED_FAULTS, SampledCase, list_candidates, parse_case_name
 from bench.regress.sampled.mean_comparison import (
     INITIAL_TRIALS,
@@ -31,6 +38,7 @@ from bench.regress.sampled.mean_comparison import (
     Mean,
     compare_means,
     make_sample,
+    select_decisive,
     simulate_trials,
     z_threshold,
 )
@@ -38,6 +46,7 @@ from bench.regress.show_side_by_side import format_side_by_side
 from bench.trial.faults import FAULTS
 from tests import ROOT
 from tests.helpers.commands import run_command
+from tests.helpers.needs import need
 
 NAME = "rollcall.py:RollCall"
 
@@ -71,7 +80,7 @@ def test_a_message_sent_twice_fails_the_gate(tmp_path: Path) -> None:
         "in an election of 2 nodes in which all nodes start" in done.stdout
     )
     assert ElementTree.parse(junit).getroot().get("failures") == "1"
-    see = next(line for line in summary.read_text().splitlines() if line.startswith("- See it: "))
+    see = next(line for line in summary.read_text().splitlines() if line.startswith("See it: "))
     shown = gate(*shlex.split(see.strip("`").partition(" regress ")[2]))
     assert "node 1 sends Election" in shown.stdout, "also if the baseline does not have the case"
     assert (
@@ -85,12 +94,60 @@ def test_an_election_is_shown_also_if_git_has_no_earlier_version(tmp_path: Path)
     assert any("sends Election" in line for line in shown)
 
 
-def test_failures_do_not_look_like_improvements(tmp_path: Path) -> None:
-    wrong, lower = CaseResult("ring all n=4", 12, before=8), CaseResult("ring one n=4", 4, before=8)
-    write_gate_summary(tmp_path / "summary.md", [wrong, lower])
-    head, _, rest = (tmp_path / "summary.md").read_text().partition("Lower than the baseline, which does not fail: 1")
-    assert head.startswith("- ❌ Message counts: 1 of 2 cases fail, above all ring all n=4\n- By how much: 8 -> 12")
-    assert "ring one n=4" in rest
+def test_every_case_is_counted_once_and_only_worse_ones_fail(tmp_path: Path) -> None:
+    passing = [
+        CaseResult("ring one n=4", 4, before=8),
+        CaseResult("ring one n=5", 10, before=10),
+        CaseResult("ring one n=6", 12),
+        CaseResult("ring one n=7", None, before=14),
+        CaseResult("ring mean n=16", 99, varies=True),
+    ]
+    assert judge_cases(passing) == "PASS"
+    stalled = CaseResult("ring one n=8", 16, before=16, invalid="the machine stalled")
+    assert judge_cases([*passing, stalled]) == "INCONCLUSIVE"
+    failing = [CaseResult("ring all n=4", 12, before=8), CaseResult("ring all n=5", 12, ["wrong"], before=8)]
+    assert judge_cases([stalled, *failing]) == "FAIL"
+    totals = "8 cases: 1 broken, 1 worse, 1 invalid, 1 better, 1 unchanged, 1 new, 1 gone, 1 within limits"
+    assert format_totals([*passing, stalled, *failing]) == totals
+    write_gate_junit(tmp_path / "gate.xml", passing + failing)
+    assert ElementTree.parse(tmp_path / "gate.xml").getroot().get("failures") == "2"
+
+
+def test_the_summary_lists_the_smallest_failures_on_a_new_line(tmp_path: Path) -> None:
+    summary = tmp_path / "summary.md"
+    summary.write_text("an earlier step")
+    worse = [CaseResult(f"ring all n={n}", n**3, before=2 * n, algorithm="ring") for n in range(30, 1, -1)]
+    write_gate_summary(summary, [*worse, CaseResult("ring one n=4", 4, before=8)])
+    earlier, head, first, *_ = summary.read_text(encoding="utf-8").split("\n\n")
+    assert (earlier, head) == ("an earlier step", "❌ Message counts in 30 cases: 29 worse, 1 better")
+    assert first == "Start with ring all n=2: 4 -> 8, +100.0 %"
+    assert re.findall(r"\| ring (\w+ n=\d+)", summary.read_text(encoding="utf-8")) == [
+        *(f"all n={n}" for n in range(2, 7)),
+        "one n=4",
+    ]
+
+
+def test_an_election_is_shown_from_its_first_difference(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Also without the filters of tarfile, as before Python 3.11.4."""
+    need("git")
+    monkeypatch.delattr("tarfile.data_filter", raising=False)
+    monkeypatch.setattr("tarfile.TarFile._get_filter_function", lambda _: lambda member, _: member, raising=False)
+    monkeypatch.setenv("COLUMNS", "160")
+    source = (ROOT / "algorithms/ring/chang_roberts.py").read_text()
+    file, baseline = tmp_path / "shown_ring.py", tmp_path / "baseline.json"
+    file.write_text(source)
+    baseline.write_text("{}")
+    for words in ("init -q", "add .", "-c user.name=a -c user.email=a@example.org commit -qm first"):
+        subprocess.run(["git", *words.split()], cwd=tmp_path, check=True)
+    file.write_text(re.sub(r"( +self.send\(NEXT, Leader\(.*\n)", r"\1\1", source))
+    shown = list(format_side_by_side(f"{file}:ChangRoberts", " all n=32", baseline))
+    assert re.match(r"\.\.\. \d{3} events alike", shown[2])
+    assert len(shown) < 50
+    assert [line[79:].count("sends Leader") - line[:79].count("sends Leader") for line in shown[3:7]] == [0, 0, 0, 1]
+
+
+def test_a_case_of_a_recovery_can_be_shown(tmp_path: Path) -> None:
+    assert any("recovers" in line for line in format_side_by_side("ring", " return n=4", tmp_path / "b.json"))
 
 
 def test_junit_is_well_formed_whatever_an_exception_says(tmp_path: Path) -> None:
@@ -134,7 +191,7 @@ def test_without_a_baseline_it_fails_in_ci_alone(tmp_path: Path, capsys: pytest.
     assert list(tmp_path.iterdir()) == []
     regress.check_baseline(Path("none.json"), Baseline(), {"omega": "omega"}, must_fit=False)
     print_baseline_gaps(Path("none.json"), Baseline(), {}, [CaseResult("omega heartbeats n=5", 200)])
-    assert capsys.readouterr().out.startswith("1 case is not in none.json")
+    assert capsys.readouterr().out.startswith("none.json is out of date in 1 case: 1 new")
 
 
 @pytest.mark.costly
@@ -196,7 +253,7 @@ def test_a_baseline_is_never_written_with_less_in_it_unless_a_copy_is_kept(tmp_p
 
 def test_a_baseline_that_is_too_high_is_named(capsys: pytest.CaptureFixture[str]) -> None:
     print_baseline_gaps(Path("b.json"), Baseline(), {}, [CaseResult("ring all n=4", 8, before=99)])
-    assert "1 case is higher in b.json" in capsys.readouterr().out
+    assert "b.json is out of date in 1 case: 1 better" in capsys.readouterr().out
 
 
 def test_a_baseline_of_an_earlier_version_still_fits(tmp_path: Path) -> None:
@@ -277,6 +334,32 @@ def test_a_mean_that_moved_shows_and_one_that_did_not_stays_silent() -> None:
     assert "bytes" not in changes
     new = CountSample(400, before.counts | {"Nack": Mean(2, 0)}, 2)
     assert [it.z_score for it in compare_means(before, new)] == [float("inf")]
+
+
+@pytest.mark.parametrize(
+    ("counts", "status"),
+    [
+        ({"Ask": 30720, "Won": 64, "Won after Ask": 64}, "unchanged"),
+        ({"Ask": 30720, "Elected": 64, "Elected after a time-out": 64}, "unchanged"),
+        ({"Ask": 30000, "Won": 128, "Won after Ask": 128}, "better"),
+        ({"Ask": 30720, "Won": 128, "Won after Ask": 64, "Won after a time-out": 64}, "worse"),
+        ({"Ask": 30720, "Won": 64, "bytes": 1}, "worse"),
+        ({"Ask": 30720, "failed": 1}, "worse"),
+    ],
+    ids=["other cause", "other type", "fewer in total", "sent twice", "more bytes", "no leader"],
+)
+def test_the_total_decides_and_causes_only_explain(counts: dict[str, int], status: str) -> None:
+    before = make_sample([{"Ask": 30720, "Won": 64, "Won after a time-out": 64}])
+    result = gates.compare_sampled_case("mine", SampledCase("ring", 65, "none"), before, make_sample([counts]), 5)
+    assert result.status == status
+    assert "e+" not in describe_case(result)
+    if "Won after a time-out" in counts:
+        assert str(result.increase) == "Won: 128 sent, 64 in the baseline, +100.0 %, mostly in response to Ask"
+
+
+def test_a_renamed_type_is_not_worse_by_noise() -> None:
+    before = CountSample(500, {"Won": Mean(10, 3)}, 1)
+    assert select_decisive(compare_means(before, CountSample(20, {"Elected": Mean(11, 3)}, 2)), 8) == []
 
 
 def test_parts_of_a_sample_make_the_whole() -> None:

@@ -7,6 +7,7 @@ import msgspec
 
 from algorithms.model import Arrangement, Claims, Node, Position
 from bench.engines.simulate.run_trial import Simulate
+from bench.regress.oracle.stalls import StalledError, run_watched
 from bench.trial.execution_record import EventKind, Execution, StopReason, TrialVerdict
 from bench.trial.network.topology import get_graph, make_arrangement
 from bench.trial.row import KindCount, Trial, make_row, may_fail
@@ -230,33 +231,51 @@ class CheckedTrial(msgspec.Struct):
 def check_trial(engine: Runner, scenario: Scenario) -> CheckedTrial:
     """Run a trial and compare it with the theorem.
 
-    A busy machine must not fail the gate, so a trial outside the model is rerun with twice the
-    delta, at most `MODEL_ATTEMPTS` times in all.
+    A trial outside the model is rerun with twice the delta, at most `MODEL_ATTEMPTS` times in all.
+    So is one that deviates while the machine stalls.
+
+    Raises:
+        StalledError: if the machine also stalled in the last attempt.
     """
     for attempt in range(1, MODEL_ATTEMPTS + 1):
         if attempt > 1:
             scenario = msgspec.structs.replace(scenario, delta=2 * scenario.delta)
-        execution = engine.run(scenario)
-        row, kinds = measure_trial(execution, scenario, engine.name)
-        if row.error:
-            return CheckedTrial(row, [row.error], attempt)
-        if attempt < MODEL_ATTEMPTS and violated_timing(row, scenario):
-            continue
-        failure = explain_failure(engine, scenario, row)
-        if failure is not None:
-            return CheckedTrial(row, [failure], attempt)
-        if row.within_model or may_fail(scenario.node_class, row.verdict):
-            try:
-                wrong = compare_with_theory(row, kinds, execution, scenario)
-            except LookupError:  # by the recorded draws, the election is not over
-                known = f"{row.messages} messages, {max_messages(scenario)} by the theorem"
-                wrong = [f"{known}, and not enough numbers drawn"]
-                return CheckedTrial(row, wrong, attempt)
-            sent = {kind.kind: kind.count for kind in kinds if kind.kind_class != "detector"}
-            return CheckedTrial(row, wrong, attempt, sent, expected_counts(scenario, execution))
-    hop = f"a hop took up to {row.max_hop_s:.3f} s"
-    outside = f"{MODEL_ATTEMPTS} trials outside the model: {hop}"
-    return CheckedTrial(row, [outside], MODEL_ATTEMPTS)
+        if engine.deterministic:
+            execution, has_stalled = engine.run(scenario), False
+        else:
+            execution, has_stalled = run_watched(engine.run, scenario)
+        checked = judge_trial(engine, scenario, execution, attempt)
+        if checked is not None and not (checked.wrong and has_stalled):
+            return checked
+    # A flood makes hops late by itself
+    if checked is None or not 0 < scenario.limit < checked.row.sent:
+        raise StalledError(MODEL_ATTEMPTS)
+    return checked
+
+
+def judge_trial(
+    engine: Runner, scenario: Scenario, execution: Execution, attempt: int
+) -> CheckedTrial | None:
+    """Compare a trial with the theorem; return None if it left the model and may be rerun."""
+    row, kinds = measure_trial(execution, scenario, engine.name)
+    may_rerun = attempt < MODEL_ATTEMPTS
+    if row.error:
+        return CheckedTrial(row, [row.error], attempt)
+    if may_rerun and violated_timing(row, scenario):
+        return None
+    failure = explain_failure(engine, scenario, row)
+    if failure is not None:
+        return CheckedTrial(row, [failure], attempt)
+    if not row.within_model and not may_fail(scenario.node_class, row.verdict):
+        outside = f"{attempt} trials outside the model: a hop took up to {row.max_hop_s:.3f} s"
+        return None if may_rerun else CheckedTrial(row, [outside], attempt)
+    try:
+        wrong = compare_with_theory(row, kinds, execution, scenario)
+    except LookupError:  # by the recorded draws, the election is not over
+        known = f"{row.messages} messages, {max_messages(scenario)} by the theorem"
+        return CheckedTrial(row, [f"{known}, and not enough numbers drawn"], attempt)
+    sent = {kind.kind: kind.count for kind in kinds if kind.kind_class != "detector"}
+    return CheckedTrial(row, wrong, attempt, sent, expected_counts(scenario, execution))
 
 
 def expected_counts(scenario: Scenario, execution: Execution) -> dict[str, int]:

@@ -1,9 +1,9 @@
 """Sample the counts of a case, and test whether they are higher than in the baseline.
 
-A one-sided Welch test compares every mean with the baseline's. With the Bonferroni correction, the
-whole gate raises a false alarm with a probability of at most `FALSE_ALARM_RATE`. An unchanged
-algorithm gives the same counts for the same seeds, so the initial trials suffice; more run only
-where they differ.
+A case is worse if it sends more messages or bytes, or elects a leader less often. A one-sided Welch
+test compares each mean with the baseline's. With the Bonferroni correction, the whole gate raises a
+false alarm with a probability of at most `FALSE_ALARM_RATE`. An unchanged algorithm gives the same
+counts for the same seeds, so the initial trials suffice; more run only where they differ.
 """
 
 import math
@@ -28,6 +28,7 @@ SLOW_TRIALS = (INITIAL_TRIALS, 50)
 DETECTABLE_GROWTH = 0.05  # relative growth of a mean that the trials should detect
 POWER_Z_SCORE = 2.3  # standard errors beyond the threshold, for a power of 99%
 MAX_ENDLESS_TRIALS = 3  # after this many non-terminating trials, sampling stops
+ROUNDING = 1e-3  # means that differ by less are equal, because the baseline is rounded
 Counts = dict[str, int]  # the compared counts of one trial, from `observe_trial`
 
 
@@ -57,13 +58,32 @@ class MeanChange(msgspec.Struct, frozen=True):
     kind: str
     before: float
     now: float
-    z_score: float  # the change in standard errors
+    error: float  # the standard error of the change
+
+    @property
+    def rise(self) -> float:
+        return self.now - self.before
+
+    @property
+    def z_score(self) -> float:
+        """Return the change in standard errors, which is infinite without variance."""
+        return self.rise / self.error if self.error else math.copysign(math.inf, self.rise)
 
     def __str__(self) -> str:
         if self.kind == "failed":
             return f"{self.now:.0%} of elections end without one leader, {self.before:.0%} before"
         share = format_percent_change(self.before, self.now)
-        return f"{self.before:.4g} -> {self.now:.4g} {self.kind}{share}"
+        return f"{format_count(self.before)} -> {format_count(self.now)} {self.kind}{share}"
+
+
+def is_message_type(kind: str) -> bool:
+    """Return whether a count is that of a message type, and not of one of its causes."""
+    return kind not in ("bytes", "failed") and " after " not in kind
+
+
+def format_count(count: float | None) -> str:
+    """Format a count, or a mean with at most two decimals."""
+    return "—" if count is None else f"{round(count, 2):.15g}"
 
 
 def format_percent_change(before: float, now: float) -> str:
@@ -105,7 +125,7 @@ def make_sample(first: list[Counts], *others: list[Counts]) -> CountSample:
 
 def count_messages(sample: CountSample) -> int:
     """Return the mean number of messages per trial."""
-    return round(sum(mean.mean for kind, mean in sample.counts.items() if " after " in kind))
+    return round(sum(mean.mean for kind, mean in sample.counts.items() if is_message_type(kind)))
 
 
 def count_needed_trials(look: CountSample, slow: bool) -> int:
@@ -135,21 +155,32 @@ def compare_means(before: CountSample, now: CountSample) -> list[MeanChange]:
     for kind in before.counts | now.counts:
         old = before.counts.get(kind, Mean())
         new = now.counts.get(kind, Mean())
-        moved = new.mean - old.mean
-        if abs(moved) <= 1e-3:  # the baseline is rounded
+        if abs(new.mean - old.mean) <= ROUNDING:
             continue
         spread = new.spread
         if now.trials < before.trials:
             # A few trials may happen to have the same count, which would look exact
             spread = max(old.spread, new.spread)
         variance = old.spread**2 / before.trials + spread**2 / now.trials
-        standard_error = math.sqrt(variance)
-        # Without variance, any change is infinitely many standard errors
-        z_score = math.copysign(math.inf, moved)
-        if standard_error:
-            z_score = moved / standard_error
-        changes.append(MeanChange(kind, old.mean, new.mean, z_score=z_score))
+        changes.append(MeanChange(kind, old.mean, new.mean, math.sqrt(variance)))
     return changes
+
+
+def select_decisive(changes: Sequence[MeanChange], limit: float) -> list[MeanChange]:
+    """Return the changes that make a case better or worse, by more than `limit` standard errors.
+
+    Message types count only as far as they change the total: one may replace another. They are
+    tested one by one because a rare type would vanish in the variance of the total.
+    """
+    total = sum(it.rise for it in changes if is_message_type(it.kind))
+    significant = [it for it in changes if abs(it.z_score) > limit]
+    decisive = [it for it in significant if it.kind in ("bytes", "failed")]
+    types = [it for it in significant if is_message_type(it.kind)]
+    net = sum(it.rise for it in types)
+    noise = limit * sum(it.error for it in types)
+    if abs(net) <= max(noise, ROUNDING) or net * total <= 0:
+        return decisive
+    return [it for it in types if it.rise * net > 0] + decisive
 
 
 def z_threshold(samples: Sequence[CountSample]) -> float:
