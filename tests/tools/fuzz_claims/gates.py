@@ -2,6 +2,7 @@
 
 import io
 import re
+from collections import Counter
 from collections.abc import Iterator
 from contextlib import redirect_stdout
 from pathlib import Path
@@ -39,16 +40,19 @@ class Case(NamedTuple):
 
     @property
     def has_grown(self) -> bool:
-        return self.before is not None and (self.now is None or self.now > self.before)
+        return self.before is not None and (self.now or 0) > self.before
 
     @property
     def fails(self) -> bool:
         return self.is_wrong or self.has_grown
 
     @property
-    def is_lower(self) -> bool:
-        """Whether it takes fewer than before, and nothing is wrong with it."""
-        return not self.fails and self.before is not None and self.now != self.before
+    def status(self) -> str:
+        if self.fails:
+            return "broken" if self.is_wrong else "worse"
+        if self.before is None or self.now is None:
+            return "gone" if self.now is None else "new"
+        return "better" if self.now < self.before else "unchanged"
 
 
 class Gate(NamedTuple):
@@ -155,8 +159,8 @@ def doubt_gate(gate: Gate, said: Said) -> Iterator[tuple[str, str]]:
         yield "the exit code is wrong", str(said.code)
     yield from doubt_moves(gate, said.lines)
     yield from doubt_algorithms(gate, said.lines)
-    yield from doubt_totals(gate, said.lines)
-    yield from doubt_headline(gate, said.markdown[0])
+    yield from doubt_totals(gate.cases, said.lines[-1])
+    yield from doubt_headline(gate, said.markdown)
     yield from doubt_table(gate, said.markdown)
     yield from doubt_junit(gate, said.junit)
 
@@ -173,14 +177,14 @@ def doubt_moves(gate: Gate, lines: list[str]) -> Iterator[tuple[str, str]]:
                 yield "it moved in another way", line
     if named["WORSE"] != {case.name for case in gate.cases if case.has_grown}:
         yield "others got worse", str(named["WORSE"])
-    if named["moved"] != {case.name for case in gate.cases if case.is_lower}:
+    if named["moved"] != {case.name for case in gate.cases if case.status == "better"}:
         yield "others moved", str(named["moved"])
 
 
 def is_move(text: str, case: Case) -> bool:
     """Whether a count moved as it is said."""
     if case.now is None or case.before is None:
-        return text.startswith("gone") and case.now is None
+        return False
     found = re.match(rf"({COUNT}) -> ({COUNT})(?: Election)?, ([+-]{COUNT}) %", text)
     share = 100 * (case.now / case.before - 1)
     if mean := re.match(rf"Election: ({COUNT}) sent, ({COUNT}) in the baseline, ([+-]{COUNT}) %", text):
@@ -191,54 +195,24 @@ def is_move(text: str, case: Case) -> bool:
 def doubt_algorithms(gate: Gate, lines: list[str]) -> Iterator[tuple[str, str]]:
     """Doubts about the lines that each count the cases of one algorithm."""
     for line in lines:
-        if found := re.fullmatch(r"(FAIL|ok  ) (\w+): (\d+) cases?(?:, (\d+) failing)?(?:; .*)?", line):
-            _, algorithm, total, wrong = found.groups()
-            mine = [case for case in gate.cases if case.algorithm == algorithm]
-            failing = [case for case in mine if case.fails]
-            if (int(total), int(wrong or 0)) != (len(mine), len(failing)):
-                yield "an algorithm has other cases", line
-        elif re.match(r"(FAIL|ok  ) \w+: \d", line):
-            yield "the number of cases cannot be read", line
+        if found := re.match(r"(?:FAIL|ok  ) (\w+): \d", line):
+            yield from doubt_totals([case for case in gate.cases if case.algorithm == found[1]], line)
 
 
-def doubt_totals(gate: Gate, lines: list[str]) -> Iterator[tuple[str, str]]:
-    """Doubts about the lines that count all cases."""
-    counts = {
-        r": (\d+) broken": sum(case.is_wrong for case in gate.cases),
-        r"broken, (\d+) worse": sum(case.has_grown for case in gate.cases),
-        r"^(?:PASS|FAIL|INCONCLUSIVE): (\d+) cases?[:,]": len(gate.cases),
-        r"^(\d+) (?:case is|cases are) not in": sum(case.before is None for case in gate.cases),
-        r"^(\d+) (?:case is|cases are) higher in": sum(case.is_lower for case in gate.cases),
-    }
-    text = "\n".join(lines)
-    for pattern, count in counts.items():
-        found = re.search(pattern, text, re.MULTILINE)
-        told = int(found[1]) if found else 0
-        if told != count:
-            yield f"another number: {pattern}", text
+def doubt_totals(cases: list[Case], line: str) -> Iterator[tuple[str, str]]:
+    """Doubts about a line that counts cases by their status."""
+    told = Counter({word.removesuffix("s"): int(count) for count, word in re.findall(r"(\d+) ([a-z]+)", line)})
+    if told != Counter(case.status for case in cases) + Counter(case=len(cases)):
+        yield "another number of cases", line
 
 
-def doubt_headline(gate: Gate, head: str) -> Iterator[tuple[str, str]]:
-    """Doubts about the first line of the summary: how many cases fail, and which one is the worst."""
-    failing = {case.name: case for case in gate.cases if case.fails}
-    found = re.search(r"Message counts: (\d+) of (\d+) cases fail(?:, above all (.+))?", head)
-    if not found or (int(found[1]), int(found[2])) != (len(failing), len(gate.cases)):
-        yield "the summary has another number of cases", head
-        return
-    worst = found[3]
-    if not worst and not failing:
-        return
-    if worst not in failing:
-        yield "the summary names another case", head
-    elif weigh(failing[worst]) < max(map(weigh, failing.values())):
-        yield "another case is worse", head
-
-
-def weigh(case: Case) -> tuple[bool, float]:
-    """How bad a case is: a broken theorem is worst, then what has grown the most."""
-    if not case.has_grown:
-        return case.is_wrong, 0.0
-    return case.is_wrong, (case.now or 0) / (case.before or 1)
+def doubt_headline(gate: Gate, markdown: list[str]) -> Iterator[tuple[str, str]]:
+    """Doubts about the beginning of the summary: the totals, and the smallest case that fails."""
+    yield from doubt_totals(gate.cases, markdown[0])
+    ranks = {case.name: (not case.is_wrong, case.n) for case in gate.cases if case.fails}
+    found = re.search(r"^Start with (.+? n=\d+):", "\n".join(markdown), re.MULTILINE)
+    if ranks.get(found and found[1]) != min(ranks.values(), default=None):
+        yield "another case is smaller", str(found)
 
 
 def doubt_table(gate: Gate, markdown: list[str]) -> Iterator[tuple[str, str]]:
@@ -254,7 +228,8 @@ def doubt_table(gate: Gate, markdown: list[str]) -> Iterator[tuple[str, str]]:
         listed.add(name)
         if before != write_count(cases[name].before) or now != write_count(cases[name].now):
             yield "the summary has other counts", name
-    if listed != {case.name for case in gate.cases if case.fails or case.is_lower}:
+    changed = {case.name for case in gate.cases if case.status not in ("new", "unchanged")}
+    if not listed <= changed or len(listed) < min(len(changed), 5):
         yield "the summary lists others", str(listed)
 
 
