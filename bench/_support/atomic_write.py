@@ -75,10 +75,10 @@ def next_backup_path(path: Path) -> Path:
     return next(name for name in names if not os.path.lexists(name))
 
 
-def move_to_backup(path: Path) -> None:
-    """Rename a file to its next backup name."""
+def move_to_backup(path: Path) -> Path:
+    """Rename a file or directory to its next backup name, and return that."""
     with _writing(path):
-        path.rename(next_backup_path(path))
+        return path.rename(next_backup_path(path))
 
 
 def append_to_file(path: Path, data: bytes) -> None:

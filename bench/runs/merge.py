@@ -135,6 +135,8 @@ def join_manifests(parts: Sequence[Part]) -> Manifest:
         joined.not_applicable = list(dict.fromkeys(joined.not_applicable + manifest.not_applicable))
     joined.schema = SCHEMA
     joined.finished = all(part.manifest.finished for part in parts)
+    if not joined.finished:
+        joined.trials = None
     return joined
 
 

@@ -46,6 +46,8 @@ def sweep(  # noqa: PLR0913 (the last three are optional)
         budget: how long to continue; without one, until no trial is missing.
         plan: called once with the missing trials of each engine, before any runs.
     """
+    run.manifest.finished = False
+    run.manifest.trials = None
     run.manifest.skipped = []
     run.manifest.not_applicable = Schedule(settings, {}).list_exclusions()
     other_load = OtherLoad()

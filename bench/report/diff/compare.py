@@ -132,6 +132,7 @@ class Comparison:
     naming: tuple[str, ...] = ()  # the arguments that `replay` needs to load users' algorithms
     labels: dict[str, str] = field(default_factory=dict)  # that users' algorithms declare
     untimed: int = 0  # cells with a time that could not be compared
+    missing: int = 0  # cells that only the first run has
 
     @property
     def fails(self) -> bool:
@@ -147,6 +148,7 @@ def compare_runs(first: Path, second: Path) -> Comparison:
 def compare_results(before: Results, after: Results) -> Comparison:
     """Compare two runs that were read; raise BadInputError if they share no cell."""
     names = (before.folder.name, after.folder.name)
+    gaps = [*_find_interrupted(before), *_find_interrupted(after), *_find_copy(before, after)]
     before = _align(before, {})
     aliases = pair(after.algorithms, before.algorithms)
     after = _align(after, aliases)
@@ -176,7 +178,9 @@ def compare_results(before: Results, after: Results) -> Comparison:
         engines = f"{before.engine} and {after.engine}"
         notes.append(f"{engines}: only exact counts and properties are compared")
 
-    gaps = [*_find_interrupted(before), *_find_interrupted(after)]
+    if missing := len(cells_before - shared):
+        newly = [it for it in after.metadata.skipped if it not in before.metadata.skipped]
+        gaps += [f"{names[1]} skipped trials: {reason}" for reason in newly]
     old, new = (shared & _find_cells(_valid_trials(run)) for run in (before, after))
     if unjudged := shared - (old & new):
         # A cell that is invalid in both runs hides no change
@@ -194,7 +198,9 @@ def compare_results(before: Results, after: Results) -> Comparison:
     labels = dict(before.metadata.labels)
     for name, label in after.metadata.labels.items():
         labels[aliases.get(name, name)] = label
-    return Comparison(*names, changes, notes, gaps, elections, folders, naming, labels, untimed)
+    return Comparison(
+        *names, changes, notes, gaps, elections, folders, naming, labels, untimed, missing
+    )
 
 
 def _find_counted(changes: Iterable[ComparedValue]) -> set[ComparedCell]:
@@ -356,11 +362,21 @@ def _describe_delta(before: Results, after: Results) -> list[str]:
 
 def _find_interrupted(results: Results) -> list[str]:
     """Explain why an interrupted run cannot pass."""
-    if not results.metadata.is_interrupted or results.metadata.skipped:
+    if not results.metadata.is_interrupted:
         return []
     command = format_command("run", "--resume", "-o", results.folder)
     trials = pluralize(len(results.trials), "trial")
     return [f"{results.folder.name} was interrupted after {trials}; {command} finishes it"]
+
+
+def _find_copy(before: Results, after: Results) -> list[str]:
+    """Explain why a run cannot pass against itself, such as a `latest` that was never updated."""
+    manifest = before.metadata
+    is_same = manifest.created and manifest.as_stored() == after.metadata.as_stored()
+    if not is_same or not before.trials.equals(after.trials):
+        return []
+    both = f"{before.folder.name} and {after.folder.name}"
+    return [f"{both} are the same run, begun at {manifest.created}; compare it with a newer one"]
 
 
 # -- exact counts, pair by pair ------------------------------------------------------------------

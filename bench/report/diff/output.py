@@ -114,6 +114,8 @@ def judge_comparison(comparison: Comparison) -> Verdict:
         reason += f"; {verdicts[Difference.SLOWER]} slower, which does not fail"
     if comparison.untimed:
         reason += f"; too few trials for the times of {pluralize(comparison.untimed, 'cell')}"
+    if comparison.missing:
+        reason += f"; {comparison.after} lacks {pluralize(comparison.missing, 'cell')}"
     return Verdict(Outcome.PASS, reason)
 
 

@@ -76,7 +76,7 @@ class Manifest(Struct, UsedAsDict):
     versions: dict[str, str] = {}
     calibration: dict[int, Calibrated] = {}
     policy: str = ""
-    finished: bool | None = None
+    finished: bool | None = None  # whether it ran to its end, perhaps with `skipped` trials
     # A report never loads users' code, so it takes these two from here
     labels: dict[str, str] = {}
     needs: dict[str, list[str]] = {}
@@ -90,7 +90,7 @@ class Manifest(Struct, UsedAsDict):
     order: dict[str, int] = {}  # the seed and rounds of the shuffle
     continued: int = 0
     other_load: float | None = None  # cores
-    trials: int | None = None
+    trials: int | None = None  # of a finished run
     messages_per_s: float | None = None
     pace: dict[str, float] = {}  # see `read_pace`
     earlier: list[Earlier] = []
@@ -102,6 +102,9 @@ class Manifest(Struct, UsedAsDict):
         others = {key: stored[key] for key in stored if key not in cls.__struct_fields__}
         manifest = convert({**stored, "other_keys": others}, cls, str_keys=True)
         manifest.parse_hosts()
+        # Earlier versions did not call a run finished if it skipped trials, but counted its trials
+        if manifest.skipped and manifest.trials is not None:
+            manifest.finished = True
         return manifest
 
     def parse_hosts(self) -> dict[str, Host]:

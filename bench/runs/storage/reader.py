@@ -1,5 +1,6 @@
 """Read and validate the files of a run, which may be damaged or untrusted."""
 
+import re
 from operator import attrgetter
 from pathlib import Path
 from typing import Any
@@ -29,13 +30,30 @@ KIND_COLUMNS = ("trial", "kind", "class", "count", "bytes")
 LIST_COLUMNS = {"ids", "initiators", "dead"}  # columns with numbers and commas
 WORD_COLUMNS = {"engine", "verdict", "stop"}  # columns with one word of ours
 VERDICTS = tuple(TrialVerdict)
+MAX_NAME_BYTES = 255  # of a directory
 MAX_LISTED_TRIALS = 12  # trials that a message names
 
 
 def find_run(path: str | Path) -> Path:
-    """Return the directory of a run, given it or a file in it, such as its report."""
+    """Return the directory of a run, given it, a link to it, or a file in it."""
     found = Path(path).expanduser().resolve()
-    return found.parent if found.is_file() else found
+    if not found.is_file():
+        return found
+    return follow_pointer(found) or found.parent
+
+
+def follow_pointer(path: Path) -> Path | None:
+    """Return the run that a file names in place of a symbolic link, or None if it is no such file.
+
+    The run may be gone if the file is `latest`.
+    """
+    if not path.is_file() or path.stat().st_size > MAX_NAME_BYTES:
+        return None
+    name = path.read_text(encoding="utf-8", errors="replace")
+    if not re.fullmatch(r"[^/\\\n\0]+", name):
+        return None
+    run = path.parent / name
+    return run if path.name == "latest" or (run / "manifest.json").exists() else None
 
 
 # -- tables --------------------------------------------------------------------------------------

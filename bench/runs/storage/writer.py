@@ -17,6 +17,7 @@ from bench._support.atomic_write import append_to_file, make_folder, move_to_bac
 from bench._support.escaping import escape_csv
 from bench.engines.base.node_state_history import replay_states
 from bench.errors import BadInputError
+from bench.runs.storage.latest import point_latest
 from bench.runs.storage.manifest import Manifest
 from bench.runs.storage.reader import (
     KIND_COLUMNS,
@@ -209,11 +210,11 @@ class Run:
         self.write_tables(rows, sorted(kinds, key=lambda kind: kind.trial))
 
     def finish(self) -> None:
-        """Mark the run as finished once all runnable trials are stored."""
+        """Mark the run as finished: all trials are stored that were not skipped."""
         # Concurrent trials finish out of order
         if list(self.done) != sorted(self.done):
             self.sort_tables()
-        self.manifest.finished = not self.manifest.skipped
+        self.manifest.finished = True
         self.manifest.trials = len(self.done)
         self.write_manifest()
 
@@ -247,15 +248,5 @@ class Run:
 
     def point_latest(self) -> None:
         """Make `latest` beside the folder point to it, if both lie in a folder named `results`."""
-        latest = self.folder.absolute().with_name("latest")
-        if latest.parent.name != "results":
-            return
-        # Leave a file or folder of the user's alone
-        if latest.exists() and not latest.is_symlink():
-            return
-        link = latest.with_name(f".latest.{os.getpid()}")
-        link.unlink(missing_ok=True)
-        # Some disks have no symbolic links
-        with suppress(OSError):
-            link.symlink_to(self.folder.name)
-            link.replace(latest)
+        if self.folder.absolute().parent.name == "results":
+            point_latest(self.folder)

@@ -247,6 +247,23 @@ def test_what_keeps_a_comparison_from_passing(tmp_path) -> None:
     ]
 
 
+def test_a_run_does_not_pass_against_its_copy(tmp_path) -> None:
+    before, after = two_runs(tmp_path, {"a": ({"count": 8}, {"count": 8})})
+    before = replace(before, manifest={"created": "Monday"})
+    copy = replace(before, folder=tmp_path / "latest")
+    assert compare_results(before, copy).gaps[0].startswith("old and latest are the same run")
+    assert compare_results(before, replace(after, manifest={"created": "Tuesday"})).gaps == []
+
+
+def test_skipped_trials_hide_neither_an_interruption_nor_a_missing_cell(tmp_path) -> None:
+    whole = run_of(tmp_path / "whole", trials("a", count=8), trials("b", count=8))
+    part = replace(run_of(tmp_path / "part", trials("a", count=8)), manifest={"finished": True, "skipped": ["b"]})
+    assert compare_results(part, part).gaps == []
+    assert compare_results(whole, part).gaps == ["part skipped trials: b"]
+    (gap,) = compare_results(part, replace(part, manifest={"finished": False, "skipped": ["b"]})).gaps
+    assert gap.startswith("part was interrupted")
+
+
 def test_invalid_trials_pass_only_if_they_hide_no_change(tmp_path) -> None:
     error = {"stop": "error", "verdict": "unknown", "error": "it did not start"}
     run = run_of(tmp_path / "run", system_trials("etcd", leaderless_s=0.0), system_trials("zookeeper", **error))

@@ -334,14 +334,3 @@ def test_settings_that_cannot_be_are_refused(run: Path, good: str, bad: str) -> 
         refused = invoke(*words).exception
         assert isinstance(refused, BadInputError)
         assert str(refused).startswith("the run's manifest.json contains impossible settings: ")
-
-
-def test_a_disk_without_symbolic_links_has_no_latest(tmp_path, monkeypatch):
-    def refuse(*_):
-        raise PermissionError(1, "Operation not permitted")
-
-    monkeypatch.setattr(Path, "symlink_to", refuse)
-    run = Run.create(tmp_path / "results" / "run", {"schema": SCHEMA})
-    run.point_latest()
-    run.close()
-    assert [path.name for path in (tmp_path / "results").iterdir()] == ["run"]
