@@ -7,7 +7,7 @@ from bench._support.text_tables import as_markdown, make_table
 from bench.report.data.results import Results
 from bench.report.data.scorecard import Scorecard, default_scorecard, list_scorecards
 from bench.report.narrative.cluster_projection import describe_projections, list_projection_tables
-from bench.report.narrative.run_metadata import format_busy_machine
+from bench.report.narrative.run_metadata import format_busy_machine, format_unfinished
 from bench.report.narrative.scorecard_table import list_columns
 from bench.report.narrative.trade_off import describe_failover, list_conditions, list_headlines
 from bench.report.terminal_summary import LATE_ACTS, SYSTEM_COLUMNS, list_systems
@@ -30,6 +30,8 @@ def list_markdown_parts(results: Results) -> list[str]:
 def _list_warnings(results: Results) -> Iterator[str]:
     """Yield what went wrong anywhere in the run, since a scorecard shows only three faults."""
     trials = results.trials
+    if unfinished := format_unfinished(results):
+        yield unfinished
     if broken := trials["broken"].sum():
         yield f"{broken:,} of {len(trials):,} trials violated a safety or liveness property."
     if failed := (~trials["elected"] & ~trials["invalid"]).sum():
