@@ -5,10 +5,12 @@ engine implements `ClusterControl`: it exposes the state of its nodes, and does 
 injector asks.
 """
 
-from collections import Counter
+from bisect import insort
+from collections import Counter, deque
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import cached_property, lru_cache
 from itertools import groupby
+from operator import itemgetter
 from typing import NamedTuple, Protocol, assert_never, cast
 
 from msgspec import UNSET
@@ -50,23 +52,18 @@ class InjectionSchedule:
     """
 
     def __init__(self, injections: Iterable[Injection], began: int) -> None:
-        self.timed: list[tuple[int, Injection]] = []  # by time
-        self.waiting: list[Injection] = []
-        for injection in injections:
-            if injection.waits:
-                self.waiting.append(injection)
-            else:
-                self.set_time(injection, began)
+        planned = list(injections)
+        self.waiting = [it for it in planned if it.waits]
+        self.with_followers = {it.fault for it in planned if it.follows}
+        self.set_times((began + int(it.at * 1e9), it) for it in planned if not it.waits)
+
+    def set_times(self, timed: Iterable[tuple[int, Injection]]) -> None:
+        """Replace the timed injections, and order them by time; ties keep the order of the plan."""
+        self.timed = deque(sorted(timed, key=itemgetter(0)))
 
     def set_time(self, injection: Injection, base: int) -> None:
         """Schedule an injection at its planned offset from `base`."""
-        time = base + int(injection.at * 1e9)
-        self.timed.append((time, injection))
-        self.sort()
-
-    def sort(self) -> None:
-        """Order the injections by time; ties keep the order of the plan."""
-        self.timed.sort(key=lambda entry: entry[0])
+        insort(self.timed, (base + int(injection.at * 1e9), injection), key=itemgetter(0))
 
     @property
     def due(self) -> int | None:
@@ -80,8 +77,7 @@ class InjectionSchedule:
             return False
         fault = self.waiting[0].fault
         # Until then, its own fault has to end, and nothing else may take the leader away
-        earlier = [injection for _, injection in self.timed]
-        return not any(it.fault == fault or it.targets_leader for it in earlier)
+        return not any(it.fault == fault or it.targets_leader for _, it in self.timed)
 
     def schedule_next(self, now: int) -> None:
         """Schedule the first in the queue, and the rest of its fault, now that all nodes agree."""
@@ -96,19 +92,22 @@ class InjectionSchedule:
     def take_due(self) -> list[Injection]:
         """Remove and return all injections that share the next time."""
         due = self.due
-        together = [injection for time, injection in self.timed if time == due]
-        del self.timed[: len(together)]
+        together = []
+        while self.timed and self.due == due:
+            _, injection = self.timed.popleft()
+            together.append(injection)
         return together
 
     def postpone(self, late: Mapping[str, int]) -> None:
         """Delay what follows in each fault that was injected `late` by so many ns."""
-        before = self.timed
-        self.timed = []
-        for time, injection in before:
+        if not any(delay for fault, delay in late.items() if fault in self.with_followers):
+            return
+        timed = []
+        for time, injection in self.timed:
             if injection.follows:
                 time += late.get(injection.fault, 0)
-            self.timed.append((time, injection))
-        self.sort()
+            timed.append((time, injection))
+        self.set_times(timed)
 
 
 class ClusterControl(Protocol):

@@ -14,7 +14,7 @@ from bench.engines.base.interface import Settings
 from bench.errors import BadInputError, reading
 from bench.trial.failure_detector import Detector
 from bench.trial.fault_plan import ANY_KIND, LinkFaults, NodeAt
-from bench.trial.faults import MAX_FLAPS, Fault, Faults, is_covered, parse_joined
+from bench.trial.faults import MAX_FLAPS, MAX_PAUSES, Fault, Faults, is_covered, parse_joined
 from bench.trial.network.partial_connectivity import size_problem
 from bench.trial.network.topology import get_graph
 from bench.trial.parameter_units import max_delta
@@ -132,11 +132,18 @@ def check_targets(settings: Settings, n: int) -> None:
     """Check that every fault has a target."""
     for text in settings.faults:
         for fault in parse_joined(text):
-            reason = inapplicable_reason(fault, settings, n)
-            if count_injections(fault) > MAX_INJECTIONS:
-                reason = f"a fault can be injected at most {MAX_INJECTIONS:,} times"
+            reason = limit_problem(fault) or inapplicable_reason(fault, settings, n)
             if reason:
                 raise BadInputError(f"--faults: {fault}: {reason}")
+
+
+def limit_problem(fault: Fault) -> str | None:
+    """Return why a fault would be injected too often, or None."""
+    if count_injections(fault) > MAX_INJECTIONS:
+        return f"a fault can be injected at most {MAX_INJECTIONS:,} times"
+    if fault.name == "random-pauses" and fault.values["for"] > MAX_PAUSES * fault.values["every"]:
+        return f"a node can be paused at most {MAX_PAUSES:,} times; choose a longer period"
+    return None
 
 
 def count_injections(fault: Fault) -> float:

@@ -283,6 +283,11 @@ class FaultModel:
             time += self.links[source].delay(source, target)
         if self.saved:
             time += int(faults.write * 1e9)
+        if faults.reorder and self.scenario.latency:
+            # Only the default latency varies enough by itself for messages to overtake others
+            rng = self.links[source].rng
+            if rng.random() < faults.reorder:
+                time += int(rng.random() * state.delta)
         link = source * self.n + target
         last = state.arrivals[link]
         if time >= last:

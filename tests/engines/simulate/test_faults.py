@@ -1,5 +1,6 @@
 """Every fault in simulation: it strikes, every message is accounted for, and within the models one leader remains."""
 
+import cProfile
 import random
 from collections.abc import Hashable, Iterator
 
@@ -224,3 +225,22 @@ def test_doubled_messages_that_multiply_end_the_trial() -> None:
     assert any(
         run(make_scenario("dolev_klawe_rodeh", 3, "duplicate:0.9", seed))[1].stop == "horizon" for seed in range(10)
     )
+
+
+@pytest.mark.parametrize("latency", ["", "1ms"])
+def test_messages_overtake_others_only_under_reorder(latency: str) -> None:
+    for fault, overtakes in (("reorder:0.9", True), ("duplicate:0.01", False)):
+        simulation = Simulation(make_scenario("lamport", 8, fault, 1, latency=latency))
+        simulation.run()
+        assert bool(simulation.fault_model.overtaken) == overtakes
+
+
+def test_each_injection_takes_a_few_steps_however_many_there_are() -> None:
+    def count_calls(duration: str) -> float:
+        fault = f"random-pauses:length=1ms,every=4ms,for={duration}"
+        scenario = make_scenario("bully", 2, fault, 1, "heartbeat:period=1s,timeout=4s")
+        with cProfile.Profile() as profile:
+            execution = Simulate().run(msgspec.structs.replace(scenario, horizon=60))
+        return sum(entry.callcount for entry in profile.getstats()) / len(execution.fired)
+
+    assert count_calls("500ms") < 1.5 * count_calls("50ms")

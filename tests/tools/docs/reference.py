@@ -35,7 +35,7 @@ LIMITS = (
     ("trials of a run", MAX_TRIALS, REFUSED),
     ("combinations of one algorithm's parameters", MAX_COMBINATIONS, REFUSED),
     ("crashes and recoveries of `cascade` or `churn`", MAX_INJECTIONS, REFUSED),
-    ("pauses of one node in `random-pauses`", MAX_PAUSES, REFUSED),
+    ("pauses of one node in `random-pauses`, on average", MAX_PAUSES, REFUSED),
     ("times that a link flaps", MAX_FLAPS, REFUSED),
     ("bytes of a profile, `service.toml`, latency file or baseline", MAX_FILE_BYTES, REFUSED),
     ("levels of nesting in these, and in a manifest", MAX_NESTING, REFUSED),
