@@ -181,6 +181,11 @@ def test_link_faults_are_counted_and_nothing_is_unaccounted_for(engine: Processe
         assert not any(row.within_model for row in rows)
 
 
+def test_a_reordered_message_keeps_the_delay_of_its_link(engine: Processes) -> None:
+    row = trial(engine, scene("chang_roberts", "delay:30ms+reorder:1", delta=0.001))
+    assert row.elect_s >= row.n * 0.03
+
+
 @pytest.mark.timing(reason="all followers must time out within a pause of 250 ms")
 def test_a_paused_leader_leads_nobody_until_it_wakes_up(engine: Processes) -> None:
     """After SIGCONT there are two leaders, of different elections, until the old one gives way or, in Bully, takes over."""

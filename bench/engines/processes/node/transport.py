@@ -110,7 +110,7 @@ class Transport:
         reorder = self.link_faults.reorder
         if before is None and reorder and self.rng.random() < reorder:
             self.overtaken[peer] = frames
-            latest = now + MAX_REORDER_DELAY * self.delta
+            latest = due + MAX_REORDER_DELAY * self.delta
             self.hold(latest, peer, frames, may_be_overtaken=True)
             return
         self.hold(due, peer, frames)
