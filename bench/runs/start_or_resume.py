@@ -18,6 +18,7 @@ from bench.engines.base.interface import Settings
 from bench.errors import BadInputError, __version__
 from bench.runs.choose_cpu_costs import find_costs
 from bench.runs.engine_registry import get_engine
+from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.storage.manifest import Earlier, Machine, Manifest
 from bench.runs.storage.reader import read_manifest, read_rows
 from bench.runs.storage.writer import Run
@@ -31,6 +32,7 @@ PACKAGES = ("msgspec", "pandas", "matplotlib", "psutil")  # whose versions matte
 def start_run(settings: Settings, out: str, command: str) -> Run:
     """Make a new run in the folder `out`, or in one named after the time."""
     check_programs(settings)
+    Schedule(settings, {})  # refuses too many trials, before anything is written
     costs = find_costs(settings)
     folder = Path(out) if out else choose_folder(settings)
     # Enough to rerun any row's trial. `record_environment` adds the machine

@@ -3,6 +3,7 @@
 import re
 from collections import Counter
 from collections.abc import Mapping
+from itertools import combinations
 from math import floor, sqrt
 from random import Random
 from statistics import fmean, median
@@ -30,6 +31,7 @@ from bench.tune.rare_events import Cause, RareEvent, find_outages
 from bench.tune.units import HOUR_S, format_rate
 
 MAX_TIMEOUT_S = 60.0
+MAX_SAMPLED_NODES = 300  # whose links in a matrix are measured
 # 10 ms to 50 s. Each is a multiple of 10 ms, so that a tenth is whole milliseconds, as etcd needs
 LADDER_S = [step * 10**power / 100 for power in range(4) for step in (1, 1.5, 2, 3, 5, 7)]
 LADDER_S = [timeout for timeout in LADDER_S if timeout != 0.015 and timeout <= MAX_TIMEOUT_S]
@@ -210,9 +212,9 @@ def _measure_links(latency: str, n: int) -> tuple[float, float]:
     if read_matrix(latency) is None:
         hops = [sample(0, 1) / 1e9 for _ in range(10_000)]
         return median(hops), 2 * fmean(hops)
-    trips = [
-        (sample(one, other) + sample(other, one)) / 1e9 for one in range(n) for other in range(one)
-    ]
+    # Nodes are spread evenly over the places, so more of them only repeat the same links
+    links = combinations(range(min(n, MAX_SAMPLED_NODES)), 2)
+    trips = [(sample(one, other) + sample(other, one)) / 1e9 for one, other in links]
     return median(trips) / 2, max(trips)
 
 

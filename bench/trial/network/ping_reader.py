@@ -64,6 +64,8 @@ class Session:
         # Otherwise the file is a part of what the summary counts
         if int(self.summary[2] or replies) != replies:
             return 0
+        if int(self.summary[1]) > MAX_PROBES:
+            raise ValueError(f"its summary counts more than {MAX_PROBES:,} probes; keep a part")
         missing = max(0, int(self.summary[1]) - len(self.probes))
         if self.first is None:
             return missing
