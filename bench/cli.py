@@ -182,7 +182,7 @@ def run(  # noqa: PLR0913
     from bench.runs.plan.time_budget import parse_time_budget
     from bench.runs.settings import check_resumed, choose_settings, settings_of
     from bench.runs.start_or_resume import resume_run, start_run
-    from bench.runs.storage.reader import read_manifest, read_rows
+    from bench.runs.storage.reader import find_run, read_manifest, read_rows
     from bench.runs.sweep import join_cluster
 
     if mixed and not resume:
@@ -194,7 +194,7 @@ def run(  # noqa: PLR0913
     summary = Path(markdown) if markdown else None
     if summary:
         check_writable("markdown", summary)
-    folder = Path(out or "results/latest").resolve()
+    folder = find_run(out or "results/latest")
     budget = parse_time_budget(span or "", options, not no_report)
     if resume:
         settings = settings_of(read_manifest(folder), options.get("algorithms", ""))
@@ -483,9 +483,11 @@ def tune(as_json: TextIO | None, **given: Any) -> None:
 
     Example: election-bench tune -a etcd -n 3 --latency 1ms --pauses 2.7s/6h
     """
+    from bench._support.progress_clock import progress_by_clock
     from bench.tune.main import tune as run_tune
 
-    run_tune(given, list(filter(was_typed, given)), typed_command(), as_json)
+    with progress_by_clock():
+        run_tune(given, list(filter(was_typed, given)), typed_command(), as_json)
 
 
 @cli.command(short_help="Measure the suite's overhead on this machine.")
@@ -498,6 +500,7 @@ def calibrate(nodes: str, quick: bool, as_json: bool) -> None:
 
     Example: election-bench calibrate -n 8,64
     """
+    from bench._support.progress_clock import progress_by_clock
     from bench._support.text_tables import print_rows
     from bench.commands.calibrate.measure_overhead import measure_machine
     from bench.engines.processes_engine import ProcessesEngine
@@ -511,7 +514,8 @@ def calibrate(nodes: str, quick: bool, as_json: bool) -> None:
     if min(sizes) < 1:
         raise BadInputError(f"--nodes: {min(sizes)} is too small; it must be at least 1")
     ProcessesEngine().check_sizes(sizes if quick else (*sizes, 256))
-    rows = measure_machine(sizes, quick)
+    with progress_by_clock():
+        rows = measure_machine(sizes, quick)
     if as_json:
         click.echo(json.dumps(rows))
         return

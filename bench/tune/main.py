@@ -14,7 +14,7 @@ from bench._support.shell_commands import format_command
 from bench._support.text_tables import print_rows
 from bench.errors import BadInputError
 from bench.runs.start_or_resume import resume_run, start_run
-from bench.runs.storage.reader import read_manifest
+from bench.runs.storage.reader import find_run, read_manifest
 from bench.trial.loader.resolve import is_users_code
 from bench.trial.network.latency import forget_measurements, use_measurements
 from bench.tune import output
@@ -48,7 +48,7 @@ def restore_options(
 def measure(given: Mapping[str, Any], typed: Collection[str], command: str) -> Experiment:
     """Start or resume the experiment, and finish it."""
     forget_measurements()
-    folder = Path(given["out"] or "results/latest").resolve()
+    folder = find_run(given["out"] or "results/latest")
     if given["resume"]:
         given = restore_options(given, typed, folder)
     experiment = Experiment(parse_tune_options(given))
