@@ -14,6 +14,7 @@ from hypothesis import HealthCheck, settings
 from algorithms import ALGORITHMS
 from bench.engines.processes.node_pool import Processes
 from bench.trial.faults import FAULTS
+from tests.tools.cpu_times import Recorder, mark_costly, read_costly
 
 os.environ.pop("CI", None)  # commands are stricter there; tests of that set it themselves
 os.environ["OPENBLAS_NUM_THREADS"] = "1"  # its idle threads would spin in each process that loads numpy
@@ -51,6 +52,12 @@ MAY_BE_SKIPPED = ("Python reads annotations at once until 3.13",)
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--complete", action="store_true", help="a test fails if it is skipped for want of something")
+    parser.addoption("--record-cpu", action="store_true", help="update tests/costly.list from the tests that run")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    if config.option.record_cpu:
+        config.pluginmanager.register(Recorder())
 
 
 @pytest.hookimpl(wrapper=True)
@@ -66,6 +73,7 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestR
 @pytest.hookimpl(tryfirst=True)  # before `-m` chooses
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     defer_further_cases(items)
+    mark_costly(items, read_costly())
 
 
 def defer_further_cases(items: list[pytest.Item]) -> None:

@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from tests import ROOT
+from tests.tools.cpu_times import read_costly
 
 
 class Part(NamedTuple):
@@ -43,6 +44,7 @@ pytest_add_cli_args = --noconftest
     -pno:cacheprovider
     -pno:logging
     -pno:unraisableexception
+    {deselected}
 disable_mutation_types = string.lower
     string.upper
 use_git_change_detection = false
@@ -70,7 +72,7 @@ def find_files(patterns: list[str]) -> list[Path]:
     return sorted(path.relative_to(ROOT) for pattern in patterns for path in ROOT.glob(pattern))
 
 
-def stage(part: Part) -> None:
+def stage(part: Part, with_costly: bool) -> None:
     """Fill the current directory with the files to mutate, and `mutants` in it with all others."""
     sources = find_files(part.sources)
 
@@ -90,7 +92,9 @@ def stage(part: Part) -> None:
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_text(text)
     sources_text, tests_text = ("\n    ".join(map(str, find_files(patterns))) for patterns in part)
-    Path("setup.cfg").write_text(SETTINGS.format(sources=sources_text, tests=tests_text))
+    costly = [test for test in read_costly() if not with_costly and test.partition("::")[0] in tests_text]
+    deselected = "\n    ".join(f"--deselect={test}".replace("%", "%%") for test in costly)
+    Path("setup.cfg").write_text(SETTINGS.format(sources=sources_text, tests=tests_text, deselected=deselected))
 
 
 def read_results(part: Part) -> dict[str, tuple[Path, str]]:
@@ -112,7 +116,7 @@ def mutate(title: str, options: argparse.Namespace) -> None:
         shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True, exist_ok=True)
     os.chdir(folder)
-    stage(part)
+    stage(part, not options.quick)
 
     # mutmut reads its settings when it is imported
     from mutmut.__main__ import copy_src_dir, create_mutants
@@ -158,6 +162,7 @@ def main() -> None:
     parser.add_argument("--seed", type=int, default=1, help="of the sample")
     parser.add_argument("--resume", action="store_true", help="test only mutants that have no result yet")
     parser.add_argument("--survivors", action="store_true", help="test only mutants that were not killed yet")
+    parser.add_argument("--quick", action="store_true", help="leave out the tests of tests/costly.list")
     parser.add_argument("--children", default="1", help="how many mutants run at once")
     options = parser.parse_args()
     for title in [options.part] if options.part else PARTS:
