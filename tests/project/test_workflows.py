@@ -30,7 +30,7 @@ def dry_run(*targets: str) -> str:
 def pytest_calls(script: Path) -> list[Call]:
     """Return the pytest commands behind the `make` commands of a script or workflow."""
     commands = re.findall(r'^(?: *- run: )?(?:sudo -E env "[^"]*" )?make (.*)', script.read_text(), re.MULTILINE)
-    targets = [word for command in commands for word in command.split() if word.startswith("test")]
+    targets = [word for command in commands for word in command.split() if word.startswith(("test", "check"))]
     # One by one, since make would run a repeated target once
     output = "".join(map(dry_run, targets))
     return [shlex.split(words) for words in re.findall(r"^\.venv/bin/pytest ([^|\n]*)", output, re.MULTILINE)]
