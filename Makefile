@@ -93,7 +93,7 @@ report: .venv/installed # write the report of a stored run again: make report RU
 
 ## Test
 
-PYTEST = $(BIN)/pytest --benchmark-disable --ignore=tests/browser --ignore=tests/package --ignore=tests/perf
+PYTEST = $(BIN)/pytest --benchmark-disable --ignore=tests/import_rules --ignore=tests/browser --ignore=tests/package --ignore=tests/perf
 # More workers than cores, because many tests wait, most of them for real systems
 WORKERS ?= $$(($$(nproc) * 3 / 2 + 1))
 
@@ -104,10 +104,11 @@ $(PYTEST) -n $(WORKERS) --dist worksteal -m 'not timing and $(1)' $(TESTS)
 $(PYTEST) -m 'timing and $(1)' $(TESTS) || test $$? = 5
 endef
 
-check: setup # formatting, lint and types
+check: setup # formatting, lint, types and the rules for imports
 	$(BIN)/ruff format --check .
 	$(BIN)/ruff check .
 	$(BIN)/mypy
+	$(BIN)/pytest --quiet tests/import_rules
 
 test: setup # the tests, without the expensive ones; TESTS=-x passes options to pytest
 	$(call run_tests,not slow and not costly)
