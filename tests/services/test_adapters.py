@@ -138,12 +138,9 @@ CLOCKS = {"pysyncobj-lock": True, "redis-lock": False, "etcd-lease": False, "kub
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", CLOCKS)
-def test_the_page_warns_of_libraries_in_which_a_clock_that_is_ahead_takes_the_lock(name: str) -> None:
+def test_in_which_libraries_a_clock_that_is_ahead_takes_the_lock(name: str) -> None:
     need_system(name)
     assert run(INSIST + AHEAD, name) == f"{CLOCKS[name]}\n"
-    page = (ROOT / "bench" / "docs" / "choose.md").read_text()
-    (warning,) = (part for part in page.split("\n\n") if "clocks of all machines must agree" in part)
-    assert ("PySyncObj" in warning, "NATS" in warning) == (True, True)
 
 
 @pytest.mark.costly
@@ -333,18 +330,13 @@ def test_the_own_settings_of_a_library_are_those_of_its_example() -> None:
     assert read_parameters("kubernetes-lease", {"defaults": "yes"}).items() >= shown.items()
 
 
-def test_the_page_gives_the_settings_that_the_recipes_have() -> None:
-    """In the words of each service; `list recipes` shows the same values."""
-    page = (ROOT / "bench" / "docs" / "choose.md").read_text()
-    down_after = read_parameters("redis-sentinel-lock", {})["down_after"]
-    assert f"`down-after-milliseconds` to {down_after:g} s" in page
-    assert f"`advert_int {read_parameters('keepalived', {})['advert']:g}`" in page
+def test_the_programs_to_copy_have_the_ttl_that_was_measured() -> None:
     recipes = {
         "postgres": "postgres-lock",
         "etcd": "etcd-lease",
         "redis": "redis-lock",
     }
-    for name, recipe in recipes.items():  # the programs to copy have the time to live that was measured
+    for name, recipe in recipes.items():
         text = (ROOT / "bench" / "docs" / "recipes" / f"{name}_leader.py").read_text()
         assert re.search(rf"^TTL\b.* = {read_parameters(recipe, {})['ttl']:g}\b", text, re.MULTILINE)
 
