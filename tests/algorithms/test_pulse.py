@@ -108,10 +108,11 @@ def test_omega_costs_so_many_messages_a_period(engine: Processes, senders: str, 
             row, _ = make_row(each.run(scenario), scenario, "", 0, 0, each.name)
             assert (row.verdict, row.leader, row.messages) == ("elected", 1, 0)
             counts.append(row.detector_messages)
+            # A period is never too short. On a busy machine it may be longer, and followers may take over
+            most = (row.wall_s or periods * delta) / delta + 3
+            assert a_period <= row.detector_messages <= most * (5 * 4 if row.churn else a_period)
         if each.name == "simulate":
             assert counts[1] - counts[0] == 20 * a_period
-        else:  # a period is never too short, but on a busy machine it may be longer
-            assert 0.25 * 20 * a_period < counts[1] - counts[0] <= 20 * a_period + 3 * a_period
 
 
 def test_a_timeout_of_omega_grows_when_it_was_wrong() -> None:

@@ -227,14 +227,14 @@ def test_a_deleted_directory_is_named(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    "words", ["list", "verify -a ring -n 2,3", "run -a ring -n 3 -t 99 --json --no-report -o {}/run"]
+    "words", ["list", "verify -a ring -n 2,3", "run -a ring -n 3 -t 99 --delta 50ms --json --no-report -o {}/run"]
 )
 def test_a_reader_that_goes_away_ends_the_command_by_sigpipe(tmp_path: Path, words: str) -> None:
     command = [*COMMAND, *words.format(tmp_path).split()]
     process = subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
     assert process.stdout is not None
     process.stdout.close()
-    assert process.wait(timeout=60) == -signal.SIGPIPE
+    assert process.wait(timeout=300) == -signal.SIGPIPE
 
 
 @pytest.mark.parametrize(

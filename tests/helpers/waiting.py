@@ -7,7 +7,7 @@ from typing import TypeVar
 T = TypeVar("T")
 
 
-def wait_until(condition: Callable[[], T | None], what: str = "the condition", timeout: float = 60) -> T:
+def wait_until(condition: Callable[[], T | None], what: str = "the condition", timeout: float = 300) -> T:
     """Poll `condition` until it returns something true, and return that.
 
     The timeout, in seconds, only ends a test that has failed, so it is generous enough for a busy machine.

@@ -15,6 +15,7 @@ from bench.trial.scenario import Scenario
 from tests import ROOT
 from tests.helpers.external_programs import PYTHON, SOURCES, make_program
 from tests.helpers.needs import need
+from tests.helpers.waiting import wait_until
 
 SCRIPT = (SOURCES / "chang_roberts.js").read_bytes()
 UNSTARTED = {
@@ -61,10 +62,12 @@ def test_a_program_that_keeps_its_answer_back_is_asked_for_it(
 ) -> None:
     monkeypatch.delenv("PYTHONUNBUFFERED", raising=False)
     path = tmp_path / "quiet"
-    path.write_text(f"#!{PYTHON} -SE\nimport sys\n{line}\nsys.stdin.read()")
+    path.write_text(f"#!{PYTHON} -SE\nimport sys\n{line}\nopen(__file__ + '.ready', 'w')\nsys.stdin.read()")
     path.chmod(0o755)
+    process = Process(str(path))
+    wait_until(path.with_suffix(".ready").exists, "the program to write")
     with pytest.raises(ProgramError, match=says) as error:
-        Process(str(path)).read(3)  # on a busy machine it starts slowly
+        process.read(0.2)
     assert "flush" in error.value.ending
 
 
