@@ -37,8 +37,8 @@ def start(folder: Path, *words: str) -> subprocess.CompletedProcess[str]:
         ("run", *SMALL, "-f", "none", "-t", "1", "--no-report", "-o", "real"),
         ("trace", *SMALL, "-e", "simulate", "-o", "trace.svg"),
         ("verify", *SMALL, "--crashes", "0"),
-        ("verify", "--conformance", "t*ken.py:RollCall"),
-        ("regress", "-a", "token.py:RollCall"),
+        pytest.param(("verify", "--conformance", "t*ken.py:RollCall"), marks=pytest.mark.slow),
+        pytest.param(("regress", "-a", "token.py:RollCall"), marks=pytest.mark.slow),
     ],
     ids=lambda words: " ".join(words[:2]),
 )

@@ -57,6 +57,7 @@ def test_both_engines_handle_a_suspicion_in_the_same_order(algorithm):
         assert find_differences(processes, scenario, result.counts) == []
 
 
+@pytest.mark.one_in(4, rest="slow")
 @pytest.mark.parametrize("fault", ["halves,for=450ms", "halves,for=600ms", "minority,for=600ms", "bridge,for=450ms"])
 def test_an_election_that_a_partition_interrupts_is_repeated(run, fault):
     one_shot = [name for name, it in ALGORITHMS.items() if it.model.failures == "none" and it.model.start == "any"]

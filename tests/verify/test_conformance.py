@@ -74,6 +74,7 @@ def small_checks(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.costly
 @pytest.mark.usefixtures("small_checks")
+@pytest.mark.one_in(3, rest="slow")
 @pytest.mark.parametrize("algorithm", ALGORITHMS)
 def test_the_catalogue_passes(algorithm: str) -> None:
     for check in applying(algorithm):
