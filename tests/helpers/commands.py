@@ -13,6 +13,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from bench.__main__ import main
+from bench._support import progress_clock
 from bench.engines import processes_session
 from tests import ROOT
 
@@ -40,6 +41,7 @@ def become(command: tuple[str, ...], folder: Path, environment: dict[str, str], 
     processes_session.HOP_RING_NODES = (
         4  # to start 64 nodes, for one line of the report, cost half of the time of a small run
     )
+    progress_clock.PROGRESS_INTERVAL = 2 * TIMEOUT  # so that a busy machine prints the same
     for descriptor, output in enumerate(outputs, start=1):
         file = os.open(output, os.O_WRONLY | os.O_CREAT | os.O_APPEND)
         os.dup2(file, descriptor)

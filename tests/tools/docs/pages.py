@@ -47,6 +47,7 @@ PLAIN = re.compile(r"(election-bench|python -m) [^|&;<>$*]*")  # needs no shell
 FILE = re.compile(r"# ([\w-]+\.\w+)")
 GENERATOR = re.compile(r"python -m (tests\.tools\.docs\.\w+)(.*)")
 SHELL_BLOCK = re.compile(r"^```(?:console|sh|yaml)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
+BY_THE_CLOCK = re.compile(r"^after \d+ s: .*\n", re.MULTILINE)
 PROGRESS = re.compile(r"^(.*: calibrating|[\d,]+ (of [\d,]+ )?trials?(, about| after) .*)\n", re.MULTILINE)
 ELECTIONS, CLONE = "my elections", "my clone"  # the folder in which a page happens, and the repository
 KEPT = ("reference", "classics")  # runs that lie in the repository
@@ -78,7 +79,7 @@ def carry_out(command: str, folder: Path) -> tuple[str, int]:
             text=True,
             timeout=commands.TIMEOUT,
         )
-    printed = PROGRESS.sub("", done.stdout).rstrip()
+    printed = PROGRESS.sub("", BY_THE_CLOCK.sub("", done.stdout)).rstrip()
     return "\n".join(line.rstrip() for line in printed.splitlines()), done.returncode
 
 
