@@ -287,7 +287,7 @@ class FaultModel:
             # Only the default latency varies enough by itself for messages to overtake others
             rng = self.links[source].rng
             if rng.random() < faults.reorder:
-                time += int(rng.random() * state.delta)
+                time += int(rng.random() * 2 * state.delta)  # at most as on real processes
         link = source * self.n + target
         last = state.arrivals[link]
         if time >= last:
