@@ -39,9 +39,9 @@ def update_baseline(
         return Verdict(Outcome.FAIL, reason)
 
     counts = measure_entries(labels, results)
-    if because:
-        counts |= {labels[result.algorithm] + REASON_SUFFIX: because for result in worse}
     entries = retained_entries(stored, labels) | counts
+    if because:
+        entries |= {labels[result.algorithm] + REASON_SUFFIX: because for result in worse}
     is_new = not path.exists()
     write_baseline(path, entries)
     for value in unsampled_values(labels, counts):

@@ -111,8 +111,9 @@ def show_outcome(results: Sequence[CaseResult], names: Iterable[str], verbose: b
         show_growth(fit_growth(results))
     for name in names:
         cases = [result for result in results if result.algorithm == name]
-        if any(result.fails for result in cases):
-            click.echo(f"FAIL {name}: {format_totals(cases)}; -v lists them")
+        outcome = judge_cases(cases)
+        if outcome != Outcome.PASS:
+            click.echo(f"{outcome} {name}: {format_totals(cases)}; -v lists them")
         elif cases:
             click.echo(f"ok   {name}: {format_totals(cases)}")
 

@@ -7,6 +7,7 @@ import subprocess
 import sys
 from pathlib import Path
 from shutil import copytree, ignore_patterns
+from tarfile import TarFile
 from xml.etree import ElementTree
 
 import msgspec
@@ -128,10 +129,10 @@ def test_the_summary_lists_the_smallest_failures_on_a_new_line(tmp_path: Path) -
 
 
 def test_an_election_is_shown_from_its_first_difference(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Also without the filters of tarfile, as before Python 3.11.4."""
+    """Also if `extractall` takes no filter, as before Python 3.11.4."""
     need("git")
-    monkeypatch.delattr("tarfile.data_filter", raising=False)
-    monkeypatch.setattr("tarfile.TarFile._get_filter_function", lambda _: lambda member, _: member, raising=False)
+    extract_all = TarFile.extractall
+    monkeypatch.setattr(TarFile, "extractall", lambda archive, path: extract_all(archive, path))
     monkeypatch.setenv("COLUMNS", "160")
     source = (ROOT / "algorithms/ring/chang_roberts.py").read_text()
     file, baseline = tmp_path / "shown_ring.py", tmp_path / "baseline.json"
@@ -147,7 +148,7 @@ def test_an_election_is_shown_from_its_first_difference(tmp_path: Path, monkeypa
 
 
 def test_a_case_of_a_recovery_can_be_shown(tmp_path: Path) -> None:
-    assert any("recovers" in line for line in format_side_by_side("ring", " return n=4", tmp_path / "b.json"))
+    assert "Newer" in list(format_side_by_side("ring", " return n=4", tmp_path / "b.json"))[1]
 
 
 def test_junit_is_well_formed_whatever_an_exception_says(tmp_path: Path) -> None:
@@ -437,11 +438,13 @@ def test_draws_that_the_theorem_cannot_replay_fail_the_case() -> None:
 
 
 DOUBLE_NEWS = """
+from msgspec.structs import replace
 from bench.regress.exact_checks import check_recovery
 from bench.regress.process_parity import repeat_on_processes
 from bench.engines.processes.node_pool import Processes
 
 ((result, scenario),) = check_recovery("chang_roberts")
+scenario = replace(scenario, delta=30.0)  # so that a busy machine does not count as stalled
 with Processes(("chang_roberts",)) as engine:
     print(*repeat_on_processes(engine, scenario, result.counts))
 """

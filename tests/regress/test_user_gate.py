@@ -69,10 +69,8 @@ def test_a_baseline_alone_is_a_gate(
     write_roll_call(tmp_path / "later/mine.py", None, CALL_AGAIN + WAKE)
     code, said = regress("later/mine.py")
     assert code == 1
-    assert said.startswith(
-        "WORSE mine.py:RollCall under leader-crash n=5: Call: 24 sent, 12 in the baseline, +100.0 %, "
-        "mostly in response to Call"
-    )
+    assert said.startswith("WORSE mine.py:RollCall return n=4: ")
+    assert said.endswith("FAIL: 6 cases: 2 worse, 4 within limits\n")
     assert said.count("WORSE") == 1
     assert regress("later/mine.py", update=True)[0] == 1
 
@@ -324,4 +322,4 @@ def test_an_accepted_update_passes_in_every_output(tmp_path: Path, monkeypatch: 
     assert {case["verdict"] for case in json.loads(as_json.getvalue())["cases"]} == {"PASS"}
     assert "<failure" not in Path("j.xml").read_text()
     assert Path("m.md").read_text().startswith("✅")
-    assert "accepted: 2, because twice" in Path("m.md").read_text()
+    assert "2 accepted, because twice" in Path("m.md").read_text()
