@@ -125,7 +125,7 @@ def _format_hosts(results: Results) -> str:
 def format_unfinished(results: Results) -> str:
     """Say that the run was interrupted, or else what it skipped; an empty string if neither."""
     if not results.metadata.is_interrupted:
-        return " ".join(f"Skipped {reason}." for reason in results.metadata.skipped)
+        return " ".join(f"Skipped: {reason}." for reason in results.metadata.skipped)
     planned = read_schedule(results.metadata).total
     here = len(results.trials)
     if here >= planned > 0:
