@@ -370,9 +370,9 @@ def _find_interrupted(results: Results) -> list[str]:
 
 
 def _find_copy(before: Results, after: Results) -> list[str]:
-    """Explain why a run cannot pass against itself, such as a `latest` that was never updated."""
+    """Explain why a run cannot pass against a `latest` that is only a stale copy of it."""
     manifest = before.metadata
-    is_same = manifest.created and manifest.as_stored() == after.metadata.as_stored()
+    is_same = after.folder.name == "latest" and manifest.as_stored() == after.metadata.as_stored()
     if not is_same or not before.trials.equals(after.trials):
         return []
     both = f"{before.folder.name} and {after.folder.name}"

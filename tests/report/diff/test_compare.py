@@ -289,7 +289,7 @@ def test_the_notes_name_all_else_that_differs(tmp_path) -> None:
             **more,
         )
 
-    before = run("old", trials(n=[4, 8, 16, 32], delta_s=0.05), load=0, finished=False, skipped=["etcd"])
+    before = run("old", trials(n=[4, 8, 16, 32], delta_s=0.05), load=0, finished=True, skipped=["etcd"])
     after = run("new", trials(n=[4, 8, 16], delta_s=[0.06, 0.05, 0.025], engine="cluster"), load=3)
     comparison = compare_runs(before.folder, after.folder)
     assert comparison.notes == [
