@@ -28,6 +28,7 @@ SLOW_TRIALS = (INITIAL_TRIALS, 50)
 DETECTABLE_GROWTH = 0.05  # relative growth of a mean that the trials should detect
 POWER_Z_SCORE = 2.3  # standard errors beyond the threshold, for a power of 99%
 MAX_ENDLESS_TRIALS = 3  # after this many non-terminating trials, sampling stops
+MIN_EFFECT_ON_TOTAL = 0.5  # the fraction of a change by cause that the total must show
 ROUNDING = 1e-3  # means that differ by less are equal, because the baseline is rounded
 Counts = dict[str, int]  # the compared counts of one trial, from `observe_trial`
 
@@ -169,18 +170,20 @@ def compare_means(before: CountSample, now: CountSample) -> list[MeanChange]:
 def select_decisive(changes: Sequence[MeanChange], limit: float) -> list[MeanChange]:
     """Return the changes that make a case better or worse, by more than `limit` standard errors.
 
-    Message types count only as far as they change the total: one may replace another. They are
-    tested one by one because a rare type would vanish in the variance of the total.
+    Parts of the traffic count only as far as they change the total: one may replace another. They
+    are tested by type, or else by cause, because a rare one is lost in the variance of the total.
     """
     total = sum(it.rise for it in changes if is_message_type(it.kind))
     significant = [it for it in changes if abs(it.z_score) > limit]
     decisive = [it for it in significant if it.kind in ("bytes", "failed")]
     types = [it for it in significant if is_message_type(it.kind)]
-    net = sum(it.rise for it in types)
-    noise = limit * sum(it.error for it in types)
-    if abs(net) <= max(noise, ROUNDING) or net * total <= 0:
-        return decisive
-    return [it for it in types if it.rise * net > 0] + decisive
+    causes = [it for it in significant if " after " in it.kind]
+    for parts, least in ((types, 0), (causes, MIN_EFFECT_ON_TOTAL)):
+        net = sum(it.rise for it in parts)
+        noise = limit * sum(it.error for it in parts)
+        if abs(net) > max(noise, ROUNDING) and total / net > least:
+            return [it for it in parts if it.rise * net > 0] + decisive
+    return decisive
 
 
 def z_threshold(samples: Sequence[CountSample]) -> float:
