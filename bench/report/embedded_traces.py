@@ -13,9 +13,8 @@ from bench.runs.storage.reader import read_events, stored_events
 from bench.trace.player import format_player
 
 MAX_EMBEDDED_CHARS = 600_000  # characters of the report that traces may take
-EmbeddedTraces = dict[
-    str, dict[str, tuple[int, str]]
-]  # by fault and algorithm: n, and the packed player
+# By fault and algorithm: n, and the packed player
+EmbeddedTraces = dict[str, dict[str, tuple[int, str]]]
 
 
 def pack_traces(

@@ -35,10 +35,7 @@ from bench.report.table.sheets import default_sheet, list_sheets
 from bench.report.table.warnings import list_warnings
 from bench.report.terminal_summary import summary_table
 from bench.trace.player import format_script_data
-from bench.trial.format_names_and_units import (
-    ENGINE_LABELS,
-    format_ms,
-)
+from bench.trial.format_names_and_units import ENGINE_LABELS, format_ms
 
 __all__ = ["build_report", "list_figures", "summary_table"]
 

@@ -4,7 +4,6 @@ import math
 from typing import Any, NamedTuple
 
 from bench.report.data.results import Results
-from bench.report.data.skipped_cells import exclusion_reason
 from bench.report.plots.drawing.style import OUTCOME_COLOURS, SIGNS, algorithm_style
 from bench.report.plots.drawing.svg_panels import THEME_COLOURS
 from bench.report.table.baseline import Baseline
@@ -13,6 +12,7 @@ from bench.report.table.ideas import IDEAS
 from bench.report.table.measures import DETECTION, FAILOVER, MESSAGES
 from bench.report.table.sections import Section
 from bench.report.table.sheets import Sheet
+from bench.trial.failure_detector import Detector
 
 
 class Group(NamedTuple):
@@ -55,9 +55,14 @@ def list_patterns(sheet: Sheet) -> list[Section]:
     return [it for it in sheet.sections if not it.is_scored or not it.setup.is_first]
 
 
-def explain_gap(sheet: Sheet, section: Section, name: str) -> str:
-    """Say why a cell of the matrix has no trials."""
-    return exclusion_reason(sheet.results, name, section.setup.name) or "not run"
+def explain_gap(results: Results, algorithm: str, fault: str) -> str:
+    """Say why a cell of the matrix has no trials: its fault does not apply, or it was not run."""
+    election = results.election(fault)
+    cell = (results.engine, results.variant(algorithm).algorithm, election.fault, election.beats)
+    for it in results.metadata.not_applicable:
+        if (it.engine, it.algorithm, it.fault, it.detector != Detector.PERFECT) == cell:
+            return it.reason
+    return "not run"
 
 
 def look_of(sheet: Sheet, name: str) -> dict[str, Any]:

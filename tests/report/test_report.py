@@ -20,7 +20,6 @@ from bench import BadInputError, api
 from bench._compat.retired.report_outcomes import outages_by_fault, outcomes_by_fault
 from bench._compat.retired.textbook_claims import CLAIMS, CLASSICS, judge_claims
 from bench.engines.simulate.recording import record
-from bench.report.data.link_delays import delay_slopes
 from bench.report.data.load import load_results
 from bench.report.data.results import Results, count_messages_by_kind
 from bench.report.data.theory_bounds import predict
@@ -31,6 +30,7 @@ from bench.report.plots.by_fault import (
     plot_overlap_by_fault,
 )
 from bench.report.plots.by_size import (
+    delay_slopes,
     plot_latency_by_delay,
     plot_latency_by_share,
     plot_messages_by_kind,

@@ -21,7 +21,7 @@ MAX_CPU_S = 0.25
 # A real election, a report and a gate stay in `make test`, whatever they cost
 ALWAYS_RUN = (
     "tests/commands/test_cli.py::test_a_run_leaves_its_rows",
-    "tests/report/test_html_report.py::test_an_algorithm_that_failed_once_does_not_win",
+    "tests/report/test_html_report.py::test_what_never_elected_is_never_averaged_on_the_page_or_on_the_terminal",
     "tests/regress/test_user_gate.py::test_a_baseline_alone_is_a_gate",
 )
 

@@ -12,9 +12,9 @@ from bench._compat.retired.report_outcomes import count_crashes, name_deployment
 from bench._compat.retired.report_ranking import count_correct, eligible_cells, omits_waiting
 from bench.report.data.aggregates import P99_TRIALS, PHASES
 from bench.report.data.grouping import pick
-from bench.report.data.link_delays import delay_slopes
 from bench.report.data.ranking import TOO_FEW, has_too_few_trials, tied_for_best
 from bench.report.data.results import Results, count_messages_by_kind, trials_at_largest_n
+from bench.report.plots.by_size import delay_slopes
 from bench.trial.format_names_and_units import (
     BASELINE_FAULTS,
     format_count,

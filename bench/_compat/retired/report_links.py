@@ -9,8 +9,8 @@ from bench._compat.retired.report_outcomes import name_deployment
 from bench._compat.retired.report_ranking import disqualification, eligible_cells
 from bench.report.data.aggregates import medians_with_intervals
 from bench.report.data.grouping import ElectionKind, read_cells
-from bench.report.data.link_delays import delay_slopes
 from bench.report.data.results import Results
+from bench.report.plots.by_size import delay_slopes
 from bench.trial.format_names_and_units import link_delay
 
 # Seconds that a message takes, about as in bench/trial/network/latencies/one-region.toml and

@@ -20,10 +20,10 @@ from bench._compat.retired.report_outcomes import outcomes_by_fault
 from bench._support.plural import pluralize
 from bench._support.shell_commands import format_invocation
 from bench._support.stats import fit_line
-from bench.report.data.applicable_theory import predict_messages
 from bench.report.data.grouping import pick
-from bench.report.data.link_delays import delay_slopes
 from bench.report.data.results import Results
+from bench.report.data.theory_bounds import predict_messages
+from bench.report.plots.by_size import delay_slopes
 from bench.trial.execution_record import TrialVerdict
 from bench.trial.format_names_and_units import (
     BASELINE_FAULTS,

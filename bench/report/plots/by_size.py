@@ -9,8 +9,8 @@ from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.patches import Patch
 
+from bench._support.stats import fit_line
 from bench.report.data.aggregates import P99_TRIALS, PHASES, times_with_intervals
-from bench.report.data.link_delays import delay_slopes
 from bench.report.data.results import (
     Results,
     count_messages_by_kind,
@@ -268,3 +268,20 @@ def plot_latency_by_delay(results: Results) -> Figure:
     set_value_axis(axis, "y", pd.concat([cells["time"], cells["time_high"]]))
     label_line_ends(axis, ends)
     return figure
+
+
+def delay_slopes(delayed: Results) -> dict[str, float]:
+    """Return each algorithm's latency growth per second of link delay.
+
+    That is the number of sequential hops. It is the slope of a least-squares fit to the medians.
+    Algorithms with fewer than three delays are left out.
+    """
+    cells = delayed.trials.groupby(["algorithm", "delay"], sort=False)["latency_s"]
+    medians = cells.median().reset_index()
+    slopes = {}
+    for name, rows in medians.groupby("algorithm", sort=False):
+        if len(rows) >= 3:
+            delays = rows["delay"].tolist()
+            latencies = rows["latency_s"].tolist()
+            slopes[str(name)] = fit_line(delays, latencies).slope
+    return slopes

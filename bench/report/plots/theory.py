@@ -7,8 +7,8 @@ import numpy as np
 from matplotlib.figure import Figure
 
 from algorithms import ALGORITHMS
-from bench.report.data.applicable_theory import lower_bounds, predict_messages
 from bench.report.data.results import Results
+from bench.report.data.theory_bounds import lower_bounds, predict_messages
 from bench.report.plots.drawing.curves import CurvePanel, last_value, make_growth_panels
 from bench.report.plots.drawing.layout import LineEnd, describe_conditions
 from bench.report.plots.drawing.style import FOLDED, report_figure

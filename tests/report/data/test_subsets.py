@@ -13,7 +13,7 @@ from bench.report.data.grouping import (
     needs_quorum,
 )
 from bench.report.data.projected_latency import list_clusters, projected_at, projected_sizes
-from bench.report.data.skipped_cells import exclusion_reason
+from bench.report.page_views import explain_gap
 from bench.runs.project_cluster_latency import Deployment, Latency, ProjectedCell, Projections
 from tests.helpers.fake_runs import HEARTBEAT
 from tests.helpers.written_runs import FAILED, KILLED, SIMULATED, plain, run_of, system_trials, trials
@@ -196,7 +196,7 @@ def test_projections_idle_traffic_and_cells_that_were_left_out(tmp_path) -> None
         not_applicable=[excluded, excluded | {"algorithm": "raft", "detector": "heartbeat"}],
     )
     assert numbers(select_idle(run)) == [1, 2]
-    assert [exclusion_reason(run, name, "churn") for name in ("ring", "raft", "bully")] == ["why", None, None]
+    assert [explain_gap(run, name, "churn") for name in ("ring", "raft", "bully")] == ["why", "not run", "not run"]
     assert (projected_sizes(run), numbers(select_projected(run))) == ({}, [])
 
     regions = {Deployment.REGIONS: Latency(10, 8, 12, trials=5)}

@@ -2,8 +2,7 @@
 
 import pytest
 
-from bench.report.data.applicable_theory import lower_bounds, predict_messages
-from bench.report.data.theory_bounds import LOWER_BOUNDS, predict
+from bench.report.data.theory_bounds import LOWER_BOUNDS, lower_bounds, predict, predict_messages
 from tests.helpers.fake_runs import HEARTBEAT
 from tests.helpers.written_runs import plain, run_of, trials
 
