@@ -63,24 +63,21 @@ class Patroni(Postgres):
             "listen": f"{listen}:{port}",
             "connect_address": f"{host}:{port}",
             "bin_dir": str(POSTGRES_BIN),
-        }
-        parameters = {"unix_socket_directories": "", "dynamic_shared_memory_type": "mmap"}
-        more: dict[str, Any] = {
             "data_dir": "postgres",
             "authentication": ACCOUNTS,
             "pg_hba": PG_HBA_RULES,
             "use_pg_rewind": True,
+            # The default may delay a new replica by minutes
+            "basebackup": [{"checkpoint": "fast"}],
+            "parameters": {"unix_socket_directories": "", "dynamic_shared_memory_type": "mmap"},
         }
-        more["basebackup"] = [
-            {"checkpoint": "fast"}
-        ]  # the default may delay a new replica by minutes
         settings = {
             "scope": "main",
             "name": f"s{server.index}",
             "restapi": {"listen": f"{listen}:{rest}", "connect_address": f"{host}:{rest}"},
             "etcd3": {"hosts": [f"{it.host}:{it.ports[2]}" for it in server.peers]},
             "bootstrap": {"dcs": dcs, "initdb": ["no-sync", {"auth": "trust"}]},
-            "postgresql": {**postgres, **more, "parameters": parameters},
+            "postgresql": postgres,
         }
         (server.folder / "patroni.yml").write_text(json.dumps(settings))
 
@@ -97,18 +94,14 @@ class Patroni(Postgres):
         return View(leads, "cluster_unlocked" not in state, state["timeline"])
 
     def read_settings(self, server: Server) -> Mapping[str, float]:
-        log = (server.folder / "log").read_text(
-            errors="replace"
-        )  # Patroni reports adjusted values only in its log
+        # Patroni reports adjusted values only in its log
+        log = (server.folder / "log").read_text(errors="replace")
         changed = re.findall(r"(loop_wait|retry_timeout) from \d+ to (\d+)", log)
-        return {"ttl": self.ttl, "loop_wait": self.loop_wait} | {
-            name: float(value) for name, value in changed
-        }
+        adjusted = {name: float(value) for name, value in changed}
+        return {"ttl": self.ttl, "loop_wait": self.loop_wait} | adjusted
 
     def is_ready(self, server: Server) -> bool:
         members = ask(f"{server.admin}:{server.ports[1]}", "/cluster")["members"]
         standbys = [member["role"] for member in members if member["state"] == "streaming"]
-        return (
-            len(standbys) == len(server.peers) - 1
-            and ("sync_standby" in standbys) == self.synchronous
-        )
+        all_stream = len(standbys) == len(server.peers) - 1
+        return all_stream and ("sync_standby" in standbys) == self.synchronous

@@ -6,7 +6,7 @@ of its neighbour's. They crash, pause and are isolated together. All that is mea
 shard.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from algorithms.parameter import seconds
@@ -14,7 +14,14 @@ from bench.services.adapters.servers.redis import Redis
 from bench.services.model import Server, View, talk, wait_until
 
 SLOTS, PRIMARY, REPLICA = 16384, 0, 1
+CLIENT_PORTS = (0, 2)  # among the ports of a server: those of its primary and of its replica
+ROLE = b"ROLE\r\n"
 START_PAIR = "setpriv --pdeathsig KILL redis-server 1.conf >1.log & exec redis-server 0.conf"
+
+
+def talk_to_both(server: Server, text: bytes) -> Iterator[bytes]:
+    """Send `text` to each of a server's two processes in turn, and yield its reply."""
+    return (talk(server, text, port) for port in CLIENT_PORTS)
 
 
 class RedisCluster(Redis):
@@ -58,57 +65,41 @@ class RedisCluster(Redis):
                 f"bind {addresses}",
                 "protected-mode no",
                 'save ""',
-            )
-            cluster = (
                 "cluster-enabled yes",
                 f"cluster-config-file {own}.nodes",
                 f"cluster-announce-ip {server.host}",
                 f"cluster-node-timeout {self.node_timeout * 1000:.0f}",
             )
-            (server.folder / f"{own}.conf").write_text("\n".join([*settings, *cluster]))
+            (server.folder / f"{own}.conf").write_text("\n".join(settings))
 
     def command(self, server: Server) -> list[str]:
         return ["sh", "-c", START_PAIR]
 
     def view(self, server: Server) -> View:
-        told = [
-            talk(server, b"EXISTS leader\r\nCLUSTER INFO\r\n", port).decode() for port in (0, 2)
-        ]
-        leads = [
-            not it.startswith("-") for it in told
-        ]  # only the primary of the key's shard accepts the query
+        told = [it.decode() for it in talk_to_both(server, b"EXISTS leader\r\nCLUSTER INFO\r\n")]
+        # Only the primary of the key's shard accepts the query
+        leads = [not it.startswith("-") for it in told]
         answer = told[leads.index(True) if any(leads) else 0]
         fields = dict(line.split(":") for line in answer.split("\r\n") if ":" in line)
         return View(any(leads), fields["cluster_state"] == "ok", int(fields["cluster_my_epoch"]))
 
     def is_ready(self, server: Server) -> bool:
-        return all(
-            b"connected" in (role := talk(server, b"ROLE\r\n", port)) or b"master" in role
-            for port in (0, 2)
-        )
+        return all(b"connected" in it or b"master" in it for it in talk_to_both(server, ROLE))
 
     def write(self, server: Server, value: str) -> bool:
-        return any(
-            talk(server, f"SADD leader {value}\r\n".encode(), port).startswith(b":1")
-            for port in (0, 2)
-        )
+        replies = talk_to_both(server, f"SADD leader {value}\r\n".encode())
+        return any(reply.startswith(b":1") for reply in replies)
 
     def read(self, server: Server) -> set[str]:
-        return {
-            *b"".join(talk(server, b"SMEMBERS leader\r\n", port) for port in (0, 2))
-            .decode()
-            .split("\r\n")
-        }
+        replies = b"".join(talk_to_both(server, b"SMEMBERS leader\r\n"))
+        return {*replies.decode().split("\r\n")}
 
     def hand_over(self, server: Server) -> None:
         """Trigger a manual failover to the replicas of `server`, and wait until it completes."""
-        ours = [str(server.ports[port]).encode() for port in (0, 2)]
+        ours = [str(server.ports[port]).encode() for port in CLIENT_PORTS]
         for other in server.peers:
-            for port in (0, 2):
-                if b"slave" in (role := talk(other, b"ROLE\r\n", port)) and any(
-                    it in role for it in ours
-                ):
+            for port in CLIENT_PORTS:
+                role = talk(other, ROLE, port)
+                if b"slave" in role and any(it in role for it in ours):
                     talk(other, b"CLUSTER FAILOVER\r\n", port)
-        wait_until(
-            lambda: not any(b"master" in talk(server, b"ROLE\r\n", port) for port in (0, 2)), 10
-        )
+        wait_until(lambda: not any(b"master" in role for role in talk_to_both(server, ROLE)), 10)

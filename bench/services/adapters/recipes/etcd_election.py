@@ -55,11 +55,9 @@ class EtcdElection(ClockedRecipe):
         Thread(target=campaign, daemon=True).start()
         try:
             while True:
-                began, led, pause = (
-                    time.monotonic(),
-                    elected.is_set(),
-                    0.1,
-                )  # another server may answer soon
+                began = time.monotonic()
+                led = elected.is_set()
+                pause = 0.1  # another server may answer soon
                 try:
                     if (granted := lease.refresh()) <= 0:
                         break

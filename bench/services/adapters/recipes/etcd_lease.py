@@ -55,13 +55,11 @@ class EtcdLease(ClockedRecipe):
         while not self.try_acquire(lock):
             if lock.lease is not None:
                 lock.lease.revoke()
-            with suppress(
-                WatchTimedOut, IndexError
-            ):  # the key may be gone already, or expire before the watch starts
+            # The key may be gone already, or expire before the watch starts
+            with suppress(WatchTimedOut, IndexError):
                 _, entry = client.get(lock.key, metadata=True)[0]
-                client.watch_once(
-                    lock.key, timeout=self.ttl, start_revision=int(entry["mod_revision"]) + 1
-                )
+                following = int(entry["mod_revision"]) + 1
+                client.watch_once(lock.key, timeout=self.ttl, start_revision=following)
         _, entry = client.get(lock.key, metadata=True)[0]
         try:
             while True:

@@ -52,10 +52,8 @@ class KubernetesLease(Recipe):
         """Return the elector's configuration; the client exits on settings that it rejects."""
         from kubernetes.leaderelection.electionconfig import Config
 
-        self.renew, self.retry = (
-            self.renew or self.ttl * 2 / 3,
-            self.retry or max(1, self.ttl * 2 / 15),
-        )
+        self.renew = self.renew or self.ttl * 2 / 3
+        self.retry = self.retry or max(1, self.ttl * 2 / 15)
         began = lambda: self.lead(int(lock.lease_reference.metadata.resource_version))  # noqa: E731
         return Config(lock, math.ceil(self.ttl), self.renew, self.retry, began, self.lost)
 

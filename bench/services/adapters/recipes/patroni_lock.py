@@ -30,10 +30,9 @@ class PatroniLock(PostgresLock):
     apart = True
 
     def connection_options(self) -> dict[str, Any]:
-        hosts, ports = ",".join([self.host] * len(self.ports)), ",".join(map(str, self.ports))
         return {
-            "host": hosts,
-            "port": ports,
+            "host": ",".join([self.host] * len(self.ports)),
+            "port": ",".join(map(str, self.ports)),
             "target_session_attrs": "read-write",
             "connect_timeout": 2,
         }

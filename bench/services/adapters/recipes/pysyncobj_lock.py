@@ -33,9 +33,8 @@ class PysyncobjLock(ClockedRecipe):
         try:
             while True:
                 began, pause = time.monotonic(), 0.1
-                with suppress(
-                    SyncObjException
-                ):  # the servers have no leader; the lock may still be valid
+                # The servers may have no leader, while the lock is still valid
+                with suppress(SyncObjException):
                     if lock.tryAcquire(self.key, sync=True, timeout=self.ttl / 3):
                         self.renewed(began)
                         pause = self.ttl / 3

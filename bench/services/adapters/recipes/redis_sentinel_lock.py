@@ -45,15 +45,13 @@ class RedisSentinelLock(RedisLock):
         host, ways = self.host, self.proxy_ports
         for port in set(self.ports[::2]) - {*ways.values()}:
             with suppress(RedisError):  # a server that is down is not the primary
-                ways[
-                    int(Redis(host, port, socket_timeout=self.timeout).config_get("port")["port"])
-                ] = port
+                config = Redis(host, port, socket_timeout=self.timeout).config_get("port")
+                ways[int(config["port"])] = port
 
         class Finder(Sentinel):  # type: ignore[misc]
             def discover_master(self, service_name: str) -> tuple[str, int]:
                 return host, ways[super().discover_master(service_name)[1]]
 
         sentinels = [(self.host, port) for port in self.ports[1::2]]
-        return Finder(sentinels, socket_timeout=self.timeout).master_for(
-            "main", **self.client_options()
-        )
+        finder = Finder(sentinels, socket_timeout=self.timeout)
+        return finder.master_for("main", **self.client_options())

@@ -19,9 +19,8 @@ class Masters(Redis):
     servers = 5
 
     def view(self, server: Server) -> View:
-        return (
-            super().view(server)._replace(leads=server.index == 0)
-        )  # all are equal, so faults target the first
+        # All are equal, so faults target the first
+        return super().view(server)._replace(leads=server.index == 0)
 
 
 class Redlock(ClockedRecipe):

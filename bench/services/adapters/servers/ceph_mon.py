@@ -38,8 +38,5 @@ class CephMon(System):
             control.sendall(b'{"prefix": "mon_status"}\0')
             answer = b"".join(iter(lambda: control.recv(1 << 16), b""))
         status = json.loads(answer[4:])  # skip the length prefix
-        return View(
-            status["state"] == "leader",
-            status["state"] in ("leader", "peon"),
-            status["election_epoch"],
-        )
+        state = status["state"]
+        return View(state == "leader", state in ("leader", "peon"), status["election_epoch"])

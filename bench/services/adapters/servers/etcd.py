@@ -38,17 +38,13 @@ class Etcd(System):
         admin = f"http://{server.admin}:{server.ports[0]}"
         cluster = ",".join(f"s{it.index}=http://{it.host}:{it.ports[1]}" for it in server.peers)
         return [
-            *(
-                "etcd",
-                "--logger=zap",
-                f"--name=s{server.index}",
-                "--data-dir=data",
-                f"--initial-cluster={cluster}",
-            ),
-            *(
-                f"--heartbeat-interval={self.heartbeat:.0f}",
-                f"--election-timeout={self.election:.0f}",
-            ),
+            "etcd",
+            "--logger=zap",
+            f"--name=s{server.index}",
+            "--data-dir=data",
+            f"--initial-cluster={cluster}",
+            f"--heartbeat-interval={self.heartbeat:.0f}",
+            f"--election-timeout={self.election:.0f}",
             f"--pre-vote={'true' if self.pre_vote == 'yes' else 'false'}",
             f"--listen-client-urls={','.join(dict.fromkeys((client, admin)))}",
             f"--advertise-client-urls={client}",
@@ -58,8 +54,5 @@ class Etcd(System):
     def view(self, server: Server) -> View:
         status = ask(f"{server.admin}:{server.ports[0]}", "/v3/maintenance/status", {})
         leader = status.get("leader", "0")
-        return View(
-            leader == status["header"]["member_id"],
-            leader != "0",
-            int(status["header"]["raft_term"]),
-        )
+        header = status["header"]
+        return View(leader == header["member_id"], leader != "0", int(header["raft_term"]))

@@ -61,21 +61,17 @@ class Keepalived(System):
         self.silence = 5 * self.advert
 
     def prepare(self, server: Server) -> None:
-        peers = "\n".join(
-            ["", *(it.host for it in server.peers if it is not server), ""]
-        )  # one per line
-        chosen = {
-            "priority": 100 - server.index,
-            "advert": self.advert,
-            "me": server.host,
-            "peers": peers,
-        }
-        chosen["version"] = (
-            2 if self.advert.is_integer() else 3
-        )  # version 2, the default, rounds to whole seconds
-        (server.folder / "keepalived.conf").write_text(
-            CONFIGURATION.format(**chosen, address=virtual_address(server))
+        peers = [it.host for it in server.peers if it is not server]
+        text = CONFIGURATION.format(
+            # Version 2, the default, rounds to whole seconds
+            version=2 if self.advert.is_integer() else 3,
+            priority=100 - server.index,
+            advert=self.advert,
+            me=server.host,
+            peers="\n".join(["", *peers, ""]),  # one per line
+            address=virtual_address(server),
         )
+        (server.folder / "keepalived.conf").write_text(text)
 
     def command(self, server: Server) -> list[str]:
         files = ("--use-file=keepalived.conf", "--pid=pid", "--vrrp_pid=vrrp-pid")
@@ -114,6 +110,5 @@ class Keepalived(System):
             )
 
     def version(self) -> str:
-        return "keepalived " + first_line("sh", "-c", "keepalived --version 2>&1").split()[
-            1
-        ].lstrip("v")
+        words = first_line("sh", "-c", "keepalived --version 2>&1").split()
+        return "keepalived " + words[1].lstrip("v")

@@ -39,8 +39,6 @@ class Nats(System):
             "server_name": f"s{server.index}",
             "jetstream": {"store_dir": "data"},
             "cluster": cluster,
-        }
-        settings |= {
             "listen": f"{server.host}:{server.ports[0]}",
             "http": f"{server.admin}:{server.ports[2]}",
         }
@@ -50,7 +48,6 @@ class Nats(System):
         return [PROGRAM, "--config", "nats.json"]
 
     def view(self, server: Server) -> View:
-        group = ask(f"{server.admin}:{server.ports[2]}", "/raftz?acc=$SYS&group=_meta_")["$SYS"][
-            "_meta_"
-        ]
+        groups = ask(f"{server.admin}:{server.ports[2]}", "/raftz?acc=$SYS&group=_meta_")
+        group = groups["$SYS"]["_meta_"]
         return View(group["state"] == "LEADER", bool(group.get("leader")), group["term"])

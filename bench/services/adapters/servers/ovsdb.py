@@ -17,30 +17,23 @@ class Ovsdb(System):
     silence = 2.0  # the election timeout is 1 to 2 s
 
     def prepare(self, server: Server) -> None:
-        (server.folder / "schema").write_text(
-            json.dumps({"name": "main", "version": "1.0.0", "tables": {}})
-        )
+        schema = {"name": "main", "version": "1.0.0", "tables": {}}
+        (server.folder / "schema").write_text(json.dumps(schema))
 
     def command(self, server: Server) -> list[str]:
         mine, first = (f"tcp:{it.host}:{it.ports[0]}" for it in (server, server.peers[0]))
-        make = (
-            f"join-cluster db main {mine} {first}"
-            if server.index
-            else f"create-cluster db schema {mine}"
-        )
-        return [
-            "sh",
-            "-c",
-            f"[ -f db ] || ovsdb-tool {make} && exec ovsdb-server --unixctl=$PWD/control db",
-        ]
+        make = f"create-cluster db schema {mine}"
+        if server.index:
+            make = f"join-cluster db main {mine} {first}"
+        run = "exec ovsdb-server --unixctl=$PWD/control db"
+        return ["sh", "-c", f"[ -f db ] || ovsdb-tool {make} && {run}"]
 
     def view(self, server: Server) -> View:
+        request = {"id": 0, "method": "cluster/status", "params": ["main"]}
         with socket.socket(socket.AF_UNIX) as control:
             control.settimeout(1)
             control.connect(str(server.folder / "control"))
-            control.sendall(
-                json.dumps({"id": 0, "method": "cluster/status", "params": ["main"]}).encode()
-            )
+            control.sendall(json.dumps(request).encode())
             answer = b""
             while not answer.endswith(b"}"):
                 answer += control.recv(1 << 16) or b"}"  # a truncated reply fails to parse

@@ -38,12 +38,10 @@ class Pysyncobj(System):
     def view(self, server: Server) -> View:
         from pysyncobj.utility import TcpUtility
 
-        status = TcpUtility(timeout=1).executeCommand(
-            f"{server.admin}:{server.ports[0]}", ["status"]
-        )
-        return View(
-            status["state"] == LEADER_STATE, status["leader"] is not None, status["raft_term"]
-        )
+        address = f"{server.admin}:{server.ports[0]}"
+        status = TcpUtility(timeout=1).executeCommand(address, ["status"])
+        leads = status["state"] == LEADER_STATE
+        return View(leads, status["leader"] is not None, status["raft_term"])
 
     def version(self) -> str:
         from importlib.metadata import version

@@ -52,19 +52,15 @@ class RedisSentinel(Redis):
         self.rest = max(360.0, 4 * self.failover_timeout)
 
     def prepare(self, server: Server) -> None:
-        (first, port), quorum = (
-            (server.peers[0].host, server.peers[0].ports[0]),
-            len(server.peers) // 2 + 1,
-        )
-        common = [
-            f"bind {' '.join(dict.fromkeys((server.host, server.admin)))}",
-            "protected-mode no",
-        ]
+        primary = f"{server.peers[0].host} {server.peers[0].ports[0]}"
+        quorum = len(server.peers) // 2 + 1
+        addresses = " ".join(dict.fromkeys((server.host, server.admin)))
+        common = [f"bind {addresses}", "protected-mode no"]
         redis = [f"port {server.ports[0]}", 'save ""', f"min-replicas-to-write {self.min_replicas}"]
         redis.append(f"min-replicas-max-lag {self.max_lag:.0f}")
         if server.index:
-            redis.append(f"replicaof {first} {port}")
-        sentinel = [f"port {server.ports[1]}", f"sentinel monitor main {first} {port} {quorum}"]
+            redis.append(f"replicaof {primary}")
+        sentinel = [f"port {server.ports[1]}", f"sentinel monitor main {primary} {quorum}"]
         sentinel.append(f"sentinel down-after-milliseconds main {self.down_after * 1000:.0f}")
         sentinel.append(f"sentinel failover-timeout main {self.failover_timeout * 1000:.0f}")
         (server.folder / "redis.conf").write_text("\n".join(common + redis))
@@ -81,9 +77,8 @@ class RedisSentinel(Redis):
     def view(self, server: Server) -> View:
         role, _, info = talk(server, b"ROLE\r\nINFO server\r\n").partition(b"# Server")
         ends = b"shutdown_in" in info  # it refuses writes and waits for its replicas
-        return View(
-            b"master" in role and not ends, "down" not in self.query_sentinel(server)["flags"]
-        )
+        is_led = "down" not in self.query_sentinel(server)["flags"]
+        return View(b"master" in role and not ends, is_led)
 
     def is_ready(self, server: Server) -> bool:
         role = talk(server, b"ROLE\r\n")
