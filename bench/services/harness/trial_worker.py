@@ -101,6 +101,12 @@ class DetectorlessScenario(Scenario, frozen=True, kw_only=True):
     has_perfect_detector = False  # they are not notified of crashes
 
 
+def make_detectorless(name: str, n: int, horizon: float) -> DetectorlessScenario:
+    """Return the scenario that the fault injector needs for `n` real processes."""
+    ids = tuple(range(1, n + 1))
+    return DetectorlessScenario(algorithm=name, ids=ids, seed=0, delta=0, horizon=horizon)
+
+
 class Fixture:
     """The state of a worker that outlives a trial: its directory and a recipe's backend."""
 
@@ -159,9 +165,8 @@ class Fixture:
         if self.recipe is None:
             ensemble = Ensemble(self.system, request.n, self.folder, self.switch)
             ensemble.wait_for_leader()
-            return self.run_trial(
-                ensemble, GroupControl(ensemble, request.settle_time, request.horizon), request
-            )
+            control = GroupControl(ensemble, request.settle_time, request.horizon)
+            return self.run_trial(ensemble, control, request)
         if self.servers is None and self.system.servers:
             self.servers = Servers(self.system, self.system.servers, self.folder, self.switch)
             self.servers.wait_for_leader()
@@ -173,9 +178,8 @@ class Fixture:
         group = self.start_clients(self.recipe, request)
         first = PROGRAM_ELECTION_TIMEOUT if isinstance(group, Replicas) else FIRST_ELECTION_TIMEOUT
         try:
-            control = GroupControl(
-                group, request.settle_time, request.horizon, self.servers or ProcessGroup(), first
-            )
+            backend = self.servers or ProcessGroup()
+            control = GroupControl(group, request.settle_time, request.horizon, backend, first)
             return self.run_trial(group, control, request)
         finally:
             group.close()
@@ -214,9 +218,7 @@ class Fixture:
         settings = group.read_settings()
         deaths = group.format_deaths() if isinstance(group, Ensemble) else None
         if self.servers is not None:
-            lost = self.servers.format_deaths()
-            if lost:
-                raise ServerDiedError(lost)
+            self.servers.check_alive()
         # Only `close` collects the resource usage that `add_usage` reads below
         group.close()
         # `BackendControl.mark_injection` appends this word
@@ -247,13 +249,7 @@ class Fixture:
         self, control: GroupControl, request: TrialRequest
     ) -> tuple[StopReason, list[FiredFault]]:
         """Inject the planned or the viewer's faults; return the stop reason and what fired."""
-        scenario = DetectorlessScenario(
-            algorithm=self.name,
-            ids=tuple(range(1, request.n + 1)),
-            seed=0,
-            delta=0,
-            horizon=request.horizon,
-        )
+        scenario = make_detectorless(self.name, request.n, request.horizon)
         plan = msgspec.structs.replace(request.plan, settled=not request.interactive)
         injector = FaultInjector(scenario, plan, control)
         driver = None
@@ -300,10 +296,8 @@ class Fixture:
             return f"{lower}: a resource would refuse all its acts"
         if group.force_killed:
             who = ", ".join(str(who + 1) for who in sorted(group.force_killed))
-            return (
-                f"number {who} did not end within {SHUTDOWN_GRACE:g} s after SIGTERM, "
-                "and was killed"
-            )
+            late = f"did not end within {SHUTDOWN_GRACE:g} s after SIGTERM"
+            return f"number {who} {late}, and was killed"
         return None
 
     def diagnose_startup(self, group: ProcessGroup, control: GroupControl) -> str:

@@ -10,7 +10,7 @@ import signal
 import socket
 import subprocess
 import time
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -58,6 +58,14 @@ def exit_status(pid: int) -> int | None:
     if end is None:
         return None
     return end.si_status if end.si_code == os.CLD_EXITED else -end.si_status
+
+
+def signal_processes(pids: Collection[int], *signals: int) -> None:
+    """Send each signal in turn to those of the processes that still exist."""
+    for what in signals:
+        for pid in pids:
+            with suppress(ProcessLookupError):
+                os.kill(pid, what)
 
 
 def format_status(status: int) -> str:
@@ -211,17 +219,13 @@ class ProcessGroup:
         """Send each signal in turn to a process and its descendants."""
         family = self.process_tree(who)
         self.signalled_ns = time.monotonic_ns()
-        for what in signals:
-            for pid in family:
-                with suppress(ProcessLookupError):
-                    os.kill(pid, what)
+        signal_processes(family, *signals)
 
     def crash(self, who: int) -> None:
         """Kill a process, and wait until the kernel confirms it."""
         self.starve(who, 1)
-        self.send_signals(
-            who, signal.SIGSTOP, signal.SIGKILL
-        )  # stop all first, so that none can clean up
+        # Stop all first, so that none can clean up
+        self.send_signals(who, signal.SIGSTOP, signal.SIGKILL)
         with suppress(ChildProcessError):
             self.usage.append(os.wait4(self.pids[who], 0)[2])
         del self.pids[who]
@@ -440,6 +444,11 @@ class Servers(ProcessGroup):
                 found.append(f"{folder.name} {how}; the last line of its log: {last}")
         return "; ".join(found) or None
 
+    def check_alive(self) -> None:
+        """Raise ServerDiedError if a server exited unprovoked."""
+        if deaths := self.format_deaths():
+            raise ServerDiedError(deaths)
+
     def count_requests(self) -> int:
         return 0
 
@@ -497,9 +506,7 @@ class Servers(ProcessGroup):
             self.kill(who)
             return
         self.signalled_ns = time.monotonic_ns()
-        for pid in victims:
-            with suppress(ProcessLookupError):
-                os.kill(pid, signal.SIGKILL)
+        signal_processes(victims, signal.SIGKILL)
         if family[0] in victims:
             os.waitpid(self.pids.pop(who), 0)
 
@@ -541,8 +548,7 @@ class Servers(ProcessGroup):
             self.system.hand_over(self.all[who])
         self.terminating[who] = time.monotonic()
         self.signalled_ns = signalled_ns
-        with suppress(ProcessLookupError):  # it may have exited already
-            os.kill(target, signal.SIGTERM)
+        signal_processes([target], signal.SIGTERM)  # it may have exited already
 
     def cut(self, who: int, kind: str) -> None:
         """Cut the links between servers that the `kind` of partition selects.
@@ -571,8 +577,7 @@ class Servers(ProcessGroup):
         for who, pid in self.pids.items():
             self.resume(who)
             # Closing another system's servers may have killed it
-            with suppress(ProcessLookupError):
-                os.kill(pid, self.system.farewell)
+            signal_processes([pid], self.system.farewell)
         wait_until(lambda: all(map(self.has_exited, self.pids)), 5)
         for who in list(self.pids):
             self.kill(who)

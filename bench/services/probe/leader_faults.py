@@ -11,7 +11,7 @@ from algorithms.model import Position
 from bench.engines.base.fault_injector import FaultInjector
 from bench.services.catalogue import get_backend
 from bench.services.harness.cluster_control import STABLE_LEADER_TIME, GroupControl
-from bench.services.harness.trial_worker import DetectorlessScenario
+from bench.services.harness.trial_worker import make_detectorless
 from bench.services.infra.netns import VirtualNetwork
 from bench.services.infra.process_groups import SHUTDOWN_GRACE, Servers, SetupError
 from bench.services.infra.supervisor import TRIAL_VARIABLE
@@ -238,13 +238,7 @@ def run_fault_on(replicas: Replicas, fault: str, target: Target, timeout: float)
     """Inject a fault into one target; return None if there was no single leader."""
     action = FAULT_ACTIONS[fault](target)
     end = Injection(fault, end_of(action), waits=True)
-    scenario = DetectorlessScenario(
-        algorithm=replicas.program.command[0],
-        ids=tuple(range(1, len(replicas.outputs) + 1)),
-        seed=0,
-        delta=0,
-        horizon=timeout,
-    )
+    scenario = make_detectorless(replicas.program.command[0], len(replicas.outputs), timeout)
     plan = Plan((Injection(fault, action), end), settled=True)
     for _ in range(MAX_INJECTION_ATTEMPTS):
         control = ProbeControl(replicas, timeout, target, fault)

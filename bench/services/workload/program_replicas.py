@@ -26,7 +26,6 @@ from bench.services.infra.pid_namespace import spawn_as_init
 from bench.services.infra.process_groups import (
     SHUTDOWN_GRACE,
     ProcessGroup,
-    ServerDiedError,
     Servers,
     SetupError,
     exit_status,
@@ -35,6 +34,7 @@ from bench.services.infra.process_groups import (
     read_process_table,
     remove_segments,
     shared_segments,
+    signal_processes,
     spawn,
 )
 from bench.services.infra.proxy import KEEPALIVE_TIMEOUT, Proxy, shutdown_socket
@@ -200,17 +200,12 @@ class Replicas(ProcessGroup):
     def make_output(self, who: int) -> Output:
         """Create the reader of a replica's output."""
         program = self.program
+        on_claim = partial(self.detector.on_claim, who)
         if program.logs_jobs:
-            return Output(
-                str(program.operation), program.stops, partial(self.detector.on_claim, who)
-            )
-        return Output(
-            program.leads if program.logs_leadership else "",
-            program.stops,
-            partial(self.detector.on_claim, who),
-            program.operation,
-            partial(self.detector.on_operation, who),
-        )
+            return Output(str(program.operation), program.stops, on_claim)
+        leads = program.leads if program.logs_leadership else ""
+        on_operation = partial(self.detector.on_operation, who)
+        return Output(leads, program.stops, on_claim, program.operation, on_operation)
 
     def make_environment(self, who: int, contained: bool = False) -> dict[str, str]:
         """Return the environment of a replica, which points it at its proxy ports.
@@ -358,8 +353,7 @@ class Replicas(ProcessGroup):
         """
         super().supervise()
         for servers in self.backends:
-            if deaths := servers.format_deaths():
-                raise ServerDiedError(deaths)
+            servers.check_alive()
         now = time.monotonic()
         for who in [*self.pids]:
             looked = time.monotonic_ns()
@@ -473,10 +467,7 @@ class Replicas(ProcessGroup):
         while new := {*self.process_tree(who)} - reached:
             if not reached:
                 self.signalled_ns = time.monotonic_ns()
-            for what in signals:
-                for pid in new:
-                    with suppress(ProcessLookupError):
-                        os.kill(pid, what)
+            signal_processes(new, *signals)
             reached |= new
 
     def send_sigterm(self, who: int) -> None:
@@ -485,8 +476,7 @@ class Replicas(ProcessGroup):
             self.send_signals(who, signal.SIGTERM)
             return
         self.signalled_ns = time.monotonic_ns()
-        with suppress(ProcessLookupError):
-            os.kill(self.pids[who], signal.SIGTERM)
+        signal_processes([self.pids[who]], signal.SIGTERM)
 
     def drops_sigterm(self, who: int) -> bool:
         """Return whether Linux drops SIGTERM for a replica: it is PID 1 without a handler."""

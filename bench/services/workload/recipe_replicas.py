@@ -14,13 +14,7 @@ from threading import Thread
 from typing import Any
 
 from bench._support.host.fork import fork
-from bench.services.infra.process_groups import (
-    ProcessGroup,
-    ResourceUsage,
-    ServerDiedError,
-    Servers,
-    list_family,
-)
+from bench.services.infra.process_groups import ProcessGroup, ResourceUsage, Servers, list_family
 from bench.services.infra.proxy import Proxy
 from bench.services.model import Recipe
 from bench.services.workload.leader_operations import Measures, SharedHistory, measure
@@ -115,9 +109,7 @@ class RecipeReplicas(ProcessGroup):
             ServerDiedError: if a backend server exited.
         """
         super().supervise()
-        deaths = self.servers.format_deaths()
-        if deaths:
-            raise ServerDiedError(deaths)
+        self.servers.check_alive()
         for who in self.pids.keys() - self.terminating.keys():
             if self.has_exited(who):
                 self.crash(who)
