@@ -58,10 +58,8 @@ class LiveSystem(LiveTrialClient[TrialResult]):
         return got
 
     def record(self) -> Log:
-        events = []
-        for event in self.events:
-            time = event.time - self.events[0].time
-            events.append(msgspec.structs.replace(event, time=time))
+        began = self.events[0].time if self.events else 0
+        events = [msgspec.structs.replace(it, time=it.time - began) for it in self.events]
         last = {
             event.node: event
             for event in events

@@ -247,10 +247,8 @@ def skip_reason(scenario: Scenario) -> str | None:
     if needs_networks or needs_processes or needs_containers:
         how = namespace_hint()
         return f"{scenario.fault} for {name}: this machine forbids namespaces; {how}"
-    if make_request(scenario).plan.link_faults.delay:
-        reason = delay_skip_reason()
-        if reason:
-            return f"{scenario.fault} for {name}: {reason}"
+    if make_request(scenario).plan.link_faults.delay and (reason := delay_skip_reason()):
+        return f"{scenario.fault} for {name}: {reason}"
     return None
 
 

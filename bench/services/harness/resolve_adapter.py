@@ -27,12 +27,9 @@ def resolve_adapter(name: str) -> type[System] | type[Recipe] | None:
     """
     if name.endswith(".toml"):
         return load_service(name)
-    if name in RECIPES:
-        return RECIPES[name]
-    if name in EXAMPLE_PROGRAMS:
-        return EXAMPLE_PROGRAMS[name]
-    if name in SYSTEMS:
-        return SYSTEMS[name]
+    for built_in in (RECIPES, EXAMPLE_PROGRAMS, SYSTEMS):
+        if name in built_in:
+            return built_in[name]
     if ":" not in name:
         return None
     found = load_class(name)

@@ -7,6 +7,7 @@ import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from functools import partial
+from itertools import permutations
 from pathlib import Path
 from shutil import which
 
@@ -104,10 +105,7 @@ class VirtualNetwork:
 
     def heal(self) -> None:
         """Restore all links, including those of servers that are down and may restart."""
-        self.set_links(
-            {(one, other) for one in self.namespaces for other in self.namespaces if one != other},
-            True,
-        )
+        self.set_links(set(permutations(self.namespaces, 2)), up=True)
 
     def start_delay(self) -> None:
         """Route packets between servers through a delaying process, if there is a latency.

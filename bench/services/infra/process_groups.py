@@ -345,16 +345,13 @@ class Servers(ProcessGroup):
             pool = folder / f"{self.name.lower()}-{index}"
             shutil.rmtree(pool, ignore_errors=True)  # left by a backend that failed to start
             pool.mkdir()
-            host = "127.0.0.1"
-            admin = host
-            if network:
-                host = network.host(index)
-                admin = network.host(index, admin=True)
-            self.all.append(Server(index, pool, host, admin, ports[index::n]))
-        for server in self.all:
+            server = Server(index, pool, "127.0.0.1", "127.0.0.1", ports[index::n], peers=self.all)
             if network is not None:
-                server.inside = partial(network.inside, server.index)
-            server.peers = self.all
+                server.host = network.host(index)
+                server.admin = network.host(index, admin=True)
+                server.inside = partial(network.inside, index)
+            self.all.append(server)
+        for server in self.all:
             system.prepare(server)
             if self.account is not None:
                 for path in (server.folder, *server.folder.rglob("*")):

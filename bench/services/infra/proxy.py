@@ -20,12 +20,10 @@ from bench._support.host.fork import fork
 BLACKHOLED = 1  # packets get no answer
 REFUSED = 2  # the backend is down, and connections are closed
 HEAL_POLL_INTERVAL = 0.005  # seconds between checks for the end of a partition
-REPLY_DROP_DELAY = (
-    0.1  # seconds from the first byte of a reply until the backend has finished the request
-)
-KEEPALIVE_TIMEOUT = (
-    10.0  # seconds of silence after which a backend with keepalives drops a connection
-)
+# seconds from the first byte of a reply until the backend has finished the request
+REPLY_DROP_DELAY = 0.1
+# seconds of silence after which a backend with keepalives drops a connection
+KEEPALIVE_TIMEOUT = 10.0
 
 
 class Connection:
@@ -84,15 +82,9 @@ class Proxy:
     ) -> None:
         words = memoryview(mmap.mmap(-1, 8 * n * (8 + len(endpoints)))).cast("q")
         columns = [words[at : at + n] for at in range(0, len(words), n)]
-        (
-            self.cut,
-            self.requests,
-            self.max_wait_ns,
-            self.last_sent_ns,
-            self.open_connections,
-            *columns,
-        ) = columns
-        self.last_host, self.unreachable_hosts, self.drop_next_reply, *self.accepted = columns
+        self.cut, self.unreachable_hosts, self.drop_next_reply = columns[:3]
+        self.requests, self.open_connections, self.max_wait_ns = columns[3:6]
+        self.last_sent_ns, self.last_host, *self.accepted = columns[6:]
         self.hosts = [*dict.fromkeys(host for endpoint in endpoints for host, _ in endpoint)]
         self.count_lock = Lock()
         self.ports: list[list[int]] = [[] for _ in range(n)]
@@ -285,10 +277,9 @@ class Proxy:
         watch.register(connection.client, POLLRDHUP)
         while self.is_blackholed(connection):
             if connection.awaits_reply and watch.poll(0):
-                self.max_wait_ns[connection.replica] = max(
-                    self.max_wait_ns[connection.replica],
-                    time.monotonic_ns() - connection.last_sent_ns,
-                )
+                who = connection.replica
+                waited = time.monotonic_ns() - connection.last_sent_ns
+                self.max_wait_ns[who] = max(self.max_wait_ns[who], waited)
                 connection.awaits_reply = False
             time.sleep(HEAL_POLL_INTERVAL)
 
@@ -297,9 +288,8 @@ class Proxy:
         who = connection.replica
         if connection.server is None:  # it will be routed to a reachable server
             return self.cut[who] == BLACKHOLED
-        return self.cut[who] == BLACKHOLED or bool(
-            self.unreachable_hosts[who] >> connection.host_index & 1
-        )
+        is_unreachable = bool(self.unreachable_hosts[who] >> connection.host_index & 1)
+        return self.cut[who] == BLACKHOLED or is_unreachable
 
 
 def shutdown_socket(end: socket.socket) -> None:

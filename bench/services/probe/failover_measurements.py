@@ -540,7 +540,4 @@ def find_reused_token(operations: Sequence[Operation], began: int) -> ReusedToke
 
 def never_logs_stop(replicas: Replicas) -> bool:
     """Return whether leadership is read from logs, and no line ever reported stepping down."""
-    if not replicas.program.logs_leadership:
-        return False
-    changes = [line for output in replicas.outputs for line in output.changes]
-    return all(line.leads is not False for line in changes)
+    return replicas.program.logs_leadership and not collect_evidence(replicas, []).stopped

@@ -127,11 +127,8 @@ class CpuMonitor:
 
         The replicas' output is read that much later.
         """
-        longest = 0
-        for left, right in self.stalls:
-            within = min(right, end) - max(left, begin)
-            longest = max(longest, within)
-        return longest
+        within = [min(right, end) - max(left, begin) for left, right in self.stalls]
+        return max([0, *within])
 
     def busy_intervals(self, who: int) -> list[Interval]:
         """Return the intervals in which any thread of a replica ran."""
@@ -153,10 +150,8 @@ class CpuMonitor:
             leading = [(it.begin, it.end) for it in intervals if it.position == who]
             idle += measure_gaps(leading, began, over)
             for name in names:
-                own = [
-                    it for it in bursts if it.thread == name and it.end - it.begin > LONG_BURST_NS
-                ]
-                running = [(it.begin, it.end) for it in own]
+                own = [(it.begin, it.end) for it in bursts if it.thread == name]
+                running = [(left, right) for left, right in own if right - left > LONG_BURST_NS]
                 gaps = measure_gaps([*leading, *running], began, over)
                 still[name] = still.get(name, 0) + gaps
         background = {
@@ -213,15 +208,11 @@ class CpuMonitor:
             left = max(it.begin, begin)
             right = min(it.end, end)
             # On a busy machine samples are sparse, and the time between them is unknown
-            often = it.samples * SAMPLE_INTERVAL * 1e9 >= MIN_SAMPLE_DENSITY * measure_gaps(
-                it.queued, it.begin, it.end
-            )
+            scheduled = measure_gaps(it.queued, it.begin, it.end)
+            often = it.samples * SAMPLE_INTERVAL * 1e9 >= MIN_SAMPLE_DENSITY * scheduled
             # There a program may also take seconds to exit, with little left to do
-            if (
-                it.thread not in background
-                and often
-                and measure_gaps(it.queued, left, right) >= MIN_WORK_NS
-            ):
+            is_long = measure_gaps(it.queued, left, right) >= MIN_WORK_NS
+            if it.thread not in background and often and is_long:
                 found.append((left, right))
         return found
 

@@ -72,11 +72,7 @@ class SharedHistory:
         found: list[Operation] = []
         for who, count in enumerate(self.counts):
             entries = self.entries[who][: ENTRY_WORDS * count].tolist()
-            times, intervals, tokens = (
-                entries[::ENTRY_WORDS],
-                entries[1::ENTRY_WORDS],
-                entries[2::ENTRY_WORDS],
-            )
+            times, intervals, tokens = (entries[word::ENTRY_WORDS] for word in range(ENTRY_WORDS))
             found += map(Operation, times, repeat(who), intervals, tokens)
         return sorted(found)
 
@@ -204,16 +200,8 @@ def measure(operations: list[Operation], begin: int, end: int, gap: int = MAX_GA
                 refused += 1
         highest = max(highest, operation.token)
 
-    gained = {
-        (operation.who, operation.leadership, operation.token)
-        for operation in operations
-        if operation.time > begin
-    }
-    gained -= {
-        (operation.who, operation.leadership, operation.token)
-        for operation in operations
-        if operation.time <= begin
-    }
+    earlier = {(it.who, it.leadership, it.token) for it in operations if it.time <= begin}
+    gained = {(it.who, it.leadership, it.token) for it in operations} - earlier
     return Measures(
         leaderless_s=leaderless / 1e9,
         overlap_s=overlap / 1e9,

@@ -60,11 +60,8 @@ class Output:
         self.operation = re.compile(operation) if operation else None
         self.on_operation = on_operation
         self.ambiguous: str | None = None
-        self.patterns: list[tuple[re.Pattern[str], bool]] = []
-        if stops:
-            self.patterns.append((re.compile(stops), False))
-        if leads:
-            self.patterns.append((re.compile(leads), True))
+        meanings = ((stops, False), (leads, True))
+        self.patterns = [(re.compile(pattern), says) for pattern, says in meanings if pattern]
         self.on_claim = tell
         self.lines = deque[Line](maxlen=MAX_LINES)
         self.changes = deque[Line](maxlen=MAX_LINES)  # the lines that match a pattern

@@ -336,11 +336,8 @@ class Replicas(ProcessGroup):
         self.starts[who] = time.monotonic_ns()
         self.last_alive_ns[who] = self.starts[who]
         self.detector.on_resume(who, self.starts[who])
-        self.readers[who] = Thread(
-            target=self.outputs[who].follow,
-            args=(ours, lambda: self.pids.get(who) == pid),
-            daemon=True,
-        )
+        follow = partial(self.outputs[who].follow, ours, lambda: self.pids.get(who) == pid)
+        self.readers[who] = Thread(target=follow, daemon=True)
         self.readers[who].start()
         if self.program.init or self.program.after_start:
             Thread(target=self.run_steps, args=(who, pid), daemon=True).start()

@@ -187,7 +187,4 @@ class Ensemble(Servers):
 
 def find_first(samples: list[StatusSample], condition: Callable[[View], bool]) -> int | None:
     """Return the time (ns) of the first sample that meets `condition`, or None."""
-    for sample in samples:
-        if condition(sample.view):
-            return sample.time
-    return None
+    return next((sample.time for sample in samples if condition(sample.view)), None)

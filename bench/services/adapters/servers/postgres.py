@@ -36,11 +36,7 @@ class Postgres(System):
     def command(self, server: Server) -> list[str]:
         start = f"{POSTGRES_BIN}/initdb --no-sync --auth=trust --username=postgres data >/dev/null"
         run = f"exec {POSTGRES_BIN}/postgres -D data -h {server.host} -p {server.ports[0]} -k ''"
-        return [
-            "sh",
-            "-c",
-            f"[ -d data ] || {start} && {run} {SERVER_OPTIONS}",
-        ]
+        return ["sh", "-c", f"[ -d data ] || {start} && {run} {SERVER_OPTIONS}"]
 
     def view(self, server: Server) -> View:
         with self.connect(server) as connection:

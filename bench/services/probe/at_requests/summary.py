@@ -26,17 +26,12 @@ def summarize_points(results: Sequence[PointResult]) -> Judged:
 
     Failures that did not reproduce are omitted, since a busy machine may have caused them.
     """
+    tested = [result for result in results if result.judged]
+    settled = [result for result in tested if result.is_confirmed or not result.count_suspect()]
     rows = []
     for kind in TEMPLATES:
-        settled = [
-            result
-            for result in results
-            if result.point.fault == kind
-            and result.judged
-            and (result.is_confirmed or not result.count_suspect())
-        ]
-        if settled:
-            worst = max(settled, key=lambda result: severity(result.worst()))
+        if own := [result for result in settled if result.point.fault == kind]:
+            worst = max(own, key=lambda result: severity(result.worst()))
             finding, verdict = worst.worst()
             rows.append((finding, add_reproduction(verdict, worst)))
     return rows
