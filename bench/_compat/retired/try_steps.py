@@ -10,6 +10,7 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 from time import monotonic_ns
 
+import click
 from msgspec.structs import replace
 
 from bench._support.ci_output import append_markdown
@@ -31,6 +32,7 @@ from bench.services.probe.fault_names import BASIC_FAULTS, CRASH, NO_FAULT, REQU
 from bench.services.probe.fault_sequence import ASSUMED_FAILOVER, FaultRunner, Work
 from bench.services.probe.judge_findings import WORK_HINT, Judged, Limits, format_missed, judge
 from bench.services.probe.multi_step_faults import FaultNotInjectedError
+from bench.services.workload.cpu_activity import CpuMonitor, find_gaps
 from bench.services.workload.program_replicas import Exit, Replicas
 from bench.services.workload.program_spec import Program
 from bench.trial.fault_plan import Target
@@ -226,6 +228,18 @@ def print_failures(judged: Judged) -> None:
 def print_inconclusive(judged: Judged) -> None:
     """Print the inconclusive findings."""
     main.print_entries([outputs.make_entry(*it) for it in judged if it[1].doubt])
+
+
+def print_sigterm_note(judged: Judged) -> None:
+    """Print a warning if the program ignores SIGTERM as PID 1."""
+    if any(finding.ignores_sigterm for finding, _ in judged):
+        click.echo(main.SIGTERM_IGNORED_NOTE)
+
+
+def longest_idle(cpu: CpuMonitor, who: int, begin: int, end: int) -> int:
+    """Return the longest time (ns) for which a replica was idle in [begin, end]."""
+    gaps = find_gaps(cpu.busy_intervals(who), begin, end)
+    return max((right - left for left, right in gaps), default=0)
 
 
 def write_try_junit(path: Path, judged: Judged, unsettled: str | None = None) -> None:

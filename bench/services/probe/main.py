@@ -385,7 +385,8 @@ def format_duration(seconds: float) -> str:
 def print_report(report: ProbeReport) -> None:
     """Print the findings, then what was not tested, and the verdict."""
     print_entries(report.entries)
-    print_sigterm_note(report.faults)
+    if any(finding.ignores_sigterm for finding, _ in report.faults):
+        click.echo(SIGTERM_IGNORED_NOTE)
     notes = [
         *format_reproduction(report.trial, report.points),
         *format_coverage(report.points),
@@ -460,12 +461,6 @@ def describe_trial(program: Program, nodes: int, services: Mapping[str, str]) ->
         servers = [f"{service or 'the backend'} in {name}" for name, service in services.items()]
         what += f", through {' and '.join(servers)}"
     return what
-
-
-def print_sigterm_note(judged: Judged) -> None:
-    """Print a warning if the program ignores SIGTERM as PID 1."""
-    if any(finding.ignores_sigterm for finding, _ in judged):
-        click.echo(SIGTERM_IGNORED_NOTE)
 
 
 def require_evidence(judged: Judged, evidence: Evidence) -> None:

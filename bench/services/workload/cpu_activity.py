@@ -194,11 +194,6 @@ class CpuMonitor:
                 begin -= right - left
         return max(0, interval.end - STEP_DOWN_NS - max(begin, interval.begin))
 
-    def longest_idle(self, who: int, begin: int, end: int) -> int:
-        """Return the longest time (ns) for which a replica was idle in [begin, end]."""
-        gaps = find_gaps(self.busy_intervals(who), begin, end)
-        return max((right - left for left, right in gaps), default=0)
-
     def work_intervals(
         self, who: int, begin: int, end: int, background: Set[str]
     ) -> list[Interval]:

@@ -140,7 +140,7 @@ def test_the_suite_knows_for_how_long_it_did_not_run() -> None:
 def stands_still(still: CpuMonitor) -> bool:
     """Whether a copy has done nothing for most of the last second."""
     now = time.monotonic_ns()
-    return still.longest_idle(0, now - S, now) > S // 2
+    return any(end - begin > S // 2 for begin, end in find_gaps(still.busy_intervals(0), now - S, now))
 
 
 def test_the_kernel_knows_when_a_process_stood_still() -> None:
