@@ -126,7 +126,7 @@ def test_a_resumed_run_prints_and_appends_its_projections(measured: Path, tmp_pa
     done = bench("run", "--resume", "-o", str(copy), "--project", "--no-report", "--markdown", str(summary))
     assert "three zones (ms)" in done.stdout
     text = summary.read_text()
-    assert text.startswith("earlier\n### ")
+    assert text.startswith("earlier\n\n\n### ")
     assert "\n| Bully | 63 |" in text
     assert "\n| leader crash, 8 nodes | one zone (ms) |" in text
 

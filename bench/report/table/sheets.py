@@ -149,7 +149,7 @@ def describe_conditions(results: Results, sections: Sequence[Section]) -> str:
     counts = [cell.trials for cell in cells if cell.trials] or [0]
     engines = join_names(ENGINE_LABELS[engine] for engine in sorted(set(trials["engine"])))
     parts = [f"Medians of {format_trial_counts(counts)} {engines}"]
-    parts += _describe_shared(conditions, is_simulated=results.simulated)
+    parts += _describe_shared(conditions, results)
     if delta := format_delta(trials):
         parts.append(f"timeouts are multiples of {delta}")
     faulty = [section for section in sections if not section.setup.is_first]
@@ -159,22 +159,22 @@ def describe_conditions(results: Results, sections: Sequence[Section]) -> str:
     return f"{'; '.join(parts)}."
 
 
-def _describe_shared(conditions: pd.DataFrame, is_simulated: bool) -> Iterator[str]:
+def _describe_shared(conditions: pd.DataFrame, results: Results) -> Iterator[str]:
     """Yield the conditions that have the same value in all trials."""
     shared = {name: it.iloc[0] for name, it in conditions.items() if it.nunique() == 1}
     if "ids" in shared:
         yield "random ids" if shared["ids"] == "random" else f"ids {shared['ids']}"
     if shared.get("latency"):
         yield f"link delay {shared['latency']}"
-    elif is_simulated and "latency" in shared:
+    elif results.simulated and "latency" in shared:
         yield "link delay up to δ"
-    elif shared.get("engine") == "processes":
+    elif not results.simulated and not results.spans_hosts:
         yield "links are pipes"
     if shared.get("dead"):
         yield f"dead from the start: {shared['dead']}"
     if shared.get("cores"):
         yield f"cores {shared['cores']}"
-    elif is_simulated and "cores" in shared:
+    elif results.simulated and "cores" in shared:
         yield "no CPU time"
     graphs = conditions.loc[conditions["topology"].isin(GRAPHS), "topology"].unique()
     if len(graphs) == 1:

@@ -171,9 +171,8 @@ class SystemsEngine(Engine):
         partitioned = scenario
         if VirtualNetwork.is_allowed():
             # A plan with a partition gives each server its own network namespace
-            partitioned = msgspec.structs.replace(
-                scenario, faults=parse_joined("strike:halves,at=1s")
-            )
+            partition = parse_joined("strike:halves,at=1s")
+            partitioned = msgspec.structs.replace(scenario, faults=partition)
         shown = msgspec.structs.replace(scenario, horizon=MAX_INTERACTIVE_TIME)
         with closing(SystemWorker(partitioned)) as worker:
             yield LiveSystem(worker, shown, list_interactive_faults(service), service)
