@@ -44,9 +44,8 @@ FirstPlaces = dict[tuple[str, str], list[str]]  # labels by measure and setup, t
 def measure(options: Mapping[str, Any], folder: Path) -> Results:
     """Run the first elections and the leader crashes of the default profile."""
     profile = read_profile("default")
-    grids = [
-        it for it in profile["also"] if "engine" not in it and it.get("faults", "none") in ("none", "leader-crash")
-    ]
+    measured = [it for it in profile["also"] if "engine" not in it and NODES[0] in it["nodes"]]
+    grids = [it for it in measured if it.get("faults", "none") in ("none", "leader-crash")]
     if "initiators" in options:
         grids = []
     also = [grid | {"nodes": NODES} for grid in grids]
