@@ -37,9 +37,7 @@ def _make_table(name: str, lines: list[TableLine]) -> Table:
     known = dict.fromkeys(head for line in lines for head in line)
     used = {head for line in lines for head, cell in line.items() if cell}
     heads = [head for head in known if head in used]
-    rows = []
-    for line in lines:
-        rows.append([line.get(head) or EMPTY_CELL for head in heads])
+    rows = [[line.get(head) or EMPTY_CELL for head in heads] for line in lines]
     return Table(name, heads, rows)
 
 

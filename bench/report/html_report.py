@@ -74,9 +74,7 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
     """Return the template's variables, except for the figures."""
     book = results.textbook
     older = results.before
-    service = None
-    if advice or not results.systems.trials.empty:
-        service = answer_service(results)
+    wants_advice = advice or not results.systems.trials.empty
     projections = list_projection_tables(book.primary)
     projection_notes = []
     if projections and book.projections:
@@ -99,7 +97,7 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
         "matrices": list_matrices(results.systems),
         "most_watched": MAX_WATCHED,
         "hits": BUTTONS,
-        "service": service,
+        "service": answer_service(results) if wants_advice else None,
         "projections": projections,
         "projection_notes": projection_notes,
         "left_out": list_left_out(results),

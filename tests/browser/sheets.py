@@ -340,6 +340,7 @@ def expect_row(at: Sheet, who: str, fault: str, ends: Ends) -> dict[str, str]:
         "Nodes": size,
         "Elected": f"{len(ends.good)}/{len(ends.rows)}",
         **expect_times(ends),
+        "Outcome": ("stale leader" if who in WITH_QUORUM else "split brain") if ends.typical("overlap_s") else "",
         **expect_harm(ends),
         "Requests/s, idle": expect_requests(ends),
         "What went wrong": f"{failed} had no single leader when the trial ended" if failed else untested,
@@ -360,7 +361,7 @@ def expect_times(ends: Ends) -> dict[str, str]:
         "Failover, ms": write_ms(median(failovers)) if failovers else "",
         "Leaderless, ms": "" if nobody is None else write_ms(nobody),
         "Leaderless range": "" if least == most else f"{least}–{most}",
-        "Split brain, ms": write_ms(two) if two else "",
+        "Two leaders, ms": write_ms(two) if two else "",
         "Writes fail, ms": "" if writes is None else write_ms(writes),
     }
 

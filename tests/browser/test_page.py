@@ -193,10 +193,11 @@ def test_tables_sort_and_filter(page: Any) -> None:
 
     page.locator("#cells summary").click()
     table = page.locator("#everything")
-    table.get_by_role("columnheader", name="Messages", exact=True).click()
+    messages = table.locator("th", has_text=re.compile("^Messages$"))
+    messages.click()
     values = [float(text.replace(",", "")) for text in column(6) if text != "—"]
     assert values == sorted(values)
-    assert table.get_by_role("columnheader", name="Messages", exact=True).get_attribute("aria-sort") == "ascending"
+    assert messages.get_attribute("aria-sort") == "ascending"
     page.get_by_role("columnheader", name="Algorithm").press("Enter")
     assert column(1) == sorted(column(1), key=str.lower)
     page.locator("input.filter").fill("lamport pause")

@@ -208,7 +208,8 @@ class Results:
         parts = []
         invalid = self.trials.loc[self.trials["invalid"], "invalid_reason"]
         if len(invalid):
-            reasons = [f"{count:,} {reason}" for reason, count in invalid.value_counts().items()]
+            counts = invalid.str.split(". ", regex=False).str[0].value_counts()  # without logs
+            reasons = [f"{count:,} {reason}" for reason, count in counts.items()]
             share = f"{len(invalid):,} of {len(self.trials):,} trials"
             parts.append(f"{share} are left out: {'; '.join(reasons)}")
         if others := int(self.trials["on_other_host"].sum()):

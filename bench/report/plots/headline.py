@@ -26,7 +26,7 @@ from bench.report.table.sheets import describe_conditions
 from bench.runs.project_cluster_latency import Deployment
 
 # Two panels fill a page, and on a phone one still has letters of 10 px
-FONTS: Any = {"font.size": 9.8, "axes.titlesize": 9.8}
+FONTS: Any = {"font.size": 10.3, "axes.titlesize": 10.3}
 DATA_SIZE = (2.85, 3.3)  # inches, like the next two
 MARGINS = Margins(left=0.77, below=0.5, right=0.22, above=0.3)  # without the labels of lines
 LABEL_CHARACTER = 0.075

@@ -58,7 +58,8 @@ MAX_FORKED_TRIALS = 200_000  # with more, a second process would nearly double t
 def list_figures(results: Results) -> list[tuple[FigureSpec, Results]]:
     """List the figures that have data, most important first, each with its subset."""
     found = []
-    for spec in sorted(FIGURES, key=lambda spec: spec.rank):
+    # Figures register in the order of imports, which differs between programs
+    for spec in sorted(FIGURES, key=attrgetter("rank", "stem")):
         part = _select_part(results, spec.part)
         if not part.trials["finished"].any():
             continue

@@ -21,6 +21,7 @@ class RunWarning(NamedTuple):
 
     text: str
     is_error: bool = False  # whether it shows a bug, rather than a result or a limit
+    is_tally: bool = False  # whether it counts trials, which a matrix of real systems shows too
 
 
 def list_warnings(results: Results) -> Iterator[RunWarning]:
@@ -34,7 +35,7 @@ def list_warnings(results: Results) -> Iterator[RunWarning]:
     failures = explain_no_leader(results) or describe_failures(results)
     for text in (failures, describe_livelocks(book), results.left_out):
         if text:
-            yield RunWarning(f"{text}.")
+            yield RunWarning(f"{text}.", is_tally=True)
     for text in (format_unfinished(results), format_busy_machine(results)):
         if text:
             yield RunWarning(text)
@@ -97,8 +98,7 @@ def explain_no_leader(results: Results) -> str:
 
 def describe_violations(results: Results) -> str:
     """Say which trials violated a property although their algorithm's assumptions held."""
-    trials = results.trials
-    broken = trials[trials["broken"]]
+    broken = results.trials[results.trials["broken"]]
     if not broken.empty:
         culprit = _format_culprit(results, broken)
         error = f"violated a safety or liveness property, which is a bug {culprit}"
