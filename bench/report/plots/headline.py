@@ -27,9 +27,9 @@ from bench.runs.project_cluster_latency import Deployment
 
 # Two panels fill a page, and on a phone one still has letters of 10 px
 FONTS: Any = {"font.size": 10.3, "axes.titlesize": 10.3}
-DATA_SIZE = (2.85, 3.3)  # inches, like the next two
+DATA_SIZE = (2.7, 3.3)  # inches, like the next two
 MARGINS = Margins(left=0.77, below=0.5, right=0.22, above=0.3)  # without the labels of lines
-LABEL_CHARACTER = 0.075
+LABEL_CHARACTER = 0.083
 CAPTION = (
     "Markers are medians, and whiskers their 95% intervals. A dotted line cannot be compared with "
     "the others; a dashed one lies on another."

@@ -39,7 +39,8 @@ def take_report(browser: Any) -> None:
     """Show the report of the reference run, down to the end of its first plot."""
     page = open_page(browser, (ROOT / "results" / "reference" / "report.html").as_uri(), 900)
     card = page.locator("#messages_by_n .curves").bounding_box()
-    save(page.screenshot(clip={"x": 0, "y": 0, "width": WIDTH, "height": card["y"] + card["height"]}), "report.png")
+    clip = {"x": 0, "y": 0, "width": WIDTH, "height": card["y"] + card["height"]}
+    save(page.screenshot(clip=clip, full_page=True), "report.png")
 
 
 def take_live(browser: Any) -> None:
