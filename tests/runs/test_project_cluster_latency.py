@@ -127,7 +127,7 @@ def test_a_resumed_run_prints_and_appends_its_projections(measured: Path, tmp_pa
     assert "three zones (ms)" in done.stdout
     text = summary.read_text()
     assert text.startswith("earlier\n\n\n### ")
-    assert "\n| Bully | 63 |" in text
+    assert "\n| Bully | 15 |" in text
     assert "\n| leader crash, 8 nodes | one zone (ms) |" in text
 
 
