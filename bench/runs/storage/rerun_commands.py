@@ -3,6 +3,7 @@
 from pathlib import Path
 
 from bench._support.shell_commands import format_command
+from bench.runs.engine_registry import get_engine
 from bench.runs.storage.manifest import Manifest
 
 
@@ -17,6 +18,6 @@ def format_resume(folder: Path, manifest: Manifest, *options: str) -> str:
 def format_replay(folder: Path, manifest: Manifest, trial: int) -> str | None:
     """Return the command that reruns a trial, or None if it spanned hosts: none does."""
     settings = manifest.settings
-    if settings is None or any(grid.engine == "hosts" for grid in settings.grids):
+    if settings is None or any(get_engine(grid.engine).spans_hosts for grid in settings.grids):
         return None
     return format_command("replay", folder, trial, *settings.algorithm_arguments)
