@@ -85,7 +85,7 @@ def test_the_button_plays_the_chosen_election(page: Any, by: str) -> None:
         button.focus()
         page.keyboard.press("Enter")
     player = page.frame_locator(".stage iframe")
-    player.get_by_text("Ring, 4 nodes, pause:leader").first.wait_for()
+    player.get_by_text("Ring, 8 nodes, pause:leader").first.wait_for()
     player.locator("li").nth(3).wait_for()  # it plays by itself
     page.keyboard.press("Escape")
     assert page.locator(".stage").count() == 0
