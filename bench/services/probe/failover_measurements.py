@@ -213,6 +213,8 @@ def measure_fault(replicas: Replicas, fault: str, fired: list[FiredFault], over:
         taken = seconds(others[0].begin)
     if len(fired) > 1:
         ended = seconds(fired[1].time)
+    if late := find_late_operations(replicas, fired[-2].time if ended else began):
+        intervals = join_successor(intervals, late)
     if fault == CUT:
         waited = replicas.proxy.max_wait_ns[victim]
         if replicas.detector.pace.has_sole_worker:
@@ -252,7 +254,7 @@ def measure_fault(replicas: Replicas, fault: str, fired: list[FiredFault], over:
         max_stall=max(stalls) / 1e9,
         stale_leader=find_stale_leader(intervals, began, over),
         outdated=find_outdated_token(sorted([*replicas.detector.operations]), began),
-        late=find_late_operations(replicas, fired[-2].time if ended else began),
+        late=late,
         leaderships=[describe_leadership(interval, began, over) for interval in intervals],
     )
 
@@ -271,6 +273,23 @@ def join_jobs(
     end = own[-1].end
     joined = [msgspec.structs.replace(it, end=end) for it in (own[0], successor)]
     return [*joined, *(it for it in intervals if it.begin > end)]
+
+
+def join_successor(
+    intervals: Sequence[LeadershipInterval], late: LateOperations
+) -> list[LeadershipInterval]:
+    """Join the successor's turns, up to the last one that began while the old leader worked on.
+
+    That was no handover: the successor had only been idle, because the old leader took its work.
+    """
+    rivals = [(it.begin, it.end - READ_ORDER_NS) for it in intervals if it.position == late.old]
+    own = [it for it in intervals if it.position == late.new]
+    amid = [it for it in own if any(begin < it.begin < end for begin, end in rivals)]
+    if not amid:
+        return [*intervals]
+    joined = msgspec.structs.replace(own[0], end=amid[-1].end)
+    rest = [it for it in intervals if it.position != late.new or it.begin > joined.end]
+    return sorted([joined, *rest], key=lambda it: it.begin)
 
 
 def describe_leadership(interval: LeadershipInterval, began: int, over: int) -> Leadership:
@@ -456,9 +475,14 @@ def find_split_brain(
     if pair is None or measure_both(pair)[1] <= 0:
         return None
 
+    victim = fired[0].position
+    # Operations announce no new leadership, so those of a resumed leader continue its old one
+    has_worked = bool(replicas.detector.operations) and replicas.detector.was_in_turn(victim, began)
+    works_on = has_worked and replicas.starts[victim] < began < replicas.detector.resumed_ns[victim]
+
     def goes_on(interval: LeadershipInterval) -> bool:
         """Return whether this is the victim's original leadership, not one after a restart."""
-        return interval.position == fired[0].position and interval.begin <= fired[-1].confirmed
+        return interval.position == victim and (interval.begin <= fired[-1].confirmed or works_on)
 
     # The old leader is the victim, or else the one that stepped down first
     old, new = sorted(pair, key=lambda interval: (not goes_on(interval), interval.end))

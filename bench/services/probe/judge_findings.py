@@ -308,7 +308,7 @@ def format_success(program: Program, has_service: bool) -> str:
         how = f"use {ACT_VARIABLE} or --operation to detect it"
         lines.append(f"{source} cannot show work done after stepping down; {how}.")
     if has_service:
-        lines.append("The backend kept its data in every fault.")
+        lines.append("No fault made the backend lose its data, which may cause split brain.")
     return "\n".join(lines)
 
 
@@ -333,11 +333,9 @@ def format_split_brain(finding: Finding, split_brain: SplitBrain) -> str:
     if split_brain.until is not None:
         until = f"led until {split_brain.until:.1f} s"
     happened, _ = FAULT_PHRASES[finding.fault]
-    first = f"Replica {finding.victim + 1} {happened}"
-    if split_brain.victim_kept_leading:
-        return f"{first} and {until}, but {new} led from {split_brain.since:.1f} s on."
-    again = " again" if split_brain.new == finding.victim else ""
-    return f"{first}. Then {old} {until}, but {new} led{again} from {split_brain.since:.1f} s on."
+    who = " and" if split_brain.victim_kept_leading else f". Then {old}"
+    beside = f"beside {new} from {split_brain.since:.1f} s on"
+    return f"Replica {finding.victim + 1} {happened}{who} {until}, {beside}."
 
 
 def format_stale_leader(stale: StaleLeader, limits: Limits) -> str:

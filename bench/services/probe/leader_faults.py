@@ -71,8 +71,8 @@ def step_down_timeout(replicas: Replicas, timeout: float) -> float:
     Operations show split brain at once. A claim counts by when it ends, so it gets `timeout`.
     """
     is_claim = replicas.program.logs_leadership or replicas.program.reports_terms
-    period = replicas.detector.pace.period_ns / 1e9
-    return max(timeout if is_claim else 0, 2 * period, 1.5 * replicas.tolerated_overlap)
+    period = replicas.detector.pace.period_ns / 1e9  # a replica leads for two after an operation
+    return max(timeout if is_claim else 0, 3 * period, 1.5 * replicas.tolerated_overlap)
 
 
 class ProbeControl(GroupControl):

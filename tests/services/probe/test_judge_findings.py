@@ -52,7 +52,10 @@ def two(**changes: Any) -> dict[str, Any]:
         (two(until=None) | {"never_logged_stop": True}, "silently"),
         (two(stale=7, accepted=3), "would accept 3 of them"),
         (two(stale=7), "7 operations after replica 2 took over."),  # it sends no tokens
-        (two(old=1, new=0, victim_kept_leading=False), "replica 1 led again from 3.0 s on"),
+        (
+            two(old=1, new=0, victim_kept_leading=False),
+            "Then replica 2 led until 5.0 s, beside replica 1 from 3.0 s on",
+        ),
         ({"fault": "rolling update", "gap": 3.0}, ""),
         ({"gap": 9.0, "missing": Effect.STOPPED}, ""),  # the real leader may still lead
         (two() | {"missing": Effect.STOPPED}, "Split brain for at least 2.0 s"),
@@ -163,7 +166,7 @@ def test_a_time_that_only_the_trial_ended_was_longer(changes: dict[str, Any], te
     [
         (PROGRAM, False, "Logs cannot show"),
         (Program(command=["x"], ask="http://{address}/"), False, "Answers cannot show"),
-        (Program(command=["x"]), True, "kept its data"),
+        (Program(command=["x"]), True, "lose its data"),
     ],
 )
 def test_all_is_well_as_far_as_it_was_seen(program: Program, has_service: bool, says: str) -> None:

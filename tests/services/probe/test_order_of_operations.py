@@ -5,12 +5,18 @@ from typing import Any
 
 import pytest
 
-from bench.services.probe.failover_measurements import find_late_operations, list_log_lines
-from bench.services.probe.fault_free_start import measure_pace
+from bench.services.probe.failover_measurements import (
+    LateOperations,
+    find_late_operations,
+    join_successor,
+    list_log_lines,
+)
+from bench.services.probe.fault_free_start import has_missed_turns, measure_pace
+from bench.services.probe.leader_faults import step_down_timeout
 from bench.services.workload.leader_observer import LeaderDetector, Pace
 from bench.services.workload.log_capture import Line, Output
 from bench.services.workload.program_spec import Program
-from bench.trial.execution_record import measure_leadership
+from bench.trial.execution_record import LeadershipInterval, measure_leadership
 
 pytestmark = pytest.mark.quick
 MS = 1_000_000
@@ -88,6 +94,39 @@ def test_a_burst_of_the_new_leader_does_not_turn_split_brain_into_turns() -> Non
 def test_the_pace_without_faults(events: str, since: int, takes_turns: bool, is_ambiguous: bool) -> None:
     pace = measure_pace(play(events), since)
     assert (pace.takes_turns, pace.is_ambiguous) == (takes_turns, is_ambiguous)
+
+
+@pytest.mark.parametrize(
+    ("turns", "overlap_ms"),
+    [
+        # kube-controller-manager after a pause: the old leader took most of the work
+        ([(1, 7534, 7949), (0, 7968, 11827), (1, 10192, 10243), (1, 11491, 15000)], 3859),
+        ([(1, 6728, 7209), (0, 7365, 10984), (1, 8508, 8583), (1, 11335, 15000)], 1218),
+        ([(1, 1000, 4000), (0, 4010, 7000), (1, 7010, 9000)], 0),  # each took the lock for a long job
+        ([(1, 1000, 4000), (0, 4010, 7000), (1, 6980, 9000)], 20),  # and a log line was read late
+    ],
+)
+def test_a_successor_that_works_amid_the_old_leaders_work_has_led_throughout(turns: list, overlap_ms: int) -> None:
+    intervals = [LeadershipInterval(who, (0, ""), begin * MS, end * MS) for who, begin, end in turns]
+    joined = join_successor(intervals, LateOperations(old=0, new=1, count=9, duration=3))
+    assert measure_leadership(joined, 0, 15000 * MS)[1] == overlap_ms * MS
+
+
+@pytest.mark.parametrize(
+    ("events", "are_turns"),
+    [("000011110000", True), ("000011112222", True), ("00001111", False), ("000011101111", False)],
+)
+def test_long_turns_count_whenever_they_are_seen_without_a_fault(events: str, are_turns: bool) -> None:
+    detector = play(events).detector
+    detector.pace = Pace(turn_gap_ns=2 * STEP)  # as a short watch of one job finds
+    assert has_missed_turns(detector) == are_turns
+
+
+def test_the_watch_outlasts_the_turn_of_a_single_rare_operation() -> None:
+    replicas = play("0")
+    replicas.tolerated_overlap = 0
+    replicas.detector.pace = Pace(period_ns=5000 * MS)
+    assert step_down_timeout(replicas, timeout=30) * 1e9 > replicas.detector.max_idle_ns
 
 
 def test_the_timeline_has_the_victims_first_line_of_each_kind() -> None:

@@ -36,6 +36,7 @@ def look(
     acts: Sequence[Operation] = (),
     sure: float = 10,
     pause: bool = False,
+    started: float = 0,
 ) -> Any:
     """Who led beside whom after a fault that struck copy 0 at 10 s, and was over when that is `sure`."""
     still = CpuMonitor(3, lambda who: [])
@@ -43,8 +44,9 @@ def look(
         still.bursts[who].append(
             CpuBurst("main", round(begin * S), round(end * S), round((end - begin) / SAMPLE_INTERVAL))
         )
-    sight = SimpleNamespace(intervals=reigns, operations=acts)
+    sight = SimpleNamespace(intervals=reigns, operations=acts, was_in_turn=lambda *_: True, resumed_ns={0: sure * S})
     copies: Any = SimpleNamespace(program=Program(command=["x"], leads="x" * bool(ran)), detector=sight, cpu=still)
+    copies.starts = {0: started * S}
     fired = [
         FiredFault("cut off", "cut", 0, 10 * S, confirmed=10 * S),
         FiredFault("cut off", "heal", 0, 10 * S, confirmed=round(sure * S)),
@@ -80,6 +82,12 @@ def test_the_copy_that_was_struck_and_led_on_should_have_stopped() -> None:
 def test_a_copy_that_leads_again_after_its_start_is_the_new_one() -> None:
     found = look([reign(0, 1, 10), reign(1, 12, 17), reign(0, 15)], sure=14)
     assert (found.old, found.new, found.victim_kept_leading, found.until) == (1, 0, False, 7)
+
+
+@pytest.mark.parametrize(("started", "old"), [(0, 0), (14, 1)], ids=["resumed", "restarted"])
+def test_a_resumed_leader_is_the_old_one_even_if_it_works_longer(started: int, old: int) -> None:
+    acts = [Operation(15 * S, 0, 0, 0)]
+    assert look([reign(1, 12, 17), reign(0, 15, 18)], acts=acts, sure=14, started=started).old == old
 
 
 def test_two_that_worked_are_named_before_two_that_said_so_for_longer() -> None:
