@@ -23,7 +23,7 @@ from tests import BIN, ROOT
 HERE = Path(__file__).parent
 INSTALLED = ROOT / "build" / "historic-bugs"
 STORED = ROOT / "results" / "historic-bugs.json"
-OPTIONS = ("--for", "30s", "--timeout", "15s")
+OPTIONS = ("--timeout", "15s")
 SIDE_BY_SIDE = 4  # runs mostly wait
 
 Bug = dict[str, Any]  # a table of `bugs.toml`
