@@ -7,7 +7,7 @@ import msgspec
 
 from algorithms.model import Position
 from bench.services.probe.effects import Effect
-from bench.services.probe.fault_names import CUT, NO_FAULT
+from bench.services.probe.fault_names import CUT, NO_FAULT, PAUSING
 from bench.services.workload.cpu_activity import Interval, find_gaps
 from bench.services.workload.leader_observer import MAX_IDLE_NS, Pace
 from bench.services.workload.leader_operations import Operation
@@ -475,14 +475,13 @@ def find_split_brain(
     if pair is None or measure_both(pair)[1] <= 0:
         return None
 
-    victim = fired[0].position
-    # Operations announce no new leadership, so those of a resumed leader continue its old one
-    has_worked = bool(replicas.detector.operations) and replicas.detector.was_in_turn(victim, began)
-    works_on = has_worked and replicas.starts[victim] < began < replicas.detector.resumed_ns[victim]
-
     def goes_on(interval: LeadershipInterval) -> bool:
         """Return whether this is the victim's original leadership, not one after a restart."""
-        return interval.position == victim and (interval.begin <= fired[-1].confirmed or works_on)
+        is_victim = interval.position == fired[0].position
+        # Operations announce no new leadership, so those after a pause continue the old one
+        if replicas.detector.operations and fired[0].name in PAUSING:
+            return is_victim and not began < replicas.starts[interval.position] <= interval.begin
+        return is_victim and interval.begin <= fired[-1].confirmed
 
     # The old leader is the victim, or else the one that stepped down first
     old, new = sorted(pair, key=lambda interval: (not goes_on(interval), interval.end))

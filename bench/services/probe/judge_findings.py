@@ -308,7 +308,7 @@ def format_success(program: Program, has_service: bool) -> str:
         how = f"use {ACT_VARIABLE} or --operation to detect it"
         lines.append(f"{source} cannot show work done after stepping down; {how}.")
     if has_service:
-        lines.append("No fault made the backend lose its data, which may cause split brain.")
+        lines.append("Not tested: a backend that loses its data.")
     return "\n".join(lines)
 
 

@@ -166,7 +166,7 @@ def test_a_time_that_only_the_trial_ended_was_longer(changes: dict[str, Any], te
     [
         (PROGRAM, False, "Logs cannot show"),
         (Program(command=["x"], ask="http://{address}/"), False, "Answers cannot show"),
-        (Program(command=["x"]), True, "lose its data"),
+        (Program(command=["x"]), True, "loses its data"),
     ],
 )
 def test_all_is_well_as_far_as_it_was_seen(program: Program, has_service: bool, says: str) -> None:

@@ -44,12 +44,12 @@ def look(
         still.bursts[who].append(
             CpuBurst("main", round(begin * S), round(end * S), round((end - begin) / SAMPLE_INTERVAL))
         )
-    sight = SimpleNamespace(intervals=reigns, operations=acts, was_in_turn=lambda *_: True, resumed_ns={0: sure * S})
+    sight = SimpleNamespace(intervals=reigns, operations=acts)
     copies: Any = SimpleNamespace(program=Program(command=["x"], leads="x" * bool(ran)), detector=sight, cpu=still)
-    copies.starts = {0: started * S}
+    copies.starts = [started * S, 0, 0]
     fired = [
-        FiredFault("cut off", "cut", 0, 10 * S, confirmed=10 * S),
-        FiredFault("cut off", "heal", 0, 10 * S, confirmed=round(sure * S)),
+        FiredFault("hang", "pause", 0, 10 * S, confirmed=10 * S),
+        FiredFault("hang", "resume", 0, 10 * S, confirmed=round(sure * S)),
     ]
     if pause:
         return measure_pause(copies, reigns, fired, OVER) / S
@@ -84,7 +84,7 @@ def test_a_copy_that_leads_again_after_its_start_is_the_new_one() -> None:
     assert (found.old, found.new, found.victim_kept_leading, found.until) == (1, 0, False, 7)
 
 
-@pytest.mark.parametrize(("started", "old"), [(0, 0), (14, 1)], ids=["resumed", "restarted"])
+@pytest.mark.parametrize(("started", "old"), [(0, 0), (19, 0), (14, 1)], ids=["resumed", "exits-later", "restarted"])
 def test_a_resumed_leader_is_the_old_one_even_if_it_works_longer(started: int, old: int) -> None:
     acts = [Operation(15 * S, 0, 0, 0)]
     assert look([reign(1, 12, 17), reign(0, 15, 18)], acts=acts, sure=14, started=started).old == old
