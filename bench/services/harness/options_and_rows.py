@@ -178,9 +178,7 @@ def make_system_row(
     """Build the row of a trial for `trials.csv`."""
     settled = result.stop == StopReason.SETTLED
     where: dict[str, Any] = dict(host_and_load())
-    leaders: int | None = len(result.leaders)
-    if result.stop == StopReason.ERROR:
-        leaders = None
+    leaders = None if result.stop == StopReason.ERROR else len(result.leaders)
     parameters = [f"{name}={value}" for name, value in sorted(scenario.parameters.items())]
     return SystemTrial(
         run=run,

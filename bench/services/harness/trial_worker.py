@@ -391,12 +391,10 @@ def run_trials(
                 fixture = fixture or open_fixture(folder, environment)
                 fixture.viewer = pipe
                 result = fixture.run(request)
-            except SetupError as error:
-                result = failed_result(str(error))
-                reset_fixture(fixture)
             # A failure of the backend, its adapter or this machine: the next trial may succeed
             except Exception as error:
-                result = failed_result(f"{type(error).__name__}: {error}")
+                kind = "" if isinstance(error, SetupError) else f"{type(error).__name__}: "
+                result = failed_result(f"{kind}{error}")
                 reset_fixture(fixture)
             pipe.send(result)
     finally:

@@ -231,6 +231,15 @@ class ProcessGroup:
         del self.pids[who]
         self.terminating.pop(who, None)
 
+    def kill_tree(self, who: int) -> set[tuple[int, str]]:
+        """Kill a process and its descendants, and return the shared memory that they leave."""
+        self.send_signals(who, signal.SIGSTOP)
+        signalled_ns = self.signalled_ns
+        memory = {it for pid in self.process_tree(who) for it in shared_segments(pid)}
+        ProcessGroup.crash(self, who)
+        self.signalled_ns = signalled_ns
+        return memory
+
     def leave(self, who: int) -> None:
         """Shut a process down gracefully (SIGTERM), as a rolling update does."""
         self.send_signals(who, signal.SIGTERM)
@@ -509,14 +518,7 @@ class Servers(ProcessGroup):
 
     def kill(self, who: int) -> None:
         """Kill a server and its descendants, and free its shared memory, as a reboot would."""
-        self.send_signals(who, signal.SIGSTOP)
-        signalled_ns = self.signalled_ns
-        memory: set[tuple[int, str]] = set()
-        for pid in self.process_tree(who):
-            memory |= shared_segments(pid)
-        super().crash(who)
-        self.signalled_ns = signalled_ns
-        remove_segments(memory)
+        remove_segments(self.kill_tree(who))
 
     def recover(self, who: int) -> None:
         if who in self.pids and who not in self.terminating:  # its main process survived the crash

@@ -205,21 +205,13 @@ def measure_fault(replicas: Replicas, fault: str, fired: list[FiredFault], over:
     def seconds(time: int) -> float:
         return (time - began) / 1e9
 
-    taken = None
-    ended = None
-    waited = 0
     intervals = [turn for turn in replicas.detector.list_turns() if turn.end > began]
-    if others := [it for it in intervals if it.position != victim and it.begin > began]:
-        taken = seconds(others[0].begin)
-    if len(fired) > 1:
-        ended = seconds(fired[1].time)
+    others = [it for it in intervals if it.position != victim and it.begin > began]
+    ended = seconds(fired[1].time) if len(fired) > 1 else None
     if late := find_late_operations(replicas, fired[-2].time if ended else began):
         intervals = join_successor(intervals, late)
-    if fault == CUT:
-        waited = replicas.proxy.max_wait_ns[victim]
-        if replicas.detector.pace.has_sole_worker:
-            intervals = join_jobs(intervals, victim, fired[1].time if ended else over)
-    exits = [end for end in replicas.exits if end.time > began and end.who != victim]
+    if fault == CUT and replicas.detector.pace.has_sole_worker:
+        intervals = join_jobs(intervals, victim, fired[1].time if ended else over)
 
     waits = blocked_intervals(replicas, intervals, over)
     split_brain = find_split_brain(replicas, intervals, waits, fired, over)
@@ -242,11 +234,11 @@ def measure_fault(replicas: Replicas, fault: str, fired: list[FiredFault], over:
         observed=seconds(over),
         pace=replicas.detector.pace,
         pause=measure_pause(replicas, intervals, fired, over) / 1e9,
-        failover=taken,
+        failover=seconds(others[0].begin) if others else None,
         ended=ended,
-        waited=waited / 1e9,
+        waited=replicas.proxy.max_wait_ns[victim] / 1e9 if fault == CUT else 0,
         force_killed=victim in replicas.force_killed,
-        exits=exits,
+        exits=[end for end in replicas.exits if end.time > began and end.who != victim],
         never_logged_stop=never_logs_stop(replicas),
         log_lines=list_log_lines(replicas, began, over, victim),
         split_brain=split_brain,
@@ -285,9 +277,7 @@ def join_successor(
     rivals = [(it.begin, it.end - READ_ORDER_NS) for it in intervals if it.position == late.old]
     own = [it for it in intervals if it.position == late.new]
     amid = [it for it in own if any(begin < it.begin < end for begin, end in rivals)]
-    if not amid:
-        return [*intervals]
-    joined = msgspec.structs.replace(own[0], end=amid[-1].end)
+    joined = msgspec.structs.replace(own[0], end=max(it.end for it in (own[0], *amid)))
     rest = [it for it in intervals if it.position != late.new or it.begin > joined.end]
     return sorted([joined, *rest], key=lambda it: it.begin)
 
@@ -515,9 +505,7 @@ def classify_activity(
     since, until = both
     worked = bool(replicas.cpu.work_intervals(old.position, since, until, background))
 
-    fault_free = since  # end of its fault-free period
-    if old.begin < began:
-        fault_free = began
+    fault_free = began if old.begin < began else since  # end of its fault-free period
     begin = max(old.begin, fault_free - BASELINE_NS)
     return worked, bool(replicas.cpu.work_intervals(old.position, begin, fault_free, background))
 

@@ -6,12 +6,7 @@ from statistics import median
 
 from bench.services.infra.process_groups import SetupError
 from bench.services.probe.leader_faults import STARTUP_TIMEOUT_FACTOR, explain_no_leader
-from bench.services.workload.leader_observer import (
-    MAX_IDLE_NS,
-    MIN_TURN_GAP_NS,
-    LeaderDetector,
-    Pace,
-)
+from bench.services.workload.leader_observer import MAX_IDLE_NS, MIN_TURN_GAP_NS, Pace
 from bench.services.workload.program_replicas import Replicas
 from bench.trial.execution_record import measure_leadership
 
@@ -60,7 +55,7 @@ def observe_start(replicas: Replicas, timeout: float, lead_in: float) -> None:
 
 def learn_pace(replicas: Replicas, timeout: float) -> None:
     """Watch replicas that have a leader and set their pace, unless earlier ones have shown it."""
-    if replicas.detector.pace.turn_gap_ns is not None and not has_missed_turns(replicas.detector):
+    if replicas.detector.pace.turn_gap_ns is not None and not has_missed_turns(replicas):
         return
     since = 0
     watch_turns(replicas, since, timeout)
@@ -72,11 +67,11 @@ def learn_pace(replicas: Replicas, timeout: float) -> None:
     replicas.detector.pace = measure_pace(replicas, since)
 
 
-def has_missed_turns(detector: LeaderDetector) -> bool:
+def has_missed_turns(replicas: Replicas) -> bool:
     """Return whether the replicas take turns that were too long for the watch that set the pace."""
-    turns = detector.list_turns()
+    turns = replicas.detector.list_turns()
     are_in_order = all(one.end < two.begin for one, two in pairwise(turns))
-    return are_in_order and len(turns) >= MIN_TURNS and not detector.pace.takes_turns
+    return are_in_order and len(turns) >= MIN_TURNS and not replicas.detector.pace.takes_turns
 
 
 def watch_turns(replicas: Replicas, since: int, timeout: float) -> None:

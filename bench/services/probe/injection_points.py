@@ -88,9 +88,7 @@ def parse_injection_point(text: str) -> InjectionPoint:
         ValueError: if it matches no template.
     """
     text, _, rest = text.strip().partition(THEN)
-    then = None
-    if rest:
-        then = parse_injection_point(rest)
+    then = parse_injection_point(rest) if rest else None
     skips = 0
     if later := NTH_TIME.fullmatch(text):
         text = later[1]

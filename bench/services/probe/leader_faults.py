@@ -290,9 +290,7 @@ def start_backends(  # noqa: PLR0913 (what to start, for whom, and how)
         if service:
             system = get_backend(service)
             joined = network if system.servers > 1 else None
-            count = system.servers
-            if few and system.alone:
-                count = 1
+            count = 1 if few and system.alone else system.servers
             servers = Servers(system({}), count, folder, joined)
             services.append(servers)
             servers.wait_for_leader()

@@ -33,7 +33,6 @@ from bench.services.infra.process_groups import (
     list_segment_inodes,
     read_process_table,
     remove_segments,
-    shared_segments,
     signal_processes,
     spawn,
 )
@@ -504,12 +503,7 @@ class Replicas(ProcessGroup):
             super().force_kill(who)
 
     def crash(self, who: int) -> None:
-        self.send_signals(who, signal.SIGSTOP)
-        signalled_ns = self.signalled_ns
-        for pid in self.process_tree(who):
-            self.segments |= shared_segments(pid)
-        super().crash(who)
-        self.signalled_ns = signalled_ns
+        self.segments |= self.kill_tree(who)
         self.detector.on_stop(who, self.signalled_ns, permanently=True)
 
     def keep_down(self, targets: Iterable[int]) -> None:

@@ -1,15 +1,6 @@
-"""Load an unmodified program as a recipe, from a file such as this `service.toml`.
+"""Load an unmodified program as a recipe, from a `service.toml`.
 
-    command = "python worker.py"        # or a list of words
-    through = "REDIS_URL=redis"
-    leads = "became leader"
-    stops = "lost leadership"
-    ttl = 3                             # how long a silent leader keeps the leadership, in seconds
-    as = "container"                    # or "service", the default
-    version = "./worker.py --version"   # prints the version that each row records
-
-The keys are the options of `election-bench try`, which also takes such a file.
-The program is looked up next to the file, and then in the current directory. A run never
+Its keys are the options of `election-bench try`; `docs/try-reference.md` lists them. A run never
 stores the program's output.
 """
 

@@ -117,9 +117,9 @@ def test_a_successor_that_works_amid_the_old_leaders_work_has_led_throughout(tur
     [("000011110000", True), ("000011112222", True), ("00001111", False), ("000011101111", False)],
 )
 def test_long_turns_count_whenever_they_are_seen_without_a_fault(events: str, are_turns: bool) -> None:
-    detector = play(events).detector
-    detector.pace = Pace(turn_gap_ns=2 * STEP)  # as a short watch of one job finds
-    assert has_missed_turns(detector) == are_turns
+    replicas = play(events)
+    replicas.detector.pace = Pace(turn_gap_ns=2 * STEP)  # as a short watch of one job finds
+    assert has_missed_turns(replicas) == are_turns
 
 
 def test_the_watch_outlasts_the_turn_of_a_single_rare_operation() -> None:
