@@ -12,7 +12,7 @@ from contextlib import contextmanager, suppress
 from typing import TypeVar
 
 Item = TypeVar("Item")
-PROGRESS_INTERVAL = 30.0  # seconds between two lines
+PROGRESS_INTERVAL = 20.0  # seconds between two lines
 _latest: object = None
 
 

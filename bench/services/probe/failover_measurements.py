@@ -9,7 +9,7 @@ from algorithms.model import Position
 from bench.services.probe.effects import Effect
 from bench.services.probe.fault_names import CUT, NO_FAULT, PAUSING
 from bench.services.workload.cpu_activity import Interval, find_gaps
-from bench.services.workload.leader_observer import MAX_IDLE_NS, Pace
+from bench.services.workload.leader_observer import Pace
 from bench.services.workload.leader_operations import Operation
 from bench.services.workload.program_replicas import Exit, Replicas
 from bench.trial.execution_record import (
@@ -173,6 +173,7 @@ class Finding(msgspec.Struct, frozen=True, kw_only=True):
     log_lines: list[LogLine]  # output around the fault
     missing: Effect | None = None  # what the fault should have caused, but did not
     bypasses: list[str] = []  # servers to which the victim was connected without the proxy
+    began_ns: int = 0  # when the fault was injected, on the monotonic clock
     observed: float = 0  # when the observation ended
     pace: Pace = Pace()
     split_brain: SplitBrain | None = None  # the pair that overlapped longest
@@ -231,6 +232,7 @@ def measure_fault(replicas: Replicas, fault: str, fired: list[FiredFault], over:
         overlap=overlap / 1e9,
         gap=max(gaps, default=0) / 1e9,
         final_gap=max(0, over - last_led) / 1e9,
+        began_ns=began,
         observed=seconds(over),
         pace=replicas.detector.pace,
         pause=measure_pause(replicas, intervals, fired, over) / 1e9,
@@ -336,19 +338,15 @@ def find_stale_leader(
 def find_outdated_token(operations: Sequence[Operation], began: int) -> OutdatedToken | None:
     """Return the longest run of operations after `began` (ns) with a superseded token."""
     highest = Operation(0, 0, 0, 0)
-    runs: list[tuple[Operation, list[Operation]]] = []  # each with the operation that superseded it
-    latest: dict[tuple[Position, int], list[Operation]] = {}  # the last run of a replica and token
+    # By replica and token, the operation that superseded it and the operations since
+    runs: dict[tuple[Position, int], tuple[Operation, list[Operation]]] = {}
     for operation in operations:
         if operation.token > highest.token:
             highest = operation
         is_outdated = 0 < operation.token < highest.token and operation.who != highest.who
-        if not is_outdated or operation.time < began:
-            continue
-        run = latest.get((operation.who, operation.token))
-        if run is None or operation.time - run[-1].time > MAX_IDLE_NS:
-            run = latest[operation.who, operation.token] = []
-            runs.append((highest, run))
-        run.append(operation)
+        if is_outdated and operation.time >= began:
+            _, run = runs.setdefault((operation.who, operation.token), (highest, []))
+            run.append(operation)
     found = [
         OutdatedToken(
             old=run[0].who,
@@ -358,7 +356,7 @@ def find_outdated_token(operations: Sequence[Operation], began: int) -> Outdated
             count=len(run),
             duration=(run[-1].time - run[0].time) / 1e9,
         )
-        for newer, run in runs
+        for newer, run in runs.values()
     ]
     return max(found, key=lambda it: it.duration, default=None)
 

@@ -138,6 +138,7 @@ def measure_pace(replicas: Replicas, since: int) -> Pace:
         period = max((two.time - one.time for one, two in pairwise(operations)), default=0)
         return Pace(
             period_ns=period if 2 * period > MAX_IDLE_NS else 0,
+            race_ns=MIN_SOLE_PERIODS * period,
             is_ambiguous=last - first <= MIN_SOLE_PERIODS * period and not has_tokens,
             turn_gap_ns=max(gap, 2 * period),
         )

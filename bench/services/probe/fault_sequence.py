@@ -25,6 +25,7 @@ from bench.services.probe.failover_measurements import (
     Progress,
     SkippedFault,
     collect_evidence,
+    find_outdated_token,
 )
 from bench.services.probe.fault_free_start import observe_start
 from bench.services.probe.judge_findings import (
@@ -122,13 +123,27 @@ def inject(
         return SkippedFault(attempt.fault, str(error))
     if found is None:
         return measure_without_fault(replicas)
+    # The fault waited for a single leader, so two may have led meanwhile
+    stops = [when for _, when in replicas.detector.stops]
+    start = measure_without_fault(replicas, until=min([found.began_ns, *stops]))
+    if judge_safety(start, trial.program, limits).is_split_brain:
+        return start
     who = choose_survivor(replicas, found)
     if who is None:
         return found
     pipe.send(Progress(f"{name}: waiting up to {timeout:g} s for replica {who + 1} to lead again"))
-    if leads_again(replicas, who, timeout):
-        return found
-    return msgspec.structs.replace(found, victim=who, returned=False)
+    if not leads_again(replicas, who, timeout):
+        return msgspec.structs.replace(found, victim=who, returned=False)
+    return add_outdated_token(replicas, found)
+
+
+def add_outdated_token(replicas: Replicas, found: Finding) -> Finding:
+    """Watch a survivor that gets all the work now, if it still has its old fencing token."""
+    operations = replicas.detector.operations
+    if operations and operations[-1].token < max(it.token for it in [*operations]):
+        replicas.supervise_until(None, replicas.detector.max_idle_ns / 1e9)
+    outdated = find_outdated_token(sorted([*operations]), found.began_ns)
+    return msgspec.structs.replace(found, outdated=outdated)
 
 
 def choose_survivor(replicas: Replicas, found: Finding) -> int | None:

@@ -95,7 +95,7 @@ UNENDED_OVERLAP = (
 )
 LATE_JOB = (
     "Replica {victim} resumed a job after another had begun one, so its result may be stale; "
-    "if a fencing token or a transaction protects it, accept that with --max-overlap 0.2s."
+    "if a fencing token or a transaction protects it, set --max-overlap to the length of a job."
 )
 
 
@@ -401,7 +401,9 @@ def explain_cause(finding: Finding, program: Program, split_brain: SplitBrain) -
     if split_brain.until is None or split_brain.until > finding.ended:
         _, back = FAULT_PHRASES[finding.fault]
         when = f"after {finding.ended:.1f} s"
-        return f"It still led when it {back}, {when}: no local lease deadline stopped it."
+        may_be_new = split_brain.stale and finding.fault in faults.PAUSING
+        unless = ", unless it took the lock anew" if may_be_new else ""
+        return f"It still led when it {back}, {when}: no local lease deadline stopped it{unless}."
     return None
 
 

@@ -150,8 +150,9 @@ class ProbeControl(GroupControl):
             self.since = self.clock
             self.observe_effects()
             if self.fault in SURVIVABLE_FAULTS and self.replicas.detector.operations:
-                # Nothing shows that the old leader knows its loss, so it is watched for a TTL
-                self.watch_until = self.clock + self.failover_ns
+                # Nothing shows that the old leader knows its loss, so it is watched for a while
+                watch = max(self.failover_ns, self.replicas.detector.pace.race_ns)
+                self.watch_until = self.clock + watch
         timeout = self.timeout
         if first and self.is_shutdown:  # a graceful shutdown may be slow
             timeout += SHUTDOWN_GRACE
@@ -174,8 +175,10 @@ class ProbeControl(GroupControl):
             # An old leader that has sent no request cannot have the lock anew: keep watching it
             last_sent = self.replicas.proxy.last_sent_ns
             if self.watch_until and 0 < last_sent[self.victim] < self.injected.time:
-                self.watch_until = now + self.failover_ns
-            if len(self.leaders) > 1:
+                self.watch_until = max(self.watch_until, now + self.failover_ns)
+            terms = self.replicas.detector.terms
+            is_stale = any(terms[who] < max(terms.values()) for who in self.leaders)
+            if len(self.leaders) > 1 or is_stale:
                 return self.is_window_over()
             # The next fault must hit a replica that holds the lock
             if now < self.watch_until or any(map(self.replicas.detector.is_resting, self.leaders)):
@@ -304,11 +307,11 @@ def start_backends(  # noqa: PLR0913 (what to start, for whom, and how)
     return msgspec.structs.replace(program, environment=environment, hidden=hidden)
 
 
-def measure_without_fault(replicas: Replicas) -> Finding:
-    """Measure what the replicas have done since the first of them led."""
+def measure_without_fault(replicas: Replicas, until: int | None = None) -> Finding:
+    """Measure what the replicas did from when the first of them led until now, or `until` (ns)."""
     leaders = sorted(replicas.poll_leaders()) or [replicas.detector.intervals[-1].position]
     fired = mark_fault(faults.NO_FAULT, leaders[0], replicas.detector.intervals[0].begin)
-    return measure_fault(replicas, faults.NO_FAULT, fired, time.monotonic_ns())
+    return measure_fault(replicas, faults.NO_FAULT, fired, until or time.monotonic_ns())
 
 
 def explain_no_leader(replicas: Replicas, waited: float) -> str:

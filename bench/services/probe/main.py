@@ -19,6 +19,7 @@ import msgspec
 
 from bench._support.ci_output import append_markdown
 from bench._support.plural import pluralize
+from bench._support.progress_clock import note_progress, progress_by_clock
 from bench._support.text_files import check_writable, escape_controls
 from bench._support.verdict import Outcome, Verdict
 from bench.errors import BadInputError, HarnessError
@@ -97,7 +98,6 @@ SHOWN_COMMAND_LENGTH = 200  # characters
 EXIT_CODES = {Outcome.PASS: 0, Outcome.FAIL: 1, Outcome.INCONCLUSIVE: 3}
 NO_EVIDENCE = Evidence(connections={}, stopped=False, skipped=[])
 INTERRUPTED = "the run was interrupted"
-PROGRESS_INTERVAL = 20.0  # seconds of silence after which a line says what takes so long
 TYPICAL_SEARCH_FAILOVERS = 40  # how many failover times the injection points take
 SIGTERM_IGNORED_NOTE = """
 The program did not react to SIGTERM: it has no handler, and Linux drops such signals for PID 1 of a
@@ -200,10 +200,9 @@ class ProbeReport(msgspec.Struct, frozen=True):
         findings = [finding for finding, _ in self.judged]
         limits = self.trial.limits
         what = "no split brain"
-        if limits.overlap:
-            what = f"no overlap above {limits.overlap:g} s"
-        elif any(it.pace.period_ns or it.overlap >= limits.resolution for it in findings):
-            what = f"no overlap above {self.resolution:.1f} s"
+        is_coarse = any(it.pace.period_ns or it.overlap >= limits.resolution for it in findings)
+        if longest_unseen := max(limits.overlap or 0, round(self.resolution, 1) * is_coarse):
+            what = f"no overlap above {longest_unseen:g} s"
         longest = max((finding.gap for finding in findings), default=0)
         reason = f"{what} {self.format_coverage()}; longest leaderless time {longest:.1f} s"
         return "; ".join([reason, *self.list_tolerated()])
@@ -317,6 +316,7 @@ def try_service(
     return report.exit_code
 
 
+@progress_by_clock()
 def run_probe(trial: ProbeSettings) -> ProbeReport:
     """Inject every chosen fault, and print a table row for each.
 
@@ -330,8 +330,7 @@ def run_probe(trial: ProbeSettings) -> ProbeReport:
     click.echo(f"Expect {estimate}; a fault that leaves no leader adds {in_vain}.")
     print_cells(outputs.list_columns(trial.program.reports_terms))
     began = time.monotonic()
-    status = StatusLine()
-    runner = FaultRunner(trial, partial(receive, status=status))
+    runner = FaultRunner(trial, receive)
     judged: list[tuple[Finding, Judgement]] = []
     skipped: list[SkippedFault] = []
     results: Sequence[PointResult] = []
@@ -345,9 +344,9 @@ def run_probe(trial: ProbeSettings) -> ProbeReport:
             print_row(finding, trial.program, trial.limits)
             left = [fault for fault in trial.faults if fault not in runner.tried]
             if finding.fault not in (*trial.faults, NO_FAULT):
-                status.print("that fault was added, since its failover time stands in for the TTL")
+                print_remark("that fault was added, since its failover time stands in for the TTL")
             if left and finding.failover and [*runner.failovers] == [finding.fault]:
-                status.print(f"still {format_estimate(trial, left, finding.failover)}")
+                print_remark(f"still {format_estimate(trial, left, finding.failover)}")
             judged.append(found)
         require_evidence(judged, runner.evidence)
         before = time.monotonic() - began
@@ -490,19 +489,12 @@ def print_entries(entries: Sequence[Entry]) -> None:
         click.echo("\n".join(("", *advice)))
 
 
-class StatusLine:
-    """Say on standard error what a run does, at least every `PROGRESS_INTERVAL`."""
-
-    def __init__(self) -> None:
-        self.due = time.monotonic() + PROGRESS_INTERVAL
-
-    def print(self, text: str) -> None:
-        """Print a line now."""
-        click.echo(f"  ({text})", err=True)
-        self.due = time.monotonic() + PROGRESS_INTERVAL
+def print_remark(text: str) -> None:
+    """Print a remark between the rows of the table, on standard error."""
+    click.echo(f"  ({text})", err=True)
 
 
-def receive(work: Work, status: StatusLine | None = None) -> Iterator[Any]:
+def receive(work: Work) -> Iterator[Any]:
     """Run `work` under a supervisor, yield what it sends, and clean up afterwards.
 
     Raises:
@@ -513,19 +505,16 @@ def receive(work: Work, status: StatusLine | None = None) -> Iterator[Any]:
     except OSError as failure:
         check_disk_space([str(failure)])
         raise
-    status = status or StatusLine()
-    doing = "setting up"
+    note_progress("setting up")
     try:
         while True:
-            while not supervisor.pipe.poll(max(0, status.due - time.monotonic())):
-                status.print(doing)
             match supervisor.pipe.recv():
                 case None:
                     return
                 case str(error):
                     raise BadInputError(escape_controls(add_disk_hint(error)))
                 case Progress(text):
-                    doing = text
+                    note_progress(text)
                 case found:
                     yield found
     except EOFError:

@@ -41,6 +41,7 @@ class Pace(msgspec.Struct, frozen=True, kw_only=True):
     takes_turns: bool = False  # whether the leader keeps changing, as with a lock for each job
     has_sole_worker: bool = False  # whether those turns are all jobs of the same replica
     period_ns: int = 0  # the longest time between a sole leader's operations, if these are rare
+    race_ns: int = 0  # within this time, a second leader would get some of a sole leader's work
     # whether each operation may have a lock of its own, so that interleaving proves nothing
     is_ambiguous: bool = False
     turn_gap_ns: int | None = None  # the time without an operation that ends a turn, once measured

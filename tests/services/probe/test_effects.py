@@ -7,7 +7,6 @@ import subprocess
 import sys
 from collections.abc import Iterator
 from functools import partial
-from itertools import cycle
 from types import SimpleNamespace
 
 import pytest
@@ -37,6 +36,7 @@ from tests.helpers.commands import bench
 from tests.helpers.needs import need_system
 from tests.helpers.try_commands import PROGRAMS
 from tests.helpers.try_results import LIMITS, SOUND
+from tests.helpers.waiting import wait_until
 
 SIGNS = ("--through", "REDIS_URL=redis", "--operation", "operation")
 HABITS = ("--", sys.executable, str(PROGRAMS / "habits.py"))
@@ -117,26 +117,16 @@ def test_a_late_crash_fails_if_the_failover_time_keeps_growing(gaps: tuple, fail
     assert bool(runner.run(LATE_CRASH)[1].wrong) == fails
 
 
-def test_short_steps_do_not_put_off_the_status_line(
-    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture
-) -> None:
-    clock = SimpleNamespace(now=0.0)
+def test_a_long_step_is_named_while_it_lasts(monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture) -> None:
+    def send() -> Iterator[Progress | None]:
+        yield Progress("pause: waiting")
+        wait_until(lambda: " s: pause: waiting\n" in capfd.readouterr().err)
+        raise KeyboardInterrupt
 
-    def poll(timeout: float) -> bool:
-        """Deliver a message at each multiple of 9 s."""
-        left = 9 - clock.now % 9
-        clock.now += min(left, timeout)
-        return left <= timeout
-
-    pipe = SimpleNamespace(poll=poll, recv=cycle([Progress("pause: waiting"), None]).__next__)
+    pipe = SimpleNamespace(recv=send().__next__)
     monkeypatch.setattr(main, "Supervisor", lambda _: SimpleNamespace(pipe=pipe, close=int))
-    monkeypatch.setattr(main, "time", SimpleNamespace(monotonic=lambda: clock.now))
-    status = main.StatusLine()
-    for _ in range(6):
-        assert [*main.receive(print, status)] == []
-    lines = capsys.readouterr().err.splitlines()
-    assert len(lines) == clock.now // main.PROGRESS_INTERVAL == 5
-    assert "  (pause: waiting)" in lines
+    monkeypatch.setattr("bench._support.progress_clock.PROGRESS_INTERVAL", 0.01)
+    assert main.run_probe(main.plan_probe(["sh"], faults="pause", as_="service")).is_interrupted
 
 
 def test_a_pattern_that_matches_followers_is_named() -> None:
@@ -178,6 +168,26 @@ def test_a_job_that_resumes_after_its_lock_passes_only_if_that_is_accepted(more:
     need_system("redis-lock")
     done = bench("try", *SIGNS, "-f", "pause", "--stops", "done", *more, *HABITS, "jobs", code=code)
     assert ("resumed a job after another had begun" in done.stdout) == (code == 3)
+
+
+JOBS = ("--operation", r"started (?P<token>\d+)", "--stops", "done")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("habit", "options", "code", "says"),
+    [
+        ("first-job-overruns", ("--operation", "started", "--stops", "done", "-f", "crash"), 1, "no fault: split"),
+        ("long-jobs", (*JOBS, "-f", "pause"), 3, "resumed a job"),
+        ("long-jobs", (*JOBS, "-f", "pause", "--max-overlap", "6s"), 0, "longest stale leader"),
+        ("loses-every-race", ("--operation", r"wrote (?P<token>\d+)", "-f", "pause"), 1, "with fencing token 1"),
+    ],
+)
+def test_work_just_before_and_after_a_fault_counts(habit: str, options: tuple, code: int, says: str) -> None:
+    need_system("redis-lock")
+    program = (sys.executable, str(PROGRAMS / "shared_work.py"), habit)
+    done = bench("try", "--json", "-n", "2", "--through", "REDIS_URL=redis", *options, "--", *program, code=code)
+    assert says in json.loads(done.stdout)["reason"]
 
 
 @pytest.mark.slow

@@ -51,6 +51,7 @@ def two(**changes: Any) -> dict[str, Any]:
         (two(until=None), "no local lease deadline"),
         (two(until=None) | {"never_logged_stop": True}, "silently"),
         (two(stale=7, accepted=3), "would accept 3 of them"),
+        (two(until=None, stale=7) | {"fault": "hang"}, "stopped it, unless it took the lock anew."),
         (two(stale=7), "7 operations after replica 2 took over."),  # it sends no tokens
         (
             two(old=1, new=0, victim_kept_leading=False),

@@ -122,6 +122,10 @@ def test_long_turns_count_whenever_they_are_seen_without_a_fault(events: str, ar
     assert has_missed_turns(replicas) == are_turns
 
 
+def test_an_old_leader_gets_eight_chances_to_work() -> None:
+    assert measure_pace(play("0" * 10), 0).race_ns == 8 * STEP
+
+
 def test_the_watch_outlasts_the_turn_of_a_single_rare_operation() -> None:
     replicas = play("0")
     replicas.tolerated_overlap = 0

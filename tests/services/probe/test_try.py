@@ -67,7 +67,7 @@ def try_leases(folder: Path, how: str, code: int, *options: str) -> str:
 def test_a_sound_service_has_always_one_leader_again(tmp_path: Path) -> None:
     told = try_leases(tmp_path, "", 0, *LOCAL_FAULTS)
     _, _, table = told.partition("\nfault ")
-    rows = [line for line in table.splitlines() if not line.startswith("  (")][1:5]
+    rows = [line for line in table.splitlines() if not line.startswith(("  (", "after "))][1:5]
     assert [line.split()[0] for line in rows] == ["crash", "pause", "shutdown", "rolling-update"]
     assert all(line.endswith("—") for line in rows)
     assert re.search(r"\ncrash .*\n  \(still about \d+ s for 3 faults if a failover takes", told)

@@ -148,3 +148,5 @@ def test_work_with_a_superseded_token_is_found_without_an_overlap() -> None:
     found = find_outdated_token(operations, 2 * S)
     assert (found.old, found.token, found.highest, found.count, found.duration) == (0, 5, 6, 2, 1)
     assert find_outdated_token(operations, 9 * S) is None
+    rare = [it._replace(time=5 * it.time) for it in operations]
+    assert find_outdated_token(rare, 0).duration == 5

@@ -258,9 +258,7 @@ class InjectionScheduler:
         self.add_pool()
         pool = self.free.pop()
         pid, pipe = self.fork_worker(None, pool)
-        most = 1
-        if self.trial.is_isolated and self.trial.at is None:
-            most = MAX_CONCURRENT
+        most = MAX_CONCURRENT if self.trial.is_isolated and self.trial.at is None else 1
         found = receive_result(pipe)
         while found == STARTED:
             self.prefetch_pool(most)
