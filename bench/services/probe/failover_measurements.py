@@ -7,7 +7,7 @@ import msgspec
 
 from algorithms.model import Position
 from bench.services.probe.effects import Effect
-from bench.services.probe.fault_names import CUT, NO_FAULT, PAUSING
+from bench.services.probe.fault_names import CUT, DEPOSING, NO_FAULT
 from bench.services.workload.cpu_activity import Interval, find_gaps
 from bench.services.workload.leader_observer import Pace
 from bench.services.workload.leader_operations import Operation
@@ -95,6 +95,7 @@ class SplitBrain(msgspec.Struct, frozen=True, kw_only=True):
     new: Position
     victim_kept_leading: bool = False  # whether the old one is the victim, still in its old term
     since: float  # when the overlap began
+    in_partition: bool = False  # whether the victim was isolated then
     until: float | None  # when the old one stepped down; None if it never did
     claimed: float  # how long both claimed to lead
     worked: bool = True  # whether the old one certainly worked during the overlap
@@ -466,8 +467,8 @@ def find_split_brain(
     def goes_on(interval: LeadershipInterval) -> bool:
         """Return whether this is the victim's original leadership, not one after a restart."""
         is_victim = interval.position == fired[0].position
-        # Operations announce no new leadership, so those after a pause continue the old one
-        if replicas.detector.operations and fired[0].name in PAUSING:
+        # Operations announce no new leadership, so those after its return continue the old one
+        if replicas.detector.operations and fired[0].name in DEPOSING:
             return is_victim and not began < replicas.starts[interval.position] <= interval.begin
         return is_victim and interval.begin <= fired[-1].confirmed
 
@@ -484,6 +485,7 @@ def find_split_brain(
         new=new.position,
         victim_kept_leading=goes_on(old),
         since=(since - began) / 1e9,
+        in_partition=fired[0].name == CUT and (len(fired) == 1 or since < fired[1].time),
         until=None if old.end > over else (old.end - began) / 1e9,
         claimed=claimed / 1e9,
         worked=worked,

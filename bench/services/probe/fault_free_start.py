@@ -132,7 +132,8 @@ def measure_pace(replicas: Replicas, since: int) -> Pace:
         return Pace(takes_turns=True, has_sole_worker=len(workers) == 1, turn_gap_ns=gap)
     if not operations:
         return Pace(takes_turns=len(turns) >= MIN_TURNS, turn_gap_ns=gap)
-    has_tokens = any(operation.token for operation in operations)
+    tokens = [operation.token for operation in operations if operation.token]
+    has_tokens = len({*tokens}) < len(tokens)  # one that is used only once shows no overlap
     first, last = operations[0].time, operations[-1].time
     if len(workers) == 1:
         period = max((two.time - one.time for one, two in pairwise(operations)), default=0)

@@ -54,8 +54,8 @@ FAULTS = {
 }
 BASIC_FAULTS = (CRASH, PAUSE, CUT, SHUTDOWN, RESTART, UPDATE, LATE_CRASH)
 CLOCK_FAULTS = (CLOCK_FORWARD, CLOCK_BACK)
-PAUSING = (PAUSE, LONG_PAUSE, RequestFault.PAUSE_BEFORE, RequestFault.PAUSE_AFTER)
-DEPOSING = (*PAUSING, CUT)  # faults that depose a leader, which then returns with its state
+# Faults that depose a leader, which then returns with its state
+DEPOSING = (PAUSE, LONG_PAUSE, CUT, RequestFault.PAUSE_BEFORE, RequestFault.PAUSE_AFTER)
 # The rows of the faults at injection points
 POINT_NAMES: dict[str, str] = {
     RequestFault.PAUSE_BEFORE: "pause at request",

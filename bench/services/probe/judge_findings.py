@@ -23,7 +23,7 @@ from bench.services.probe.failover_measurements import (
 )
 from bench.services.probe.fault_names import CUT, NO_FAULT, RESTART, UPDATE, name_fault
 from bench.services.probe.injection_points import RequestFault
-from bench.services.workload.program_replicas import ACT_VARIABLE, Exit, format_last_output
+from bench.services.workload.program_replicas import ACT_VARIABLE, format_last_output
 from bench.services.workload.program_spec import Program
 
 SHOWN_LINES = 12  # of the replicas' output around a fault
@@ -81,8 +81,7 @@ AMBIGUOUS_TURNS = (
     "Several replicas perform operations, which may be turns with a lock for each or split brain."
 )
 JOB_HINT = (
-    "If each job takes the lock anew, log its start and its end for --operation START --stops END, "
-    "or log a fencing token."
+    "If each job takes the lock anew, log its start and its end for --operation START --stops END."
 )
 WORK_HINT = (
     "If it logs each operation as leader, use --operation PATTERN without --leads and --stops; "
@@ -95,7 +94,7 @@ UNENDED_OVERLAP = (
 )
 LATE_JOB = (
     "Replica {victim} resumed a job after another had begun one, so its result may be stale; "
-    "if a fencing token or a transaction protects it, set --max-overlap to the length of a job."
+    "if a fencing token or a transaction protects it, accept that with --max-overlap {limit:.1f}s."
 )
 
 
@@ -140,14 +139,10 @@ def judge(finding: Finding, program: Program, limits: Limits) -> Judgement:
     verdict = judge_leadership(finding, program, limits)
     if not finding.exits:
         return verdict
-    exits = {format_exit(end): None for end in finding.exits}
+    unprovoked = "although no fault was injected into it"
+    exits = {f"Replica {it.who + 1} exited {it.how}, {unprovoked}.": None for it in finding.exits}
     lines = filter(None, (verdict.wrong, *exits, verdict.doubt))
     return msgspec.structs.replace(verdict, wrong="\n".join(lines), doubt="")
-
-
-def format_exit(end: Exit) -> str:
-    """Describe an unprovoked exit."""
-    return f"Replica {end.who + 1} exited {end.how}, although no fault was injected into it."
 
 
 def judge_leadership(finding: Finding, program: Program, limits: Limits) -> Judgement:
@@ -177,7 +172,9 @@ def judge_safety(finding: Finding, program: Program, limits: Limits) -> Judgemen
     if limits.overlap and has_unended_overlap(finding, limits.resolution):
         return Judgement(doubt=UNENDED_OVERLAP)
     if program.logs_jobs and limits.overlap is None and resumes_stale_job(finding):
-        return Judgement(doubt=LATE_JOB.format(victim=finding.victim + 1))
+        ran_on = finding.stale_leader.duration if finding.stale_leader else finding.overlap
+        limit = 1.2 * ran_on + limits.resolution  # a larger one would hide other overlaps
+        return Judgement(doubt=LATE_JOB.format(victim=finding.victim + 1, limit=limit))
     late = finding.late
     if late is not None and (limits.overlap is None or late.duration > limits.overlap):
         seen = f"Replica {late.old + 1} performed {pluralize(late.count, 'operation')}"
@@ -192,7 +189,7 @@ def judge_overlap(finding: Finding, program: Program, limits: Limits) -> Judgeme
     split_brain = finding.split_brain
     if split_brain is None or finding.overlap < max(limits.resolution, limits.overlap or 0):
         return None
-    was_isolated = finding.fault == CUT and split_brain.victim_kept_leading
+    was_isolated = split_brain.in_partition and split_brain.victim_kept_leading
     if finding.pace.is_ambiguous and not was_isolated:
         seen = f"One replica worked before the fault and two for {format_length(finding)} after it"
         doubt = f"{seen}, which is split brain unless each operation takes the lock anew."
@@ -233,7 +230,7 @@ def is_cut_short(finding: Finding) -> bool:
     if finding.split_brain is None:
         return False
     until = finding.split_brain.since + finding.split_brain.claimed
-    healed = finding.ended if finding.fault == CUT else None
+    healed = finding.ended if finding.split_brain.in_partition else None
     return until >= (healed or finding.observed) - ROUNDING
 
 
@@ -401,8 +398,8 @@ def explain_cause(finding: Finding, program: Program, split_brain: SplitBrain) -
     if split_brain.until is None or split_brain.until > finding.ended:
         _, back = FAULT_PHRASES[finding.fault]
         when = f"after {finding.ended:.1f} s"
-        may_be_new = split_brain.stale and finding.fault in faults.PAUSING
-        unless = ", unless it took the lock anew" if may_be_new else ""
+        may_be_new = finding.fault in faults.DEPOSING and not split_brain.in_partition
+        unless = ", unless it took the lock anew" if may_be_new and split_brain.stale else ""
         return f"It still led when it {back}, {when}: no local lease deadline stopped it{unless}."
     return None
 

@@ -32,7 +32,7 @@ pytestmark = pytest.mark.quick
 
 PROGRAM = Program(command=["worker"], leads="leads", stops="lost it")
 
-RIVALS = SplitBrain(old=0, new=1, victim_kept_leading=True, since=3.0, until=5.0, claimed=2.0)
+RIVALS = SplitBrain(old=0, new=1, victim_kept_leading=True, since=3.0, in_partition=True, until=5.0, claimed=2.0)
 STALE = StaleLeader(old=0, old_term=2, new=1, new_term=3, duration=2, stepped_down=True)
 OUTDATED = OutdatedToken(old=0, token=5, new=1, highest=6, count=40, duration=1)
 
@@ -51,7 +51,8 @@ def two(**changes: Any) -> dict[str, Any]:
         (two(until=None), "no local lease deadline"),
         (two(until=None) | {"never_logged_stop": True}, "silently"),
         (two(stale=7, accepted=3), "would accept 3 of them"),
-        (two(until=None, stale=7) | {"fault": "hang"}, "stopped it, unless it took the lock anew."),
+        (two(until=None, stale=7, in_partition=False), "stopped it, unless it took the lock anew."),
+        (two(until=None, stale=7), "stopped it.\n"),  # it could not take the lock in the partition
         (two(stale=7), "7 operations after replica 2 took over."),  # it sends no tokens
         (
             two(old=1, new=0, victim_kept_leading=False),
@@ -88,7 +89,7 @@ def test_a_sentence_says_what_is_wrong(changes: dict[str, Any], says: str) -> No
 def test_a_claim_without_work_fails_only_beyond_a_limit(
     until: float | None, tolerated: float | None, outcome: str
 ) -> None:
-    finding = msgspec.structs.replace(SOUND, fault="hang", **two(worked=False, until=until))
+    finding = msgspec.structs.replace(SOUND, fault="hang", **two(worked=False, until=until, in_partition=False))
     verdict = judge(finding, PROGRAM, msgspec.structs.replace(LIMITS, overlap=tolerated))
     assert verdict.outcome == outcome
     assert f"for {'' if until else 'at least '}2.0 s" in verdict.wrong + verdict.doubt
@@ -119,7 +120,9 @@ def test_a_doubt_needs_more_than_a_busy_machine_causes() -> None:
 
 @pytest.mark.parametrize(("fault", "fails"), [("hang", False), ("cut off", True)])
 def test_rare_operations_fail_if_one_cannot_have_had_the_lock(fault: str, fails: bool) -> None:
-    finding = msgspec.structs.replace(SOUND, fault=fault, pace=Pace(is_ambiguous=True), **two())
+    finding = msgspec.structs.replace(
+        SOUND, fault=fault, pace=Pace(is_ambiguous=True), **two(in_partition=fault == "cut off")
+    )
     verdict = judge(finding, PROGRAM, LIMITS)
     assert (verdict.is_split_brain, "two for 2.0 s after it" in verdict.doubt) == (fails, not fails)
 
@@ -146,14 +149,23 @@ def test_an_overlap_that_did_not_end_by_itself_is_not_known_to_be_tolerable(chan
     assert "still led" in judge(msgspec.structs.replace(SOUND, **changes), PROGRAM, limits).doubt
 
 
+@pytest.mark.parametrize(("stale", "limit"), [(None, "0.2s"), (STALE, "2.6s")])
+def test_the_limit_that_accepts_a_resumed_job_is_little_more_than_it_needs(
+    stale: StaleLeader | None, limit: str
+) -> None:
+    found = msgspec.structs.replace(SOUND, fault="hang", overlap=0, stale_leader=stale)
+    jobs = Program(command=["worker"], operation="started", stops="done")
+    assert judge(found, jobs, LIMITS).doubt.endswith(f"--max-overlap {limit}.")
+
+
 @pytest.mark.parametrize(
     ("changes", "text"),
     [
         (two(), "2.0 s"),
-        (two(until=None) | {"fault": "hang"}, "> 2.0 s"),
-        (two(until=None) | {"fault": "hang", "observed": 9}, "2.0 s"),  # the other one stepped down
+        (two(until=None, in_partition=False), "> 2.0 s"),
+        (two(until=None, in_partition=False) | {"observed": 9}, "2.0 s"),  # the other one stepped down
         (two() | {"ended": 5.0}, "> 2.0 s"),  # it was let back
-        (two() | {"ended": 5.0, "fault": "hang"}, "2.0 s"),
+        (two(in_partition=False) | {"ended": 2.0}, "2.0 s"),  # it began after the partition, and ended by itself
         ({}, "—"),
     ],
 )

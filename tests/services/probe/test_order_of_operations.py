@@ -96,6 +96,15 @@ def test_the_pace_without_faults(events: str, since: int, takes_turns: bool, is_
     assert (pace.takes_turns, pace.is_ambiguous) == (takes_turns, is_ambiguous)
 
 
+@pytest.mark.parametrize(("per_job", "is_ambiguous"), [(1, True), (2, False)])
+def test_a_token_shows_an_overlap_only_if_it_is_used_again(per_job: int, is_ambiguous: bool) -> None:
+    replicas = play("")
+    for job in range(1, 9):
+        for index in range(per_job):
+            replicas.detector.on_operation(job % 2, job * STEP + index, job)
+    assert measure_pace(replicas, 0).is_ambiguous == is_ambiguous
+
+
 @pytest.mark.parametrize(
     ("turns", "overlap_ms"),
     [

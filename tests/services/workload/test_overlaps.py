@@ -37,6 +37,7 @@ def look(
     sure: float = 10,
     pause: bool = False,
     started: float = 0,
+    fault: str = "hang",
 ) -> Any:
     """Who led beside whom after a fault that struck copy 0 at 10 s, and was over when that is `sure`."""
     still = CpuMonitor(3, lambda who: [])
@@ -48,8 +49,8 @@ def look(
     copies: Any = SimpleNamespace(program=Program(command=["x"], leads="x" * bool(ran)), detector=sight, cpu=still)
     copies.starts = [started * S, 0, 0]
     fired = [
-        FiredFault("hang", "pause", 0, 10 * S, confirmed=10 * S),
-        FiredFault("hang", "resume", 0, 10 * S, confirmed=round(sure * S)),
+        FiredFault(fault, "pause", 0, 10 * S, confirmed=10 * S),
+        FiredFault(fault, "resume", 0, round(sure * S), confirmed=round(sure * S)),
     ]
     if pause:
         return measure_pause(copies, reigns, fired, OVER) / S
@@ -85,9 +86,17 @@ def test_a_copy_that_leads_again_after_its_start_is_the_new_one() -> None:
 
 
 @pytest.mark.parametrize(("started", "old"), [(0, 0), (19, 0), (14, 1)], ids=["resumed", "exits-later", "restarted"])
-def test_a_resumed_leader_is_the_old_one_even_if_it_works_longer(started: int, old: int) -> None:
+@pytest.mark.parametrize("fault", ["hang", "cut off"])
+def test_a_leader_that_returns_is_the_old_one_even_if_it_works_longer(started: int, old: int, fault: str) -> None:
     acts = [Operation(15 * S, 0, 0, 0)]
-    assert look([reign(1, 12, 17), reign(0, 15, 18)], acts=acts, sure=14, started=started).old == old
+    assert look([reign(1, 12, 17), reign(0, 15, 18)], acts=acts, sure=14, started=started, fault=fault).old == old
+
+
+@pytest.mark.parametrize(
+    ("fault", "back", "in_partition"), [("cut off", 14, True), ("cut off", 11, False), ("hang", 14, False)]
+)
+def test_an_overlap_may_begin_after_the_partition(fault: str, back: float, in_partition: bool) -> None:
+    assert look([reign(0, 1), reign(1, 12)], sure=back, fault=fault).in_partition == in_partition
 
 
 def test_two_that_worked_are_named_before_two_that_said_so_for_longer() -> None:
