@@ -340,6 +340,7 @@ def run_probe(trial: ProbeSettings) -> ProbeReport:
             if isinstance(found, SkippedFault):
                 skipped.append(found)
                 continue
+            judged.append(found)  # before its row, on which the user may interrupt
             finding, _ = found
             print_row(finding, trial.program, trial.limits)
             left = [fault for fault in trial.faults if fault not in runner.tried]
@@ -347,7 +348,6 @@ def run_probe(trial: ProbeSettings) -> ProbeReport:
                 print_remark("that fault was added, since its failover time stands in for the TTL")
             if left and finding.failover and [*runner.failovers] == [finding.fault]:
                 print_remark(f"still {format_estimate(trial, left, finding.failover)}")
-            judged.append(found)
         require_evidence(judged, runner.evidence)
         before = time.monotonic() - began
         if REQUEST_FAULTS in trial.faults and REQUEST_FAULTS not in {it.fault for it in skipped}:
