@@ -4,6 +4,7 @@ The processes are forked from one that has loaded the suite already: loading it 
 """
 
 import os
+import re
 import runpy
 import subprocess
 import sys
@@ -73,5 +74,5 @@ def bench(*words: str, cwd: Path = ROOT, code: int = 0) -> subprocess.CompletedP
     """Run `election-bench` with these words, and check its exit code."""
     done = run_command("election-bench", *words, cwd=cwd)
     assert done.returncode == code, done.stderr
-    assert "Traceback" not in done.stderr
+    assert not re.search(r"(?<!replica \d: )Traceback", done.stderr), done.stderr  # `try` quotes its replicas
     return done

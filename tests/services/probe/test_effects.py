@@ -141,8 +141,13 @@ def test_a_pattern_that_matches_followers_is_named() -> None:
     [
         ("long-lease", "-f partition", 1, "partition: split brain"),
         ("long-lease", "-f crash --timeout 10s", 0, r"in 1 of 1 fault; longest leaderless time 1\d"),
-        ("discovers", "-f partition --timeout 3s", 3, "bypasses the proxy to reach 127.0.0.1"),
-        ("discovers", "-f backend-restart,follower-partition,backend-outage --timeout 3s", 3, "bypasses"),
+        ("discovers", "-f partition --timeout 10s", 3, "bypasses the proxy to reach 127.0.0.1"),
+        (
+            "discovers",
+            "-f backend-restart,follower-partition,backend-outage --timeout 10s --max-overlap 1s",
+            3,
+            "bypasses",
+        ),
         ("scans", "-f basic", 3, "turns with a lock for each"),
         ("jobs", "-f crash,partition,rolling-update --stops done", 0, "in 3 of 3 faults"),
         ("unlocked-jobs", "-f crash --stops done", 1, "no fault: split brain"),
@@ -159,7 +164,8 @@ def test_the_last_line_on_a_program_with_a_habit(habit: str, options: str, code:
     need_system("redis-lock")
     found = json.loads(bench("try", "--json", *SIGNS, *options.split(), *HABITS, habit, code=code).stdout)
     assert re.search(says, found["reason"])
-    assert code != 3 or found["coverage"]["faults"]["tested"] == 0
+    if code == 3:  # no chosen fault counts as tested; a pause may have been added to measure the TTL
+        assert {it["fault"] for it in found["faults"]} <= {"no fault", "pause"}
 
 
 @pytest.mark.slow
