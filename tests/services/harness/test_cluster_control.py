@@ -128,11 +128,13 @@ def test_a_copy_that_ends_by_itself_is_replaced_as_soon_as_it_runs() -> None:
 
 
 @pytest.mark.parametrize(
-    ("last_sent", "is_over"), [(4, False), (6, True), (0, True)], ids=["backs-off", "sent-a-request", "no-backend"]
+    ("last_sent", "term", "is_over"),
+    [(4, 2, False), (6, 2, True), (0, 2, True), (6, 1, False)],
+    ids=["backs-off", "sent-a-request", "no-backend", "only-a-stale-leader-is-left"],
 )
-def test_an_old_leader_is_watched_until_it_has_sent_a_request(last_sent: int, is_over: bool) -> None:
+def test_an_old_leader_is_watched_until_it_can_know_its_loss(last_sent: int, term: int, is_over: bool) -> None:
     group = make_group(lambda _: {1})
-    group.detector = SimpleNamespace(intervals=[], pace=Pace(), is_resting=lambda _: False)
+    group.detector = SimpleNamespace(intervals=[], pace=Pace(), terms={0: 2, 1: term}, is_resting=lambda _: False)
     group.starts, group.tolerated_overlap, group.program = {0: 0}, 0, Program(command=["sh"])
     group.proxy = SimpleNamespace(last_sent_ns=[last_sent])
     stage = ProbeControl(group, timeout=1, target=Leader())
