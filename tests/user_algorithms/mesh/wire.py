@@ -1,0 +1,8 @@
+"""The messages of the mesh."""
+
+from election_bench import Message
+
+
+class Lowest(Message, frozen=True):
+    round: int
+    id: int
