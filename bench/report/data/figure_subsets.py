@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pandas as pd
 
-from bench.report.data.grouping import ServiceVariant, name_groups
+from bench.report.data.grouping import ServiceVariant, mark_faults, name_groups
 from bench.report.data.results import Results, paused_ids
 from bench.report.data.swept_parameter import mark_swept
 
@@ -26,11 +26,11 @@ def select_leases(results: Results) -> Results:
     Leaders there crashed, or were paused and perhaps `unseated`. Column `ttl` is in seconds.
     """
     trials = results.systems.trials
-    is_relevant = trials["fault"].str.match("leader-crash$|pause:leader")
+    is_relevant = mark_faults(trials, lambda fault: fault.kind in ("leader-crash", "pause:leader"))
     trials = trials[is_relevant]
     texts = trials["parameters"].str.extract(r"\bttl=([\d.]+)", expand=False)
     ttl = texts.astype(float)
-    is_paused = trials["fault"].str.startswith("pause")
+    is_paused = mark_faults(trials, lambda fault: fault.pauses)
     several = ttl[is_paused].nunique() > 1
     paused = paused_ids(trials)
     unseated = paused.notna() & (trials["leader"] != paused)

@@ -21,6 +21,7 @@ from bench.engines.base.interface import Settings
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.storage.manifest import Manifest
 from bench.trial.failure_detector import Detector
+from bench.trial.fault_spec import FaultSpec, read_fault
 from bench.trial.format_names_and_units import (
     BASELINE_FAULTS,
     algorithm_label,
@@ -57,6 +58,18 @@ def pick(rows: pd.DataFrame, **values: Any) -> pd.DataFrame:
     return rows[np.logical_and.reduce(wanted)]
 
 
+def map_faults(trials: pd.DataFrame, ask: Callable[[FaultSpec], Any]) -> "pd.Series[Any]":
+    """Return what `ask` says of each trial's fault."""
+    texts = trials["fault_spec"]
+    answers = {text: ask(read_fault(text)) for text in texts.unique()}
+    return texts.map(answers)
+
+
+def mark_faults(trials: pd.DataFrame, holds: Callable[[FaultSpec], bool]) -> "pd.Series[bool]":
+    """Mark the trials whose fault satisfies `holds`."""
+    return map_faults(trials, holds).astype(bool)
+
+
 def read_records(table: pd.DataFrame) -> list[dict[Any, Any]]:
     """Return each row as a dict.
 
@@ -81,6 +94,11 @@ class ElectionKind:
     conditions: tuple[str, ...] = ()  # that distinguish it from others in the run
     beats: bool = False  # whether heartbeats detect the fault
 
+    @property
+    def spec(self) -> FaultSpec:
+        """Return the parsed fault."""
+        return read_fault(self.fault)
+
     def _join(self, fault: str) -> str:
         words = [fault, *self.conditions]
         if self.beats:
@@ -104,6 +122,14 @@ class ElectionKind:
         if self.beats:
             words.append("with heartbeats")
         return ", ".join(words)
+
+    @property
+    def link_delay_s(self) -> float:
+        """Return the delay of every hop, or NaN if more than that sets it apart from `none`."""
+        is_usual = not self.conditions and not self.beats
+        if is_usual and (self.spec.is_none or self.spec.is_only_delay):
+            return self.spec.delay_s
+        return np.nan
 
     @property
     def plain(self) -> bool:

@@ -7,7 +7,12 @@ import numpy as np
 import pandas as pd
 
 from bench.report.data.frames import Frames, check_memory, make_frames, stream_frames
-from bench.report.data.grouping import distinguishing_conditions, name_elections, trial_conditions
+from bench.report.data.grouping import (
+    distinguishing_conditions,
+    mark_faults,
+    name_elections,
+    trial_conditions,
+)
 from bench.report.data.results import Results, may_average
 from bench.report.data.swept_parameter import add_swept_values
 from bench.runs.merge import join_runs
@@ -47,13 +52,13 @@ def load_results(
     if manifest.order:  # trials ran shuffled, and are shown in the order of the settings
         trials = trials.sort_values("trial", ignore_index=True)
 
+    trials["fault_spec"] = trials["fault"]
     _add_outcomes(trials)
     _add_times(trials)
     add_swept_values(trials)
     trials["cpu_bound"] = _mark_cpu_bound(trials, manifest)
     conditions = trial_conditions(trials, manifest)
     conditions = distinguishing_conditions(trials, conditions)
-    trials["fault_spec"] = trials["fault"]
     trials["fault"], elections = name_elections(trials, conditions)
     trials["finished"] = may_average(trials)
     trials[["void", "away"]] = trials[["invalid_reason", "on_other_host"]]  # their old names
@@ -119,7 +124,7 @@ def _add_times(trials: pd.DataFrame) -> None:
         times = trials.filter(regex="_s$").columns.drop(others)
         trials.loc[trials["on_other_host"], times] = np.nan
     # Before schema 5, a paused node counted as a leader
-    paused = trials["fault"].str.contains("pause:")
+    paused = mark_faults(trials, lambda fault: fault.pauses)
     old = trials["schema"] < 5
     wrong = paused & old & ~trials["real"]
     trials.loc[wrong, ["leaderless_s", "overlap_s", "overlap_anywhere"]] = np.nan
@@ -140,7 +145,7 @@ def _failover_times(trials: pd.DataFrame) -> "pd.Series[float]":
     """
     # Older runs lack `failover_s`, which after a crash of the leader equals the leaderless time
     lost_leader = trials["fault_log"].str.contains(r": crash \d+ \(leader\)")
-    lost_leader |= trials["fault"] == "leader-crash"
+    lost_leader |= mark_faults(trials, lambda fault: fault.is_leader_crash)
     is_older = trials["observed_s"].isna() & lost_leader
     has_failover = trials["failover_s"].notna() | is_older | trials["real"]
     longer = trials[["leaderless_s", "failover_s"]].max(axis="columns").where(has_failover)

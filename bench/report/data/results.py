@@ -31,6 +31,7 @@ from bench.report.data.grouping import (
     ElectionKind,
     Variant,
     has_heartbeats,
+    mark_faults,
     name_groups,
 )
 from bench.runs.project_cluster_latency import Projections
@@ -39,7 +40,6 @@ from bench.trial.format_names_and_units import (
     BASELINE_FAULTS,
     disambiguating_files,
     join_names,
-    link_delay,
 )
 from bench.trial.loader.labels import name_services
 
@@ -177,7 +177,7 @@ class Results:
     @cached_property
     def slow_links(self) -> list[str]:
         """Return the faults that only add a constant delay to all links."""
-        return [fault for fault in self.faults if link_delay(fault) > 0]
+        return [fault for fault in self.faults if self.election(fault).link_delay_s > 0]
 
     @cached_property
     def sizes(self) -> list[int]:
@@ -341,7 +341,7 @@ class Results:
         It has only delayed links, and leader crashes that a perfect detector reports.
         """
         # Also with other non-default conditions, which the name of the fault then states
-        slow = self.find_trials(lambda it: link_delay(it.fault) > 0 and not it.beats)
+        slow = self.find_trials(lambda it: it.spec.is_only_delay and not it.beats)
         plain = self.find_trials(lambda it: it.plain)
         return self.select(slow | plain)
 
@@ -349,7 +349,7 @@ class Results:
     def disturbed(self) -> "Results":
         """Return the complement of `plain`, without the trials that only watch an idle cluster."""
         others = self.trials.drop(self.plain.trials.index)
-        return replace(self, trials=others[~others["fault"].str.match(r"none:for=\w+( |$)")])
+        return replace(self, trials=others[~mark_faults(others, lambda fault: fault.is_idle)])
 
     @cached_property
     def delayed(self) -> "Results":
@@ -358,7 +358,7 @@ class Results:
         It has the first elections at the size with the most delays, and is empty without delays. A
         simulated one has link delays of its own, and is left out.
         """
-        delays = {fault: link_delay(fault) for fault in self.faults}
+        delays = {fault: self.election(fault).link_delay_s for fault in self.faults}
         rows = self.finished[["fault", "n", "latency_s", "wall_s"]]
         rows = rows.assign(delay=rows["fault"].map(delays))
         rows = rows.dropna(subset=["delay", "latency_s"])

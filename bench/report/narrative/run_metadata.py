@@ -190,8 +190,7 @@ def list_meanings(disturbed: Results) -> list[tuple[str, str]]:
     """Return the name and meaning of each fault of a run."""
     meanings = {}
     for name in disturbed.faults:
-        for part in disturbed.election(name).fault.split("+"):
-            fault, _, _ = part.partition(":")
+        for fault in disturbed.election(name).spec.names:
             meanings[fault] = FAULTS[fault].meaning
     return list(meanings.items())
 

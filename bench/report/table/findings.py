@@ -8,7 +8,7 @@ from bench.report.data.results import Results
 from bench.report.table.measures import MEASURES, Caveat, Measure
 from bench.report.table.outcomes import WORST_FIRST, Outcome
 from bench.report.table.sections import Column, Section, rank
-from bench.trial.format_names_and_units import format_range, join_names, split_duration
+from bench.trial.format_names_and_units import format_range, join_names
 
 MAX_FINDINGS = 4
 MAX_PER_MEASURE = 2
@@ -48,7 +48,7 @@ def choose_worst(sections: Sequence[Section]) -> Section | None:
 
     def order(section: Section) -> tuple[int, bool]:
         worst = min(map(WORST_FIRST.index, section.outcomes))
-        kind, _ = split_duration(section.setup.election.fault)
+        kind = section.setup.election.spec.kind
         return worst, kind != "partition:leader-alone"
 
     eventful = [section for section in sections if not section.is_uneventful]

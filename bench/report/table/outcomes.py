@@ -6,14 +6,10 @@ from typing import NamedTuple
 import numpy as np
 import pandas as pd
 
-from bench.report.data.grouping import needs_quorum
+from bench.report.data.grouping import map_faults, mark_faults, needs_quorum
 from bench.report.data.results import Results
-from bench.trial.format_names_and_units import format_time, split_duration
+from bench.trial.format_names_and_units import format_time
 from bench.trial.loader.labels import MAJORITY
-from bench.trial.network.latency import seconds
-
-# Until these faults end, the leader cannot serve, so a successor is due
-UNSEATING_FAULTS = ("pause", "pause:leader", "partition:leader-alone", "partition:minority")
 
 
 class Outcome(Enum):
@@ -73,19 +69,14 @@ def name_two_leaders(has_quorum: bool) -> Outcome:
     return Outcome.STALE_LEADER if has_quorum else Outcome.SPLIT_BRAIN
 
 
-def fault_duration(fault: str) -> float:
-    """Return the seconds after which a pause or a partition ends; NaN for any other fault."""
-    for part in fault.split("+"):
-        kind, length = split_duration(part)
-        if length and kind.startswith(("pause", "partition", "cut")):
-            return seconds(length)
-    return np.nan
+def _list_interruptions(trials: pd.DataFrame) -> "pd.Series[float]":
+    """Return the seconds after which each trial's pause or partition ended; NaN without one."""
+    return map_faults(trials, lambda fault: fault.interruption_s).astype(float)
 
 
 def mark_late_successors(trials: pd.DataFrame) -> "pd.Series[bool]":
     """Mark the trials in which the fault ended before the nodes replaced the leader."""
-    durations = {fault: fault_duration(fault) for fault in trials["fault_spec"].unique()}
-    return trials["failover_s"] >= trials["fault_spec"].map(durations)
+    return trials["failover_s"] >= _list_interruptions(trials)
 
 
 def classify_trials(results: Results) -> "pd.Series[int]":
@@ -112,16 +103,20 @@ def _has_quorum(results: Results, name: str) -> bool:
 
 def _mark_too_short(trials: pd.DataFrame) -> "pd.Series[bool]":
     """Mark the trials whose fault ended before a timeout, or before a successor that was due."""
-    faults = trials["fault_spec"].unique()
-    durations = trials["fault_spec"].map({fault: fault_duration(fault) for fault in faults})
-    unseating = [fault for fault in faults if _unseats_leader(fault)]
+    durations = _list_interruptions(trials)
     is_replaced = trials["failover_s"] < durations
-    is_due = trials["fault_spec"].isin(unseating) & durations.notna()
-    return ~is_replaced & (is_due | (durations <= trials["timeout_s"]))
+    is_due = _mark_unseated(trials) & durations.notna()
+    is_undetectable = durations <= trials["timeout_s"]
+    return ~is_replaced & (is_due | is_undetectable)
 
 
-def _unseats_leader(fault: str) -> bool:
-    return any(split_duration(part)[0] in UNSEATING_FAULTS for part in fault.split("+"))
+def _mark_unseated(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the trials whose leader could not serve during the fault."""
+    by_design = mark_faults(trials, lambda fault: fault.unseats_leader)
+    # A fault that names a position hits the leader in some trials only
+    hit_leader = trials["fault_log"].str.contains("(leader)", regex=False)
+    disables = mark_faults(trials, lambda fault: fault.disables_target)
+    return by_design | (hit_leader & disables)
 
 
 def list_endings(results: Results, keys: list[str]) -> dict[object, Ending]:

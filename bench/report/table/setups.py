@@ -9,10 +9,9 @@ import pandas as pd
 
 from bench.report.data.grouping import ONE_INITIATOR, ElectionKind, trial_conditions
 from bench.report.data.results import Results
-from bench.trial.format_names_and_units import fault_title, link_delay
+from bench.trial.fault_spec import FaultSpec
+from bench.trial.format_names_and_units import fault_title
 
-# These change the links or the disks for a whole trial, and hit no leader
-LINK_FAULTS = ("none", "delay", "loss", "duplicate", "reorder", "slow", "write")
 # These ids need not give the shortest or the longest time
 EXTREME_IDS = {"ids best": "ids for fewest messages", "ids worst": "ids for most messages"}
 
@@ -70,23 +69,23 @@ def list_setups(results: Results) -> list[Setup]:
 def choose_plainest(setups: Iterable[Setup], stage: Stage) -> list[Setup]:
     """Return the setups of a stage whose links are disturbed least."""
 
-    def severity(fault: str) -> tuple[int, float, str]:
-        delays = [link_delay(part) for part in fault.split("+") if part != "leader-crash"]
-        total = sum(delays)
-        return len(delays), math.inf if math.isnan(total) else total, fault
+    def severity(fault: FaultSpec) -> tuple[int, float, str]:
+        # Loss or a random delay disturbs more than any constant delay
+        delay = math.inf if math.isnan(fault.delay_s) else fault.delay_s
+        return len(fault.link_faults), delay, fault.key
 
     candidates = [setup for setup in setups if setup.stage is stage]
-    mildest = min((setup.election.fault for setup in candidates), key=severity, default=None)
-    return [setup for setup in candidates if setup.election.fault == mildest]
+    mildest = min((setup.election.spec for setup in candidates), key=severity, default=None)
+    return [setup for setup in candidates if setup.election.spec == mildest]
 
 
 def _make_setup(
     name: str, election: ElectionKind, conditions: pd.DataFrame, names_detector: bool
 ) -> Setup:
-    stage = _classify_stage(election.fault)
+    stage = _classify_stage(election.spec)
     initiators = conditions["initiators"].iloc[0]
     # The best and the worst ids bring their own initiators
-    is_plain = election.fault == "none" and not election.beats
+    is_plain = election.spec.is_none and not election.beats
     if initiators == "all" and is_plain and (conditions["starts"] == "some").any():
         initiators = "some"
 
@@ -101,13 +100,14 @@ def _make_setup(
     return Setup(name, election, stage, ", ".join(words), initiators, has_random_ids)
 
 
-def _classify_stage(fault: str) -> Stage:
-    if fault.startswith("none:for="):
+def _classify_stage(fault: FaultSpec) -> Stage:
+    if fault.is_idle:
         return Stage.IDLE
-    node_faults = [it for it in fault.split("+") if it.partition(":")[0] not in LINK_FAULTS]
-    if not node_faults:
+    if fault.parts and not fault.node_faults:
         return Stage.FIRST_ELECTION
-    return Stage.LEADER_CRASH if node_faults == ["leader-crash"] else Stage.OTHER_FAULT
+    if fault.node_faults == ("leader-crash",):
+        return Stage.LEADER_CRASH
+    return Stage.OTHER_FAULT
 
 
 def _describe_initiators(initiators: str, stage: Stage) -> str:

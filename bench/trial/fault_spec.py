@@ -1,0 +1,259 @@
+"""Parse the fault of a stored trial once, and answer what reports ask about it.
+
+What a fault does is read from its effects in the catalogue, so every spelling gets one answer.
+"""
+
+import math
+import random
+from collections.abc import Collection
+from dataclasses import dataclass, field
+from functools import cache, cached_property
+from typing import NamedTuple
+
+from bench.trial.fault_plan import Action, Crash, Cut, Injection, Leader, Leave, Pause, cut_links
+from bench.trial.faults import (
+    FAULTS,
+    INTERACTIVE_PARTITIONS,
+    Fault,
+    FaultContext,
+    Faults,
+    format_joined,
+    parse_joined,
+)
+from bench.trial.network.latency import seconds
+
+# These change the links or the disks for a whole trial, and hit no node
+LINK_FAULTS = ("none", "delay", "loss", "duplicate", "reorder", "slow", "write")
+# Parameters that say when a fault happens and for how long, but not what it does
+TIMING = ("at", "every", "for")
+UNITS = {  # of the placeholders that stand for a quantity
+    "FACTOR": "",
+    "K": "",
+    "LATENCY": "s",
+    "PERIOD": "s",
+    "PROBABILITY": "fraction",
+    "RATE": "1/s",
+    "SHARE": "fraction",
+    "TIME": "s",
+}
+# The cluster on which a fault shows what it does. The last node leads, so it is in the larger half
+POSITIONS = list(range(9))
+
+
+class FaultValue(NamedTuple):
+    """A quantity in a fault, such as the 200 ms of `pause:leader,for=200ms`."""
+
+    number: float
+    unit: str  # a value of `UNITS`
+    text: str  # as it was written
+
+
+@dataclass(frozen=True)
+class FaultSpec:
+    """All faults of one trial. `read_fault` makes one."""
+
+    text: str  # as it is stored, and as `--faults` accepts it
+    parts: Faults = field(compare=False)  # empty if the text is damaged
+
+    # -- what it is called -----------------------------------------------------------------------
+
+    @cached_property
+    def names(self) -> tuple[str, ...]:
+        """Return the name of each part in the catalogue."""
+        return tuple(part.name for part in self.parts)
+
+    @cached_property
+    def kind(self) -> str:
+        """Return its usual spelling without `TIMING`, as in `pause:leader` or `loss:0.1`."""
+        parts = [_drop(_respell(part), TIMING) for part in self.parts]
+        return format_joined(tuple(parts)) or self.text
+
+    @cached_property
+    def key(self) -> str:
+        """Return a text that is equal for equal values, as of `for=1s` and `for=1000ms`."""
+        parts = []
+        for part in self.parts:
+            numbers = {key: f"{value.number:.12g}" for key, value in _read_values(part).items()}
+            parameters = part.parameters | numbers
+            parts.append(Fault(part.name, dict(sorted(parameters.items()))))
+        return format_joined(tuple(parts)) or self.text
+
+    # -- its values ------------------------------------------------------------------------------
+
+    @cached_property
+    def values(self) -> dict[str, FaultValue]:
+        """Return its quantities by name: `loss`, `pause.for`, and `pause2.for` of a second one."""
+        found = {}
+        for place, part in enumerate(self.parts):
+            for key, value in _read_values(part).items():
+                found[self._name_value(place, key)] = value
+        return found
+
+    def without(self, *names: str) -> str:
+        """Return its text without some of its `values`, which is equal across a sweep of them."""
+        parts = []
+        for place, part in enumerate(self.parts):
+            keys = [key for key in part.parameters if self._name_value(place, key) in names]
+            parts.append(_drop(part, keys))
+        return format_joined(tuple(parts)) or self.text
+
+    def _name_value(self, place: int, key: str) -> str:
+        name = self.names[place]
+        if earlier := self.names[:place].count(name):
+            name = f"{name}{earlier + 1}"
+        return f"{name}.{key}" if key else name
+
+    @cached_property
+    def duration(self) -> FaultValue | None:
+        """Return its first `for=TIME`."""
+        durations = (_read_values(part).get("for") for part in self.parts)
+        return next(filter(None, durations), None)
+
+    @property
+    def duration_s(self) -> float:
+        """Return its `duration` in seconds, or NaN."""
+        return self.duration.number if self.duration else math.nan
+
+    @cached_property
+    def interruption_s(self) -> float:
+        """Return the seconds after which a pause or a partition of nodes ends, or NaN."""
+        for part in self.parts:
+            if isinstance(_first_action(part), Pause | Cut) and "for" in part.parameters:
+                return float(part.values["for"])
+        return math.nan
+
+    @cached_property
+    def delay_s(self) -> float:
+        """Return the seconds that it adds to every hop; NaN if it disturbs links in another way."""
+        delay = 0.0
+        for part in self.link_faults:
+            constant = _read_values(part).get("")
+            if part.name != "delay" or constant is None:
+                return math.nan
+            delay += constant.number
+        return delay
+
+    # -- what it does ----------------------------------------------------------------------------
+
+    @cached_property
+    def link_faults(self) -> Faults:
+        """Return the parts that disturb links or disks throughout the trial."""
+        disturbing = set(LINK_FAULTS) - {"none"}
+        return tuple(part for part in self.parts if part.name in disturbing)
+
+    @cached_property
+    def node_faults(self) -> tuple[str, ...]:
+        """Return the names of the parts that are not `LINK_FAULTS`."""
+        return tuple(name for name in self.names if name not in LINK_FAULTS)
+
+    @property
+    def is_none(self) -> bool:
+        """Return whether it is an undisturbed first election."""
+        return self.parts == (Fault("none"),)
+
+    @property
+    def is_idle(self) -> bool:
+        """Return whether it watches a cluster after its first election."""
+        return self.names[:1] == ("none",) and not self.is_none
+
+    @property
+    def is_leader_crash(self) -> bool:
+        """Return whether the settled leader crashes, and nothing else happens."""
+        return self.names == ("leader-crash",)
+
+    @property
+    def is_only_delay(self) -> bool:
+        """Return whether it is a first election on links with a constant, positive delay."""
+        return set(self.names) == {"delay"} and self.delay_s > 0
+
+    @cached_property
+    def actions(self) -> list[Action]:
+        """Return the first thing that each part does to a node, if it does anything."""
+        return [action for action in map(_first_action, self.parts) if action]
+
+    @property
+    def pauses(self) -> bool:
+        return any(isinstance(action, Pause) for action in self.actions)
+
+    @property
+    def partitions(self) -> bool:
+        """Return whether it cuts links and heals them, so that the nodes run on."""
+        cuts = any(isinstance(action, Cut) for action in self.actions)
+        return cuts and "power-loss" not in self.names
+
+    @property
+    def disables_target(self) -> bool:
+        """Return whether a node that it hits could not serve as the leader."""
+        return any(map(_disables, self.actions))
+
+    @property
+    def unseats_leader(self) -> bool:
+        """Return whether the leader cannot serve while it lasts, so that a successor is due."""
+        on_leader = [action for action in self.actions if isinstance(action.target, Leader)]
+        return any(map(_disables, on_leader))
+
+
+@cache
+def read_fault(text: str) -> FaultSpec:
+    """Parse a stored fault. One that is damaged keeps its text, and has no values or effects."""
+    try:
+        return FaultSpec(text, parse_joined(text))
+    except ValueError:
+        return FaultSpec(text, ())
+
+
+def _drop(fault: Fault, keys: Collection[str]) -> Fault:
+    kept = {key: text for key, text in fault.parameters.items() if key not in keys}
+    return Fault(fault.name, kept)
+
+
+def _respell(fault: Fault) -> Fault:
+    """Return the fault that does to a settled leader what a `strike` does at a fixed time."""
+    if fault.name != "strike" or "node" in fault.parameters:
+        return fault
+    match fault.parameters[""]:
+        case "crash":
+            return fault if "for" in fault.parameters else Fault("leader-crash")
+        case "pause":
+            return Fault("pause", {"": "leader"})
+        case cut:
+            return Fault("partition", {"": INTERACTIVE_PARTITIONS[cut]})
+
+
+def _read_values(fault: Fault) -> dict[str, FaultValue]:
+    """Return the quantities of one fault, by the keys of its parameters."""
+    found = {}
+    for key, value in fault.values.items():
+        placeholder = FAULTS[fault.name].parameters[key][-1]
+        if placeholder == "LATENCY":
+            try:
+                value = seconds(value)
+            except ValueError:  # a distribution or a file
+                continue
+        if placeholder in UNITS:
+            found[key] = FaultValue(float(value), UNITS[placeholder], fault.parameters[key])
+    return found
+
+
+def _first_action(fault: Fault) -> Action | None:
+    """Return the first planned action of a fault on a node; a backend is no node."""
+    rng = random.Random(0)
+    context = FaultContext(fault.name, str(fault), fault.values, POSITIONS, POSITIONS, 0.0, rng)
+    first = next(iter(FAULTS[fault.name].effects(context)), None)
+    if isinstance(first, Injection) and first.planned and not first.on_service:
+        return first.action
+    return None
+
+
+def _disables(action: Action) -> bool:
+    """Return whether an action stops its target, or lets its messages reach only a minority."""
+    if not isinstance(action, Cut):
+        return isinstance(action, Crash | Leave | Pause)
+    target = POSITIONS[-1]
+    down = cut_links(action.links, POSITIONS, target)
+    reached = [target]
+    # The list grows, since others may pass a message on
+    for source in reached:
+        others = set(POSITIONS).difference(reached)
+        reached.extend(other for other in others if (source, other) not in down)
+    return 2 * len(reached) < len(POSITIONS)
