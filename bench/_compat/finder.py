@@ -13,6 +13,7 @@ from operator import attrgetter
 from types import ModuleType
 from typing import Any
 
+from bench._compat.deprecation import warn_once
 from bench._compat.old_members import restore_members
 from bench._compat.renames_lookup import has_submodules, lookup
 
@@ -45,7 +46,7 @@ class Finder:
             return find_current(name, path)
         if has_submodules(name):
             return ModuleSpec(name, DissolvedPackage(present), is_package=True)
-        return ModuleSpec(name, Alias(present))
+        return ModuleSpec(name, OldModule(present))
 
 
 def find_ours(name: str) -> ModuleSpec | None:
@@ -114,6 +115,7 @@ def old_attribute(module: str, name: str, fallback: Callable[[str], Any] | None 
     `fallback` is the module's own `__getattr__`, if it has one.
     """
     if target := lookup(f"{module}:{name}"):
+        warn_once(f"{module}.{name}", target)
         home, _, path = target.partition(":")
         return attrgetter(path)(import_module(home))
     if lookup(f"{module}.{name}"):
@@ -157,7 +159,11 @@ class DissolvedPackage(Loader):
         def find(name: str) -> Any:
             if lookup(f"{module.__name__}.{name}"):
                 return import_module(f"{module.__name__}.{name}")
-            return getattr(import_module(self.present), name)
+            found = getattr(import_module(self.present), name)
+            # Tools such as `inspect` ask every loaded module for its `__file__`
+            if not name.startswith("__"):
+                warn_once(module.__name__, self.present)
+            return found
 
         vars(module)["__getattr__"] = find
 
@@ -171,3 +177,11 @@ class Alias(Loader):
     def exec_module(self, module: ModuleType) -> None:
         present = our_algorithms.get(self.present) or import_module(self.present)
         sys.modules[module.__name__] = present
+
+
+class OldModule(Alias):
+    """Serves a module under a name that it used to have."""
+
+    def exec_module(self, module: ModuleType) -> None:
+        warn_once(module.__name__, self.present)
+        super().exec_module(module)

@@ -39,7 +39,9 @@ def test_every_row_of_the_table_leads_somewhere():
 def test_every_old_module_imports_in_both_forms_in_a_fresh_interpreter(statement):
     parts = [module.rpartition(".") for module, *_ in OLD_MODULES if "." in module]
     code = "\n".join(statement.format(package=package, name=name) for package, _, name in parts)
-    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=False)
+    done = subprocess.run(
+        [sys.executable, "-W", "ignore::DeprecationWarning", "-c", code], capture_output=True, text=True, check=False
+    )
     assert (done.returncode, done.stderr) == (0, "")
 
 

@@ -1,5 +1,6 @@
 """What earlier reports said can still be computed from a run, under the names that it had."""
 
+import election_bench
 import pytest
 from bench.report.answer import find_answers
 from bench.report.findings import find_fastest, find_fewest_messages, find_longest_overlap, find_noticing
@@ -8,6 +9,7 @@ from bench.report.paper import write_algorithms
 from bench.report.ranking import rank
 from bench.report.tables import list_algorithms
 
+from bench.report import findings, links, views
 from tests.helpers.fake_runs import PAUSE, noticed
 from tests.helpers.fake_system_runs import results_of, timed
 
@@ -25,3 +27,24 @@ def test_the_retired_answers_rankings_and_tables(tmp_path):
     assert list(rank(book.at("none")).index) == ["bully", "ring"]
     assert list_panels(book)[0].rows[0].two == 0.3
     assert "Bully & 5/5 & 9 &" in write_algorithms(list_algorithms(book))["8"]
+
+
+@pytest.mark.costly
+def test_the_retired_functions_read_a_run_of_today(tmp_path):
+    faults = "none,leader-crash,delay:1ms,delay:5ms,delay:10ms"
+    run = election_bench.run(
+        algorithms="bully,ring", nodes=[4], faults=faults, trials=6, engine="simulate", out=tmp_path / "r"
+    )
+    book = run.textbook
+    *fastest, fewest, waiting = find_answers(book)[0].claims
+    assert [claim.best[0].variant.name for claim in fastest] == ["bully"] * 4
+    assert (fewest.best[0].value, waiting.variant.name) == (4**2 - 1, "bully")
+    assert [cost.value for cost in findings.rank_algorithms(book, "none", "messages").algorithms] == [15, 32]
+    [panel] = list_panels(book)
+    assert (panel.fault, panel.n, panel.trials, panel.noticed) == ("leader-crash", 4, "6", False)
+    assert {row.name: row.nobody for row in panel.rows} == book.at("leader-crash")["leaderless"].to_dict()
+    assert links.rate_places(book)["between regions"]["time"].idxmin() == "bully"
+    assert views.find_start(views.list_cells(book)) == ("simulated links", 4, "first")
+    assert "6 to 8 messages" in findings.find_busiest(book, "none")
+    for describe in (findings.find_announcements, findings.find_longest_phase, findings.find_longest_tail):
+        assert "at n = 4" in describe(book, "none")

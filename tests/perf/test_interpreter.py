@@ -79,8 +79,8 @@ def test_to_verify_needs_no_library_for_figures() -> None:
 
 def test_a_simulation_loads_no_other_engine() -> None:
     code = (
-        "import sys; from bench.runs.engine_registry import get_engine, find_engine_for; "
-        "find_engine_for('bully', get_engine('simulate')); "
+        "import sys; from bench.runs.engine_registry import get_engine, select_engine; "
+        "select_engine('bully', get_engine('simulate')); "
         "sys.exit('bench.services.harness.systems_engine' in sys.modules)"
     )
     assert subprocess.run([sys.executable, "-c", code], cwd=ROOT, check=False).returncode == 0

@@ -10,7 +10,7 @@ from bench.errors import BadInputError
 from bench.report.data.grouping import trial_conditions
 from bench.runs.project_cluster_latency import Deployment, ProjectedCell, Projections, load_projections
 from bench.runs.settings import choose_settings
-from bench.runs.single_trial import run_again
+from bench.runs.single_trial import rerun_trial
 from bench.runs.storage.reader import read_manifest, read_rows
 from tests.helpers.commands import bench
 from tests.helpers.projected_run import projected_run
@@ -68,7 +68,7 @@ def test_a_projected_trial_replays_exactly(measured: Path, deployment: Deploymen
     folder = measured / "projections" / deployment
     stored = read_rows(folder)[-1]
     assert (stored.engine, stored.is_broken) == ("simulate", False)
-    assert run_again(folder, stored.trial, "")[0] == stored
+    assert rerun_trial(folder, stored.trial, "")[0] == stored
 
 
 def test_incomplete_projections_are_not_shown(measured: Path, tmp_path: Path) -> None:

@@ -5,13 +5,11 @@ sentence also names those that are not clearly slower.
 """
 
 import math
-
-import pandas as pd
+from collections.abc import Iterator
 
 from bench._compat.retired.report_claims import (
     Best,
     Measure,
-    MedianCost,
     Missing,
     SplitBrain,
     UnreliableFailover,
@@ -19,21 +17,22 @@ from bench._compat.retired.report_claims import (
 )
 from bench._compat.retired.report_findings import most_reliable
 from bench._compat.retired.report_links import (
-    LINK_DELAYS,
     find_first_election,
     list_first,
-    rate_places,
     summarise_first,
 )
+from bench._compat.retired.report_outcomes import name_deployment
 from bench._compat.retired.report_overlaps import split_brain_claims
-from bench._compat.retired.report_ranking import eligible_cells, omits_waiting
+from bench._compat.retired.todays_table import get_standings, largest_sections
 from bench._support.shell_commands import format_invocation
-from bench.report.data.grouping import ElectionKind, pick
-from bench.report.data.ranking import has_too_few_trials, tied_for_best
+from bench.report.data.grouping import pick
 from bench.report.data.results import Results
 from bench.report.systems.advice import AnsweredQuestion, answer_service, join_claims
 from bench.report.systems.claims import Claim
+from bench.report.table.measures import LATENCY, LEADERLESS, Caveat
+from bench.report.table.sections import Section
 from bench.report.table.warnings import describe_livelocks
+from bench.trial.format_names_and_units import link_delay
 
 TEXTBOOK_QUESTION = (
     "Which textbook algorithm needs the least time and the fewest messages, "
@@ -67,47 +66,42 @@ def answer_questions(results: Results) -> list[AnsweredQuestion]:
 
 
 def _answer_textbook(results: Results) -> AnsweredQuestion:
-    """Name the fastest algorithm on each kind of link, and that with fewest messages.
-
-    Those not clearly worse are named beside it.
-    """
-    claims: list[Claim] = []
-    for place, times in rate_places(results).items():
-        claims.append(_find_best(results, times, "latency", place))
-
-    first = summarise_first(results)
-    if first.empty and not claims:
+    """Name the first places of the table: in latency on each kind of link, and in messages."""
+    first = find_first_election(results)
+    if first is None:
         return join_claims(TEXTBOOK_QUESTION, [Missing("first election")])
+    sections = largest_sections(results)
+    claims: list[Claim] = []
+    for fault in dict.fromkeys([first.name, *results.slow_links]):
+        claims += _find_best(results, sections[fault], "latency")
+    claims += _find_best(results, sections[first.name], "messages")
     if not claims:
-        nobody = most_reliable(results, first)
-        text = f"{nobody.words} (first election, n = {nobody.n})"
-        return AnsweredQuestion(TEXTBOOK_QUESTION, text, claims=(nobody,))
-    messages = eligible_cells(first, "messages")
-    if not messages.empty:
-        messages = messages.assign(n=first["n"])
-        claims.append(_find_best(results, messages, "messages"))
-    claims += _warn_of_crashes(results)
+        return join_claims(TEXTBOOK_QUESTION, [most_reliable(results, summarise_first(results))])
+    if "leader-crash" in sections:
+        claims += _warn_of_crashes(results, sections["leader-crash"])
     sentences = [claim.words[0].upper() + claim.words[1:] for claim in claims]
+    latency = get_standings(results, sections[first.name], "latency")
+    if not latency.costs:
+        sentences.append(f"Latency: {latency.obstacle}")
     return AnsweredQuestion(TEXTBOOK_QUESTION, ". ".join(sentences), claims=tuple(claims))
 
 
-def _find_best(results: Results, values: pd.DataFrame, measure: Measure, place: str = "") -> Best:
-    """Return the best algorithms by the report's ranking rule, with their costs."""
-    few = has_too_few_trials(values)
-    near = list(values.index) if few else tied_for_best(values)
-    n = int(values["n"].iloc[0])
-    rows = values.loc[near, ["time", "low", "high"]].itertuples(name=None)
-    return Best(
-        measure=measure,
-        election=find_first_election(results) or ElectionKind("none"),
-        n=n,
-        place=place,
-        delay=LINK_DELAYS.get(place, math.nan),
-        best=tuple(MedianCost(results.variant(name), *row) for name, *row in rows),
-        few=few,
-        fails_at=_find_failure(results, near, n),
-        others_wait=measure == "latency" and omits_waiting(summarise_first(results), values),
-    )
+def _find_best(results: Results, section: Section, measure: Measure) -> Iterator[Best]:
+    """Yield the first place of a column, if any algorithm competes."""
+    standings = get_standings(results, section, measure)
+    best = standings.costs[: standings.tied] or standings.costs
+    if best:
+        yield Best(
+            measure=measure,
+            election=section.setup.election,
+            n=section.n,
+            place=f"on {name_deployment(results, section.setup.name)}",
+            delay=link_delay(section.setup.election.fault) or math.nan,
+            best=best,
+            few=not standings.tied,
+            fails_at=_find_failure(results, [cost.variant.name for cost in best], section.n),
+            others_wait=standings.others_wait,
+        )
 
 
 def _find_failure(results: Results, names: list[str], n: int) -> int:
@@ -121,31 +115,16 @@ def _find_failure(results: Results, names: list[str], n: int) -> int:
     return min(failures["n"], default=0)
 
 
-def _warn_of_crashes(results: Results) -> list[Claim]:
-    """Return warnings on how the same algorithms behave after a leader crash."""
-    if "leader-crash" not in results.headline.faults:
-        return []
-    warnings: list[Claim] = []
-    cells = results.headline.cells.at("leader-crash")
-    crash = results.election("leader-crash")
-    n = int(cells["n"].iloc[0])
-    gaps = cells["leaderless"].dropna()  # trials of another host than most have no times
-    if not gaps.empty:
-        longest = str(gaps.idxmax())
-        variant = results.variant(longest)
-        if cells["timeouts"][longest] > 0:
-            time = float(gaps.max())
-            waited = pick(results.headline.trials, fault="leader-crash", n=n, algorithm=longest)
-            delta = float(waited["delta_s"].max())
-            warnings.append(WaitsForTimeout(variant, crash, n, time, delta))
-    trials = results.headline.trials
-    failed = pick(trials, fault="leader-crash", n=n, invalid=False, elected=False)
-    injected = failed["faults_fired"] > 0
-    for another, rows in ((True, failed[injected]), (False, failed[~injected])):
-        variants = tuple(results.variant(name) for name in rows["algorithm"].unique())
-        if variants:
-            warnings.append(UnreliableFailover(variants, crash, n, another))
-    return warnings
+def _warn_of_crashes(results: Results, section: Section) -> Iterator[Claim]:
+    """Yield warnings on how the same algorithms behave after a leader crash."""
+    crash = section.setup.election
+    for name, cell in section.columns[LEADERLESS].items():
+        if section.columns[LATENCY][name].caveat is Caveat.TIMEOUT:
+            yield WaitsForTimeout(results.variant(name), crash, section.n, cell.value)
+    failed = pick(results.trials, fault=crash.name, n=section.n, invalid=False, elected=False)
+    for has_crashed, names in failed.groupby(failed["faults_fired"] > 0)["algorithm"]:
+        variants = tuple(map(results.variant, names.unique()))
+        yield UnreliableFailover(variants, crash, section.n, another=bool(has_crashed))
 
 
 # -- paused and isolated leaders -----------------------------------------------------------------

@@ -5,16 +5,16 @@ import pandas as pd
 from bench._compat.retired.report_claims import (
     FaultRanking,
     Measure,
-    MedianCost,
     NoneReliable,
 )
 from bench._compat.retired.report_outcomes import count_crashes, name_deployment, outages_by_fault
-from bench._compat.retired.report_ranking import count_correct, eligible_cells, omits_waiting
+from bench._compat.retired.report_ranking import count_correct
+from bench._compat.retired.todays_table import get_standings, largest_sections
 from bench.report.data.aggregates import P99_TRIALS, PHASES
 from bench.report.data.grouping import pick
-from bench.report.data.ranking import TOO_FEW, has_too_few_trials, tied_for_best
 from bench.report.data.results import Results, count_messages_by_kind, trials_at_largest_n
 from bench.report.plots.by_size import delay_slopes
+from bench.report.table.measures import DETECTION, LATENCY
 from bench.trial.format_names_and_units import (
     BASELINE_FAULTS,
     format_count,
@@ -73,33 +73,19 @@ def most_reliable(results: Results, cells: pd.DataFrame) -> NoneReliable:
 
 def rank_algorithms(results: Results, fault: str, measure: Measure) -> FaultRanking | str:
     """Rank the algorithms under `fault` at the largest common n, or say why that fails."""
-    n = results.cells.largest_n(fault)
-    where = _format_place(results, fault, n)
-    cells = results.cells.at(fault, n)
-    able = eligible_cells(cells, measure)
-    if able.empty and not eligible_cells(cells).empty:
-        return f"Every algorithm sends periodic messages {where}"
-    if able.empty:
-        return f"{describe_no_winner(results, cells)} {where}"
-    if has_too_few_trials(able):
-        return f"{TOO_FEW} {where}"
-    near = tied_for_best(able)
-    ranked = able.sort_values(["time", "high"], kind="stable")
-    names = [*near, *ranked.index.drop(near)]
-    trials = results.finished
-    is_hit = trials["fault"] == fault
-    crashes = count_crashes(trials[is_hit])
-    times = able["time"]
-    needs = [MedianCost(results.variant(name), times[name]) for name in names]
+    section = largest_sections(results)[fault]
+    standings = get_standings(results, section, measure)
+    if not standings.tied:
+        return f"{standings.obstacle} {_format_place(results, fault, section.n)}"
     return FaultRanking(
         measure=measure,
         election=results.election(fault),
-        n=n,
+        n=section.n,
         place=name_deployment(results, fault),
-        crashes=int(crashes.max()),
-        algorithms=tuple(needs),
-        near=len(near),
-        others_wait=measure == "latency" and omits_waiting(cells, able),
+        crashes=int(count_crashes(pick(results.finished, fault=fault)).max()),
+        algorithms=standings.costs,
+        near=standings.tied,
+        others_wait=standings.others_wait,
     )
 
 
@@ -177,38 +163,12 @@ def describe_longest_phase(results: Results, fault: str) -> str:
     return f"{name} spends {fraction:.0%} of its {time} ms on {doing} {where}"
 
 
-def _list_medians(results: Results, fault: str, values: "pd.Series[float]") -> "pd.Series[float]":
-    """Return each algorithm's median of `values` at the largest n, if it has one."""
-    trials = trials_at_largest_n(results, fault)
-    return values[trials.index].groupby(trials["algorithm"], sort=False).median().dropna()
-
-
 def describe_busiest(results: Results, fault: str) -> str:
     """Give the range of the messages that the busiest node of an algorithm sends."""
-    sent = _list_medians(results, fault, results.trials["max_sent_by_node"])
+    trials = trials_at_largest_n(results, fault)
+    sent = trials.groupby("algorithm")["max_sent_by_node"].median().dropna()
     where = _format_place(results, fault)
     return f"The busiest node sends {format_range(sent, format_count)} messages {where}"
-
-
-def describe_bytes(results: Results, fault: str) -> str:
-    """Give the range of the bytes that the algorithms send in an election."""
-    kilobytes = _list_medians(results, fault, results.trials["bytes"] / 1e3)
-    return f"An election sends {format_range(kilobytes)} kB {_format_place(results, fault)}"
-
-
-def describe_idle_traffic(results: Results, fault: str) -> str:
-    """Give the range of the message rates while nothing fails."""
-    rates = format_range(_list_medians(results, fault, results.trials["idle_messages_s"]))
-    return f"An idle cluster of {results.cells.drawn_n(fault)} nodes sends {rates} messages/s"
-
-
-def describe_cpu_time(results: Results, fault: str) -> str | None:
-    """Give the range of the CPU time of a node; None if it was not measured."""
-    per_node_ms = _list_medians(results, fault, 1e3 * results.trials["cpu_s"] / results.trials["n"])
-    if per_node_ms.empty:
-        return None
-    where = _format_place(results, fault)
-    return f"A node uses {format_range(per_node_ms)} ms of CPU time {where}"
 
 
 # -- faults --------------------------------------------------------------------------------------
@@ -237,20 +197,16 @@ def describe_longest_overlap(results: Results) -> str:
 
 
 def describe_detection(results: Results) -> str:
-    """Compare detection time with election time, after a leader crash if there is one."""
-    rows = trials_at_largest_n(results)
-    where = "medians over all faults"
-    is_crash = results.find_trials(lambda it: it.fault == "leader-crash")
-    crashes = is_crash[rows.index]
-    if crashes.any():
-        rows = rows[crashes]
-        first = rows["fault"].iloc[0]  # there may be several, under other conditions
-        rows = rows[rows["fault"] == first]
-        fault = results.election(first).title
-        where = f"medians, {fault}, n = {rows['n'].iloc[0]}"
-    detect = format_ms(rows["detect_s"].median())
-    latency = format_ms(rows["latency_s"].median())
-    return f"Failure detection takes {detect} ms, the election {latency} ms ({where})"
+    """Compare detection time with election time under the table's first fault that has both."""
+    for fault, section in largest_sections(results).items():
+        detection = [cell.value for cell in section.columns[DETECTION].values() if cell.has_value]
+        election = [cell.value for cell in section.columns[LATENCY].values() if cell.has_value]
+        if detection and election and not section.setup.is_first:
+            return (
+                f"Failure detection takes {format_range(detection, format_ms)} ms, the election "
+                f"{format_range(election, format_ms)} ms {_format_place(results, fault, section.n)}"
+            )
+    return "No trial measured failure detection"
 
 
 # -- slow links and short leases -----------------------------------------------------------------

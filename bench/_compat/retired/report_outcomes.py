@@ -62,9 +62,9 @@ def outages_by_fault(results: Results) -> pd.DataFrame:
     They are taken at the largest common `n`.
     """
     cells = trials_at_largest_n(results).groupby(["fault", "algorithm"], sort=False)
-    medians = cells[["leaderless_s", "overlap_s"]].median()
-    medians = medians.rename(columns={"leaderless_s": "leaderless", "overlap_s": "overlap"})
-    return medians.assign(n=cells["n"].first())
+    return cells.agg(
+        leaderless=("leaderless_s", "median"), overlap=("overlap_s", "median"), n=("n", "first")
+    )
 
 
 def _name_deployment(trials: pd.DataFrame) -> str:

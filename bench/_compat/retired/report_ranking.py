@@ -47,12 +47,6 @@ def eligible_cells(cells: pd.DataFrame, by: str = "latency") -> pd.DataFrame:
     return found[is_prompt] if is_prompt.any() else found
 
 
-def omits_waiting(cells: pd.DataFrame, able: pd.DataFrame) -> bool:
-    """Return whether `eligible_cells` left out some of `cells` because they wait for a timeout."""
-    waiting = cells.index[cells["waits"]]
-    return len(waiting) > 0 and not waiting.isin(able.index).any()
-
-
 def count_correct(cells: pd.DataFrame) -> "pd.Series[int]":
     """Count the trials that ended with one leader.
 

@@ -16,7 +16,8 @@ from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.node_pool import Processes
 from bench.trial.execution_record import kinds_of
 from bench.trial.failure_detector import Heartbeat, HeartbeatDetector, Suspicion, parse_detector
-from bench.trial.faults import FAULTS, PARTITIONS, Plan, cut_links, format_joined, make_plan, parse_faults, parse_joined
+from bench.trial.fault_plan import Plan
+from bench.trial.faults import FAULTS, PARTITIONS, cut_links, format_joined, make_plan, parse_faults, parse_joined
 from bench.trial.network.latency import seconds
 from bench.trial.row import make_row
 from bench.trial.scenario import find_algorithm

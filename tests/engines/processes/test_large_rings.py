@@ -77,13 +77,13 @@ def test_a_node_that_the_system_will_not_start_is_named() -> None:
     code = """
 import os, resource
 from multiprocessing import Pipe
-from bench.engines.processes.control.node_group import NodeGroup, Stuck
+from bench.engines.processes.control.node_group import NodeGroup, TrialAbortedError
 if not os.getuid():
     os.setuid(65534)  # the limit does not apply to root
 resource.setrlimit(resource.RLIMIT_NPROC, (1, 1))
 try:
     NodeGroup(2, Pipe()[0])
-except Stuck as stuck:
+except TrialAbortedError as stuck:
     print(stuck)
 """
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, check=True, text=True)

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 import bench
-from bench.report.data.results import load_results
+from bench.report.data.load import load_results
 from bench.runs.storage.reader import read_events, read_kinds, read_manifest, read_rows, stored_events
 from bench.trial.row import SCHEMA
 from tests.helpers.commands import bench as command

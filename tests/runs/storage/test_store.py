@@ -17,7 +17,7 @@ from click.testing import CliRunner, Result
 
 from bench import BadInputError
 from bench.cli import cli
-from bench.report.data.results import load_results
+from bench.report.data.load import load_results
 from bench.report.html_report import summary_table
 from bench.runs.storage.reader import read_events, read_kinds, read_rows, stored_events
 from bench.runs.storage.writer import Run

@@ -46,7 +46,7 @@ def split_probability(n: int, survivors: int, share: float) -> float:
 
 def write_tables(folder: Path) -> str:
     """The rows of a run beside the published numbers and the formula."""
-    from bench.report.data.results import load_results
+    from bench.report.data.load import load_results
 
     results, curves, splits = load_results(folder), list[list[str]](), list[list[str]]()
     trials = results.finished

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from bench.verify.explorer.search import look
+from bench.verify.explorer.search import find_error
 from bench.verify.options import VerifyOptions, make_system
 from tests.helpers.needs import need
 
@@ -37,7 +37,7 @@ def search(algorithm: str, n: int) -> tuple[int, str]:
     question = VerifyOptions(algorithms=(algorithm,), nodes=(n,), crashes=0, initiators="all")
     system = make_system(question, algorithm, ids)
     system.transitions.stop_reducing()
-    found = look(system, 10_000)
+    found = find_error(system, 10_000)
     return found.states, found.violation
 
 
