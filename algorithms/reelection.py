@@ -7,7 +7,10 @@ nothing to the excluded nodes.
 
 * A node that suspects p opens the election (number + 1, all that it suspects) as an initiator, if p
   takes part in the current one and either there is no leader yet or p is the leader. In an implicit
-  election p might always be the leader, and it might become one if leaders are provisional.
+  election p might always be the leader, and it might become one if leaders are provisional. If all
+  nodes must start, each opens it in any case: no message need come from one that has no leader yet.
+* A timer of the algorithm that fires while a participant is suspected opens the next election
+  instead. Even with a leader, the algorithm might wait for that node, and retransmit forever.
 * A frame with a higher key: the node joins that election with a fresh instance, not as an initiator
   (unless all nodes are). If it suspects a node that the key does not exclude, it opens (that number
   + 1, the union) instead. If the key excludes the node itself, it waits to hear who leads.
@@ -198,7 +201,7 @@ class Reelection(Node):
         model = self.inner_class.model
         # Then any other node might be the leader, or become it
         is_open = model.election == "implicit" or model.safety == "eventual"
-        if port not in down and (may_lead or is_open):
+        if port not in down and (may_lead or is_open or model.start == "all"):
             self.open(number, self.suspected)
 
     def on_trust(self, port: Port) -> None:
@@ -223,12 +226,15 @@ class Reelection(Node):
         return self.key[1] == (len(self.ids),)
 
     def on_timeout(self, name: str) -> None:
+        number, down = self.key
+        # Without a leader, `on_suspect` opens the next election
+        has_lost_node = self.leader and not self.suspected.issubset(down)
         # The algorithm may have a timer called "notice", too, but never at the same time
-        if self.inner is not None and name != REPEAT:
+        if self.inner is not None and name != REPEAT and not has_lost_node:
             self.inner.fire(name)
             self.settle()
         else:
-            self.open(self.key[0], self.suspected)
+            self.open(number, self.suspected)
 
     # -- messages ----------------------------------------------------------------------------------
 
