@@ -348,8 +348,6 @@ class Transitions:
         if timer in zone.timers:
             zone = clock_zones.pass_time(zone)
             return clock_zones.fire(zone, timer)
-        if self.rules.timed:
-            return clock_zones.pass_time(zone)
         return zone
 
     def time_messages(self, zone: clock_zones.Zone, after: list[int]) -> clock_zones.Zone:
