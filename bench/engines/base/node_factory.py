@@ -5,7 +5,7 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any
 
-from algorithms.model import NEXT, Node, Port, Position, View
+from algorithms.model import NEXT, Model, Node, Port, Position, View
 from algorithms.reelection import Links, Reelection
 from bench.trial.loader.resolve import SHARED_RNGS
 from bench.trial.network.topology import TOPOLOGIES, Distances, Graph, LinkBuilder, get_graph
@@ -98,6 +98,14 @@ def _make_reelected(
     return make
 
 
+def suspects_dead_nodes(model: Model) -> bool:
+    """Return whether the failure detector reports the nodes that are down from the start."""
+    if model.failures == "crash" and model.topology == "complete":
+        # With bounded delays or heartbeats, finding them is a part of the election's cost
+        return model.timing != "synchronous" and model.pulse is None
+    return model.failures == "minority"
+
+
 def _make_alone(
     scenario: Scenario,
     node_class: type[Node],
@@ -115,8 +123,7 @@ def _make_alone(
     named = around.named
     anonymous = model.identity == "anonymous"
     is_ring = is_fast and model.topology == "unidirectional ring"
-    # Some nodes are down from the start. Others know that only if their model is about crashes
-    told = model.failures == "minority"
+    told = suspects_dead_nodes(model)
 
     # Nodes are as `Reelection` would make them for its first election, without those that are down
     reelected = model.failures == "none"
