@@ -5,6 +5,8 @@ import re
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, ClassVar
 
+from msgspec.structs import replace
+
 from algorithms.effects import (
     LEADERS_END,
     NEXT,
@@ -25,9 +27,11 @@ from algorithms.effects import (
     checked_election,
 )
 from algorithms.parameter import Parameter
-from algorithms.theorem import Claims, Model
+from algorithms.theorem import Claims, Model, Pulse
 
 EVENTS = ("init", "on_start", "on_timeout", "on_suspect", "on_trust", "on_recover")
+# The methods that only engines call, with the number of their arguments
+ENGINE_METHODS = {"deliver": 5, "fire": 2, "port_to": 2}
 VARIADIC = 4  # code flag of a function that takes *args
 # Code flags of generators and coroutines, whose body a call does not run
 UNSTARTED = 0x20 | 0x80 | 0x200
@@ -123,6 +127,8 @@ class Node:
         cls._check_names(handlers)
         cls._check_handlers(handlers)
         cls._check_init()
+        cls._check_engine_methods()
+        cls._drop_inherited_claims()
         missing = [name for name in handlers if not hasattr(cls, name)]
         if missing:
             raise TypeError(f"{cls.__name__} declares messages but lacks {', '.join(missing)}")
@@ -182,6 +188,39 @@ class Node:
             arguments += 1
         if "__init__" not in code.co_names or arguments < 2:
             raise TypeError(f"{cls.__name__}.__init__ hides that of Node; write init(self) instead")
+
+    @classmethod
+    def _check_engine_methods(cls) -> None:
+        """Reject a helper method that hides one of the engines' by accident."""
+        for name, arguments in ENGINE_METHODS.items():
+            code = getattr(getattr(cls, name), "__code__", None)
+            if code is None or code.co_flags & VARIADIC:
+                continue
+            if code.co_argcount != arguments:
+                why = f"hides a method that the engines call; call it my_{name}"
+                raise TypeError(f"{cls.__name__}.{name} {why}")
+
+    @classmethod
+    def _drop_inherited_claims(cls) -> None:
+        """Drop the claims of a parent that this class changes: they are about other code.
+
+        A class keeps them by declaring `claims = Parent.claims`.
+        """
+        parent = next(base for base in cls.__bases__ if issubclass(base, Node))
+        own = dict[str, Any]()  # including what its mixins define
+        for kind in cls.__mro__[: cls.__mro__.index(parent)]:
+            own |= vars(kind)
+        # Claims are functions of the parameters, so they hold for other defaults
+        names = {name for name, value in own.items() if not isinstance(value, Parameter)}
+        overridden = names.intersection(dir(parent)) - {"label"}
+        if "claims" in own or all(name.startswith("__") for name in overridden):
+            return
+        if hasattr(parent, "claims"):
+            cls.claims = Claims()
+        pulse = parent.model.pulse if hasattr(parent, "model") else None
+        if pulse is not None and "model" not in own:
+            uncounted = Pulse(pulse.period, pulse.timeout, shortest=pulse.shortest)
+            cls.model = replace(parent.model, pulse=uncounted)
 
     @classmethod
     def _collect_parameters(cls) -> None:

@@ -170,6 +170,8 @@ class Remembers(Raft):
 class StallsOnce(ChangRoberts):
     """Chang-Roberts whose highest of three nodes stalls when it starts, while a message waits for it."""
 
+    claims = ChangRoberts.claims
+
     def on_start(self) -> None:
         if self.id == 3:
             time.sleep(1)
@@ -178,6 +180,8 @@ class StallsOnce(ChangRoberts):
 
 class Doubled(ChangRoberts):
     """Chang-Roberts with one message too many: every token it starts is sent twice."""
+
+    claims = ChangRoberts.claims
 
     def on_start(self) -> None:
         if not self.participant:
@@ -223,6 +227,8 @@ class Namesake(Node):
 class Multiplies(ChangRoberts):
     """Chang-Roberts that passes the announcement on twice, so that its copies double with every hop."""
 
+    claims = ChangRoberts.claims
+
     def on_leader(self, port: Port, msg: Leader) -> None:
         super().on_leader(port, msg)
         super().on_leader(port, msg)
@@ -236,6 +242,8 @@ class Deaf(ChangRoberts):
 
 class SpeaksTwice(ItaiRodeh):
     """Itai-Rodeh in which every token starts twice, so that the same numbers lead to another outcome."""
+
+    claims = ItaiRodeh.claims
 
     def draw(self) -> None:
         super().draw()

@@ -37,6 +37,7 @@ def claim(everybody: Bounds = _BOUNDS, witness: bool = True) -> Claims:
     """What `Flood` claims, or something wrong; it names its best case only if `witness` is set."""
     return Claims(
         messages=_messages,
+        leader=lambda arrangement: max(arrangement.live_ids),
         all=everybody,
         one=_BOUNDS,
         time="2δ",
@@ -217,7 +218,9 @@ class Impatient(Flood):
 
 
 class Reckons(Flood):
-    """Calculates with ids."""
+    """Calculates with ids, so that the claimed leader wins only among small ones."""
+
+    claims = Flood.claims
 
     def choose(self) -> Id:
         return max((identity % 10, identity) for identity in (self.id, *self.heard))[1]
@@ -248,6 +251,7 @@ class Boasts(Flood):
 class Thankful(Flood):
     """Sends one message more than it claims if another node had to wake it."""
 
+    claims = Flood.claims
     messages = (Hello, Thanks)
 
     def on_hello(self, port: Port, msg: Hello) -> None:
@@ -261,6 +265,8 @@ class Thankful(Flood):
 
 class Looks(Flood):
     """Behaves differently on real processes."""
+
+    claims = Flood.claims
 
     def choose(self) -> Id:
         real = str(getattr(__import__("__main__"), "__file__", "")).endswith("prestart_launcher.py")

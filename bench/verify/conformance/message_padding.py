@@ -11,6 +11,7 @@ from urllib.parse import quote, unquote
 import msgspec
 
 from algorithms.model import Key, Message, Node, Port, Position
+from bench.regress.oracle.theorem_check import claims_of
 from bench.trial.scenario import find_algorithm
 
 PADDING = "x" * 10_000
@@ -45,6 +46,7 @@ def __getattr__(name: str) -> type[Node]:
 
     class Long(node_class):  # type: ignore[valid-type, misc]
         messages = tuple(shorter)
+        claims = claims_of(node_class)
 
         def send(self, port: Port, msg: Message) -> None:
             super().send(port, lengthen(msg))

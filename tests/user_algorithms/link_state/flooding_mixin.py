@@ -1,4 +1,4 @@
-"""Flooding, for any node that has a method `deliver`."""
+"""Flooding, for any node that has a method `learn`."""
 
 
 class Flooding:
@@ -13,4 +13,4 @@ class Flooding:
         for port in self.ports:
             if port != source:
                 self.send(port, msg)
-        self.deliver(msg)
+        self.learn(msg)

@@ -24,7 +24,7 @@ class Hub(Flooding, Node):
         self.on_start()
         self.flood(msg, port)
 
-    def deliver(self, msg):
+    def learn(self, msg):
         self.graph[msg.router] = msg.neighbours
         if set().union(*self.graph.values()) <= self.graph.keys():
             self.elect(max(self.graph, key=lambda router: (len(self.graph[router]), -router)))
