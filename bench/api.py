@@ -28,8 +28,8 @@ from bench.runs.start_or_resume import start_run
 from bench.runs.storage.reader import find_run
 from bench.runs.sweep import sweep
 from bench.services import probe_program
+from bench.trial.loader.name_classes import name_class
 from bench.trial.loader.resolve import SHARED_RNGS, refresh
-from bench.trial.loader.user_classes import name_class
 from bench.trial.row import Trial
 
 if TYPE_CHECKING:

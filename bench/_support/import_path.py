@@ -9,10 +9,13 @@ import sys
 from collections.abc import Iterable, Sequence
 from importlib.machinery import ModuleSpec, PathFinder
 from types import ModuleType
+from typing import Any
 
 # The directory that contains `bench`
 SUITE_ROOT = os.path.abspath(os.path.join(__file__, os.pardir, os.pardir, os.pardir))
 folders = set[str]()  # users' directories on `sys.path`
+# Where users' algorithms come from (`trial/loader/origin.py`); children get it with the path
+origins: dict[str, Any] = {}
 # These try optional imports such as `pyarrow`, and never mean a user's file
 USED_LIBRARIES = frozenset(
     ("pandas", "numpy", "matplotlib", "scipy", "rich", "jinja2", "click", "PIL", "dateutil")

@@ -5,8 +5,6 @@ from pathlib import Path
 
 import pytest
 
-from bench.engines.base.run_on_dask import read_sources
-from bench.errors import BadInputError
 from bench.services.workload.service_toml import load_service
 from bench.trial.network.latency import read_matrix
 
@@ -61,10 +59,3 @@ def test_each_key_refuses_each_wrong_value(
 def test_a_command_that_cannot_be_split_is_refused(tmp_path: Path, key: str, value: str) -> None:
     with pytest.raises(ValueError, match=rf"own\.toml'.* {key}.*; "):
         load_service(write(tmp_path / "own.toml", SERVICE | {key: value}))
-
-
-def test_a_source_for_a_cluster_must_be_utf8(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.chdir(tmp_path)
-    Path("mine.py").write_bytes(b"pass\n# Z\xfcrich\n")
-    with pytest.raises(BadInputError, match=r"mine\.py.*line 2 .*save it as UTF-8"):
-        read_sources(["mine.py:Mine"])

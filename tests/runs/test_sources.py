@@ -30,8 +30,7 @@ def test_the_sources_are_the_files_that_are_imported(tmp_path: Path) -> None:
         "mine.py": "import json, election_bench, deep.down\nfrom .near import it",
         "near.py": "from . import far\nimport mine",
         **dict.fromkeys(("far.py", "json.txt", "unused.py", "deep/__init__.py"), ""),
-        "deep/down.py": "from ..far import x\nfrom ...outside import y",
-        "../outside.py": "",
+        "deep/down.py": "from ..far import x",
     }.items():
         (tmp_path / "in" / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / "in" / name).write_text(text)

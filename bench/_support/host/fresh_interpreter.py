@@ -71,6 +71,7 @@ class SpawnedProcess:
         self.pid = self.process.pid
         try:
             self.pipe.send((sys.path, standard.folders))
+            self.pipe.send(standard.origins)
             self.pipe.send((work, given))
         except OSError:  # it was killed, which the reader of the pipe will notice
             pass
@@ -110,6 +111,7 @@ def begin(handle: int) -> None:
         signal.pthread_sigmask(signal.SIG_UNBLOCK, TERMINAL_SIGNALS)
     with suppress(EOFError, ConnectionError):  # the parent has already exited
         standard.set_path(*pipe.recv())
+        standard.origins.update(pipe.recv())
         work, given = pipe.recv()
         work(pipe, *given)
 

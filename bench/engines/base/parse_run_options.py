@@ -15,9 +15,8 @@ from algorithms.model import Node
 from bench.errors import BadInputError, reading
 from bench.trial.failure_detector import parse_detector, split_detectors
 from bench.trial.faults import Faults, format_joined, list_delays, parse_fault, parse_faults
-from bench.trial.loader.infer_class_name import add_class_name
+from bench.trial.loader.infer_class_name import add_class_name, split_name
 from bench.trial.loader.resolve import Configurable
-from bench.trial.loader.user_classes import split_name
 from bench.trial.network.latency import collect_measurements, make_link_sampler, seconds
 from bench.trial.network.topology import GRAPHS
 from bench.trial.scenario import is_program, parse_parameters

@@ -14,10 +14,9 @@ from typing import Any, TypeVar
 
 from bench._support.host.worker_pool import make_batches
 from bench._support.shell_commands import format_argument, format_install_command
-from bench._support.text_files import read_text
 from bench.errors import BadInputError, HarnessError, UnrepeatableWarning, reading
-from bench.trial.loader.checksums import find_sources
-from bench.trial.loader.resolve import is_users_code
+from bench.trial.loader.origin import Origin, adopt, origins, strip_anchor
+from bench.trial.loader.resolve import is_users_code, list_origins, refresh
 from bench.trial.scenario import find_algorithm, is_program, load_class
 
 Task = TypeVar("Task")
@@ -59,6 +58,7 @@ def run_in_worker(
     files: Mapping[str, str],
     work: Callable[[Task], TaskResult],
     tasks: Sequence[Task],
+    sent: Iterable[Origin] = (),
 ) -> list[TaskResult]:
     """Run `work` on the tasks, if this worker has the same source as the client."""
     if source != hash_source():
@@ -66,6 +66,7 @@ def run_in_worker(
         raise HarnessError(f"{where} has another version of election-bench; install the same")
     stop_profiler()
     install_files(files)
+    adopt(origin for origin in sent if origin.name not in origins)
     return [work(task) for task in tasks]
 
 
@@ -100,10 +101,12 @@ def install_files(files: Mapping[str, str]) -> None:
         return
     from distributed import get_worker
 
+    refresh()
+    origins.clear()
     os.chdir(tempfile.mkdtemp(dir=get_worker().local_directory))  # Dask deletes it
     for name, text in files.items():
         Path(name).parent.mkdir(parents=True, exist_ok=True)
-        Path(name).write_text(text, encoding="utf-8")
+        Path(name).write_bytes(text.encode(errors="surrogateescape"))
     own_files.clear()
     own_files.update(files)
     load_class.cache_clear()  # perhaps an earlier version
@@ -129,8 +132,9 @@ class Cluster:
         logging.getLogger("distributed").setLevel(logging.CRITICAL)  # what matters is raised
         self.address = address
         algorithms = tuple(algorithms)
-        own = [name for name in algorithms if ".py:" in name]
-        check_transferable(algorithms, own)
+        check_transferable(algorithms)
+        self.origins = [origin.for_other_machine() for origin in list_origins(algorithms)]
+        own = [origin.name for origin in self.origins]
         self.files = read_sources(own)
         try:
             self.client = Client(  # type: ignore[no-untyped-call]
@@ -282,7 +286,7 @@ class Cluster:
         self, work: Callable[[Task], TaskResult], tasks: Sequence[Task], **options: Any
     ) -> Any:
         """Submit a batch of tasks, and return its future."""
-        do = partial(run_in_worker, hash_source(), self.files, work)
+        do = partial(run_in_worker, hash_source(), self.files, work, sent=self.origins)
         return self.client.submit(do, tasks, pure=False, **options)
 
     def run(
@@ -313,25 +317,20 @@ class Cluster:
                 future.cancel()
 
 
-def check_transferable(algorithms: Iterable[str], own: Iterable[str]) -> None:
+def check_transferable(algorithms: Iterable[str]) -> None:
     """Refuse algorithms that cannot be sent to the workers."""
     for name in algorithms:
         if is_program(name):
             reason = "is a program, which runs on this machine alone; leave it out"
             raise BadInputError(f"--cluster: {name} {reason}")
-    for name in own:
-        path, _, _ = name.rpartition(":")
-        if Path(path).is_absolute() or ".." in Path(path).parts:
-            where = "is outside the current directory, so it cannot be sent to a cluster"
-            raise BadInputError(f"--algorithms: {path!r} {where}; run from its directory")
 
 
 def read_sources(own: Iterable[str]) -> dict[str, str]:
-    """Read the files of the user's algorithms, keyed by relative path."""
+    """Read the files of the user's algorithms, keyed by their paths on a worker."""
     files = {}
-    for name in own:
-        for path in find_sources(name).values():
-            file = str(path.relative_to(Path.cwd()))
-            with reading(f"--cluster: cannot send {file!r}"):
-                files[file] = read_text(path)
+    for origin in list_origins(own):
+        for path in origin.checksums:
+            with reading(f"--cluster: cannot send {path!r}"):
+                # Every byte is kept, or the checksum would differ
+                files[strip_anchor(path)] = Path(path).read_bytes().decode(errors="surrogateescape")
     return files

@@ -56,6 +56,7 @@ from bench.engines.processes.ipc.pipe_frames import FrameIO
 from bench.engines.processes.node.worker import Worker
 from bench.errors import ElectionBenchError, HarnessError
 from bench.trial.execution_record import FOREVER
+from bench.trial.loader.origin import adopt
 
 Links = dict[tuple[Position, Position], socket.socket]  # by the node here, and the one elsewhere
 
@@ -254,6 +255,7 @@ class Agent:
                 return self.nodes.run_script(request)
             case Connect():
                 self.stop()
+                adopt(request.origins)
                 for name in request.algorithms:
                     get_codec(name)
                 index = request.addresses.index(self.listener.getsockname()[:2])

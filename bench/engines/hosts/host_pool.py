@@ -9,6 +9,7 @@ from bench.engines.hosts.remote_nodes import RemoteNodes
 from bench.engines.hosts.scheduled_runner import ScheduledRunner
 from bench.engines.processes.ipc.launcher_protocol import Observation, Opened
 from bench.engines.processes.node_pool import NodePool, observe_undisturbed
+from bench.trial.loader.resolve import list_origins
 from bench.trial.scenario import Scenario
 
 
@@ -20,6 +21,7 @@ class HostPool(NodePool):
     def __init__(self, hosts: Sequence[RemoteHost], algorithms: tuple[str, ...]) -> None:
         self.hosts = hosts
         self.algorithms = algorithms
+        self.origins = tuple(it.for_other_machine() for it in list_origins(algorithms))
         self.clusters = 0  # how many have been opened
 
     def open(self, n: int) -> Opened:
@@ -27,7 +29,8 @@ class HostPool(NodePool):
         self.clusters += 1
         names = [host.name for host in self.hosts]
         addresses = [host.address for host in self.hosts]
-        call_all(self.hosts, Connect(self.clusters, n, self.algorithms, names, addresses))
+        request = Connect(self.clusters, n, self.algorithms, names, addresses, self.origins)
+        call_all(self.hosts, request)
         self.nodes = RemoteNodes(n, self.hosts[:n])
         self.n = n
         return Opened(time.monotonic() - began, pids=())

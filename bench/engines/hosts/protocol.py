@@ -12,6 +12,7 @@ from algorithms.model import Position
 from bench._support.host.node_capacity import LOG_BYTES
 from bench.engines.hosts.connections import Address
 from bench.engines.processes.ipc.pipe_frames import NodeCommand
+from bench.trial.loader.origin import Origin
 from bench.trial.scenario import Scenario
 
 MAX_REQUEST_BYTES = 1 << 25  # twice the largest scenario
@@ -95,6 +96,7 @@ class Connect(msgspec.Struct, tag=True):
     algorithms: tuple[str, ...]
     names: list[str]
     addresses: list[Address]
+    origins: tuple[Origin, ...] = ()  # of the user's algorithms
 
 
 class ReadClock(msgspec.Struct, tag=True):

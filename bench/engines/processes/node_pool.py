@@ -24,6 +24,7 @@ from bench.engines.processes.ipc.launcher_protocol import (
 )
 from bench.errors import BadInputError, HarnessError
 from bench.trial.execution_record import Execution, StopReason
+from bench.trial.loader.resolve import list_origins
 from bench.trial.scenario import Scenario
 
 MAX_ATTEMPTS = 3  # at a trial that something outside the suite disturbs
@@ -83,6 +84,7 @@ class Processes(NodePool):
 
     def __init__(self, algorithms: tuple[str, ...]) -> None:
         self.algorithms = algorithms
+        self.origins = list_origins(algorithms)
         self.ring = False
         self.opened: Opened | None = None
         self.prepared: Open | None = None
@@ -145,7 +147,7 @@ class Processes(NodePool):
 
     def prepare(self, n: int) -> None:
         """Ask for a cluster of n nodes without waiting; the next request waits for it."""
-        request = Open(n, self.algorithms)
+        request = Open(n, self.algorithms, origins=self.origins)
         self.send(request)
         self.prepared = request
 
@@ -158,7 +160,7 @@ class Processes(NodePool):
         which have room for hours if `lasting`.
         """
         self.n = 0  # no cluster is open if the new one cannot start
-        self.send(Open(n, self.algorithms, ring, logging, lasting))
+        self.send(Open(n, self.algorithms, ring, logging, lasting, self.origins))
         opened: Opened = self.receive()
         self.n = n
         self.ring = ring

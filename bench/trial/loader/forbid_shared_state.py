@@ -21,9 +21,10 @@ from typing import Any
 
 from algorithms.model import Node
 from bench.errors import ElectionBenchError, LoadError
+from bench.trial.loader.import_graph import OURS
 from bench.trial.loader.message_copy import copy_messages
 from bench.trial.loader.tracebacks import is_users_file
-from bench.trial.loader.user_modules import OURS, package_of
+from bench.trial.loader.user_modules import package_of
 
 SHARED_STATE_HINT = "create it on self in init"
 # The methods that change a list, a dict or the like

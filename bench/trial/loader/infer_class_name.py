@@ -2,9 +2,12 @@
 
 import ast
 import os
+import re
 from pathlib import Path
 
 from bench._support.host.platforms import HAS_FORK
+
+IMPORTS_SUITE = re.compile(rb"^(from|import) (election_bench|algorithms\.model)\b", re.MULTILINE)
 
 
 def has_directory(name: str) -> bool:
@@ -12,14 +15,38 @@ def has_directory(name: str) -> bool:
     return bool(os.path.dirname(name))
 
 
+def split_name(name: str) -> tuple[str, str]:
+    """Split `path/to/file.py:Class` into the file or module and the class.
+
+    The class is an empty string if the name has none. The colon of a directory or drive does not
+    count.
+    """
+    place, _, attribute = name.rpartition(":")
+    if not place or has_directory(attribute):
+        return name, ""
+    return place, attribute
+
+
 def add_class_name(name: str) -> str:
     """Return `file.py:Class` for a file with a single algorithm, or else `name` itself."""
-    # On Windows, every file counts as executable
-    is_program = HAS_FORK and has_directory(name) and os.access(name, os.X_OK)
-    if is_program or not name.endswith(".py"):
+    if not name.endswith(".py") or is_script(name):
         return name
     classes = list_algorithm_classes(name)
     return f"{name}:{classes[0]}" if len(classes) == 1 else name
+
+
+def is_script(path: str) -> bool:
+    """Return whether a Python file is meant to be started as an external program.
+
+    The executable bit alone says little: on some file systems, every file has it.
+    """
+    if not (HAS_FORK and has_directory(path) and os.access(path, os.X_OK)):
+        return False
+    try:
+        source = Path(path).read_bytes()
+    except OSError:
+        return True
+    return source.startswith(b"#!") and not IMPORTS_SUITE.search(source)
 
 
 def list_algorithm_classes(path: str) -> list[str]:

@@ -8,15 +8,18 @@ import inspect
 import os
 import sys
 from collections.abc import Callable
+from reprlib import repr as brief
 from typing import Any
 
+from msgspec import ValidationError, convert, structs
 from msgspec import inspect as types
 from msgspec.msgpack import Decoder, Encoder
 
 from algorithms.model import Message, Node, Port
 from bench.errors import LoadError
+from bench.trial.loader.import_graph import OURS
 from bench.trial.loader.tracebacks import describe_exception
-from bench.trial.loader.user_modules import OURS, package_of
+from bench.trial.loader.user_modules import package_of
 
 encode_message = Encoder().encode
 # The types of most fields, with a test for values that arrive as the very same object. Python has
@@ -70,9 +73,12 @@ def make_copier(kind: type[Message]) -> Arrive:
 
     def copy(msg: Any) -> Any:
         try:
-            return decode(encode_message(msg))
+            arrived = decode(encode_message(msg))
         except (TypeError, ValueError, OverflowError) as error:
             raise TypeError(explain_unsent(msg, error)) from None
+        if arrived != msg:
+            check_unchanged(msg, arrived)
+        return arrived
 
     fields = types.type_info(kind).fields  # type: ignore[attr-defined]
     if any(type(field.type) not in CHECKED_TYPES for field in fields):
@@ -87,6 +93,25 @@ def make_copier(kind: type[Message]) -> Arrive:
     names = {"copy": copy, "__name__": __name__}
     check: Arrive = eval(f"lambda msg: msg if {fits} else copy(msg)", names)
     return check
+
+
+def check_unchanged(sent: Any, arrived: Any) -> None:
+    """Raise a TypeError if a value was changed on the way because its type is not declared.
+
+    The encoding has one kind of sequence, so only a declaration tells a tuple from a list or a set.
+    """
+    for field in structs.fields(sent):
+        value = getattr(sent, field.name)
+        result = getattr(arrived, field.name)
+        try:
+            declared = convert(value, field.type)
+        except ValidationError:
+            continue  # the decoder has made the declared type of it
+        # NaN differs from itself
+        if result != declared and repr(result) != repr(declared):
+            what = f"{type(sent).__name__}.{field.name} cannot be sent"
+            hint = "declare the type of each part, as in tuple[int, tuple[int, int]]"
+            raise TypeError(f"{what}: {brief(value)} would arrive as {brief(result)}; {hint}")
 
 
 def explain_unsent(msg: Any, error: Exception) -> str:

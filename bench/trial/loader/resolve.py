@@ -1,7 +1,7 @@
 """Resolve an algorithm's name to its class, and parse its parameters."""
 
 import sys
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from functools import cache
 from typing import Any, ClassVar, Protocol
 
@@ -10,9 +10,9 @@ from algorithms.model import Node, Parameter, Periodic
 from bench._support.exec_errors import explain_format
 from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
 from bench.errors import LoadError
-from bench.trial.loader.infer_class_name import has_directory, list_algorithm_classes
-from bench.trial.loader.user_classes import forget_changed, load_class, split_name
-from bench.trial.loader.user_modules import note_content, read_content
+from bench.trial.loader.infer_class_name import has_directory, list_algorithm_classes, split_name
+from bench.trial.loader.origin import Origin, find_origin, is_built_in, origins
+from bench.trial.loader.user_classes import forget_changed, load_class
 
 # What a user's algorithm draws from beside `rng`, such as `random`; by the name of the algorithm
 SHARED_RNGS: dict[str, list[Any]] = {}
@@ -41,8 +41,13 @@ def find_algorithm(name: str) -> type[Node]:
     if is_program(name) and HAS_FORK:
         from bench.trial.loader.external.node import load_program  # most runs need none
 
-        note_content(name, read_content(name))
-        return load_program(name)
+        origin = find_origin(name)
+        if origin is None:
+            return load_program(name)  # which says what is missing
+        origin.check()
+        program = load_program(name)
+        origins[name] = origin
+        return program
     if ":" not in name or is_program(name):
         if name.endswith(".py"):
             example, *_ = *list_algorithm_classes(name), "MyRing"
@@ -52,6 +57,12 @@ def find_algorithm(name: str) -> type[Node]:
         unfit = explain_format(name)
         raise ValueError(unfit or f"no algorithm {name!r}; {suggest_algorithm(name)}")
     return prepare_class(name)
+
+
+def list_origins(names: Iterable[str]) -> tuple[Origin, ...]:
+    """Return the origins of the user's algorithms among `names`, for another process to adopt."""
+    own = [name for name in names if name in origins or not is_built_in(name)]
+    return tuple(filter(None, map(find_origin, own)))
 
 
 def suggest_algorithm(name: str) -> str:

@@ -4,6 +4,7 @@ Node processes import this module, so functions import their dependencies lazily
 """
 
 import os
+import sys
 from functools import cache
 
 from algorithms import model
@@ -24,10 +25,13 @@ def explain_class_file(path: str) -> str:
 @cache
 def list_foreign() -> tuple[str, ...]:
     """List the directories of code that is not the user's."""
+    from site import getsitepackages, getusersitepackages
     from sysconfig import get_path
 
     folders = [os.path.join(SUITE_ROOT, part) for part in ("algorithms", "bench")]
     folders += [get_path(part) for part in ("stdlib", "purelib", "platlib")]
+    folders += [it for it in (*getsitepackages(), getusersitepackages()) if it != sys.prefix]
+    folders += [os.path.realpath(folder) for folder in folders]
     return tuple(os.path.join(folder, "") for folder in folders)
 
 

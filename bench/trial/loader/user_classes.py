@@ -5,22 +5,24 @@ import os
 import sys
 from collections.abc import Iterator
 from functools import cache
+from pathlib import Path
 from types import FunctionType, ModuleType
 
-from algorithms import ALGORITHMS
 from bench.errors import LoadError
-from bench.trial.loader.infer_class_name import has_directory
-from bench.trial.loader.tracebacks import explain_class_file, explain_loading, find_user_line
-from bench.trial.loader.user_modules import (
-    OURS,
-    UserModuleFinder,
-    checksums,
-    is_beside,
-    load_file,
-    note_content,
-    package_of,
-    read_content,
+from bench.trial.loader.import_graph import INIT
+from bench.trial.loader.infer_class_name import has_directory, split_name
+from bench.trial.loader.origin import (
+    Origin,
+    find_file,
+    is_built_in,
+    locate,
+    make_origin,
+    origins,
+    resolve_folder,
+    trace_imports,
 )
+from bench.trial.loader.tracebacks import explain_class_file, explain_loading, find_user_line
+from bench.trial.loader.user_modules import UserModuleFinder, UserPackage, package_of
 
 Annotated = type | FunctionType | ModuleType
 
@@ -51,26 +53,6 @@ def read_annotations(module: ModuleType) -> None:
                 raise
 
 
-def name_class(kind: type) -> str:
-    """Return the name by which other processes can load a class."""
-    for name, node_class in ALGORITHMS.items():
-        if node_class is kind:
-            return name
-    return f"{kind.__module__}:{kind.__qualname__}"
-
-
-def split_name(name: str) -> tuple[str, str]:
-    """Split `path/to/file.py:Class` into the file or module and the class.
-
-    The class is an empty string if the name has none. The colon of a directory or drive does not
-    count.
-    """
-    place, _, attribute = name.rpartition(":")
-    if not place or has_directory(attribute):
-        return name, ""
-    return place, attribute
-
-
 def check_file(path: str) -> None:
     """Refuse a path that leads to no file."""
     if not os.path.exists(path):
@@ -85,21 +67,25 @@ def load_class(name: str) -> type:
     place, attribute = split_name(name)
     if place == "__main__":
         hidden = "other processes cannot see a class in a notebook's cell or a running script"
-        raise LoadError(f"cannot load {name!r}: {hidden}; write it to a file, such as elect.py")
+        hint = 'write it to a file, such as elect.py, or run it under: if __name__ == "__main__"'
+        raise LoadError(f"cannot load {name!r}: {hidden}; {hint}")
     # Otherwise `lab.ipynb` would load the `lab.py` beside it
     unfit = "" if place.endswith(".py") else explain_class_file(place)
     is_named = has_directory(place) or "." in place
     if is_named and unfit and os.path.isfile(place):
         raise LoadError(unfit)
-    if has_directory(place) or place.endswith(".py"):
+    given = find_given(name)
+    if given is None and (has_directory(place) or place.endswith(".py")):
         check_file(place)
     try:
-        module = load_module(place)
+        module = load_copy(given) if given else load_module(name)
     except KeyboardInterrupt:
         raise
     except BaseException as error:
         raise LoadError(explain_failure(name, unfit, error)) from None
-    found = getattr(module, attribute, None)
+    found: object = module
+    for word in attribute.split("."):
+        found = getattr(found, word, None)
     if isinstance(found, type):
         return found
     # Python takes any folder for a package
@@ -124,19 +110,42 @@ def explain_failure(name: str, unfit: str, error: BaseException) -> str:
     return f"cannot load {where}: {explain_loading(error)}"
 
 
-def load_module(place: str) -> ModuleType:
-    """Load a file or a module of a package, and note what it contained."""
+def find_given(name: str) -> Origin | None:
+    """Return the code that another process has loaded, unless the name leads to the same here.
+
+    Raise a LoadError if that code has changed since.
+    """
+    given = origins.get(name)
+    if given is None:
+        return None
+    here = locate(name)
+    if here is not None and here.has_same_code(given):
+        return None
+    given.check()
+    return given
+
+
+def load_copy(origin: Origin) -> ModuleType:
+    """Load exactly the files of an origin, whatever this process has on its import path."""
+    folders = [Path(folder).absolute() for folder in origin.folders]
+    return UserPackage(origin, folders).load(origin.file)
+
+
+def load_module(name: str) -> ModuleType:
+    """Load the file or the module of a class, and record its origin."""
+    place, _ = split_name(name)
+    graph = None if is_built_in(name) else trace_imports(name)
+    if graph is None:
+        return importlib.import_module(place)
+    origin = make_origin(name, graph)
     if place.endswith(".py"):
-        module = load_file(place)
+        package = UserPackage(origin, graph.folders)
+        module = package.load(place)
+        origin = package.complete_origin()
     else:
         module = importlib.import_module(place)
-        if package_of(place) in OURS:
-            return module
-        file = module.__file__
-        if file is not None and file not in checksums:
-            note_content(file, read_content(file))
-
     read_annotations(module)
+    origins[name] = origin
     return module
 
 
@@ -152,19 +161,35 @@ def find_similar(module: ModuleType, name: str) -> list[str]:
 
 
 def forget_changed() -> bool:
-    """Load files of the user again if one has changed, as between two cells of a notebook.
+    """Forget the user's code that has changed, as between two cells of a notebook.
 
-    Returns whether any has.
+    A name may also lead to another file by now. Return whether anything was forgotten.
     """
-    changed = {path for path, known in checksums.items() if hash(read_content(path)) != known}
-    if not changed:
+    outdated = [it for it in origins.values() if is_outdated(it)]
+    if not outdated:
         return False
-    checksums.clear()
+    for origin in outdated:
+        forget_modules(origin)
+        del origins[origin.name]
     load_class.cache_clear()
-    is_beside.cache_clear()
-    for name, module in list(sys.modules.items()):
-        package, _, rest = name.partition(".")
-        is_neighbour = bool(rest) and package in UserModuleFinder.packages
-        if is_neighbour or getattr(module, "__file__", None) in changed:
-            del sys.modules[name]
+    importlib.invalidate_caches()
     return True
+
+
+def forget_modules(origin: Origin) -> None:
+    """Make Python import the modules of an origin again, if it has imported one that was edited."""
+    stems = {file.parent.name if file.name == INIT else file.stem for file in origin.files}
+    imported = {}
+    for name, module in list(sys.modules.items()):
+        if name.rpartition(".")[2] in stems and package_of(name) not in UserModuleFinder.packages:
+            imported[name] = str(resolve_folder(getattr(module, "__file__", None) or ""))
+    if set(imported.values()).isdisjoint(origin.list_edited()):
+        return
+    # A module that is unchanged may hold values from the edited one
+    for name, file in imported.items():
+        if file in origin.checksums:
+            del sys.modules[name]
+
+
+def is_outdated(origin: Origin) -> bool:
+    return bool(origin.list_edited()) or find_file(origin.name) != Path(origin.file)

@@ -1,6 +1,6 @@
-"""Let the files of a user's directory import each other, as scripts would.
+"""Load a user's file with the modules of its own project.
 
-Each directory becomes a package of its own, so two may each have a `helper.py`.
+They become a package of their own, so two projects may each have a `helper.py`.
 """
 
 import builtins
@@ -10,37 +10,27 @@ import os
 import re
 import sys
 import tokenize
+from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import cache
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
+from pathlib import Path
 from types import CodeType, ModuleType
 from typing import Any, NoReturn
 
 from bench._support.import_path import add_folder
 from bench._support.text_files import decode_text, to_utf8
+from bench.trial.loader.import_graph import INIT, ImportGraph, provides
+from bench.trial.loader.origin import Origin, make_origin
 
 # What names the encoding of a file, in its first or second line
 ENCODING = re.compile(rb"(.*\n)?[ \t\f]*#.*coding[:=]")
-OURS = frozenset(("algorithms", "bench", "election_bench"))
-checksums: dict[str, int] = {}  # of each file of a user, as it was when this process loaded it
 
 
 def package_of(module: str) -> str:
     """Return the name of the package to which a module belongs."""
     return module.partition(".")[0]
-
-
-def read_content(path: str) -> bytes:
-    """Read a file, or return empty bytes if it no longer exists."""
-    with suppress(OSError), open(path, "rb") as file:
-        return file.read()
-    return b""
-
-
-def note_content(path: str, content: bytes) -> None:
-    """Note what a file contains as it is loaded."""
-    checksums[os.path.abspath(path)] = hash(content)
 
 
 def keep_lines(path: str, data: bytes) -> None:
@@ -86,7 +76,7 @@ class UserModuleLoader(SourceFileLoader):
     """
 
     def exec_module(self, module: ModuleType) -> None:
-        package = package_of(module.__name__)
+        package = UserModuleFinder.packages[package_of(module.__name__)]
         own = vars(builtins) | {"__import__": make_import(package)}
         module.__dict__["__builtins__"] = own
         super().exec_module(module)
@@ -98,7 +88,9 @@ class UserModuleLoader(SourceFileLoader):
         """
         path = self.get_filename(fullname)
         data = self.get_data(path)
-        note_content(path, data)
+        # A function may import it long after the algorithm was loaded
+        origin = UserModuleFinder.packages[package_of(fullname)].origin
+        origin.check_content(os.path.abspath(path), data)
         source = to_utf8(data)
         if not ENCODING.match(data):
             keep_lines(path, source)
@@ -115,7 +107,7 @@ class UserModuleLoader(SourceFileLoader):
 class UserModuleFinder:
     """Finds the files of such packages."""
 
-    packages: set[str] = set()
+    packages: dict[str, "UserPackage"] = {}
 
     @classmethod
     def find_spec(
@@ -132,25 +124,99 @@ class UserModuleFinder:
         return spec
 
 
-@cache
-def is_beside(package: str, name: str) -> bool:
-    """Return whether a directory has a module of this name.
+class UserPackage:
+    """A file and its project's modules. The `folders` are to them what `sys.path` is to others."""
 
-    The standard library and the suite take precedence. So does an installed package over a
-    directory without `__init__.py`.
-    """
-    if name in sys.stdlib_module_names or name in OURS:
-        return False
-    spec = PathFinder.find_spec(name, sys.modules[package].__path__)
-    if spec is None:
-        return False
-    if spec.origin is not None:
-        return True
-    installed = importlib.util.find_spec(name)
-    return installed is None or installed.origin is None
+    def __init__(self, origin: Origin, folders: Sequence[Path]) -> None:
+        self.origin = origin
+        self.file = Path(origin.file).absolute()
+        self.root = Path(origin.root).absolute()
+        self.folders = list(map(str, folders))
+        self.name = escape_dots(f"{self.file}:{origin.class_name}")
+        self.path_before: Counter[str] | None = None  # `sys.path`, while the file is loading
+        # A handler may import at each event
+        self.provides = cache(self.search)
+
+    def search(self, name: str, members: tuple[str, ...] = ()) -> bool:
+        """Return whether `from name import members` means a module of this package."""
+        words = name.split(".")
+        self.follow_sys_path()
+        folders = list(map(Path, self.folders))
+        if self.root / words[0] in self.file.parents:
+            folders.append(self.root)
+        imports = [[*words, member] for member in members] or [words]
+        return any(provides(folder, it) for folder in folders for it in imports)
+
+    def follow_sys_path(self) -> None:
+        """Search first in the directories that the loading file has added to `sys.path`."""
+        if self.path_before is not None:
+            added = Counter(sys.path) - self.path_before
+            self.folders[:] = dict.fromkeys([*map(os.path.realpath, added), *self.folders])
+
+    def list_modules(self) -> list[str]:
+        return [name for name in list(sys.modules) if package_of(name) == self.name]
+
+    def load(self, path: str) -> ModuleType:
+        """Run the file, which was typed as `path`, and before it the packages around it."""
+        for earlier in self.list_modules():
+            del sys.modules[earlier]
+        UserModuleFinder.packages[self.name] = self
+        if UserModuleFinder not in sys.meta_path:
+            sys.meta_path.insert(0, UserModuleFinder)
+        add_folder(str(self.root))  # for what it imports by other means than `import`
+        self.path_before = Counter(sys.path)
+        with catching_exit():
+            module = self.load_packages()
+            if self.file.name != INIT or self.file.parent == self.root:
+                module = load_child(module, self.file.stem, path)
+        self.follow_sys_path()
+        self.path_before = None
+        return module
+
+    def load_packages(self) -> ModuleType:
+        """Load the packages from the root down to the file, and return the innermost."""
+        module = sys.modules[self.name] = ModuleType(self.name)
+        module.__path__ = self.folders
+        folder = self.root
+        for part in self.file.parent.relative_to(self.root).parts:
+            folder /= part
+            module = load_child(module, part, str(folder / INIT))
+        return module
+
+    def complete_origin(self) -> Origin:
+        """Return the origin with the modules that only loading has revealed."""
+        graph = ImportGraph(self.file, self.root, map(Path, self.folders))
+        for name in self.list_modules():
+            file = getattr(sys.modules[name], "__file__", None)
+            if file and Path(file).resolve() != self.file:
+                graph.add(Path(file))
+        return make_origin(self.origin.name, graph)
 
 
-def make_import(package: str) -> Callable[..., Any]:
+def escape_dots(name: str) -> str:
+    """Make a path usable as the name of a module, in which a dot would lead to another package."""
+    return name.replace(".", ",")
+
+
+def load_child(parent: ModuleType, child: str, path: str) -> ModuleType:
+    """Load a module of a package, unless that has done so. A missing `__init__.py` is empty."""
+    name = f"{parent.__name__}.{escape_dots(child)}"
+    if name in sys.modules:
+        return sys.modules[name]
+    if os.path.exists(path):
+        loader = UserModuleLoader(name, path)
+        spec = importlib.util.spec_from_file_location(name, path, loader=loader)
+        assert spec is not None
+        module = sys.modules[name] = importlib.util.module_from_spec(spec)
+        loader.exec_module(module)
+    else:
+        module = sys.modules[name] = ModuleType(name)
+        module.__path__ = [os.path.dirname(path)]
+    setattr(parent, child, module)
+    return module
+
+
+def make_import(package: UserPackage) -> Callable[..., Any]:
     """Create the `__import__` function for the files of a user's directory."""
 
     def import_beside(
@@ -162,24 +228,24 @@ def make_import(package: str) -> Callable[..., Any]:
     ) -> Any:
         wanted = fromlist or ()
         first = package_of(name)
-        if level or not is_beside(package, first):
+        if level or not package.provides(name, tuple(wanted)):
             found = builtins.__import__(name, globals, locals, wanted, level)
             return make_importlib(package) if found is importlib else found
-        found = builtins.__import__(f"{package}.{name}", globals, locals, wanted)
+        found = builtins.__import__(f"{package.name}.{name}", globals, locals, wanted)
         # `from a.b import c` needs a.b, but `import a.b` needs a
-        return found if wanted else sys.modules[f"{package}.{first}"]
+        return found if wanted else sys.modules[f"{package.name}.{first}"]
 
     return import_beside
 
 
-def make_importlib(package: str) -> ModuleType:
+def make_importlib(own: UserPackage) -> ModuleType:
     """Create an `importlib` whose `import_module` resolves names as `import` does there."""
 
-    def import_module(name: str, parent: str | None = None) -> ModuleType:
-        is_relative = name.startswith(".")
-        if not is_relative and is_beside(package, package_of(name)):
-            name = f"{package}.{name}"
-        return importlib.import_module(name, parent)
+    def import_module(name: str, package: str | None = None) -> ModuleType:
+        name = importlib.util.resolve_name(name, package)
+        if package_of(name) != own.name and own.provides(name):
+            name = f"{own.name}.{name}"
+        return importlib.import_module(name)
 
     ours = ModuleType("importlib")
     vars(ours).update(vars(importlib) | {"import_module": import_module})
@@ -203,31 +269,3 @@ def catching_exit() -> Iterator[None]:
         yield
     finally:
         os._exit = end
-
-
-def load_file(path: str) -> ModuleType:
-    """Load a user's file, with its directory as its package."""
-    folder, file = os.path.split(os.path.realpath(path))
-    # A dot in the name of a module would lead to another package
-    package = folder.replace(".", ",")
-    name = f"{package}.{file.removesuffix('.py').replace('.', ',')}"
-    if package not in sys.modules:
-        sys.modules[package] = ModuleType(package)
-        sys.modules[package].__path__ = [folder]
-        UserModuleFinder.packages.add(package)
-    if UserModuleFinder not in sys.meta_path:
-        sys.meta_path.insert(0, UserModuleFinder)
-    add_folder(folder)  # for what it imports by other means than `import`
-
-    loader = UserModuleLoader(name, path)
-    spec = importlib.util.spec_from_file_location(name, path, loader=loader)
-    assert spec is not None
-    module = importlib.util.module_from_spec(spec)
-    sys.modules[name] = module
-    try:
-        with catching_exit():
-            loader.exec_module(module)
-    except BaseException:
-        del sys.modules[name]
-        raise
-    return module

@@ -24,9 +24,8 @@ from bench._support.progress_clock import count_progress
 from bench._support.text_files import read_text
 from bench.errors import BadInputError
 from bench.trial.loader.handler_timeout import HandlerTimeoutError
-from bench.trial.loader.infer_class_name import add_class_name
+from bench.trial.loader.infer_class_name import add_class_name, split_name
 from bench.trial.loader.tracebacks import name_error
-from bench.trial.loader.user_classes import split_name
 from bench.trial.scenario import find_algorithm
 
 GRADING_TIMEOUT = 300  # seconds for one file; a correct majority algorithm needs up to a minute

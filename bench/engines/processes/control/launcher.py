@@ -41,6 +41,7 @@ from bench.engines.processes.ipc.pipe_frames import NodeCommand
 from bench.engines.processes.ipc.shared_memory import SharedMemory
 from bench.engines.processes.node.worker import Worker
 from bench.trial.loader.handler_timeout import check_main_thread
+from bench.trial.loader.origin import adopt
 from bench.trial.scenario import Scenario
 
 # CPython stores what it learns about running code (specialised instructions, attribute caches) in
@@ -131,6 +132,7 @@ class Launcher:
             self.stop()
             # Not before the first nodes: there is no garbage then, and looking for it takes 7 ms
             gc.collect()
+        adopt(request.origins)
         for name in request.algorithms:
             get_codec(name)
         began = time.monotonic()

@@ -5,6 +5,7 @@ import msgspec
 from algorithms.model import Position
 from bench.trial.execution_record import FiredFault, StopReason
 from bench.trial.fault_plan import Injection
+from bench.trial.loader.origin import Origin
 from bench.trial.scenario import Scenario
 
 SHUTDOWN = b""  # sent instead of a request when the parent has no more
@@ -25,6 +26,7 @@ class Open(msgspec.Struct, tag=True):
     ring: bool = False
     logging: bool = True
     lasting: bool = False
+    origins: tuple[Origin, ...] = ()  # of the user's algorithms
 
 
 class Observe(msgspec.Struct, tag=True):
