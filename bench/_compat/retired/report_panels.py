@@ -10,10 +10,13 @@ from bench.report.table.measures import LEADERLESS
 from bench.report.table.sections import list_sections
 from bench.trial.format_names_and_units import (
     FAILS,
+    fault_title,
     format_count,
+    format_fault_name,
     format_range,
 )
 
+# Titles of the faults that are shown first, in this order
 LEADER_FAULT_TITLES = {
     "leader-crash": "Leader crash",
     "pause:leader": "Leader pause",
@@ -48,9 +51,7 @@ class FaultPanel(NamedTuple):
 
 def list_panels(results: Results) -> list[FaultPanel]:
     """Return a panel for each fault of the table, and for each way to detect it."""
-    part = results.disturbed
-    if part.trials.empty:
-        part = results.select(results.trials["fault"] == "leader-crash")
+    part = _select_faulty(results)
     older = list_sections(results.before) if results.before else []
     baseline = {(it.setup.name, it.n): it.columns[LEADERLESS] for it in older}
     panels = []
@@ -58,14 +59,17 @@ def list_panels(results: Results) -> list[FaultPanel]:
         column = section.columns[LEADERLESS]
         before = baseline.get((fault, section.n), {})
         trials = format_range([cell.ending.trials for cell in column.values()], format_count)
+        title = format_fault_name(section.setup.election.fault, LEADER_FAULT_TITLES)
+        if title == section.setup.election.fault:
+            title = fault_title(title)
         by_detection: dict[bool, list[OutageRow]] = {}
         for name, cell in column.items():
             row = _make_row(name, results.variant(name).label, cell, before.get(name))
             by_detection.setdefault(cell.detector != PERFECT_DETECTOR, []).append(row)
         for noticed, rows in by_detection.items():
             rows.sort(key=_measure_harm, reverse=True)
-            panels.append(FaultPanel(fault, section.setup.title, section.n, trials, noticed, rows))
-    return panels
+            panels.append(FaultPanel(fault, title, section.n, trials, noticed, rows))
+    return sorted(panels, key=_panel_order)
 
 
 def _make_row(name: str, label: str, cell: Cell, older: Cell | None) -> OutageRow:
@@ -96,3 +100,34 @@ def _measure_harm(row: OutageRow) -> float:
     if math.isnan(row.nobody):
         return math.inf
     return row.nobody if row.idle else row.nobody + row.two
+
+
+def _panel_order(panel: FaultPanel) -> int:
+    """Return the sort key of a panel: those in `LEADER_FAULT_TITLES` come first."""
+    titles = list(LEADER_FAULT_TITLES.values())
+    for turn, title in enumerate(titles):
+        if panel.title.startswith(title):
+            return turn
+    return len(titles)
+
+
+def _select_faulty(results: Results) -> Results:
+    """Select the trials with faults, each fault at one size.
+
+    That is the size at which most algorithms met most faults, or another one for a fault that was
+    not tried there. The fallback is the leader crash under a perfect detector.
+    """
+    part = results.disturbed
+    if part.trials.empty:
+        part = results.select(results.trials["fault"] == "leader-crash")
+    trials = part.trials
+    pairs = trials[["n", "fault", "algorithm"]].drop_duplicates()
+    met = pairs["n"].value_counts()
+    most = max(met.index, key=lambda n: (met[n], n), default=0)
+    chosen = {}
+    for fault, tried in trials.groupby("fault")["n"]:
+        chosen[fault] = most
+        if most not in set(tried):
+            chosen[fault] = part.cells.largest_n(str(fault))
+    n = trials["fault"].map(chosen)
+    return part.select(trials["n"] == n)

@@ -21,7 +21,7 @@ class Standings(NamedTuple):
 
 def largest_sections(results: Results) -> dict[str, Section]:
     """Return the section of each fault at the largest size that most algorithms have."""
-    sections = list_sections(results)
+    sections = sorted(list_sections(results), key=lambda it: results.faults.index(it.setup.name))
     return {it.setup.name: it for it in sections if it.n == results.cells.largest_n(it.setup.name)}
 
 
