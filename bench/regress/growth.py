@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 import msgspec
 
+from bench._support.formula_finder import CANNOT_TELL, MIN_SIZES, describe_counts
 from bench._support.stats import fit_line, student_t_critical
 from bench._support.text_tables import console, make_table
 from bench.regress.exact_cases import CaseResult
@@ -14,6 +15,7 @@ from bench.trial.scenario import find_algorithm
 
 Point = tuple[float, float]  # logarithms of a size and of its count
 MIN_FIT_NODES = 4  # smaller systems say little about growth
+ONE_DEAD = (" strongest-dead", " leader-crash")  # how the names of such series end
 
 
 class Growth(msgspec.Struct):
@@ -24,22 +26,31 @@ class Growth(msgspec.Struct):
     interval: float
     r_squared: float
     declared: str
+    description: str = CANNOT_TELL  # the formula that was found, or the nearest class
 
 
 def fit_growth(results: Sequence[CaseResult]) -> list[Growth]:
-    """Fit every series of at least three sizes, by least squares on log-log axes."""
-    series = defaultdict[tuple[str, str], list[Point]](list)  # by name and algorithm
+    """Describe every series of at least three sizes."""
+    series = defaultdict[tuple[str, str], dict[int, int]](dict)  # by name and algorithm
+    varying = set()
     for result in results:
         name, _, _ = result.name.partition(" n=")
         is_fixed = result.when and " under " not in name
         if result.messages and result.n >= MIN_FIT_NODES and is_fixed:
-            point = (math.log(result.n), math.log(result.messages))
-            series[name, result.algorithm].append(point)
-    return [
-        fit_series(name, algorithm, points)
-        for (name, algorithm), points in sorted(series.items())
-        if len(points) >= 3
-    ]
+            series[name, result.algorithm][result.n] = result.messages
+            if result.varies:
+                varying.add(name)
+    growths = []
+    for (name, algorithm), counts in sorted(series.items()):
+        if len(counts) < MIN_SIZES:
+            continue
+        points = [(math.log(n), math.log(count)) for n, count in counts.items()]
+        growth = fit_series(name, algorithm, points)
+        dead = 1 if name.endswith(ONE_DEAD) else 0
+        by_live_nodes = {n - dead: count for n, count in counts.items()}
+        growth.description = describe_counts(by_live_nodes, are_exact=name not in varying)
+        growths.append(growth)
+    return growths
 
 
 def fit_series(name: str, algorithm: str, points: Sequence[Point]) -> Growth:
@@ -61,11 +72,9 @@ def fit_series(name: str, algorithm: str, points: Sequence[Point]) -> Growth:
 
 def show_growth(growths: Sequence[Growth]) -> None:
     """Print a table with a line for each series."""
-    rows = []
-    for it in growths:
-        power = f"n^{it.exponent:.2f} ± {it.interval:.2f}"
-        rows.append((it.series, power, f"{it.r_squared:.4f}", it.declared))
-    columns = ("series", "messages grow like", "R²", "declared: best / mean / worst")
-    table = make_table(columns, rows)
-    table.caption = "least squares on logarithms, n from 4 up, 95 % interval"
+    rows = [(growth.series, growth.description, growth.declared) for growth in growths]
+    table = make_table(("series", "messages grow like", "declared: best / mean / worst"), rows)
+    table.caption = (
+        "n live nodes; a found formula gives every count from 4 nodes, and is not proved"
+    )
     console().print(table)

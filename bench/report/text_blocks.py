@@ -12,6 +12,7 @@ from bench.report.data.results import Results
 from bench.report.narrative.hosts_network import describe_network
 from bench.report.systems.advice import answer_service
 from bench.report.table.cells import Cell
+from bench.report.table.growth import explain_growth
 from bench.report.table.measures import FAILOVER, MESSAGES
 from bench.report.table.outcomes import Ending, Outcome
 from bench.report.table.sections import Section
@@ -84,6 +85,9 @@ def list_blocks(results: Results, is_brief: bool = False) -> list[Block]:
         if fixed and len(sheets) > 1:
             blocks += [make_size_grid(sheets, setup) for setup in fixed]
             left_out[0] = f"the other measures of {left_out[0]}"
+        if not is_brief:
+            growth = [text for it in sheet.scorecard for text in sheet.list_growth(it).values()]
+            blocks += [Entry(note, Tone.NOTE) for note in explain_growth(growth)]
         blocks += [Entry(note, Tone.NOTE) for note in _list_notes(results, sheet, left_out)]
         blocks += [Entry(finding.sentence) for finding in sheet.findings]
     if not results.systems.trials.empty:

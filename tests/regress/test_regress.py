@@ -412,6 +412,7 @@ def test_growth_is_that_of_the_closed_form() -> None:
     assert growths[" worst"].exponent == pytest.approx(2)
     assert growths[" one"].exponent == pytest.approx(1)
     assert growths[" worst"].declared == "2n²"
+    assert growths[" worst"].description == growths[" leader-crash"].description == "found 2n²"
     assert growths[" worst"].r_squared == pytest.approx(1)
 
 

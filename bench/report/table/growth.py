@@ -1,42 +1,55 @@
 """Say how the message count of an algorithm grows with the number of nodes."""
 
 import math
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 
-import numpy as np
 import pandas as pd
 
 from algorithms import ALGORITHMS
 from algorithms.formula import Formula
-from bench._support.stats import fit_line
+from bench._support.formula_finder import FOUND, MIN_SIZES, describe_counts
 from bench.report.data.theory_bounds import predict
 from bench.report.table.setups import Setup
 
-MIN_SIZES = 3  # for a fit
 # A formula's order shows at these sizes, where each order has this slope on log scales
 LARGE_SIZES = (1024, 8192)
 ORDERS = {"n": 1.0, "n log n": 1.12, "n²": 2.0, "n² log n": 2.12}
 SLOPE_TOLERANCE = 0.04
+FOUND_NOTE = (
+    "“Found” marks a formula in the n live nodes that gives every count of this run, also at a "
+    "size that it was not fitted to. It is not proved."
+)
 GROWTH_NOTE = (
     "The order in the theorem for the ids and initiators that ran, if the medians lie between its "
-    "best and its worst case. “Fit” marks the exponent that fits the three largest sizes instead."
+    f"best and its worst case. {FOUND_NOTE} “Near” marks the class nearest to the largest sizes."
 )
 
 
-def describe_growth(algorithm: str, setup: Setup, medians: "pd.Series[float]") -> str:
-    """Return the order of the medians, which are indexed by size; an empty string if unknown.
+def describe_growth(algorithm: str, setup: Setup, trials: pd.DataFrame) -> str:
+    """Describe the messages of an algorithm's finished trials; one size gives an empty string.
 
-    A few sizes cannot tell n from n log n, so the theorem comes first.
+    A few sizes cannot tell n from n log n, so the theorem comes first, even with one size.
     """
-    medians = medians[medians > 0]
-    if order := _proven_order(algorithm, setup, medians):
+    medians = trials.groupby("n")["messages"].median()
+    if order := _proven_order(algorithm, setup, medians[medians > 0]):
         return order
-    if len(medians) < MIN_SIZES:
+    if len(medians) < 2:
         return ""
-    largest = medians.iloc[-MIN_SIZES:]
-    exponent = fit_line(list(np.log(largest.index)), list(np.log(largest))).slope
-    return f"fit n^{exponent:.1f}"
+    dead = trials["dead"].str.count(r"\d+")
+    crashed = 0 if setup.is_first else 1
+    messages = trials["messages"].groupby(trials["n"] - dead - crashed)
+    # One trial for each size does not show whether counts vary, so it takes a further size
+    has_evidence = messages.size().min() > 1 or len(medians) > MIN_SIZES
+    are_exact = has_evidence and messages.nunique().max() == 1
+    counts = messages.median()
+    return describe_counts(dict(zip(counts.index, counts, strict=True)), are_exact=are_exact)
+
+
+def explain_growth(texts: Iterable[str]) -> Iterator[str]:
+    """Yield the note that some results of `describe_growth` need, if any."""
+    if any(text.startswith(FOUND) for text in texts):
+        yield FOUND_NOTE
 
 
 def _proven_order(algorithm: str, setup: Setup, medians: "pd.Series[float]") -> str | None:

@@ -14,7 +14,7 @@ from bench.report.table.findings import Finding, list_caveats, list_findings
 from bench.report.table.growth import describe_growth
 from bench.report.table.measures import MESSAGES
 from bench.report.table.outcomes import MEANINGS, Outcome
-from bench.report.table.sections import Section, list_sections, order_algorithms, tabulate_sizes
+from bench.report.table.sections import Section, list_sections, order_algorithms
 from bench.report.table.setups import Setup, Stage
 from bench.trial.format_names_and_units import (
     ENGINE_LABELS,
@@ -115,10 +115,11 @@ def _list_growth(results: Results, sections: Sequence[Section]) -> dict[tuple[Se
     for setup in {it.setup for it in sections if it.is_scored}:
         if setup.election.beats and not setup.is_first:
             continue
-        own = [section for section in sections if section.setup == setup]
-        for name in results.algorithms:
-            medians = tabulate_sizes(own, MESSAGES, name)["value"]
-            growth[setup, name] = describe_growth(results.variant(name).algorithm, setup, medians)
+        own = results.finished["fault"] == setup.name
+        counts = results.finished.loc[own, ["algorithm", "n", "dead", "messages"]]
+        for name, trials in counts.groupby("algorithm"):
+            algorithm = results.variant(str(name)).algorithm
+            growth[setup, str(name)] = describe_growth(algorithm, setup, trials)
     return growth
 
 

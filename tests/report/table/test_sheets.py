@@ -127,19 +127,12 @@ def test_raft_is_ranked_only_where_one_node_starts(tmp_path):
     [
         ({"initiators": "one"}, ["n²", "n", "n", "n", "n"]),
         ({}, ["n²", "n²", "n log n", "n log n"]),
-        ({"ids": "descending"}, ["n²", "n²", "n²", "fit"]),
+        ({"ids": "descending"}, ["n²", "n²", "n²", "found 4n"]),
     ],
 )
 def test_growth_is_the_theorems_for_the_initiators_that_ran(tmp_path, options, orders):
     sheet = simulate(tmp_path, algorithms="bully,lamport,chang_roberts,peterson,raft", nodes=[4, 8, 16], **options)
-    assert [it.partition(" n^")[0] for it in sheet.list_growth(sheet.sections[0]).values()] == orders
-
-
-@pytest.mark.quick
-def test_counts_outside_the_theorem_are_marked_as_a_fit(tmp_path):
-    groups = trials("lamport", n=[4, 8, 16], messages=[1, 2, 4]), trials("ring", n=[8, 16], messages=[1, 2])
-    sheet = sheet_of(tmp_path, *groups)
-    assert sheet.list_growth(sheet.sections[0]) == {"lamport": "fit n^1.0"}
+    assert list(sheet.list_growth(sheet.sections[0]).values()) == orders
 
 
 @pytest.mark.quick
