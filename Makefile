@@ -106,6 +106,7 @@ endef
 
 check: setup # formatting, lint, types and the rules for imports
 	$(BIN)/ruff format --check .
+	$(BIN)/djlint --check bench/report/templates
 	$(BIN)/ruff check .
 	$(BIN)/mypy
 	$(BIN)/pytest --quiet tests/import_rules

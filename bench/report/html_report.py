@@ -3,8 +3,6 @@
 from pathlib import Path
 from typing import Any
 
-import jinja2
-
 from bench._support.atomic_write import make_folder, replace_file
 from bench._support.plural import pluralize
 from bench._support.shell_commands import format_invocation
@@ -22,13 +20,13 @@ from bench.report.narrative.run_metadata import (
     list_meanings,
     list_reasons,
 )
-from bench.report.page_views import make_helpers
+from bench.report.page_rendering import render_page
+from bench.report.page_views import format_run_styles, make_helpers, place_figures
 from bench.report.plots.render import draw_in_background, list_figures
 from bench.report.systems.advice import answer_service
 from bench.report.systems.failover_matrix import MAX_WATCHED, Matrix, list_matrices
 from bench.report.systems.failover_race import BUTTONS
 from bench.report.systems.race_svg import format_race
-from bench.report.table.findings import capitalize
 from bench.report.table.growth import GROWTH_NOTE
 from bench.report.table.measures import MEASURES
 from bench.report.table.sheets import default_sheet, list_sheets
@@ -81,6 +79,7 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
         projection_notes = describe_projections(book.projections)
     sheets = list_sheets(book.primary)
     simulated = list_sheets(book.simulation)
+    matrices = list_matrices(results.systems)
     return {
         **make_helpers(book.before),
         "name": results.metadata.run or results.folder.name,
@@ -89,12 +88,14 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
         "warnings": list(list_warnings(results)),
         "network": describe_network(results),
         "sheets": sheets,
+        "has_patterns": any(sheet.patterns for sheet in sheets),
         "chosen": default_sheet(sheets).n if sheets else None,
         "simulation": default_sheet(simulated) if simulated else None,
         "measures": MEASURES,
         "growth_note": GROWTH_NOTE,
         "traces": _view_traces(book),
-        "matrices": list_matrices(results.systems),
+        "matrices": matrices,
+        "run_styles": format_run_styles(matrices),
         "most_watched": MAX_WATCHED,
         "hits": BUTTONS,
         "service": answer_service(results) if wants_advice else None,
@@ -139,22 +140,14 @@ def build_report(
     folder = results.folder
     with draw_in_background(results, every) as wait:
         context = _make_context(results, advice)
-        context["figures"] = [figure for figure in wait() if figure.panels]
+        context["figures"] = place_figures(wait())
     if every:
         _write_race(folder, context["matrices"])
     drawn = (folder / "figures").glob("*.[ps][nv]g")
     context["files"] = sorted(file.name for file in drawn)
 
-    environment = jinja2.Environment(
-        loader=jinja2.FileSystemLoader(Path(__file__).parent),
-        autoescape=True,
-        undefined=jinja2.StrictUndefined,
-        trim_blocks=True,
-    )
-    environment.filters["sentence"] = capitalize
-    html = environment.get_template("report.html.j2").render(context)
     page = folder / "report.html"
-    replace_file(page, html.encode())
+    replace_file(page, render_page(context).encode())
     return page
 
 

@@ -1,18 +1,28 @@
-"""Compute what the page's table needs besides its texts: groups, bars and colours."""
+"""Compute what the page needs besides its texts: places, groups, bars and colours."""
 
 import math
+from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
 
 from bench.report.data.results import Results
 from bench.report.plots.drawing.style import OUTCOME_COLOURS, SIGNS, algorithm_style
 from bench.report.plots.drawing.svg_panels import THEME_COLOURS
+from bench.report.plots.render import RenderedFigure
+from bench.report.systems.failover_matrix import Matrix
+from bench.report.systems.matrix_cells import MatrixCell
 from bench.report.table.baseline import Baseline
+from bench.report.table.cells import Cell
 from bench.report.table.findings import choose_worst
 from bench.report.table.ideas import IDEAS
 from bench.report.table.measures import DETECTION, FAILOVER, MESSAGES
 from bench.report.table.sections import Section
 from bench.report.table.sheets import Sheet
 from bench.trial.failure_detector import Detector
+
+MAX_PANELS_ABREAST = 2
+MAX_LIGHT_HEAT = 64  # percent; a darker cell has white text
+MAX_PORTRAIT_FAULTS = 9
+WORD_COLUMNS = ("Algorithm", "Settings", "Election", "Outcome", "What went wrong")
 
 
 class Group(NamedTuple):
@@ -21,6 +31,11 @@ class Group(NamedTuple):
     section: Section
     has_outcome: bool
     notes: list[str]  # the caveats of these columns
+    growth: dict[str, str]  # of the messages, by algorithm
+
+    @property
+    def title(self) -> str:
+        return self.section.setup.title
 
     @property
     def width(self) -> int:
@@ -36,6 +51,44 @@ class FailoverBar(NamedTuple):
     high: float  # 0 without an interval
     text: str  # the detection time
 
+    @property
+    def election(self) -> float:
+        return round(self.total - self.detection, 1)
+
+    @property
+    def spread(self) -> float:
+        return round(self.high - self.low, 1)
+
+
+# -- figures -------------------------------------------------------------------------------------
+
+
+def place_figures(figures: Iterable[RenderedFigure]) -> dict[str, list[RenderedFigure]]:
+    """Return the figures that the page shows, by their place on it."""
+    names = ("top", "main", "theory", "more", "simulation")
+    places: dict[str, list[RenderedFigure]] = {name: [] for name in names}
+    for figure in figures:
+        if figure.panels:
+            places[_choose_place(figure)].append(figure)
+    return places
+
+
+def _choose_place(figure: RenderedFigure) -> str:
+    if figure.is_simulation:
+        return "simulation"
+    if figure.stem == "by_parameter":
+        return "top"
+    if not figure.is_folded:
+        return "main"
+    return "theory" if figure.stem == "bounds_by_n" else "more"
+
+
+def count_columns(figure: RenderedFigure) -> int:
+    return min(len(figure.panels), MAX_PANELS_ABREAST)
+
+
+# -- the table of algorithms ---------------------------------------------------------------------
+
 
 def list_groups(sheet: Sheet) -> list[Group]:
     """List the sections of the scorecard, and the failure pattern that a finding is about."""
@@ -46,8 +99,18 @@ def list_groups(sheet: Sheet) -> list[Group]:
     groups = []
     for section in sections:
         notes = sheet.list_caveats([section]) if section.is_scored else []
-        groups.append(Group(section, not section.is_uneventful, notes))
+        groups.append(Group(section, not section.is_uneventful, notes, sheet.list_growth(section)))
     return groups
+
+
+def list_rows(sheet: Sheet, groups: list[Group]) -> list[str]:
+    """List the algorithms of the scorecard."""
+    return sheet.list_algorithms([group.section for group in groups])
+
+
+def tooltip_of(cell: Cell) -> str:
+    median = f"median of {cell.trials}"
+    return f"{median}; 95% interval {cell.interval}" if cell.interval else median
 
 
 def list_patterns(sheet: Sheet) -> list[Section]:
@@ -96,9 +159,59 @@ def failover_bar(section: Section, name: str) -> FailoverBar | None:
     return FailoverBar(noticed, total, percent(cell.low), percent(cell.high), detection.quantity)
 
 
+# -- real systems --------------------------------------------------------------------------------
+
+
+def shade_of(cell: MatrixCell) -> str:
+    """Return the class that keeps the text of a cell readable."""
+    if cell.failure:
+        return "never"
+    return "deep" if cell.heat > MAX_LIGHT_HEAT else ""
+
+
+def list_other_failures(
+    matrix: Matrix, matrices: list[Matrix]
+) -> Iterator[tuple[dict[str, object], str, str]]:
+    """Yield the address, the name and the failures of each other matrix that has some."""
+    for other in matrices:
+        if other is matrix or not other.never:
+            continue
+        where = f"the settings “{other.settings}”"
+        if other.settings == matrix.settings:
+            where = f"{other.n} nodes"
+        yield {"settings": other.settings, "size": other.n}, where, other.never
+
+
+# -- styles --------------------------------------------------------------------------------------
+
+
+def classes(*always: str, **conditions: object) -> str:
+    """Join CSS classes: those of `always`, and those whose condition holds."""
+    chosen = [name for name, holds in conditions.items() if holds]
+    return " ".join([*always, *chosen])
+
+
+def align(head: str) -> dict[str, str]:
+    """Return the attributes of the cells of a column, which set words apart from numbers."""
+    return {"class": "words"} if head in WORD_COLUMNS else {}
+
+
+def format_run_styles(matrices: list[Matrix]) -> str:
+    """Return the CSS that depends on the run, or that the page shares with its plots."""
+    rules = []
+    for outcome, colour in OUTCOME_COLOURS.items():
+        rules.append(f".{outcome.key} {{ background: {colour}; color: #17191c; }}")
+    # Otherwise the browser shrinks every printed page
+    if matrices and len(matrices[0].heads) > MAX_PORTRAIT_FAULTS:
+        rules.append("@page { size: A4 landscape; }")
+    return "\n".join(rules)
+
+
 def make_helpers(older: Results | None) -> dict[str, Any]:
-    """Return the functions and constants that the template of the table uses."""
-    functions = [list_groups, list_patterns, explain_gap, look_of, failover_bar]
+    """Return the functions and constants that the templates use."""
+    functions = [
+        *(classes, align, count_columns, shade_of, list_other_failures),
+        *(list_groups, list_rows, list_patterns, explain_gap, look_of, tooltip_of, failover_bar),
+    ]
     helpers: dict[str, Any] = {function.__name__: function for function in functions}
-    helpers["compare"] = Baseline(older).compare
-    return helpers | {"messages": MESSAGES, "failover": FAILOVER, "colours": OUTCOME_COLOURS}
+    return helpers | {"baseline": Baseline(older), "messages": MESSAGES, "failover": FAILOVER}

@@ -122,11 +122,11 @@ def check_page(results, said):
     card = re.search(r'<section class="scorecard" data-n="\d+">.*?</section>', page, re.S)[0]
     matrix = re.search(r'<div data-n="\d+">.*?</table>', page, re.S)
     assert said.warnings in plain(page.partition("<section")[0])
-    tiles = re.findall(r"<strong>(.*?)</strong> (.*?)</small> <b>(.*?)</b> <span>(.*?)</span>", card)
+    tiles = re.findall(r"<strong>(.*?)</strong> (.*?)</small>\s<b>(.*?)</b>\s<span>(.*?)</span>", card)
     assert [html.unescape("{} ({}): {}. {}.".format(*tile)) for tile in tiles] == said.findings
 
     rows = read_html(card)
-    label = r"</i>([^<]*)"
+    label = r"</i>([^<\n]*)"
     bold = [(row[0], cell) for row in rows for cell in row[1:] if re.match(r'<td class="\w+ best', cell)]
     assert Counter((html.unescape(re.search(label, th)[1]), number(plain(td))) for th, td in bold) == said.bold
     patterns = read_html(matrix[0]) if matrix and len(said.tables) > ("<table" in card) else []

@@ -22,7 +22,12 @@ from bench.report.systems.fault_columns import (
     divide_columns,
     list_chart_columns,
 )
-from bench.report.systems.matrix_cells import MatrixCell, make_matrix_cell, summarise_matrix
+from bench.report.systems.matrix_cells import (
+    UNKNOWN,
+    MatrixCell,
+    make_matrix_cell,
+    summarise_matrix,
+)
 from bench.report.systems.recipe_rating import choose_recipe, rate_recipes
 from bench.trial.format_names_and_units import (
     format_fault_name,
@@ -107,6 +112,20 @@ class Matrix(NamedTuple):
         """Return all cells that were tried."""
         rows = [row for _, members in self.groups for _, row in members]
         return [cell for row in rows for cell in row if cell]
+
+    @property
+    def stand_ins(self) -> set[str]:
+        """Return the systems whose backend only imitates the real one."""
+        rows = [row for _, members in self.groups for row in members]
+        return {name for name, cells in rows if any(cell and cell.uses_stand_in for cell in cells)}
+
+    @property
+    def has_stale_leader(self) -> bool:
+        return any(cell.is_stale for cell in self.cells)
+
+    @property
+    def has_unknown_time(self) -> bool:
+        return any(cell.text == UNKNOWN for cell in self.cells)
 
     def groups_in(self, table: ColumnTable) -> list[SystemGroup]:
         """Return the groups with only those systems that have a cell in `table`."""

@@ -12,6 +12,7 @@ from bench.report.data.grouping import CELL_COLUMNS, needs_quorum
 from bench.report.data.results import Results
 from bench.report.systems.failover import STAND_IN_NOTE, failover_times, uses_stand_in
 from bench.report.systems.fault_columns import shows_failover
+from bench.report.table.outcomes import name_two_leaders
 from bench.trial.execution_record import TrialVerdict
 from bench.trial.format_names_and_units import (
     MIN_DISPLAYED_TIME_S,
@@ -25,6 +26,7 @@ from bench.trial.network.latency import seconds
 # Seconds that have the lightest and the darkest colour
 LIGHTEST_TIME = 0.01
 DARKEST_TIME = 60.0
+UNKNOWN = "?"  # instead of a time that was not recorded
 
 
 class Failure(Enum):
@@ -48,6 +50,11 @@ class MatrixCell(NamedTuple):
     is_stale: bool = False  # whether the second leader had no quorum
     failure: Failure | None = None
     uses_stand_in: bool = False
+
+    @property
+    def two_leaders(self) -> str:
+        """Return `two` with what it means, as in `split brain 2.85 s`."""
+        return f"{name_two_leaders(self.is_stale).value} {self.two}"
 
 
 def summarise_matrix(systems: Results) -> pd.DataFrame:
@@ -119,7 +126,7 @@ def _describe_time(cell: dict[Any, Any]) -> MatrixCell:
     time = cell["time"]
     if math.isnan(time):
         leaderless = format_time(cell["leaderless"])
-        return MatrixCell("?", detail=f"no failover was recorded; leaderless for {leaderless}")
+        return MatrixCell(UNKNOWN, detail=f"no failover was recorded; leaderless for {leaderless}")
     _, length = split_duration(cell["fault"])
     fills_fault = bool(length) and cell["leaderless"] >= NEARLY_ALL * seconds(length)
     span = f"{format_time(cell['shortest'])} to {format_time(cell['longest'])}"

@@ -4,7 +4,8 @@ from typing import NamedTuple
 
 from bench.report.data.ranking import is_slower
 from bench.report.data.results import Results
-from bench.report.table.measures import Measure
+from bench.report.table.cells import Cell
+from bench.report.table.measures import MESSAGES, Measure
 from bench.report.table.sections import Section, list_sections
 
 
@@ -16,19 +17,35 @@ class Change(NamedTuple):
 
 
 class Baseline:
-    """The sections of an older run, if there is one."""
+    """The sections of an older run, if there is one.
+
+    `overlay_runs` has paired its trials with the newer run's by their conditions, and has given
+    them the same names.
+    """
 
     def __init__(self, older: Results | None) -> None:
         sections = list_sections(older) if older else []
-        self.sections = {(it.setup.title, it.n): it for it in sections}
+        self.sections = {(section.setup.name, section.n): section for section in sections}
+
+    def _find(self, section: Section, measure: Measure, name: str) -> Cell | None:
+        before = self.sections.get((section.setup.name, section.n))
+        return before.columns[measure].get(name) if before else None
 
     def compare(self, section: Section, measure: Measure, name: str) -> Change | None:
         """Return how a cell has changed, or None if it is new or reads the same."""
-        before = self.sections.get((section.setup.title, section.n))
-        old = before.columns[measure].get(name) if before else None
+        old = self._find(section, measure, name)
         new = section.columns[measure][name]
-        if old is None or not old.has_value or old.text == new.text:
+        if old is None or not old.has_value:
+            return None
+        if measure.format(old.value) == measure.format(new.value):
             return None
         if is_slower(new.low, old.high):
             return Change(old.text, "bad")
         return Change(old.text, "good" if is_slower(old.low, new.high) else "")
+
+    def compare_outcome(self, section: Section, name: str) -> Change | None:
+        """Return how the trials of a cell ended before, or None if they ended alike."""
+        old = self._find(section, MESSAGES, name)
+        if old is None or old.ending.text == section.endings[name].text:
+            return None
+        return Change(old.ending.text, "")

@@ -59,6 +59,11 @@ class Ending(NamedTuple):
         return self.outcome.value
 
     @property
+    def is_uneventful(self) -> bool:
+        """Return whether all trials had one leader."""
+        return self.outcome is Outcome.ONE_LEADER
+
+    @property
     def duration(self) -> str:
         """Return for how long two nodes led, or an empty string if they did not."""
         return format_time(self.overlap_s) if self.overlap_s > 0 else ""

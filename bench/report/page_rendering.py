@@ -1,0 +1,29 @@
+"""Render the templates of the page."""
+
+import re
+from pathlib import Path
+from typing import Any
+
+import jinja2
+
+from bench.report.table.findings import capitalize
+from bench.trial.format_names_and_units import format_count
+
+TEMPLATES = Path(__file__).parent / "templates"
+INDENTATION = re.compile(r"\n\s+")
+AROUND_CELL = re.compile(r"\n?(</?t[dh]\b[^>]*>)\n?")
+
+
+def render_page(context: dict[str, Any]) -> str:
+    """Return the HTML of a report."""
+    environment = jinja2.Environment(
+        loader=jinja2.FileSystemLoader(TEMPLATES),
+        autoescape=True,
+        undefined=jinja2.StrictUndefined,
+    )
+    environment.filters |= {"sentence": capitalize, "number": format_count}
+    html = environment.get_template("report.html.j2").render(context)
+    # The layout of the templates is for their readers, and would only make the page larger
+    html = INDENTATION.sub("\n", html.lstrip())
+    # The page's styles and script take the content of a cell literally, as in `td:empty`
+    return AROUND_CELL.sub(r"\1", html)
