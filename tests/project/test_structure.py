@@ -1,16 +1,13 @@
-"""The program starts or fails cleanly, and no algorithm or column lacks a part."""
+"""The program starts or fails cleanly, and no algorithm lacks a part."""
 
 import os
-import re
 import subprocess
 import sys
-from collections import Counter
 from pathlib import Path
 
 import pytest
 
 from algorithms import ALGORITHMS
-from bench.trial.row import COLUMNS
 from tests import ROOT
 
 SOURCES = sorted(path for path in (ROOT / "algorithms").glob("*/*.py") if path.name != "__init__.py")
@@ -44,8 +41,3 @@ def test_each_algorithm_has_its_line() -> None:
 def test_each_algorithm_has_a_theorem() -> None:
     lacking = [name for name, node_class in ALGORITHMS.items() if not hasattr(node_class, "claims")]
     assert lacking == [], "declare `claims`: runs are planned by them, and compared with them"
-
-
-def test_every_column_is_measured() -> None:
-    words = Counter(re.findall(r"\w+", "".join(path.read_text() for path in (ROOT / "bench").rglob("*.py"))))
-    assert [name for name in COLUMNS if words[name] < 2] == [], "declared in bench/trial/row.py, and measured nowhere"

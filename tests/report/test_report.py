@@ -3,6 +3,7 @@
 import re
 import zlib
 from base64 import b64decode
+from importlib import import_module
 from itertools import combinations
 from pathlib import Path
 from typing import Any
@@ -748,6 +749,10 @@ def test_a_figure_of_the_manual_is_drawn_from_the_rows_beside_it(tmp_path: Path,
 def test_every_figure_is_shown_with_a_caption() -> None:
     plots = ROOT / "bench" / "report" / "plots"
     files = (path for path in plots.glob("*.py") if path.stem not in ("paper", "timeline"))
-    pages = "".join(path.read_text() for path in files)
+    names = []
+    for path in files:
+        module = import_module(f"bench.report.plots.{path.stem}")
+        names += [name for name, it in vars(module).items() if getattr(it, "__module__", None) == module.__name__]
+    drawn = {name.removeprefix("plot_") for name in names if name.startswith("plot_")}
     captioned = {shown.stem for shown in FIGURES if shown.caption}
-    assert set(re.findall(r"^def plot_(\w+)", pages, re.M)) == captioned, "put @report_figure(part, caption) above it"
+    assert drawn == captioned, "put @report_figure(part, caption) above it"
