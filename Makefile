@@ -1,8 +1,11 @@
-# `make help` lists the targets: it prints each `##` heading, and each target that has a comment.
+# `make help` lists the targets, and `make study` the studies.
 PYTHON ?= python3
 RUN ?= results/latest
 FOR ?= 1h
 TESTS ?= # more options of pytest, such as -x
+# Only the command line sets these: some systems have a NAME in the environment
+NAME :=
+ARGS :=
 BIN := .venv/bin
 UV := $(shell command -v uv 2>/dev/null)
 # Packages are installed uncompiled, so each of the many processes would compile them again
@@ -18,17 +21,53 @@ endif
 
 .PHONY: setup setup-all help package clean bench-quick bench bench-full bench-faults systems systems-full live report
 .PHONY: check test test-costly test-all test-again test-slow test-package test-windows test-browser test-browser-slow test-perf regress
-.PHONY: mutants mutation historic-bugs doubt rankings ttl families scale raft-paper raft-libraries papers libraries endurance survivors perf
-.PHONY: docs pictures pages versions
+.PHONY: mutants mutation doubt study docs pictures pages versions
 
-## Install
+PYTEST = $(BIN)/pytest --benchmark-disable --ignore=tests/import_rules --ignore=tests/browser --ignore=tests/package --ignore=tests/perf
+# More workers than cores, because many tests wait, most of them for real systems
+WORKERS ?= $$(($$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) * 3 / 2 + 1))
+
+# Runs the tests with these markers: in parallel, and then those that depend on timing, alone.
+# pytest exits with 5 if there are none of the latter.
+define run_tests
+$(PYTEST) -n $(WORKERS) --dist worksteal -m 'not timing and $(1)' $(TESTS)
+$(PYTEST) -m 'timing and $(1)' $(TESTS) || test $$? = 5
+endef
+
+# Prints each `##` heading of a file, and each target that has a comment
+LIST_TARGETS = awk -F ' \# ' ' \
+	/^\#\# / { print "\n" substr($$0, 4) } \
+	/^[a-z-]+:.* \# / { sub(/:.*/, "", $$1); sub(/^study-/, "", $$1); printf "  %-18s %s\n", $$1, $$2 }'
+
+## Every day
 
 setup: $(BIN)/pytest # create .venv with the development tools; PYTHON=python3.12 uses another Python
 
-setup-all: setup $(BIN)/patroni $(BIN)/playwright .venv/installed-docs # also the clients of real systems, the browser driver and the site generator
+check: setup # formatting, lint, types and the rules for imports
+	$(BIN)/ruff format --check .
+	$(BIN)/djlint --check bench/report/templates
+	$(BIN)/ruff check .
+	$(BIN)/mypy
+	$(BIN)/pytest --quiet tests/import_rules
+
+test: setup # the tests, without the expensive ones; TESTS=-x passes options to pytest
+	$(call run_tests,not slow and not costly)
+
+regress: .venv/installed # the gate: compare all message counts with the theorems and the baseline
+	$(BIN)/election-bench regress --quiet
+
+bench: .venv/installed # the default sweep and its report
+	@$(BIN)/election-bench run --profile default
+
+docs: setup # regenerate the tables and command output in the manual
+	$(BIN)/python -m tests.tools.docs.pages
 
 help: # list these targets
-	@awk -F ' # ' '/^## / { print "\n" substr($$0, 4) } /^[a-z-]+:.* # / { sub(/:.*/, "", $$1); printf "  %-18s %s\n", $$1, $$2 }' Makefile
+	@$(LIST_TARGETS) Makefile
+
+## Install
+
+setup-all: setup $(BIN)/patroni $(BIN)/playwright .venv/installed-docs # also the clients of real systems, the browser driver and the site generator
 
 package: .venv/installed # build the wheel in dist/
 	@rm -rf build/lib dist # the wheel would hold what was deleted since
@@ -65,13 +104,10 @@ $(BIN)/playwright: $(BIN)/pytest
 	$(INSTALL) '.[docs]'
 	@touch $@
 
-## Run benchmarks
+## More benchmarks
 
 bench-quick: .venv/installed # a first, small sweep and its report
 	@$(BIN)/election-bench run --profile quick
-
-bench: .venv/installed # the default sweep and its report
-	@$(BIN)/election-bench run --profile default
 
 bench-full: .venv/installed # more sizes and more trials
 	$(BIN)/election-bench run --profile full
@@ -91,28 +127,7 @@ live: .venv/installed # watch a Raft cluster in the browser, and inject faults
 report: .venv/installed # write the report of a stored run again: make report RUN=results/latest
 	$(BIN)/election-bench report $(RUN)
 
-## Test
-
-PYTEST = $(BIN)/pytest --benchmark-disable --ignore=tests/import_rules --ignore=tests/browser --ignore=tests/package --ignore=tests/perf
-# More workers than cores, because many tests wait, most of them for real systems
-WORKERS ?= $$(($$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) * 3 / 2 + 1))
-
-# Runs the tests with these markers: in parallel, and then those that depend on timing, alone.
-# pytest exits with 5 if there are none of the latter.
-define run_tests
-$(PYTEST) -n $(WORKERS) --dist worksteal -m 'not timing and $(1)' $(TESTS)
-$(PYTEST) -m 'timing and $(1)' $(TESTS) || test $$? = 5
-endef
-
-check: setup # formatting, lint, types and the rules for imports
-	$(BIN)/ruff format --check .
-	$(BIN)/djlint --check bench/report/templates
-	$(BIN)/ruff check .
-	$(BIN)/mypy
-	$(BIN)/pytest --quiet tests/import_rules
-
-test: setup # the tests, without the expensive ones; TESTS=-x passes options to pytest
-	$(call run_tests,not slow and not costly)
+## More tests
 
 test-costly: setup # the expensive tests
 	$(call run_tests,costly and not slow)
@@ -140,9 +155,6 @@ test-browser-slow: $(BIN)/playwright # the exhaustive browser tests, which CI ru
 test-perf: setup # the interpreter behaviour that speed depends on, and each microbenchmark once
 	$(BIN)/pytest tests/perf --benchmark-disable $(TESTS)
 
-regress: .venv/installed # the gate: compare all message counts with the theorems and the baseline
-	$(BIN)/election-bench regress --quiet
-
 ## Test the checks themselves
 
 mutants: setup # plant bugs in every algorithm, and count those that the gate finds
@@ -155,55 +167,25 @@ $(BIN)/mutmut: $(BIN)/pytest
 mutation: $(BIN)/mutmut # mutate the code of rows, aggregates and compare; MUTATE='data --sample 200' does less
 	$(BIN)/python -m tests.tools.mutation $(MUTATE)
 
-historic-bugs: setup # reproduce election bugs that were reported in real software
-	$(BIN)/python -m tests.tools.studies.historic_bugs
-
 doubt: setup # fuzz the engines against each other, and reports against their rows: make doubt FOR=8h
 	$(BIN)/python -m tests.tools.fuzz_engines --for $(FOR) --seed $$(date +%s)
 	$(BIN)/python -m tests.tools.fuzz_claims --for $(FOR) --seed $$(date +%s)
 
 ## Repeat a study
 
-rankings: setup # whether the rankings of make bench survive other seeds, the other engine, another δ, other links and initiators
-	$(BIN)/python -m tests.tools.studies.rankings
+STUDY_RULES := tests/tools/studies/studies.mk
+STUDIES := $(shell sed -n 's/^study-\([a-z-]*\):.*/\1/p' $(STUDY_RULES))
+include $(STUDY_RULES)
 
-ttl: $(BIN)/patroni # how short a lease can be; takes an hour
-	$(BIN)/election-bench run --profile $@
-
-families: .venv/installed # message complexity of all algorithms for rings and complete graphs
-	$(BIN)/election-bench run --profile $@
-
-scale: .venv/installed # up to 4,000 processes; needs 8 GB of memory and an idle machine
-	$(BIN)/election-bench run --profile $@
-
-raft-paper: .venv/installed # the evaluation in the Raft paper
-	$(BIN)/election-bench run --profile $@ --no-report
-	$(BIN)/python -m tests.tools.studies.raft_paper results/latest
-
-raft-libraries: setup # four Raft libraries beside our Raft; needs Debian 12, gcc, and Go 1.25 or micromamba; SEED=2 only prints
-	$(BIN)/python -m pip install --quiet --disable-pip-version-check --constraint .venv/constraints.txt pysyncobj
-	$(BIN)/python -m tests.tools.studies.raft_libraries $(SEED)
-
-papers: .venv/installed # three published results; rewrites bench/docs/papers.md
-	$(BIN)/python -m tests.tools.studies.papers
-
-libraries: setup $(BIN)/patroni # install and measure existing lock libraries; resumes
-	$(BIN)/python -m tests.tools.studies.libraries
-
-endurance: setup $(BIN)/patroni # the recipes under continuous faults; needs Redis, PostgreSQL, etcd and ZooKeeper
-	$(BIN)/python -m tests.tools.studies.endurance --for $(FOR)
-
-survivors: .venv/installed # re-election among the survivors of a crash
-	$(BIN)/python -m tests.tools.studies.survivors
-
-perf: setup # speed compared with other tools; needs an idle machine
-	$(BIN)/pytest tests/perf --benchmark-columns=median,iqr,rounds --benchmark-sort=name --benchmark-autosave $(if $(wildcard .benchmarks/*/*.json),--benchmark-compare)
-	$(BIN)/python -m tests.tools.studies.perf
+study: $(addprefix study-,$(filter $(STUDIES),$(NAME))) # list the studies; NAME=papers runs one, and ARGS='...' passes arguments to it
+ifeq ($(NAME),)
+	@echo "make study NAME=... [ARGS='...'] runs one of these:"
+	@$(LIST_TARGETS) $(STUDY_RULES)
+else ifneq ($(filter-out $(STUDIES),$(NAME)),)
+	$(error no study is called '$(filter-out $(STUDIES),$(NAME))'; choose from $(STUDIES))
+endif
 
 ## Maintain
-
-docs: setup # regenerate the tables and command output in the manual
-	$(BIN)/python -m tests.tools.docs.pages
 
 pictures: $(BIN)/playwright # take the screenshots of the README; needs Chromium
 	$(BIN)/python -m tests.tools.docs.pictures

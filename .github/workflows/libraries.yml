@@ -19,7 +19,7 @@ jobs:
           python-version: "3.11"
       - run: sudo apt-get update && sudo apt-get install -y etcd-server libcurator-recipes-java postgresql redis-server zookeeper
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0 # lets replicas have network namespaces
-      - run: cp -r results/libraries before && make libraries PYTHON=python
+      - run: cp -r results/libraries before && make study NAME=libraries PYTHON=python
       - run: .venv/bin/election-bench compare before results/libraries --markdown | tee -a "$GITHUB_STEP_SUMMARY"
         shell: bash # sets pipefail, so that the exit code is that of compare
       - uses: actions/upload-artifact@v7

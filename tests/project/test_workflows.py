@@ -3,6 +3,7 @@
 import re
 import shlex
 import subprocess
+from importlib.util import find_spec
 from itertools import combinations
 from pathlib import Path
 
@@ -17,6 +18,10 @@ NIGHTLY = ROOT / ".github" / "workflows" / "nightly.yml"
 MARKS = ("costly", "slow", "timing")  # those by which the Makefile selects tests
 MARK_SETS = [set(chosen) for size in range(len(MARKS) + 1) for chosen in combinations(MARKS, size)]
 DIRECTORIES = sorted({path.parent.relative_to(ROOT) for path in (ROOT / "tests").rglob("test_*.py")})
+OLD_STUDY_TARGETS = [
+    *("historic-bugs", "rankings", "ttl", "families", "scale", "raft-paper"),
+    *("raft-libraries", "papers", "libraries", "endurance", "survivors", "perf"),
+]
 
 Call = list[str]  # the arguments of one pytest command
 
@@ -89,8 +94,37 @@ def test_every_runner_is_pinned() -> None:
             assert re.fullmatch(r"ubuntu-\d\d\.04|macos-\d\d|windows-\d{4}", runner), path.name
 
 
-def test_make_help_lists_every_target() -> None:
+def list_targets(target: str) -> list[str]:
     need("make", "awk")
-    output = subprocess.run(["make", "help"], cwd=ROOT, capture_output=True, text=True, check=True).stdout
-    phony = " ".join(re.findall(r"^\.PHONY: (.*)", (ROOT / "Makefile").read_text(), re.MULTILINE))
-    assert sorted(re.findall(r"^  (\S+) ", output, re.MULTILINE)) == sorted(phony.split())
+    output = subprocess.run(["make", target], cwd=ROOT, capture_output=True, text=True, check=True).stdout
+    return re.findall(r"^  (\S+) ", output, re.MULTILINE)
+
+
+def test_make_lists_every_target_and_the_daily_ones_first() -> None:
+    targets = list_targets("help")
+    assert targets[:3] == ["setup", "check", "test"]
+    studies = [f"study-{name}" for name in list_targets("study")]
+    [phony] = re.findall(r"^\.PHONY: (.*)", dry_run("--print-data-base", "help"), re.MULTILINE)
+    assert sorted(targets + studies + OLD_STUDY_TARGETS) == sorted(phony.split())
+
+
+def test_every_study_names_a_program_or_a_profile_that_exists() -> None:
+    studies = list_targets("study")
+    commands = dry_run("study", f"NAME={' '.join(studies)}", "ARGS=--mine")
+    assert commands.count("--mine") == len(studies)
+    for module in re.findall(r"-m (tests\S+)", commands):
+        assert find_spec(module), module
+    for profile in re.findall(r"--profile (\S+)", commands):
+        assert (ROOT / "bench" / "profiles" / f"{profile}.toml").exists()
+
+
+@pytest.mark.parametrize("name", OLD_STUDY_TARGETS)
+def test_an_old_target_runs_its_study(name: str) -> None:
+    assert dry_run(name) == dry_run("study", f"NAME={name}")
+
+
+def test_an_unknown_study_is_refused_with_the_choices() -> None:
+    with pytest.raises(subprocess.CalledProcessError) as refused:
+        dry_run("study", "NAME=paper")
+    assert refused.value.returncode == 2
+    assert re.search(r"no study is called 'paper'; choose from .*papers", refused.value.stderr)

@@ -1,0 +1,1 @@
+"""Write the manual: `pages`, `pictures` and `site` are programs, and the other modules supply their tables."""

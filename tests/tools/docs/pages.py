@@ -89,7 +89,7 @@ def shorten(command: str) -> str:
     if command.startswith("election-bench try "):  # without the chosen moments
         return command.replace(" try ", " try --for 1s ", 1)
     if command.startswith("make "):
-        return shlex.join(["make", "-C", str(ROOT), "-n", command.split()[1]])
+        return shlex.join(["make", "-C", str(ROOT), "-n", *shlex.split(command, comments=True)[1:]])
     if not command.startswith("election-bench run "):
         return command
     if "--resume" in command:

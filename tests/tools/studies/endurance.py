@@ -127,7 +127,8 @@ def main(programs: tuple[str, ...], length: str) -> None:
                 click.echo(f"{name}: {type(error).__name__}: {error}", err=True)
     heads = ["program", "leaders", "tokens that fell", "sessions after ten leaders", "at the end"]
     table = as_markdown(make_table(heads, [[*map(str, one)] for one in found]))
-    about = f"Leaders that were replaced after a second, for {format_duration(seconds(length))} (`make endurance`):"
+    duration = format_duration(seconds(length))
+    about = f"Leaders that were replaced after a second, for {duration} (`make study NAME=endurance`):"
     text = f"{about}\n\n{table}\n"
     click.echo(text)
     if not programs and len(found) == len(names):

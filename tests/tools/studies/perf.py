@@ -1,4 +1,4 @@
-"""Measure the speed of the suite against other programs and limits, for `make perf`.
+"""Measure the speed of the suite against other programs and limits, for `make study NAME=perf`.
 
 python -m tests.tools.studies.perf                   everything, to results/perf.md
 python -m tests.tools.studies.perf hop trials        only the named rows, printed
@@ -125,8 +125,9 @@ ROWS["verify and spin"] = SpeedRow(
 )
 INTRODUCTION = """# Speed
 
-What the suite itself costs, against other programs and against limits of the machine. `make perf` measures this table
-on an idle machine, and fails if a ratio misses its goal. Both sides of a row are measured in turn; the ratio is the
+What the suite itself costs, against other programs and against limits of the machine.
+`make study NAME=perf` measures this table on an idle machine, and fails if a ratio misses its goal.
+Both sides of a row are measured in turn; the ratio is the
 median of these pairs, with their range in parentheses. The load average includes the measured processes."""
 NOTES = {
     "naive": "the row about Python that only reads and writes shows the fixed part of a hop. The rest decodes a message, "

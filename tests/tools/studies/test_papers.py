@@ -1,4 +1,4 @@
-"""The published results that `make papers` repeats, on fewer seeds."""
+"""The published results that `make study NAME=papers` repeats, on fewer seeds."""
 
 from statistics import mean
 
@@ -53,4 +53,4 @@ def test_each_rule_of_the_libraries_ends_the_livelock_but_the_empty_entry_takes_
 @pytest.mark.slow
 def test_the_page_is_up_to_date() -> None:
     page = papers.PAGE.read_text()
-    assert papers.fill_page(page) == page, "run: make papers"
+    assert papers.fill_page(page) == page, "run: make study NAME=papers"

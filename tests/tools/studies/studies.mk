@@ -1,0 +1,80 @@
+# Part of the Makefile: `make study NAME=ttl` runs `study-ttl`, and `make study` lists these comments.
+
+## Algorithms
+
+study-families: .venv/installed # message complexity of all algorithms for rings and complete graphs
+	$(BIN)/election-bench run --profile families $(ARGS)
+
+study-papers: .venv/installed # three published results; rewrites bench/docs/papers.md
+	$(BIN)/python -m tests.tools.studies.papers $(ARGS)
+
+study-raft-paper: .venv/installed # the evaluation in the Raft paper
+	$(BIN)/election-bench run --profile raft-paper --no-report $(ARGS)
+	$(BIN)/python -m tests.tools.studies.raft_paper results/latest
+
+study-rankings: setup # whether the rankings of make bench survive other seeds, the other engine, another δ, other links and initiators
+	$(BIN)/python -m tests.tools.studies.rankings $(ARGS)
+
+study-survivors: .venv/installed # re-election among the survivors of a crash
+	$(BIN)/python -m tests.tools.studies.survivors $(ARGS)
+
+## Real systems
+
+study-systems: setup $(BIN)/patroni # add trials to the most quoted cells of results/systems
+	$(BIN)/python -m tests.tools.studies.systems $(ARGS)
+
+study-ttl: $(BIN)/patroni # how short a lease can be; takes an hour
+	$(BIN)/election-bench run --profile ttl $(ARGS)
+
+study-libraries: setup $(BIN)/patroni # install and measure existing lock libraries; resumes
+	$(BIN)/python -m tests.tools.studies.libraries $(ARGS)
+
+study-raft-libraries: setup # four Raft libraries beside our Raft; needs Debian 12, gcc, and Go 1.25 or micromamba; SEED=2 only prints
+	$(BIN)/python -m pip install --quiet --disable-pip-version-check --constraint .venv/constraints.txt pysyncobj
+	$(BIN)/python -m tests.tools.studies.raft_libraries $(SEED) $(ARGS)
+
+study-historic-bugs: setup # reproduce election bugs that were reported in real software
+	$(BIN)/python -m tests.tools.studies.historic_bugs $(ARGS)
+
+study-endurance: setup $(BIN)/patroni # the recipes under continuous faults; needs Redis, PostgreSQL, etcd and ZooKeeper
+	$(BIN)/python -m tests.tools.studies.endurance --for $(FOR) $(ARGS)
+
+## Accuracy of the suite
+
+study-coverage: setup # how often one run's intervals cover the next run's medians: ARGS='RUN RUN'
+	$(BIN)/python -m tests.tools.studies.coverage $(ARGS)
+
+study-cpu-model: setup # the error of the simulator's CPU model; needs an idle machine
+	$(BIN)/python -m tests.tools.studies.cpu_model $(ARGS)
+
+study-hosts: setup # elections over TCP beside their simulation; needs network and time namespaces
+	$(BIN)/python -m tests.tools.studies.hosts $(ARGS)
+
+study-tune-accuracy: setup $(BIN)/patroni # the predictions of tune beside real etcd; needs network namespaces
+	$(BIN)/python -m tests.tools.studies.tune_accuracy $(ARGS)
+
+study-tune-stalls: setup $(BIN)/patroni # how long etcd stalls with the flags that tune recommends; needs network namespaces
+	$(BIN)/python -m tests.tools.studies.tune_stalls $(ARGS)
+
+study-known-bugs: setup # which check finds each known bug of an algorithm
+	$(BIN)/python -m tests.tools.known_bugs $(ARGS)
+
+study-false-alarms: setup # how often the gate fails although nothing has changed
+	$(BIN)/python -m tests.tools.mutants.false_alarms $(ARGS)
+
+## Speed of the suite
+
+study-perf: setup # speed compared with other tools; needs an idle machine
+	$(BIN)/pytest tests/perf --benchmark-columns=median,iqr,rounds --benchmark-sort=name --benchmark-autosave $(if $(wildcard .benchmarks/*/*.json),--benchmark-compare)
+	$(BIN)/python -m tests.tools.studies.perf $(ARGS)
+
+study-scale: .venv/installed # up to 4,000 processes; needs 8 GB of memory and an idle machine
+	$(BIN)/election-bench run --profile scale $(ARGS)
+
+study-reaction: $(BIN)/playwright # how fast the page of live reacts; needs Chromium and an idle machine
+	$(BIN)/python -m tests.tools.studies.reaction $(ARGS)
+
+# These also work without `study`, as in `make ttl`
+SHORTCUTS := historic-bugs rankings ttl families scale raft-paper raft-libraries papers libraries endurance survivors perf
+.PHONY: $(SHORTCUTS) $(addprefix study-,$(STUDIES))
+$(SHORTCUTS): %: study-%
