@@ -32,11 +32,20 @@ def point_latest(run: Path) -> None:
             new.symlink_to(run.name, target_is_directory=True)
         except OSError:
             new.write_text(run.name, encoding="utf-8")
-        new.replace(latest)
+        replace_link(new, latest)
     except OSError as error:
         with suppress(OSError):
             new.unlink()
         click.echo(f"election-bench: {latest} is not this run: {error.strerror}", err=True)
+
+
+def replace_link(new: Path, old: Path) -> None:
+    """Rename `new` to `old`, atomically where the system can."""
+    try:
+        new.replace(old)
+    except PermissionError:  # Windows renames nothing over a link to a directory
+        old.unlink(missing_ok=True)
+        new.replace(old)
 
 
 def is_copy(latest: Path) -> bool:

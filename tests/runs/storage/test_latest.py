@@ -35,6 +35,19 @@ def test_without_symbolic_links_a_file_names_the_run(results: Path, monkeypatch:
     assert find_run(results / "first" / "manifest.json").name == "first"
 
 
+def test_a_link_moves_on_where_nothing_is_renamed_over_it(results: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def replace_as_on_windows(source: Path, target: Path) -> None:
+        if Path(target).is_dir():
+            raise PermissionError(13, "Access is denied")
+        source.rename(target)
+
+    monkeypatch.setattr(Path, "replace", replace_as_on_windows)
+    start(results / "first")
+    start(results / "second")
+    assert find_run(results / "latest").name == "second"
+    assert sorted(path.name for path in results.iterdir()) == ["first", "latest", "second"]
+
+
 def test_a_copy_gives_way_and_is_kept(results: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     start(tmp_path / "job" / "results" / "first")
     copytree(tmp_path / "job" / "results", results)
