@@ -6,7 +6,6 @@ import webbrowser
 from collections.abc import Mapping
 from contextlib import ExitStack
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import Any
 
 import click
@@ -77,8 +76,7 @@ def show_live(options: Mapping[str, Any], out: str | None, port: int, browse: bo
             server = end.enter_context(start_server(session, port))
             click.echo(f"{server.address}\nCtrl-C stops it, as do {minutes} without a viewer.")
             if browse:
-                folder = end.enter_context(TemporaryDirectory(prefix="election-bench-"))
-                open_browser(server.address, Path(folder))
+                open_page(server)
     if recorder is not None and recorder.run is not None:
         click.echo(f"The trials are stored; see: {format_command('report', recorder.out)}")
     if session.is_abandoned():
@@ -98,15 +96,16 @@ def start_server(session: LiveSession, port: int) -> PageServer:
         raise BadInputError(f"--port: {reason}") from None
 
 
-def open_browser(address: str, folder: Path) -> None:
-    """Open the page in the user's browser, if there is a desktop.
+def has_desktop() -> bool:
+    """Return whether a browser would open in a window, and not take over the terminal."""
+    return IS_MACOS or IS_WINDOWS or "DISPLAY" in os.environ or "WAYLAND_DISPLAY" in os.environ
 
-    Other users can read the browser's command line, and the address contains the secret. So the
-    browser gets a redirecting file in a private `folder`.
+
+def open_page(server: PageServer, page: str = "") -> None:
+    """Open a page in the user's browser, if there is a desktop.
+
+    Other users can read the browser's command line, so it gets a single-use address. A private file
+    would not do: Ubuntu's browsers are snaps, which cannot see the temporary directory.
     """
-    has_desktop = IS_MACOS or IS_WINDOWS or {"DISPLAY", "WAYLAND_DISPLAY"} & os.environ.keys()
-    if not has_desktop:
-        return
-    redirect = folder / "live.html"
-    redirect.write_text(f'<!doctype html><meta http-equiv="refresh" content="0; url={address}">')
-    webbrowser.open(redirect.as_uri())
+    if has_desktop():
+        webbrowser.open(server.single_use_address(page))

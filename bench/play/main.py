@@ -6,7 +6,6 @@ from base64 import b64encode
 from collections.abc import Mapping
 from contextlib import ExitStack, suppress
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from threading import Event, Lock, Thread
 from typing import Any
 
@@ -15,7 +14,7 @@ import msgspec
 
 from bench._support.atomic_write import replace_file
 from bench.errors import BadInputError, reading
-from bench.live.main import open_browser
+from bench.live.main import open_page
 from bench.live.private_http_server import PageResponse, PageServer, RequestRefusedError
 from bench.play.game import MAX_SEARCHED, Game, explain_messages
 from bench.play.levels import LEVELS, Level
@@ -183,11 +182,9 @@ def show_game(options: VerifyOptions | None, out: str | None, port: int, browse:
             reason = f"cannot listen on {port}: {error.strerror}; leave it out"
             raise BadInputError(f"--port: {reason}") from None
         end.callback(site.stop_searches)
-        address = f"{server.address}1/"
-        click.echo(f"{address}\nCtrl-C stops it.")
+        click.echo(f"{server.address}1/\nCtrl-C stops it.")
         if browse:
-            folder = end.enter_context(TemporaryDirectory(prefix="election-bench-"))
-            open_browser(address, Path(folder))
+            open_page(server, "1/")
         with suppress(KeyboardInterrupt):
             # On Windows, Ctrl-C interrupts a sleep, but no wait for a lock
             while True:

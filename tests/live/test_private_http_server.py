@@ -3,9 +3,11 @@
 import http.client
 from collections.abc import Iterator
 from urllib.parse import urlsplit
+from urllib.request import ProxyHandler, build_opener
 
 import pytest
 
+from bench.live.main import open_page
 from bench.live.private_http_server import PageResponse, PageServer
 
 
@@ -40,6 +42,24 @@ def test_nobody_else_does(server: PageServer) -> None:
         assert ask(server, path, Host=host)[0] == 403, host
     for origin in ("http://other.example", "null", "https://127.0.0.1", f"http://localhost:{server.server_port}"):
         assert ask(server, path, "POST", Origin=origin)[0] == 403, origin
+
+
+def test_the_browser_gets_an_address_that_works_once(server: PageServer, monkeypatch: pytest.MonkeyPatch) -> None:
+    opened = list[str]()
+    monkeypatch.setenv("DISPLAY", ":0")
+    monkeypatch.setattr("webbrowser.open", opened.append)
+    open_page(server, "1/")
+    (address,) = opened
+    assert server.secret not in address
+    assert ask(server, urlsplit(address).path, Host="rebound.example")[0] == 403
+    with build_opener(ProxyHandler({})).open(address) as page:
+        assert (page.url, page.read()) == (f"{server.address}1/", b"1/ None")
+    assert ask(server, urlsplit(address).path)[0] == 403
+
+
+def test_an_unused_address_expires(server: PageServer, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("bench.live.private_http_server.SINGLE_USE_TTL_S", 0)
+    assert ask(server, urlsplit(server.single_use_address()).path)[0] == 403
 
 
 def test_only_this_machine_reaches_it(server: PageServer) -> None:
