@@ -1,5 +1,4 @@
 # `make help` lists the targets, and `make study` the studies.
-PYTHON ?= python3
 RUN ?= results/latest
 FOR ?= 1h
 TESTS ?= # more options of pytest, such as -x
@@ -11,11 +10,19 @@ UV := $(shell command -v uv 2>/dev/null)
 # Packages are installed uncompiled, so each of the many processes would compile them again
 unexport PYTHONDONTWRITEBYTECODE
 
+# Without PYTHON=..., take python3. If that is too old, as on a stock Mac, ask uv, or else take the newest python3.N
+IS_NEW_ENOUGH = -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null
+first_python = $(shell for name in $(1); do $$name $(IS_NEW_ENOUGH) && echo $$name && break; done)
+NEWEST_FIRST = $(addprefix python3.,20 19 18 17 16 15 14 13 12 11)
+PYTHON ?= $(or $(call first_python,python3),$(if $(UV),>=3.11),$(call first_python,$(NEWEST_FIRST)),python3)
+HOW_TO_GET_PYTHON = Install a newer one (https://www.python.org/downloads/) or uv (https://docs.astral.sh/uv/), and make will find it
+require_python = $(1) $(IS_NEW_ENOUGH) || { echo '$(PYTHON) is not Python 3.11 or later. $(HOW_TO_GET_PYTHON).' >&2; exit 2; }
+
 ifdef UV # it is faster than pip, and brings Python along if this machine has none that is new enough
-MAKE_VENV = $(UV) venv --quiet --seed --allow-existing --python '$(PYTHON)' .venv
-INSTALL = $(UV) pip install --python $(BIN)/python --constraint .venv/constraints.txt --editable
+MAKE_VENV = '$(UV)' venv --quiet --seed --allow-existing --python '$(PYTHON)' .venv && { $(call require_python,$(BIN)/python); }
+INSTALL = '$(UV)' pip install --python $(BIN)/python --constraint .venv/constraints.txt --editable
 else
-MAKE_VENV = $(PYTHON) -m venv .venv
+MAKE_VENV = $(call require_python,$(PYTHON)); $(PYTHON) -m venv .venv
 INSTALL = $(BIN)/python -m pip install --no-compile --disable-pip-version-check --prefer-binary --constraint .venv/constraints.txt --editable
 endif
 
@@ -48,6 +55,8 @@ check: setup # formatting, lint, types and the rules for imports
 	$(BIN)/djlint --check bench/report/templates
 	$(BIN)/ruff check .
 	$(BIN)/mypy
+	$(BIN)/mypy --config-file tests/project/mypy-macos.ini
+	$(BIN)/mypy --config-file tests/project/mypy-windows.ini
 	$(BIN)/pytest --quiet tests/import_rules
 
 test: setup # the tests, without the expensive ones; TESTS=-x passes options to pytest
@@ -81,7 +90,6 @@ clean: # remove .venv, caches and build output
 # Only what a run needs; the files below add to it. `setup` installs its tools in the same step.
 setup: EXTRAS = [dev]
 .venv/installed: pyproject.toml tests/constraints.txt tests/tools/versions.py
-	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || { echo "Python 3.11 or later is needed: make PYTHON=python3.11 ..."; exit 1; }
 	@echo 'Installing into .venv'
 	@$(MAKE_VENV)
 	@$(BIN)/python -m tests.tools.versions choose > .venv/constraints.txt

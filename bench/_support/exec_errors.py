@@ -6,6 +6,8 @@ Its own error often says that a file is missing, and means the interpreter.
 import os
 from errno import ENOEXEC
 
+from bench._support.host.platforms import IS_LINUX
+
 BYTE_ORDER_MARK = b"\xef\xbb\xbf"  # some editors put it before the text
 LINE_ENDING_HINT = "save it with Unix line ends"
 EXAMPLE_SHEBANG = "#!/usr/bin/env node"
@@ -33,8 +35,8 @@ def explain_format(path: str) -> str:
 
 
 def is_on_noexec_mount(path: str) -> bool:
-    """Return whether a program is on a file system that is mounted noexec."""
-    return bool(os.statvfs(path).f_flag & os.ST_NOEXEC)
+    """Return whether a program is on a file system that is mounted noexec; only Linux says so."""
+    return IS_LINUX and bool(os.statvfs(path).f_flag & os.ST_NOEXEC)
 
 
 def read_first_line(path: str) -> bytes:

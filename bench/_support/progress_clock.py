@@ -11,6 +11,8 @@ from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from typing import TypeVar
 
+from bench._support.host.platforms import IS_WINDOWS
+
 Item = TypeVar("Item")
 PROGRESS_INTERVAL = 20.0  # seconds between two lines
 _latest: object = None
@@ -39,7 +41,7 @@ def progress_by_clock() -> Iterator[None]:
 
     def keep_printing() -> None:
         # Otherwise this thread would take the signals that the main one holds back
-        if hasattr(signal, "pthread_sigmask"):
+        if not IS_WINDOWS:
             signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())
         while not ended.wait(PROGRESS_INTERVAL):
             line = f"after {time.monotonic() - began:.0f} s: {_latest}\n"

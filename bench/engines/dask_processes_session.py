@@ -1,6 +1,6 @@
 """Run trials on real processes across the machines of a Dask cluster."""
 
-import os
+import platform
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache, partial
@@ -24,7 +24,7 @@ Host = tuple[str, dict[str, Any]]  # its name and its entry in the manifest
 def describe_host(sizes: tuple[int, ...]) -> Host:
     """Describe and calibrate the machine of this Dask worker."""
     with Processes((HOP_ALGORITHM, BURST)) as pool:
-        return os.uname().nodename, {"machine": machine(), **measure_speed(pool, sizes)}
+        return platform.node(), {"machine": machine(), **measure_speed(pool, sizes)}
 
 
 def run_on_host(

@@ -12,7 +12,6 @@ import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from multiprocessing import Pipe
-from multiprocessing.connection import Connection
 from threading import Thread
 from typing import Any
 
@@ -35,7 +34,9 @@ begin(int(sys.argv[1]))
 """
 
 if sys.platform == "win32":
-    from multiprocessing.connection import PipeConnection as Connection
+    from multiprocessing.connection import PipeConnection
+
+    Connection = PipeConnection
 
     @contextmanager
     def passing(handle: int) -> Iterator[dict[str, Any]]:
@@ -47,6 +48,7 @@ if sys.platform == "win32":
         }
 
 else:
+    from multiprocessing.connection import Connection as Connection
 
     @contextmanager
     def passing(handle: int) -> Iterator[dict[str, Any]]:

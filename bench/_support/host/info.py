@@ -7,6 +7,8 @@ from contextlib import suppress
 from math import ceil, inf
 from pathlib import Path
 
+from bench._support.host.platforms import IS_WINDOWS
+
 CONTROL_GROUPS = Path("/sys/fs/cgroup")  # where Linux shows control groups
 
 
@@ -19,8 +21,7 @@ def machine() -> dict[str, object]:
         "cpu": cpu_name,
         "cores": count_cores,
         "memory_gb": lambda: round(read_memory()[0] / 1e9, 1),
-        # Windows has none; psutil's imitation of it begins at 0
-        "load": lambda: [round(load, 2) for load in os.getloadavg()],
+        "load": read_load_averages,
         "host": platform.node,
         "marks": machine_fingerprints,
     }
@@ -48,11 +49,18 @@ def machine_fingerprints() -> list[str]:
     return marks
 
 
+def read_load_averages() -> list[float]:
+    """Return the load averages of 1, 5 and 15 minutes, or raise OSError."""
+    if IS_WINDOWS:  # psutil's imitation of them begins at 0
+        raise OSError("Windows has no load average")
+    return [round(load, 2) for load in os.getloadavg()]
+
+
 def host_and_load() -> dict[str, str | float]:
     """Return the `host` and `load` columns of a row."""
     columns: dict[str, str | float] = {"host": platform.node()}
     with suppress(OSError):
-        columns["load"] = round(os.getloadavg()[0], 2)
+        columns["load"] = read_load_averages()[0]
     return columns
 
 

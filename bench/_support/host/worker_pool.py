@@ -5,12 +5,12 @@ import signal
 from collections import Counter, deque
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
-from multiprocessing.connection import Connection, wait
+from multiprocessing.connection import wait
 from traceback import format_exc
 from typing import Generic, TypeVar, cast
 
 from bench._support.host.fork import die_with_parent
-from bench._support.host.fresh_interpreter import TERMINAL_SIGNALS, SpawnedProcess
+from bench._support.host.fresh_interpreter import TERMINAL_SIGNALS, Connection, SpawnedProcess
 from bench._support.host.info import count_cores
 from bench._support.host.platforms import IS_WINDOWS
 from bench.errors import HarnessError

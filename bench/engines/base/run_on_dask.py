@@ -2,6 +2,7 @@
 
 import logging
 import os
+import platform
 import tempfile
 import time
 import warnings
@@ -62,7 +63,7 @@ def run_in_worker(
 ) -> list[TaskResult]:
     """Run `work` on the tasks, if this worker has the same source as the client."""
     if source != hash_source():
-        where = f"the worker on {os.uname().nodename}"
+        where = f"the worker on {platform.node()}"
         raise HarnessError(f"{where} has another version of election-bench; install the same")
     stop_profiler()
     install_files(files)

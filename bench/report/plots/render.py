@@ -178,7 +178,7 @@ def draw_in_background(
     context = get_context("fork")
     pipe, there = context.Pipe()
     task = (there, partial(_take_jobs, jobs), [queue], os.getpid())
-    process = context.Process(target=worker_main, args=task, daemon=True)
+    process = context.Process(target=worker_main, args=task, daemon=True)  # type: ignore[attr-defined, unused-ignore]
     process.start()
     there.close()
 

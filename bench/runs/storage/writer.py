@@ -15,6 +15,7 @@ import msgspec
 
 from bench._support.atomic_write import append_to_file, make_folder, move_to_backup, replace_file
 from bench._support.escaping import escape_csv
+from bench._support.host.platforms import IS_WINDOWS
 from bench.engines.base.node_state_history import replay_states
 from bench.errors import BadInputError
 from bench.runs.storage.latest import point_latest
@@ -94,7 +95,7 @@ if hasattr(os, "register_at_fork"):
 
 def _open_lock(folder: Path) -> int:
     """Open the descriptor that locks a run: that of its directory."""
-    if fcntl is None:
+    if IS_WINDOWS:  # it cannot open a directory
         return os.open(os.devnull, os.O_RDONLY)
     return os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
 

@@ -52,7 +52,7 @@ def spawn(command: Sequence[str], **options: Any) -> int:
 def exit_status(pid: int) -> int | None:
     """Return a child's exit code or negated signal number, or None if it is still running."""
     try:
-        end = os.waitid(os.P_PID, pid, os.WEXITED | os.WNOHANG | os.WNOWAIT)
+        end = os.waitid(os.P_PID, pid, os.WEXITED | os.WNOHANG | os.WNOWAIT)  # type: ignore[attr-defined, unused-ignore]
     except ChildProcessError:  # already reaped, so the status is lost
         return 0
     if end is None:

@@ -2,6 +2,7 @@
 
 import mmap
 import os
+import select
 import signal
 import socket
 import time
@@ -10,7 +11,6 @@ from contextlib import suppress
 from functools import partial
 from math import inf
 from pathlib import Path
-from select import POLLRDHUP, poll
 from threading import Lock, Thread
 from weakref import ref
 
@@ -273,8 +273,8 @@ class Proxy:
         """Block while a connection is blackholed, and record when its client gives up."""
         if not self.is_blackholed(connection):
             return
-        watch = poll()
-        watch.register(connection.client, POLLRDHUP)
+        watch = select.poll()
+        watch.register(connection.client, select.POLLRDHUP)  # type: ignore[attr-defined, unused-ignore]
         while self.is_blackholed(connection):
             if connection.awaits_reply and watch.poll(0):
                 who = connection.replica

@@ -175,7 +175,7 @@ class ReplicaSetup:
 
     def has_read_clock(self, who: int) -> bool:
         """Return whether a replica has seen its last `set_clock`; Go bypasses libfaketime."""
-        records_reads = not os.statvfs(self.root).f_flag & os.ST_NOATIME
+        records_reads = not os.statvfs(self.root).f_flag & os.ST_NOATIME  # type: ignore[attr-defined, unused-ignore]
         return self.clock_file(who).stat().st_atime > 0 or not records_reads
 
     def clock_variables(self, who: int) -> dict[str, str]:

@@ -16,6 +16,7 @@ from types import FrameType
 from typing import Any
 
 from algorithms.model import Node
+from bench._support.host.platforms import IS_WINDOWS
 
 LOOKS = 5  # after the first one, until a handler times out
 LOOK_EVERY = 1.0  # seconds
@@ -105,12 +106,12 @@ def watch_handlers() -> None:
     An existing timer is left alone, and the thread is then not watched.
     """
     thread = get_ident()
-    has_signal = hasattr(signal, "SIGALRM")  # Windows has none
-    if thread in _watches or (has_signal and signal.getitimer(signal.ITIMER_REAL)[0]):
+    # Windows has no timer signal
+    if thread in _watches or (not IS_WINDOWS and signal.getitimer(signal.ITIMER_REAL)[0]):
         return
     watch = Watchdog()
     _watches[thread] = watch
-    if has_signal and set_handler():
+    if not IS_WINDOWS and set_handler():
         signal.setitimer(signal.ITIMER_REAL, LOOK_EVERY, LOOK_EVERY)
         # When Python ends, it forgets its handlers, and then the signal would kill this process
         atexit.register(signal.setitimer, signal.ITIMER_REAL, 0)
@@ -123,7 +124,7 @@ def watch_handlers() -> None:
 def set_handler() -> bool:
     """Let the signal of the timer look at this thread; returns whether it can reach it."""
     try:
-        signal.signal(signal.SIGALRM, check_main_thread)
+        signal.signal(signal.SIGALRM, check_main_thread)  # type: ignore[attr-defined, unused-ignore]
     except ValueError:
         return False  # only the main thread gets signals
     return True
@@ -141,7 +142,7 @@ def check_main_thread(_signal: int, frame: FrameType | None) -> None:
         interrupt_at_line(frame, watch.looks - LOOKS)
         return
     if not is_busy:
-        signal.setitimer(signal.ITIMER_REAL, 0)
+        signal.setitimer(signal.ITIMER_REAL, 0)  # type: ignore[attr-defined, unused-ignore]
         del _watches[thread]
 
 

@@ -20,6 +20,7 @@ from typing import NamedTuple
 from bench._support.host.fork import die_with_parent
 from bench._support.host.fresh_interpreter import SpawnedProcess
 from bench._support.host.info import count_cores
+from bench._support.host.platforms import IS_WINDOWS
 from bench._support.progress_clock import count_progress
 from bench._support.text_files import read_text
 from bench.errors import BadInputError
@@ -147,7 +148,7 @@ def limit_load_time() -> Iterator[None]:
     def interrupt(_signal: int, _frame: FrameType | None) -> None:
         raise HandlerTimeoutError
 
-    if not hasattr(signal, "SIGVTALRM"):  # on Windows, only `GRADING_TIMEOUT` applies
+    if IS_WINDOWS:  # it has no timer signal, so only `GRADING_TIMEOUT` applies
         yield
         return
     signal.signal(signal.SIGVTALRM, interrupt)

@@ -18,8 +18,11 @@ from importlib.machinery import PathFinder
 from types import ModuleType, SimpleNamespace
 
 LINUX_ONLY = {
-    os: ("sched_", "SCHED_", "pidfd_open", "memfd_create", "eventfd", "setns", "unshare", "pipe2"),
-    select: ("epoll", "EPOLL"),
+    os: (
+        *("sched_", "SCHED_", "pidfd_open", "memfd_create", "eventfd", "setns", "unshare", "pipe2"),
+        *("ST_NOATIME", "ST_NOEXEC", "waitid"),
+    ),
+    select: ("epoll", "EPOLL", "POLLRDHUP"),
     time: ("CLOCK_BOOTTIME",),
     resource: ("prlimit",),
 }
