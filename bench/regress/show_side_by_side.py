@@ -1,25 +1,23 @@
 """Show one election side by side: at the baseline's git revision, and now (`--show`)."""
 
 import inspect
-import subprocess
-import sys
-import tarfile
 from collections import Counter
 from collections.abc import Iterator
-from contextlib import contextmanager
-from io import BytesIO
+from functools import partial
 from itertools import chain, takewhile, zip_longest
 from pathlib import Path
 from shutil import get_terminal_size
-from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
 import msgspec
 
+from bench._support.git import git_text, has_uncommitted, is_shallow_boundary
 from bench._support.plural import pluralize
 from bench.engines.simulate.recording import record
+from bench.regress.checkout import CannotRunError, find_tracked, temporary_checkout
 from bench.regress.exact_cases import count_by_kind, make_cases
 from bench.regress.exact_checks import check_detection, check_recovery
+from bench.regress.follow_renames import follow_back
 from bench.regress.sampled.cases import parse_case_name
 from bench.regress.sampled.mean_comparison import INITIAL_TRIALS
 from bench.trace.narration import describe_events
@@ -33,15 +31,6 @@ CONTEXT_EVENTS = 3  # that are shown before the first difference
 # -- git history ---------------------------------------------------------------------------------
 
 
-def git_output(folder: Path, *words: str) -> bytes:
-    """Run git in `folder` and return its output, which is empty if git fails."""
-    command = ["git", "-C", str(folder), *words]
-    try:
-        return subprocess.run(command, capture_output=True, check=False).stdout
-    except OSError:
-        return b""
-
-
 def source_file(algorithm: str) -> Path:
     """Return the source file of an algorithm."""
     if is_program(algorithm):
@@ -52,51 +41,24 @@ def source_file(algorithm: str) -> Path:
 def find_baseline_revision(baseline: Path) -> str | None:
     """Return the last commit that changed the baseline, or None if none did."""
     folder = baseline.resolve().parent
-    revision = git_output(folder, "log", "-1", "--format=%h", "--", baseline.name)
-    return revision.decode().strip() or None
+    return git_text(folder, "log", "-1", "--format=%h", "--", baseline.name) or None
 
 
 def list_changes(algorithm: str, baseline: Path) -> list[str]:
-    """List the changes to an algorithm's file since the baseline was committed.
+    """List the changes to an algorithm's files since the baseline was committed.
 
     Uncommitted changes come first, then commits, newest first.
     """
     revision = find_baseline_revision(baseline)
-    source = source_file(algorithm)
-    if revision is None:
+    tracked = find_tracked(algorithm)
+    if revision is None or tracked is None:
         return []
-    since = f"{revision}..HEAD"
-    commits = git_output(source.parent, "log", "--format=%h %s", since, "--", source.name)
-    changes = commits.decode().splitlines()
-    if git_output(source.parent, "status", "--porcelain", "--", source.name):
+    top, origin, _ = tracked
+    files = [str(file) for file in origin.files if file.is_relative_to(top)]
+    changes = git_text(top, "log", "--format=%h %s", f"{revision}..HEAD", "--", *files).splitlines()
+    if has_uncommitted(top, origin.files):
         changes.insert(0, "changes that are not committed yet")
     return changes
-
-
-@contextmanager
-def baseline_version(algorithm: str, baseline: Path) -> Iterator[str | None]:
-    """Yield the name of the algorithm at the baseline's revision, or None if git lacks it.
-
-    The file is extracted into a temporary directory, together with its siblings.
-    """
-    source = source_file(algorithm)
-    revision = find_baseline_revision(baseline)
-    packed = git_output(source.parent, "archive", revision) if revision else b""
-    with TemporaryDirectory() as folder:
-        if packed:
-            with tarfile.TarFile(fileobj=BytesIO(packed)) as archive:
-                # Python has filters since 3.11.4
-                archive.extraction_filter = getattr(tarfile, "data_filter", None)
-                archive.extractall(folder)
-        old = Path(folder, source.name)
-        if not old.exists():
-            yield None
-        elif is_program(algorithm):
-            yield str(old)
-        else:
-            yield f"{old}:{find_algorithm(algorithm).__name__}"
-        # Another module may have the same name
-        sys.modules.pop(old.stem, None)
 
 
 # -- two elections -------------------------------------------------------------------------------
@@ -119,33 +81,59 @@ def format_side_by_side(algorithm: str, case: str, baseline: Path) -> Iterator[s
         ValueError: if there is no such case.
     """
     scenarios = case_scenarios(algorithm, case)
-    with baseline_version(algorithm, baseline) as former:
-        if former is None:
-            name = source_file(algorithm).name
-            yield f"now (git has no {name} of the time when {str(baseline)!r} was written)"
-            yield from format_excerpt(list_events(scenarios[0]), 0)
-            return
-        pairs = [
-            (
-                list_events(msgspec.structs.replace(scenario, algorithm=former)),
-                list_events(scenario),
-            )
-            for scenario in scenarios
-        ]
     revision = find_baseline_revision(baseline)
-    differing = [(then, now) for then, now in pairs if then != now]
-    if not differing:
-        yield f"now (the same at {revision}, the last commit of {str(baseline)!r} in this clone)"
-        yield from format_excerpt(pairs[0][1], 0)
+    try:
+        former = run_baseline_version(scenarios, baseline, revision)
+    except CannotRunError as error:
+        yield f"now ({error})"
+        yield from format_excerpt(list_events(scenarios[0]), 0)
         return
+    pairs = zip(former, map(list_events, scenarios), strict=True)
+    differing = [(then, now) for then, now in pairs if then != now]
+    # To git, the oldest commit of a shallow clone has added every file
+    is_cut_off = revision and is_shallow_boundary(baseline.resolve().parent, revision)
+    if not differing:
+        why = f"the same at {revision}, the last commit of {str(baseline)!r}"
+        if is_cut_off:
+            hint = "get it with: git fetch --unshallow"
+            why = f"this shallow clone may lack the commit of {str(baseline)!r}; {hint}"
+        yield f"now ({why})"
+        yield from format_excerpt(former[0], 0)
+        return
+    when = f"{revision}, where this shallow clone begins" if is_cut_off else revision
     then, now = max(differing, key=lambda pair: pair[1].sent.total() - pair[0].sent.total())
     same = len(list(takewhile(lambda both: both[0] == both[1], zip_longest(then.lines, now.lines))))
     start = max(0, same - CONTEXT_EVENTS)
     terminal = get_terminal_size((160, 24)).columns
     width = min(MAX_COLUMN_WIDTH, (terminal - 3) // 2)
-    lefts = [f"before ({revision})", *format_excerpt(then, start)]
+    lefts = [f"before ({when})", *format_excerpt(then, start)]
     for left, right in zip_longest(lefts, ["now", *format_excerpt(now, start)], fillvalue=""):
         yield f"{left[:width]:{width}}   {right[:width]}".rstrip()
+
+
+def run_baseline_version(
+    scenarios: list[Scenario], baseline: Path, revision: str | None
+) -> list[Election]:
+    """Simulate scenarios with the code of the baseline's `revision`, or raise CannotRunError."""
+    algorithm = scenarios[0].algorithm
+    tracked = find_tracked(algorithm)
+    name = source_file(algorithm).name
+    missing = CannotRunError(f"git has no {name} of the time when {str(baseline)!r} was written")
+    if tracked is None or revision is None:
+        raise missing
+    location = follow_back(tracked.top, tracked.location, [revision]).get(revision)
+    if location is None:
+        raise missing
+    with temporary_checkout(tracked) as checkout:
+        try:
+            return checkout.run(revision, location, partial(list_elections, scenarios))
+        except CannotRunError as error:
+            raise CannotRunError(f"{revision} cannot be run: {error}") from None
+
+
+def list_elections(scenarios: list[Scenario], algorithm: str) -> list[Election]:
+    """Simulate scenarios with another algorithm."""
+    return [list_events(msgspec.structs.replace(it, algorithm=algorithm)) for it in scenarios]
 
 
 def format_excerpt(election: Election, start: int) -> Iterator[str]:

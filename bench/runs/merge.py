@@ -123,6 +123,7 @@ def join_manifests(parts: Sequence[Part]) -> Manifest:
                 f"{changed[0]} differs between {parts[0].folder} and {folder}; compare them instead"
             )
         joined.sources |= manifest.sources
+        joined.revisions |= manifest.revisions
         joined.labels |= manifest.labels
         joined.needs |= manifest.needs
         joined.measurements |= manifest.measurements

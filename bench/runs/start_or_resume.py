@@ -1,7 +1,6 @@
 """Start or resume a run, and record its machine and code versions in the manifest."""
 
 import platform
-import subprocess
 import sys
 import time
 from collections.abc import Iterator
@@ -12,6 +11,7 @@ from pathlib import Path
 import msgspec
 
 import bench.services as services
+from bench._support.git import describe_revision, git_text
 from bench._support.host.info import machine, machine_fingerprints
 from bench._support.plural import pluralize
 from bench.engines.base.interface import Settings
@@ -24,6 +24,7 @@ from bench.runs.storage.reader import read_manifest, read_rows
 from bench.runs.storage.writer import Run
 from bench.trial.loader.checksums import find_changed, hash_sources
 from bench.trial.loader.labels import declared_labels, declared_needs
+from bench.trial.loader.resolve import list_origins
 from bench.trial.network.latency import collect_measurements, get_measurement, read_file
 
 PACKAGES = ("msgspec", "pandas", "matplotlib", "psutil")  # whose versions matter
@@ -42,6 +43,7 @@ def start_run(settings: Settings, out: str, command: str) -> Run:
         command=command,
         settings=settings,
         sources={name: hash_sources(name) for name in settings.names},
+        revisions=list_revisions(settings),
         finished=False,
         labels=declared_labels(settings.names),
         needs=declared_needs(settings.names),
@@ -107,7 +109,9 @@ def resume_run(settings: Settings, folder: Path, mixed: bool = False) -> Run:
     if before:
         run.manifest.sources = now
     if changed:
-        run.manifest.earlier.append(Earlier(len(run.done), before))
+        run.manifest.earlier.append(Earlier(len(run.done), before, run.manifest.revisions))
+    if find_changed(before, now):
+        run.manifest.revisions = list_revisions(settings)
     return run
 
 
@@ -165,21 +169,25 @@ def record_environment(run: Run) -> None:
     run.write_manifest()
 
 
+def list_revisions(settings: Settings) -> dict[str, str]:
+    """Return the git revision of each user's algorithm that has one."""
+    revisions = {it.name: describe_revision(it.files) for it in list_origins(settings.names)}
+    return {name: revision for name, revision in revisions.items() if revision}
+
+
 def git_revision() -> str:
-    """Return the git revision, with + if modified; an empty string outside a checkout."""
-    try:
-        head = run_git("rev-parse", "--short=12", "HEAD")
-        changed = head and run_git("status", "--porcelain", ".")
-    except OSError:
+    """Return the suite's git revision, with + if modified; an empty string outside a checkout."""
+    # An installation may lie inside the repository of a user
+    if run_git("rev-parse", "--show-prefix"):
         return ""
+    head = run_git("rev-parse", "--short=12", "HEAD")
+    changed = head and run_git("status", "--porcelain", ".")
     return f"{head}+" if changed else head
 
 
 def run_git(*words: str) -> str:
     """Run git in the source directory and return its output."""
-    here = Path(__file__).parents[2]
-    done = subprocess.run(["git", *words], cwd=here, capture_output=True, text=True)
-    return done.stdout.strip()
+    return git_text(Path(__file__).parents[2], *words)
 
 
 def stable_host_name(known: Machine) -> str:

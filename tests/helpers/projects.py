@@ -1,5 +1,6 @@
 """Write a user's project around a small algorithm, whose message count shows which code ran."""
 
+import subprocess
 from collections.abc import Callable, Mapping
 from pathlib import Path
 
@@ -7,6 +8,7 @@ from bench.engines.simulate.run_trial import Simulate
 from bench.trial.execution_record import Execution
 from bench.trial.row import make_row
 from bench.trial.scenario import Scenario
+from tests.helpers.needs import need
 
 # The gap is for code that defines `copies()`: how often each node calls the others
 CALLER = """from election_bench import Message, Model, Node
@@ -41,6 +43,21 @@ def write_files(folder: Path, files: Mapping[str, str]) -> None:
     for name, text in files.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_text(text)
+
+
+def git(folder: Path, *words: str) -> str:
+    need("git")
+    command = ["git", "-c", "user.name=a", "-c", "user.email=a@example.org", "-c", "commit.gpgSign=false", *words]
+    return subprocess.run(command, cwd=folder, check=True, capture_output=True, text=True).stdout.strip()
+
+
+def commit(folder: Path, subject: str, files: Mapping[str, str]) -> str:
+    """Write files, commit the whole directory, and return the commit."""
+    write_files(folder, files)
+    git(folder, "init", "-q")
+    git(folder, "add", "-A")
+    git(folder, "commit", "-qm", subject, "--allow-empty")
+    return git(folder, "rev-parse", "HEAD")
 
 
 def make_scenario(algorithm: str) -> Scenario:

@@ -7,7 +7,6 @@ import subprocess
 import sys
 from pathlib import Path
 from shutil import copytree, ignore_patterns
-from tarfile import TarFile
 from xml.etree import ElementTree
 
 import msgspec
@@ -129,10 +128,7 @@ def test_the_summary_lists_the_smallest_failures_on_a_new_line(tmp_path: Path) -
 
 
 def test_an_election_is_shown_from_its_first_difference(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Also if `extractall` takes no filter, as before Python 3.11.4."""
     need("git")
-    extract_all = TarFile.extractall
-    monkeypatch.setattr(TarFile, "extractall", lambda archive, path: extract_all(archive, path))
     monkeypatch.setenv("COLUMNS", "160")
     source = (ROOT / "algorithms/ring/chang_roberts.py").read_text()
     file, baseline = tmp_path / "shown_ring.py", tmp_path / "baseline.json"

@@ -7,11 +7,14 @@ import msgspec
 import pytest
 
 from bench.report.diff.compare import compare_runs
-from bench.runs.storage.reader import read_rows
+from bench.runs.settings import make_settings
+from bench.runs.start_or_resume import list_revisions, start_run
+from bench.runs.storage.reader import read_manifest, read_rows
 from bench.trial.loader.checksums import find_sources, hash_sources
 from tests import ROOT
 from tests.helpers.commands import bench
 from tests.helpers.fake_runs import grid, write_run
+from tests.helpers.projects import commit
 
 RING = (ROOT / "algorithms" / "ring" / "lelann.py").read_text()
 
@@ -80,3 +83,14 @@ def test_a_comparison_names_the_code_that_differs(tmp_path: Path) -> None:
         write_run(tmp_path / name, grid(), sources=sources)
     assert "other code: mine.py" in compare_runs(tmp_path / "base", tmp_path / "pr").notes
     assert "other code" not in str(compare_runs(tmp_path / "base", tmp_path / "base").notes)
+
+
+def test_the_manifest_has_the_revision_of_the_users_files(own: str, tmp_path: Path) -> None:
+    settings = make_settings({"algorithms": f"{own},ring", "nodes": 3, "engine": "simulate"}, "")
+    assert list_revisions(settings) == {}
+    head = commit(tmp_path, "first", {})[:12]
+    (tmp_path / "other.py").write_text("it = 1")
+    start_run(settings, str(tmp_path / "run"), "").close()
+    assert read_manifest(tmp_path / "run").revisions == {own: head}
+    (tmp_path / "rules.py").write_text("it = 1")
+    assert list_revisions(settings) == {own: f"{head}+"}

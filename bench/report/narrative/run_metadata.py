@@ -50,6 +50,7 @@ def list_facts(results: Results) -> list[tuple[str, str]]:
         "Started": manifest.created,
         "Continued": _format_continued(manifest.continued),
         "Revision": manifest.revision,
+        **{f"Revision of {name}": it for name, it in manifest.revisions.items()},
         "Engine": results.engine,
         "Trials each": _format_repetitions(results, grids),
         "Seed": _join_distinct(grid.seed for grid in grids),

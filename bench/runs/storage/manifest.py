@@ -45,11 +45,12 @@ class Calibrated(Struct, omit_defaults=True):
     burst_s: float = math.nan
 
 
-class Earlier(Struct):
+class Earlier(Struct, omit_defaults=True):
     """The code that ran the first trials, if it changed before the run went on."""
 
     trials: int
     sources: Sources
+    revisions: dict[str, str] = {}
 
 
 class Excluded(Struct, frozen=True):
@@ -71,7 +72,8 @@ class Manifest(Struct, UsedAsDict):
     command: str = ""
     settings: Settings | None = None
     sources: Sources = {}
-    revision: str = ""
+    revision: str = ""  # of the suite, if it runs from a checkout
+    revisions: dict[str, str] = {}  # of each user's algorithm that git tracks; + if it was edited
     machine: Machine = field(default_factory=Machine)
     versions: dict[str, str] = {}
     calibration: dict[int, Calibrated] = {}

@@ -10,10 +10,11 @@ import msgspec
 from bench._support.plural import pluralize
 from bench._support.shell_commands import format_command
 from bench._support.text_files import check_nesting, explain_json, to_utf8
-from bench.errors import BadInputError
+from bench.errors import BadInputError, reading
 from bench.runs.storage.csv_values import InvalidCellError, cell_type
 from bench.runs.storage.manifest import Manifest
 from bench.runs.storage.rerun_commands import format_resume
+from bench.runs.storage.rounded_seeds import may_be_rounded, restore_seeds
 from bench.runs.storage.tolerant_csv_reader import (
     Layout,
     format_problems,
@@ -125,15 +126,19 @@ KINDS_TABLE = Layout(
 )
 
 
+def _read_manifest_or_empty(folder: Path) -> Manifest:
+    try:
+        return read_manifest(folder)
+    except BadInputError:
+        return Manifest()
+
+
 def _count_finished(folder: Path) -> int:
     """Return how many trials a finished run had, or 0 if it is unfinished.
 
     Earlier versions did not record the number; their finished runs count as 1.
     """
-    try:
-        manifest = read_manifest(folder)
-    except BadInputError:
-        return 0
+    manifest = _read_manifest_or_empty(folder)
     return (manifest.trials or 1) if manifest.finished else 0
 
 
@@ -141,6 +146,9 @@ def read_rows(folder: Path) -> list[Trial | SystemTrial]:
     """Read the finished trials of a run in stored order."""
     path = folder / "trials.csv"
     rows = read_table(path, TRIALS_TABLE, whole=_count_finished(folder) > 0)
+    if any(may_be_rounded(row.seed) for row in rows):
+        with reading(f"cannot read {str(path)!r}"):
+            rows = restore_seeds(rows, _read_manifest_or_empty(folder))
     # The first row of each number
     numbered = {row.trial: row for row in reversed(rows)}
     twice = len(rows) - len(numbered)

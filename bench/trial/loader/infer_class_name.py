@@ -54,8 +54,16 @@ def list_algorithm_classes(path: str) -> list[str]:
     if not os.path.isfile(path):
         return []
     try:
-        module = ast.parse(Path(path).read_bytes())
-    except (OSError, SyntaxError, ValueError, RecursionError):
+        return parse_algorithm_classes(Path(path).read_bytes())
+    except OSError:
+        return []
+
+
+def parse_algorithm_classes(source: bytes) -> list[str]:
+    """List the classes in Python source that look like nodes; none if it cannot be parsed."""
+    try:
+        module = ast.parse(source)
+    except (SyntaxError, ValueError, RecursionError):
         return []
     found = list[str]()
     for statement in module.body:

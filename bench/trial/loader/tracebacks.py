@@ -4,7 +4,6 @@ Node processes import this module, so functions import their dependencies lazily
 """
 
 import os
-import sys
 from functools import cache
 
 from algorithms import model
@@ -25,19 +24,18 @@ def explain_class_file(path: str) -> str:
 @cache
 def list_foreign() -> tuple[str, ...]:
     """List the directories of code that is not the user's."""
-    from site import getsitepackages, getusersitepackages
     from sysconfig import get_path
 
     folders = [os.path.join(SUITE_ROOT, part) for part in ("algorithms", "bench")]
     folders += [get_path(part) for part in ("stdlib", "purelib", "platlib")]
-    folders += [it for it in (*getsitepackages(), getusersitepackages()) if it != sys.prefix]
     folders += [os.path.realpath(folder) for folder in folders]
     return tuple(os.path.join(folder, "") for folder in folders)
 
 
 def is_users_file(path: str) -> bool:
     """Return whether a file is the user's, and not part of Python, a library or the suite."""
-    return not path.startswith(list_foreign())
+    is_installed = not {"site-packages", "dist-packages"}.isdisjoint(path.split(os.sep))
+    return not is_installed and not path.startswith(list_foreign())
 
 
 def find_user_line(error: BaseException) -> str:

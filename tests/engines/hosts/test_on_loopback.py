@@ -132,14 +132,14 @@ def test_a_users_file_runs_and_a_handler_that_hangs_is_named(cluster, tmp_path):
 
 @pytest.mark.slow
 def test_a_library_that_the_hosts_lack_is_named_before_anything_is_written(cluster, tmp_path):
-    (tmp_path / "libraries").mkdir()
-    (tmp_path / "libraries" / "only_here.py").touch()
+    (tmp_path / "site-packages").mkdir()
+    (tmp_path / "site-packages" / "only_here.py").touch()
     home = tmp_path / "home"
     home.mkdir()
     source = (ROOT / "algorithms" / "ring" / "chang_roberts.py").read_text()
     (home / "mine.py").write_text(f"import only_here\n{source}")
     words = ("run", "-e", "hosts", "--cluster", cluster[0], "-a", "mine.py", "-n", "3", "-o", "run")
-    environment = os.environ | {"PYTHONPATH": f"{ROOT}:{tmp_path / 'libraries'}"}
+    environment = os.environ | {"PYTHONPATH": f"{ROOT}:{tmp_path / 'site-packages'}"}
     done = subprocess.run([*COMMAND, *words], cwd=home, env=environment, capture_output=True, text=True)
     assert (done.returncode, "only_here" in done.stderr, (home / "run").exists()) == (2, True, False)
 

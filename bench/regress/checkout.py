@@ -1,0 +1,170 @@
+"""Run an algorithm as an earlier commit has it: in a temporary directory, and a fresh process."""
+
+import os
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from multiprocessing.connection import Connection
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any, NamedTuple, TypeVar, cast
+
+from bench._support import import_path
+from bench._support.git import call_git, find_repository, git_text
+from bench._support.host.fork import die_with_parent
+from bench._support.host.fresh_interpreter import SpawnedProcess
+from bench.errors import ElectionBenchError
+from bench.regress.follow_renames import Location
+from bench.trial.loader.import_graph import is_users_folder
+from bench.trial.loader.origin import Origin, find_origin, hash_content, origins
+from bench.trial.loader.tracebacks import name_error
+from bench.trial.scenario import find_algorithm, is_program
+
+Result = TypeVar("Result")
+LOAD_TIMEOUT = 120.0  # seconds; an old version may never return from its import
+SUBMODULE_MODE = "160000"
+
+
+class CannotRunError(ElectionBenchError):
+    """The algorithm of a commit cannot be run; the message says why."""
+
+
+class Tracked(NamedTuple):
+    """An algorithm in a working tree of git."""
+
+    top: Path
+    origin: Origin
+    location: Location
+
+
+def find_tracked(algorithm: str) -> Tracked | None:
+    """Return an algorithm's place in its repository, or None if it lies in none."""
+    origin = find_origin(algorithm)
+    top = find_repository(Path(origin.file).parent) if origin else None
+    if origin is None or top is None:
+        return None
+    class_name = origin.class_name
+    if not class_name and not is_program(algorithm):
+        class_name = find_algorithm(algorithm).__name__
+    path = Path(origin.file).relative_to(top).as_posix()
+    return Tracked(top, origin, Location(path, class_name))
+
+
+class Checkout:
+    """A second working tree, of which the repository knows nothing."""
+
+    def __init__(self, tracked: Tracked, scratch: Path) -> None:
+        self.tracked = tracked
+        self.scratch = scratch
+        # The same name, because the repository itself may be a package
+        self.tree = scratch / (tracked.top.name or "tree")
+        (self.tree / ".git").mkdir(parents=True)  # marks the top for the search of modules
+        self.opened = set[Path]()  # the files that the last run read, relative to the tree
+
+    def run(self, revision: str, location: Location, work: Callable[[str], Result]) -> Result:
+        """Call `work` with the name of a commit's algorithm, or raise CannotRunError."""
+        try:
+            self.write_tree(self.tracked.top, revision)
+        except OSError as error:
+            raise CannotRunError(f"git cannot check it out: {error}") from None
+        process = SpawnedProcess(self.serve, os.getpid(), f"{self.tree}{os.sep}{location}", work)
+        try:
+            if not process.pipe.poll(LOAD_TIMEOUT):
+                raise CannotRunError(f"{location.path} is still loading after {LOAD_TIMEOUT:g} s")
+            self.receive(process.pipe)
+            result, self.opened = self.receive(process.pipe)
+        finally:
+            process.end()
+        return cast(Result, result)
+
+    def receive(self, pipe: Connection) -> Any:
+        try:
+            answer = pipe.recv()
+        except (EOFError, OSError):
+            raise CannotRunError("its process ended without a result") from None
+        if isinstance(answer, CannotRunError):
+            raise CannotRunError(self.hide_tree(str(answer)))
+        return answer
+
+    def hide_tree(self, text: str) -> str:
+        """Make the temporary paths in a text relative to the top of the repository."""
+        return text.replace(f"{self.tree}{os.sep}", "")
+
+    def write_tree(self, repository: Path, revision: str) -> None:
+        """Write the files of a commit, and of those of its submodules that are cloned.
+
+        With an index of its own, git writes only what differs from the last commit. `git archive`
+        would leave out whatever is marked `export-ignore`.
+        """
+        index = self.scratch / hash_content(os.fsencode(repository))
+        call_git(
+            repository,
+            *("-c", "core.splitIndex=false", "-c", "core.fsmonitor=false"),
+            *("-c", "core.sparseCheckout=false", "-c", f"core.hooksPath={os.devnull}"),
+            f"--work-tree={self.relocate(str(repository))}",
+            *("read-tree", "--reset", "-u", "--no-recurse-submodules", revision),
+            GIT_INDEX_FILE=str(index),
+            GIT_LFS_SKIP_SMUDGE="1",
+        )
+        for entry in git_text(repository, "ls-tree", "-rz", revision).split("\0"):
+            details, _, path = entry.partition("\t")
+            if details.startswith(SUBMODULE_MODE) and (repository / path / ".git").exists():
+                self.write_tree(repository / path, details.split()[-1])
+
+    def relocate(self, folder: str) -> str:
+        """Return what corresponds here to a directory of the working tree; keep any other."""
+        path = Path(folder).resolve()
+        if not path.is_relative_to(self.tracked.top):
+            return folder
+        return str(self.tree / path.relative_to(self.tracked.top))
+
+    # -- in the fresh process ----------------------------------------------------------------------
+
+    def serve(self, pipe: Connection, parent: int, name: str, work: Callable[[str], Any]) -> None:
+        """Answer once when the algorithm is loaded, and again with the result of `work`."""
+        die_with_parent(parent)
+        os.dup2(2, 1)  # what old code prints is no part of the command's output
+        self.enter()
+        try:
+            self.load(name)
+            pipe.send(None)
+            pipe.send((work(name), self.opened))
+        except Exception as error:
+            is_explained = isinstance(error, ElectionBenchError | ValueError)
+            pipe.send(CannotRunError(str(error) if is_explained else name_error(error)))
+
+    def enter(self) -> None:
+        """Let imports and relative paths lead here, and no longer into the working tree."""
+        origins.clear()
+        # Bytecode would outlive its source, if the next commit is written in the same second
+        sys.dont_write_bytecode = True
+        os.environ["PYTHONDONTWRITEBYTECODE"] = "1"
+        path = [self.relocate(it) if is_users_folder(Path(it)) else it for it in sys.path]
+        import_path.set_path(path, list(map(self.relocate, import_path.folders)))
+        for folder in self.tracked.origin.folders:
+            import_path.add_folder(self.relocate(folder))
+        here = self.relocate(os.getcwd())
+        os.chdir(here if os.path.isdir(here) else self.tree)
+        self.opened.clear()
+        sys.addaudithook(self.note_opened)
+
+    def note_opened(self, event: str, arguments: tuple[Any, ...]) -> None:
+        if event == "open" and not isinstance(arguments[0], int):
+            opened = os.path.abspath(os.fsdecode(arguments[0]))
+            for file in (Path(opened), Path(opened).resolve()):
+                if file.is_relative_to(self.tree):
+                    self.opened.add(file.relative_to(self.tree))
+
+    def load(self, name: str) -> None:
+        """Load the algorithm, and refuse it if an absolute path has led it to today's code."""
+        find_algorithm(name)
+        for file in map(Path.resolve, origins[name].files):
+            if file.is_relative_to(self.tracked.top) and not file.is_relative_to(self.tree):
+                path = file.relative_to(self.tracked.top)
+                raise CannotRunError(f"it imports {path} from the working tree")
+
+
+@contextmanager
+def temporary_checkout(tracked: Tracked) -> Iterator[Checkout]:
+    with TemporaryDirectory(prefix="election-bench-") as scratch:
+        yield Checkout(tracked, Path(scratch).resolve())

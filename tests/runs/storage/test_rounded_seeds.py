@@ -1,0 +1,31 @@
+"""Seeds that a spreadsheet has rounded are restored, or the table is refused."""
+
+from pathlib import Path
+
+import pytest
+
+from bench import run
+from bench.errors import BadInputError
+from bench.runs.storage.reader import read_rows
+
+
+def write_rounded(folder: Path, form: str, shift: int = 0) -> list[int]:
+    """Store a run with its seeds in another `form`, and return the true ones."""
+    run(algorithms="ring", engine="simulate", nodes=3, faults="none", trials=3, seed=7, out=folder)
+    seeds = [row.seed for row in read_rows(folder)]
+    table = folder / "trials.csv"
+    for seed in seeds:
+        table.write_text(table.read_text().replace(str(seed), format(seed + shift, form)))
+    return seeds
+
+
+@pytest.mark.parametrize("form", [".5E", ".2E", ".10e"])
+def test_rounded_seeds_are_restored(tmp_path: Path, form: str) -> None:
+    seeds = write_rounded(tmp_path / "run", form)
+    assert [row.seed for row in read_rows(tmp_path / "run")] == seeds
+
+
+def test_seeds_that_the_manifest_does_not_give_are_refused(tmp_path: Path) -> None:
+    write_rounded(tmp_path / "run", ".5E", shift=10**12)
+    with pytest.raises(BadInputError, match=r"trials\.csv.*the seed of trial 0 is rounded to \d\.\d+E\+1"):
+        read_rows(tmp_path / "run")
