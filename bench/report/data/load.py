@@ -19,6 +19,7 @@ from bench.runs.merge import join_runs
 from bench.runs.project_cluster_latency import load_projections
 from bench.runs.storage.manifest import Manifest
 from bench.runs.storage.reader import check_readable, read_kinds, read_manifest, read_rows
+from bench.runs.storage.rounded_seeds import look_rounded
 from bench.trial.execution_record import TrialVerdict
 from bench.trial.failure_detector import parse_detector
 
@@ -71,7 +72,8 @@ def _read_frames(folder: Path, manifest: Manifest, complete: bool, compact: bool
     finished = bool(manifest.finished)
     expected = (manifest.trials or 1) if finished else 1
     frames = stream_frames(folder, finished, compact)
-    if frames is not None and len(frames.trials) >= expected:
+    is_whole = frames is not None and len(frames.trials) >= expected
+    if frames and is_whole and not look_rounded(frames.trials.get("seed", ())):
         return frames
     if complete:
         check_readable(folder)

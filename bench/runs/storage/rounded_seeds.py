@@ -3,7 +3,7 @@
 Trials are paired and replayed by their seeds, so a rounded one would silently be another trial.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import TypeVar
 
 from msgspec.structs import replace
@@ -19,6 +19,12 @@ SURELY_ROUNDED = 10**6  # not all seeds of a run are multiples of this by chance
 
 def may_be_rounded(seed: int) -> bool:
     return seed >= MIN_ROUNDED and seed % 10 == 0
+
+
+def look_rounded(seeds: Iterable[int]) -> bool:
+    """Return whether most of the long seeds end in a zero, as a tenth do by chance."""
+    long = {seed for seed in seeds if seed >= MIN_ROUNDED}
+    return 2 * sum(map(may_be_rounded, long)) > len(long)
 
 
 def restore_seeds(rows: Sequence[AnyRow], manifest: Manifest) -> list[AnyRow]:

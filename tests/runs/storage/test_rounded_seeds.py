@@ -6,6 +6,7 @@ import pytest
 
 from bench import run
 from bench.errors import BadInputError
+from bench.report.data.load import load_results
 from bench.runs.storage.reader import read_rows
 
 
@@ -23,6 +24,7 @@ def write_rounded(folder: Path, form: str, shift: int = 0) -> list[int]:
 def test_rounded_seeds_are_restored(tmp_path: Path, form: str) -> None:
     seeds = write_rounded(tmp_path / "run", form)
     assert [row.seed for row in read_rows(tmp_path / "run")] == seeds
+    assert list(load_results(tmp_path / "run").trials["seed"]) == seeds
 
 
 def test_seeds_that_the_manifest_does_not_give_are_refused(tmp_path: Path) -> None:
