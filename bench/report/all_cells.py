@@ -5,12 +5,14 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
-from bench.report.data.aggregates import SUMMARY_COLUMNS
-from bench.report.data.grouping import depends_on_delta, needs_quorum, read_cells
+from bench.report.data.aggregates import SUMMARY_COLUMNS, tally_trials
+from bench.report.data.grouping import depends_on_delta, read_cells
 from bench.report.data.results import Results
 from bench.report.table.baseline import Baseline
-from bench.report.table.outcomes import name_two_leaders
+from bench.report.table.measures import LEADERLESS
+from bench.report.table.outcomes import Ending
 from bench.report.table.sections import Section, list_sections
+from bench.report.table.system_cells import SystemCell, list_system_cells
 from bench.trial.format_names_and_units import (
     FAILS,
     NOT_TESTED,
@@ -51,7 +53,7 @@ def list_everything(results: Results) -> Table:
 
 
 def _list_algorithms(book: Results) -> Iterator[TableLine]:
-    counts = read_cells(book.summary)
+    counts = read_cells(tally_trials(book.trials, SUMMARY_COLUMNS))
     baseline = Baseline(book.before)
     trials = book.trials
     had_two = trials["violations"] > 0
@@ -63,14 +65,16 @@ def _list_algorithms(book: Results) -> Iterator[TableLine]:
     for section in list_sections(book):
         for name, ending in section.endings.items():
             key = (name, section.setup.name, section.n)
+            change = baseline.compare_outcome(section, name)
             yield {
                 "Algorithm": book.variant(name).label,
                 "Election": section.setup.election.label,
                 "Nodes": f"{section.n:,}",
                 "Elected": f"{ending.elected:,}/{ending.trials:,}",
                 "Outcome": ending.text,
+                "Outcome, before": change.was if change else "",
                 **_format_measures(section, baseline, name),
-                "Two leaders, ms": _format_optional(ending.overlap_s or None),
+                **_format_two_leaders(ending),
                 "δ, ms": _format_optional(deltas.get(key)),
                 "What went wrong": _format_failures(counts[key], odd.get(key, [])),
             }
@@ -88,44 +92,55 @@ def _format_measures(section: Section, baseline: Baseline, name: str) -> TableLi
     return line
 
 
+def _format_two_leaders(ending: Ending) -> TableLine:
+    return {
+        "Two leaders, ms": _format_optional(ending.overlap_s or None),
+        "Two leaders, longest": _format_optional(ending.longest_overlap_s or None),
+    }
+
+
 def _list_systems(systems: Results) -> Iterator[TableLine]:
-    cells = read_cells(systems.system_summary)
-    past = {}
-    if systems.before:
-        past = read_cells(systems.before.system_summary)
-    for key, cell in cells.items():
-        name, settings, n, fault = key
+    older = list_system_cells(systems.before) if systems.before else []
+    past = {cell.key: cell for cell in older}
+    for cell in list_system_cells(systems):
+        ending = cell.ending
+        tally = cell.tally
+        before = past.get(cell.key, cell)
         accepted = ""
-        if cell["late"] > 0:
-            accepted = f"{cell['accepted']:,.0f} of {cell['late']:,.0f}"
-        wrong = f"{cell['untested']:,.0f} {NOT_TESTED}" if cell["untested"] > 0 else ""
-        if cell["elected"] < cell["valid"]:
-            wrong = f"{cell['valid'] - cell['elected']:,} had no single leader when the trial ended"
+        if tally.stale_acts > 0:
+            accepted = f"{tally.stale_accepted:,.0f} of {tally.stale_acts:,.0f}"
+        wrong = f"{tally.untested:,} {NOT_TESTED}" if tally.untested else ""
+        if cell.failed:
+            wrong = f"{cell.failed:,} had no single leader when the trial ended"
         yield {
-            "Algorithm": name,
-            "Settings": settings,
-            "Election": systems.election(fault).label,
-            "Nodes": f"{n:,}",
-            "Elected": f"{cell['elected']:,}/{cell['valid']:,}",
-            "Failover, ms": _format_optional(cell["failover_time"]),
-            "Leaderless, ms": _format_median(cell, "leaderless"),
-            "Leaderless, before": _format_optional(past.get(key, {}).get("leaderless")),
-            "Leaderless range": format_span(cell["least"], cell["most"]),
-            "Outcome": name_two_leaders(needs_quorum(name)).value if cell["overlap"] > 0 else "",
-            "Two leaders, ms": _format_optional(cell["overlap"] or None),
-            "Writes fail, ms": _format_optional(cell["outage"]),
-            "Writes lost": _format_optional(cell["lost"] or None, format_count),
+            "Algorithm": cell.system,
+            "Settings": cell.settings,
+            "Election": cell.election.label,
+            "Nodes": f"{cell.n:,}",
+            "Elected": f"{ending.elected:,}/{ending.trials:,}",
+            "Outcome": ending.text,
+            "Outcome, before": "" if before.ending.text == ending.text else before.ending.text,
+            **_format_two_leaders(ending),
+            **_format_estimates(cell, before),
+            "Writes lost": _format_optional(tally.acked_lost or None, format_count),
             "Stale operations accepted": accepted,
-            "Requests/s, idle": _format_optional(cell["requests"], format_count),
             "What went wrong": wrong,
         }
 
 
-def _format_median(cell: dict[Any, Any], column: str) -> str:
-    """Format a median time, or say that most trials of the cell failed."""
-    if cell["fails"]:
-        return FAILS
-    return _format_optional(cell[column])
+def _format_estimates(cell: SystemCell, before: SystemCell) -> TableLine:
+    """Format each measure of a real system, and its value in an older run if that differs."""
+    line = {}
+    for measure, estimate in cell.estimates.items():
+        now = _format_optional(estimate.value, measure.format)
+        was = _format_optional(before.estimates[measure].value, measure.format)
+        line[measure.head] = now
+        line[f"{measure.name}, before"] = "" if was == now else was
+        if measure is LEADERLESS:
+            line["Leaderless range"] = format_span(estimate.least, estimate.most)
+    if cell.fails:
+        line[LEADERLESS.head] = FAILS
+    return line
 
 
 def _format_optional(value: float | None, write: Callable[[float], str] = format_ms) -> str:

@@ -126,6 +126,7 @@ def join_manifests(parts: Sequence[Part]) -> Manifest:
         joined.revisions |= manifest.revisions
         joined.labels |= manifest.labels
         joined.needs |= manifest.needs
+        joined.random_timers |= manifest.random_timers
         joined.measurements |= manifest.measurements
         # Use the timeouts of the slowest machine, as on a cluster
         for n, found in manifest.calibration.items():

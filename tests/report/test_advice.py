@@ -132,7 +132,7 @@ def test_the_page_shows_real_systems(tmp_path: Path) -> None:
     heads = ("Elected", "Leaderless, ms", "Leaderless range", "Two leaders, ms", "Stale operations accepted")
     assert [row[head] for head in heads] == ["3/3", "3.00", "2.00–4.00", "1,500", "12 of 12"]
     assert row_of(text, "everything", "Bully")["Messages"] == "64"
-    assert "<dt>etcd-lease</dt>\n<dd>The others wait until the lease has expired" in text
+    assert "<dt>etcd-lease</dt>\n<dd>\nThe others wait until the lease has expired" in text
     answer = str(summary_table(folder).caption)
     assert "operations of stale leaders" in answer
     for fault in ("leader-crash", HANG):  # the answer and the table say the same

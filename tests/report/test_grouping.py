@@ -5,8 +5,9 @@ from typing import Any
 
 import pytest
 
-from bench.report.data.aggregates import median_interval, summarise_systems
+from bench.report.data.aggregates import median_interval
 from bench.report.data.results import Results
+from bench.report.data.summary_frames import make_system_summary
 from bench.trial.row import CLOCK_SET
 from bench.trial.tolerated_failure_rate import is_tolerable_rate
 from tests.helpers.fake_runs import make_trial, read
@@ -65,7 +66,7 @@ def test_a_system_whose_clock_jumped_is_in_no_average(tmp_path: Path) -> None:
     rows[0].error, rows[0].leaderless_s = f"{CLOCK_SET} by 60.00 s", 61.0
     results = read(tmp_path / "r", rows)
     assert results.left_out.endswith(f": 1 {CLOCK_SET} by 60.00 s")
-    assert summarise_systems(results.trials)["most"].tolist() == [1.002]
+    assert make_system_summary(results.trials)["most"].tolist() == [1.002]
 
 
 def test_bad_luck_excuses_few_failures() -> None:

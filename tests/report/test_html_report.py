@@ -12,12 +12,12 @@ import matplotlib as mpl
 import pytest
 
 from bench._compat.retired.report_views import list_views
+from bench.report.data.classification import Outcome
 from bench.report.data.load import load_results
 from bench.report.html_report import build_report
 from bench.report.plots import render
 from bench.report.plots.drawing.style import FIGURES
 from bench.report.systems.failover_matrix import list_matrices
-from bench.report.systems.matrix_cells import Failure
 from bench.report.systems.text_table import list_systems
 from bench.trial.format_names_and_units import ENGINE_LABELS, format_time
 from tests import ROOT
@@ -103,7 +103,7 @@ def test_a_lock_that_changes_hands_for_ever_is_not_without_a_leader(tmp_path: Pa
 def test_lasting_split_brain_is_as_bad_as_no_leader(tmp_path: Path) -> None:
     rows = systems(("redlock", "leader-crash", 1.0, 0, 0, 1.0), verdict="split", stop="horizon")
     (matrix,) = list_matrices(results_of(tmp_path / "r", rows).systems)
-    assert [cell.failure for cell in matrix.cells] == [Failure.SPLIT_BRAIN]
+    assert [cell.failure for cell in matrix.cells] == [Outcome.SPLIT_BRAIN]
     assert matrix.answer.startswith("redlock: split brain for more than")
 
 

@@ -8,7 +8,7 @@ import math
 from collections.abc import Mapping
 from functools import cache
 from operator import itemgetter
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 import pandas as pd
@@ -26,11 +26,48 @@ NEARLY_ALL = 0.98  # the fraction of a duration that counts as all of it
 MIN_INTERVAL_TRIALS = 5  # with fewer, a median has no confidence interval
 MIN_ROUNDS = 3  # with fewer, an interval is computed over single trials
 PHASES = ("detect", "elect", "agree", "quiet")
-COUNTED = ("messages", "message_delays")
-SUMMARY_COLUMNS = ["algorithm", "fault", "n"]  # the index of `summarise_cells`
+RATES = ("idle_requests_s", "idle_messages_s", "idle_bytes_s", "service_writes_s")  # per second
+SUMMARY_COLUMNS = ["algorithm", "fault", "n"]  # that name a cell of algorithms
 
 
 # -- medians -------------------------------------------------------------------------------------
+
+
+class Estimate(NamedTuple):
+    """The median of one column over the finished trials of a cell."""
+
+    value: float
+    low: float  # the 95% interval; NaN with too few trials
+    high: float
+    trials: int
+    least: float
+    most: float
+
+
+NO_ESTIMATE = Estimate(math.nan, math.nan, math.nan, 0, math.nan, math.nan)
+
+
+def estimate(
+    finished: pd.DataFrame, keys: list[str], column: str, with_interval: bool = True
+) -> pd.DataFrame:
+    """Return the fields of `Estimate` for each cell that has values in `column`."""
+    trials = finished[[*keys, "round", "clock_error_s", column]].dropna(subset=column)
+    samples = trials.groupby(keys, sort=False)[column]
+    found = samples.agg(["median", "size", "min", "max"])
+    found = found.set_axis(["value", "trials", "least", "most"], axis="columns")
+    if with_interval and not trials.empty:
+        if column.endswith("_s") and column not in RATES:
+            intervals = times_with_intervals(trials, keys, column, "value")
+        else:
+            intervals = medians_with_intervals(samples, "value", "value_")
+        found = found.assign(low=intervals["value_low"], high=intervals["value_high"])
+    return found.reindex(columns=Estimate._fields)
+
+
+def read_estimates(finished: pd.DataFrame, keys: list[str], column: str) -> dict[Any, Estimate]:
+    """Return the rows of `estimate`, by the values of `keys`."""
+    rows = estimate(finished, keys, column).itertuples(name=None)
+    return {key: Estimate(*fields) for key, *fields in rows}
 
 
 def median_interval(sample: "pd.Series[float]") -> tuple[float, float]:
@@ -140,25 +177,8 @@ def sends_periodically(trials: pd.DataFrame) -> "pd.Series[bool]":
     return is_perfect & beats
 
 
-def summarise_cells(trials: pd.DataFrame, keys: list[str] = SUMMARY_COLUMNS) -> pd.DataFrame:
-    """Return one row for each cell of a run, indexed by `keys`.
-
-    Columns:
-        those of `count_trials`, in trials; also horizon, error, no_leader, split, outside_model,
-            no_quorum and livelock.
-        sound: elected trials in which no election had two leaders.
-        endless: trials in which the algorithm itself sent periodic messages, which do not count
-            towards an election.
-        uncounted: whether those did the work, since the others cannot even have reached all nodes.
-        violations: in nodes.
-        leaderless, overlap, timeouts, and `PHASES`: medians.
-        messages, latency, failover_time: medians, with their 95% interval in `_low` and `_high`.
-            The first two also have `_min` and `_max`, and latency has `_p95` and `_p99`.
-        message_delays: the median, with its interval.
-        cpu_bound, waits: whether that holds for most finished trials.
-        fails: whether most trials elected no leader. Such a cell has no averages, and is shown
-            as failing.
-    """
+def tally_trials(trials: pd.DataFrame, keys: list[str]) -> pd.DataFrame:
+    """Count in each cell how its trials stopped, and what else `make_summary` says of them."""
     never_two = trials["violations"] == 0
     # A trial for which this is unknown does not count as outside the model
     within_model = trials["within_model"].astype("boolean").fillna(True)
@@ -176,77 +196,45 @@ def summarise_cells(trials: pd.DataFrame, keys: list[str] = SUMMARY_COLUMNS) -> 
         "cpu_bound": trials["cpu_bound"] & trials["finished"],
         "waits": trials["waits"] & trials["finished"],
     }
-    counts = count_trials(trials, keys, marks)
-    averaged = ["leaderless_s", "overlap_s", "timeouts", *(f"{phase}_s" for phase in PHASES)]
-    needed = [*keys, *averaged, "round", *COUNTED, "latency_s", "failover_time_s"]
-    needed.append("clock_error_s")
-    finished = trials.loc[trials["finished"], needed]
-    done = finished.groupby(keys, sort=False)
-    medians = done[averaged].median()
-    medians = medians.rename(columns=lambda name: name.removesuffix("_s"))
-    found = counts.join(medians)
-    for name in COUNTED:
-        found = found.join(medians_with_intervals(done[name], name, f"{name}_"))
-    others = found.index.get_level_values("n") - 1
-    found["uncounted"] = (found["endless"] > 0) & ~(found["messages"] >= others)
-    for name in ("latency", "failover_time"):
-        found = found.join(times_with_intervals(finished, keys, f"{name}_s", name))
-    for name, column in (("messages", "messages"), ("latency", "latency_s")):
-        found[f"{name}_min"] = done[column].min()
-        found[f"{name}_max"] = done[column].max()
-    for name in ("cpu_bound", "waits"):
-        found[name] = 2 * found[name] > found["finished"]
-    found["latency_p95"] = done["latency_s"].quantile(0.95)
-    found["latency_p99"] = done["latency_s"].quantile(0.99)
-    none_finished = found["finished"] == 0
-    found["fails"] = none_finished & (found["valid"] > 0)
-    return found
+    return count_trials(trials, keys, marks)
 
 
-def summarise_systems(trials: pd.DataFrame) -> pd.DataFrame:
-    """Return a row per cell of the real systems, by algorithm, parameters, n and fault.
-
-    Besides the columns of `summarise_cells` it has:
-        least, most: the range of the leaderless time.
-        outage, requests: medians.
-        split, no_leader: valid trials that ended with several leaders, or with none.
-        late, accepted: operations of stale leaders, summed over valid trials.
-        lost: lost writes, summed over valid trials.
-        waited: the shortest time (s) after which a trial ended without a leader.
-        void: why the first invalid trial is invalid; missing if all are valid.
-        untested: trials whose fault had no effect. They have no failover time and no overlap.
-    """
+def mark_ended_leaderless(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the trials of real systems that had no leader when they ended."""
     # Older runs did not count the leaders at the end, and stored the verdict "unknown"
-    almost_always = NEARLY_ALL * trials["wall_s"]
-    had_leader = trials["leaderless_s"] < almost_always
-    led = trials["leaders"].notna() | had_leader
-    verdict = trials["verdict"]
-    unknown_without = (verdict == TrialVerdict.UNKNOWN) & ~led
-    ends = {
-        "split": verdict == TrialVerdict.SPLIT,
-        "no_leader": (verdict == TrialVerdict.NO_LEADER) | unknown_without,
+    is_uncounted = (trials["verdict"] == TrialVerdict.UNKNOWN) & trials["leaders"].isna()
+    had_leader = trials["leaderless_s"] < NEARLY_ALL * trials["wall_s"]
+    return (trials["verdict"] == TrialVerdict.NO_LEADER) | (is_uncounted & ~had_leader)
+
+
+def tally_systems(trials: pd.DataFrame) -> pd.DataFrame:
+    """Count what happened in each cell of real systems.
+
+    Columns:
+        trials: all of them. Other counts are of the valid ones.
+        untested: trials whose fault had no effect.
+        ended_with_two, ended_leaderless: trials that ended with several leaders, or with none.
+        with_two_for_s, leaderless_for_s: for how long that had been so, at least.
+        stale_acts, stale_accepted, acked_lost: sums; NaN if they were not counted.
+        invalid_reason: that of the first invalid trial; missing if all are valid.
+    """
+    is_valid = ~trials["invalid"]
+    with_two = is_valid & (trials["verdict"] == TrialVerdict.SPLIT)
+    leaderless = is_valid & mark_ended_leaderless(trials)
+    cells = [trials[key] for key in CELL_COLUMNS]
+
+    def group(column: str, those: "pd.Series[bool]") -> "SeriesGroupBy[Any, Any]":
+        return trials[column].where(those).groupby(cells, sort=False)
+
+    marks = {
+        "untested": trials["untested"],
+        "ended_with_two": with_two,
+        "ended_leaderless": leaderless,
     }
-    times = {it: trials[it].mask(trials["untested"]) for it in ("failover_time_s", "overlap_s")}
-    trials = trials.assign(**ends, **times)
-    valid_trials = trials[~trials["invalid"]]
-    in_vain = valid_trials[valid_trials["no_leader"]]
-    done = trials[trials["finished"]].groupby(CELL_COLUMNS, sort=False)
-    valid = valid_trials.groupby(CELL_COLUMNS, sort=False)
-    invalid_trials = trials[trials["invalid"]]
-    reasons = invalid_trials.groupby(CELL_COLUMNS, sort=False)["invalid_reason"]
-    summed = [*ends, "untested", "stale_acts", "stale_accepted", "acked_lost"]
-    sums = valid[summed].sum(min_count=1)
-    return summarise_cells(trials, CELL_COLUMNS).assign(
-        least=done["leaderless_s"].min(),
-        most=done["leaderless_s"].max(),
-        outage=done["outage_s"].median(),
-        requests=done["idle_requests_s"].median(),
-        split=sums["split"],
-        untested=sums["untested"],
-        no_leader=sums["no_leader"],
-        late=sums["stale_acts"],
-        accepted=sums["stale_accepted"],
-        lost=sums["acked_lost"],
-        waited=in_vain.groupby(CELL_COLUMNS, sort=False)["leaderless_s"].min(),
-        void=reasons.first(),
-    )
+    tally = count_trials(trials, CELL_COLUMNS, marks).filter(["trials", *marks])
+    tally["with_two_for_s"] = group("overlap_anywhere", with_two).min()
+    tally["leaderless_for_s"] = group("leaderless_s", leaderless).min()
+    for column in ("stale_acts", "stale_accepted", "acked_lost"):
+        tally[column] = group(column, is_valid).sum(min_count=1)
+    tally["invalid_reason"] = group("invalid_reason", ~is_valid).first()
+    return tally

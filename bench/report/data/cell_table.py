@@ -4,8 +4,8 @@ from functools import cached_property
 
 import pandas as pd
 
-from bench.report.data.aggregates import summarise_cells
 from bench.report.data.grouping import pick
+from bench.report.data.summary_frames import make_summary
 
 
 class CellTable:
@@ -16,7 +16,7 @@ class CellTable:
 
     @cached_property
     def summary(self) -> pd.DataFrame:
-        return summarise_cells(self._trials)
+        return make_summary(self._trials)
 
     @cached_property
     def _cells(self) -> pd.DataFrame:

@@ -15,7 +15,6 @@ import numpy as np
 import pandas as pd
 
 from algorithms import ALGORITHMS
-from algorithms.node import Replica
 from bench import services
 from bench.engines.base.interface import Settings
 from bench.runs.plan.trial_numbering import Schedule
@@ -315,6 +314,6 @@ def name_groups(
 def needs_quorum(name: str) -> bool:
     """Return whether a second leader of an algorithm or system is a stale one, unable to commit."""
     if name in ALGORITHMS:
-        return issubclass(ALGORITHMS[name], Replica)
+        return ALGORITHMS[name].model.failures == "minority"
     adapter = services.get_adapter(name)
     return adapter is not None and adapter.needs_quorum

@@ -6,6 +6,7 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
+from bench.report.data.classification import classify_trials, mark_quorums
 from bench.report.data.frames import Frames, check_memory, make_frames, stream_frames
 from bench.report.data.grouping import (
     distinguishing_conditions,
@@ -22,6 +23,7 @@ from bench.runs.storage.reader import check_readable, read_kinds, read_manifest,
 from bench.runs.storage.rounded_seeds import look_rounded
 from bench.trial.execution_record import TrialVerdict
 from bench.trial.failure_detector import parse_detector
+from bench.trial.format_names_and_units import MIN_DISPLAYED_TIME_S
 
 # An election is CPU-bound if it keeps the free cores busy for this fraction of its latency
 CPU_BOUND_FRACTION = 0.5
@@ -54,8 +56,10 @@ def load_results(
         trials = trials.sort_values("trial", ignore_index=True)
 
     trials["fault_spec"] = trials["fault"]
-    _add_outcomes(trials)
+    _add_validity(trials)
     _add_times(trials)
+    trials["has_quorum"] = mark_quorums(trials, manifest)
+    trials["outcome"] = classify_trials(trials)
     add_swept_values(trials)
     trials["cpu_bound"] = _mark_cpu_bound(trials, manifest)
     conditions = trial_conditions(trials, manifest)
@@ -83,8 +87,8 @@ def _read_frames(folder: Path, manifest: Manifest, complete: bool, compact: bool
 # -- columns -------------------------------------------------------------------------------------
 
 
-def _add_outcomes(trials: pd.DataFrame) -> None:
-    """Add the outcome of each trial, and which nodes initiated it."""
+def _add_validity(trials: pd.DataFrame) -> None:
+    """Add whether each trial is valid and elected a leader, and which nodes initiated it."""
     trials["invalid"] = trials["invalid_reason"] != ""
     has_leader = trials["verdict"] == TrialVerdict.ELECTED
     trials["elected"] = has_leader & ~trials["invalid"]
@@ -141,19 +145,31 @@ def _add_times(trials: pd.DataFrame) -> None:
 
 
 def _failover_times(trials: pd.DataFrame) -> "pd.Series[float]":
-    """Compute column `failover_time_s`, as `Results` describes it.
-
-    `systems/failover.py` says which rows of real systems have one.
-    """
+    """Compute column `failover_time_s`, as `Results` describes it."""
     # Older runs lack `failover_s`, which after a crash of the leader equals the leaderless time
     lost_leader = trials["fault_log"].str.contains(r": crash \d+ \(leader\)")
     lost_leader |= mark_faults(trials, lambda fault: fault.is_leader_crash)
     is_older = trials["observed_s"].isna() & lost_leader
-    has_failover = trials["failover_s"].notna() | is_older | trials["real"]
+    has_failover = trials["failover_s"].notna() | is_older
+    has_failover = has_failover.mask(trials["real"], _mark_system_failovers(trials))
     longer = trials[["leaderless_s", "failover_s"]].max(axis="columns").where(has_failover)
     # After a single fault, any further time without a leader has another cause, such as loss
     is_single = trials["fault_log"].str.count(r": (?:crash|pause|cut) [^;]*\(leader\)") == 1
     return trials["failover_s"].where(is_single & ~trials["real"]).fillna(longer)
+
+
+def _mark_system_failovers(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the trials of real systems in which a leader was replaced, after a known time.
+
+    Rows without `failover_s` have only the leaderless time. That is the same if the fault stopped
+    the old leader, but says nothing about an isolated one, which counts as leading.
+    """
+    stops_leader = mark_faults(trials, lambda fault: fault.unseats_leader and not fault.partitions)
+    # As with keepalived, whose address stays up while the daemon is paused
+    never_stopped = trials["leaderless_s"] < MIN_DISPLAYED_TIME_S
+    led_while_paused = mark_faults(trials, lambda fault: fault.pauses) & never_stopped
+    is_known = trials["failover_s"].notna() | (stops_leader & ~led_while_paused)
+    return is_known & ~trials["untested"]
 
 
 def _mark_cpu_bound(trials: pd.DataFrame, manifest: Manifest) -> "pd.Series[bool]":

@@ -23,7 +23,6 @@ from typing import Any, ClassVar
 import pandas as pd
 
 from bench._support.plural import pluralize
-from bench.report.data.aggregates import summarise_systems
 from bench.report.data.cell_table import CellTable
 from bench.report.data.grouping import (
     CELL_COLUMNS,
@@ -34,6 +33,7 @@ from bench.report.data.grouping import (
     mark_faults,
     name_groups,
 )
+from bench.report.data.summary_frames import make_system_summary
 from bench.runs.project_cluster_latency import Projections
 from bench.runs.storage.manifest import Manifest
 from bench.trial.format_names_and_units import (
@@ -80,6 +80,8 @@ class Results:
     conditions. It also has:
         fault_spec: the fault alone, as it is stored and as `--faults` accepts it.
         invalid_reason, invalid, elected, finished, broken: as this module defines them.
+        outcome: what happened to the leadership, in the words of `Outcome`; missing if invalid.
+        has_quorum: whether a leader cannot commit without a majority.
         real: whether the trial is of a real system.
         untested: whether its fault had no effect there, so that it says nothing about split brain.
         on_other_host: whether its times are excluded, because most trials of its size and fault
@@ -378,7 +380,7 @@ class Results:
 
     @cached_property
     def summary(self) -> pd.DataFrame:
-        """Return one row per cell, by algorithm, fault and n (see `summarise_cells`).
+        """Return one row per cell, by algorithm, fault and n (see `make_summary`).
 
         Settings that differ within an algorithm are part of its name, and never pooled.
         """
@@ -391,10 +393,10 @@ class Results:
 
     @cached_property
     def system_summary(self) -> pd.DataFrame:
-        """Return one row per cell of real systems (see `summarise_systems`); it may be empty."""
+        """Return one row per cell of real systems (see `make_system_summary`); it may be empty."""
         if self.trials.empty:
             return pd.DataFrame()
-        return summarise_systems(self.trials)
+        return make_system_summary(self.trials)
 
 
 # -- all sizes of a fault ------------------------------------------------------------------------

@@ -2,6 +2,7 @@
 
 import re
 from collections import Counter
+from collections.abc import Iterator
 from itertools import groupby, product
 from math import inf
 from typing import NamedTuple
@@ -10,7 +11,7 @@ import pandas as pd
 
 import bench.services as services
 from bench.report.data.aggregates import medians_with_intervals
-from bench.report.data.grouping import read_records
+from bench.report.data.grouping import mark_faults
 from bench.report.data.ranking import TOO_FEW, has_too_few_trials, tied_for_best
 from bench.report.data.results import Results
 from bench.report.systems.claims import FastestFailover, NotRecommended
@@ -26,45 +27,41 @@ from bench.report.systems.matrix_cells import (
     UNKNOWN,
     MatrixCell,
     make_matrix_cell,
-    summarise_matrix,
 )
 from bench.report.systems.recipe_rating import choose_recipe, rate_recipes
+from bench.report.table.system_cells import SystemCell, list_system_cells
+from bench.trial.fault_spec import FaultSpec
 from bench.trial.format_names_and_units import (
     format_fault_name,
     format_time,
     join_names,
-    split_duration,
 )
 
 Spots = dict[tuple[str, str], MatrixCell]  # by system and kind of fault
 
 
 def list_matrix_cells(systems: Results) -> dict[tuple[str, int], Spots]:
-    """Every cell, by settings and size."""
-    spots: dict[tuple[str, int], Spots] = {}
-    if systems.trials.empty:
-        return {}
-    cells = summarise_matrix(systems)
-    kinds = _find_kinds(cells)
-    for cell, kind in zip(read_records(cells), kinds, strict=True):
-        place = (cell["parameters"], cell["n"])
-        matrix = spots.setdefault(place, {})
-        matrix[cell["algorithm"], kind] = make_matrix_cell(cell)
+    """Return every cell, by settings and size."""
+    views: dict[tuple[str, int], list[SystemCell]] = {}
+    for cell in list_system_cells(systems):
+        views.setdefault((cell.settings, cell.n), []).append(cell)
+    older = list_system_cells(systems.before) if systems.before else []
+    past = {cell.key: make_matrix_cell(cell) for cell in older}
+
+    spots: dict[tuple[str, int], Spots] = {view: {} for view in views}
+    for view, cells in views.items():
+        for cell, column in zip(cells, _name_columns(cells), strict=True):
+            spots[view][cell.system, column] = _add_past(make_matrix_cell(cell), past.get(cell.key))
     return spots
 
 
-def _find_kinds(faults: pd.DataFrame) -> "pd.Series[str]":
-    """Drop the duration from faults, and the pace from rolling updates.
-
-    They are kept if a system ran several faults of that kind with the same settings and size.
-    """
-    bare = faults["fault"].map(lambda fault: split_duration(fault)[0])
-    kinds = bare.str.replace("^rolling-update:every=.*", "rolling-update", regex=True)
-    same_system = faults.groupby(["algorithm", "parameters", "n", kinds])
-    has_several = same_system["fault"].transform("nunique") > 1
-    same_matrix = has_several.groupby([faults["parameters"], faults["n"], kinds])
-    is_ambiguous = same_matrix.transform("any")
-    return kinds.where(~is_ambiguous, faults["fault"])
+def _name_columns(cells: list[SystemCell]) -> Iterator[str]:
+    """Yield the kind of each cell's fault, or all of it if a system ran several of that kind."""
+    counts = Counter((cell.system, cell.election.spec.kind) for cell in cells)
+    ambiguous = {kind for (_, kind), count in counts.items() if count > 1}
+    for cell in cells:
+        kind = cell.election.spec.kind
+        yield cell.election.name if kind in ambiguous else kind
 
 
 SETTING_NAMES = {  # as a reader knows them
@@ -146,11 +143,9 @@ class Matrix(NamedTuple):
 def list_matrices(systems: Results) -> list[Matrix]:
     """Build a matrix for each combination of settings and size, the usual ones first."""
     places = list_matrix_cells(systems)
-    past = list_matrix_cells(systems.before) if systems.before else {}
     matrices = []
     for settings, n in sorted(places, key=_view_order):
         cells = places[settings, n]
-        _add_past(cells, past.get((settings, n), {}))
         met = dict.fromkeys(kind for _, kind in cells)  # each once
         kinds = sorted(met, key=column_order)
         heads = {kind: format_fault_name(kind, FAULT_HEADS) for kind in kinds}
@@ -188,12 +183,16 @@ def _inapplicable_cells(cells: Spots, kinds: list[str]) -> set[tuple[str, int]]:
     return {(name, at) for name, at in pairs if not services.supports_faults(name, kinds[at])}
 
 
-def _add_past(cells: Spots, past: Spots) -> None:
-    """Note in each cell what an older run said there, if it said something else."""
-    for key, before in past.items():
-        cell = cells.get(key)
-        if cell and before.text != cell.text:
-            cells[key] = cell._replace(before=before.text)
+def _add_past(cell: MatrixCell, past: MatrixCell | None) -> MatrixCell:
+    """Note in a cell what an older run said there, if it said something else."""
+    if past is None:
+        return cell
+    changes = []
+    if past.text != cell.text:
+        changes.append(past.text)
+    if past.two != cell.two:
+        changes.append(past.two_leaders if past.two else past.more or "without two leaders")
+    return cell._replace(before=", ".join(changes))
 
 
 def _list_failures(cells: Spots, heads: dict[str, str]) -> str:
@@ -338,18 +337,23 @@ def _drop_settings(name: str) -> str:
     return name.partition(" (")[0]
 
 
+def _crashes_or_pauses(fault: FaultSpec) -> bool:
+    """Return whether a fault begins with a crash or a pause of the leader."""
+    return fault.names[:1] in (("leader-crash",), ("pause",)) and fault.unseats_leader
+
+
 def _rate_crashes(part: Results) -> pd.DataFrame:
-    """Return the leaderless time after a crash, for each system that always recovered.
+    """Return the failover time after a crash, for each system that always recovered.
 
     A system that did not recover from a pause is left out: the matrix shows that it fails.
     """
     trials = part.trials[~part.trials["invalid"]]
-    is_injected = trials["fault"].str.startswith(("leader-crash", "pause:leader"))
+    is_injected = mark_faults(trials, _crashes_or_pauses)
     injected = trials[is_injected]
     accepted_late = injected["stale_accepted"] > 0
     sound = injected["elected"] & ~accepted_late
     always_sound = sound.groupby(injected["algorithm"]).transform("all")
     injected = injected[always_sound]
-    crashes = injected[injected["fault"] == "leader-crash"]
-    times = crashes.groupby("algorithm")["leaderless_s"]
+    crashes = injected[mark_faults(injected, lambda fault: fault.is_leader_crash)]
+    times = crashes.groupby("algorithm")["failover_time_s"]
     return medians_with_intervals(times).dropna(subset="time")

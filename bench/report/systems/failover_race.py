@@ -8,12 +8,12 @@ from typing import NamedTuple
 import pandas as pd
 
 import bench.services as services
-from bench.report.data.grouping import needs_quorum
-from bench.report.systems.failover import failover_times
+from bench.report.data.grouping import map_faults, mark_faults
 from bench.trial.execution_record import TrialVerdict
+from bench.trial.format_names_and_units import MIN_DISPLAYED_TIME_S
 from bench.trial.parameter_units import split_parameters
 
-BUTTONS = {  # what a reader can do to every leader, by the beginning of the fault's name
+BUTTONS = {  # what a reader can do to every leader, by the kind of fault
     "leader-crash": "Crash every leader",
     "pause:leader": "Pause them",
     "partition:leader-alone": "Isolate them",
@@ -47,7 +47,7 @@ def list_racers(trials: pd.DataFrame) -> list[Racer]:
     for (name, parameters), own in valid.groupby(["algorithm", "parameters"], sort=False):
         if runs := _choose_trials(own):
             decides = find_deciding_setting(str(name), str(parameters))
-            rows.append(Racer(str(name), decides, runs, needs_quorum(str(name))))
+            rows.append(Racer(str(name), decides, runs, bool(own["has_quorum"].any())))
     if len(rows) < 2:
         return []
     met = {hit for row in rows for hit in row.runs}
@@ -66,16 +66,23 @@ def list_racers(trials: pd.DataFrame) -> list[Racer]:
 def _choose_trials(trials: pd.DataFrame) -> dict[str, StoredTimes]:
     """Choose a system's trial for each of the `BUTTONS` whose fault it ran."""
     runs = {}
+    kinds = map_faults(trials, lambda fault: fault.kind)
     for hit in BUTTONS:
-        is_hit = trials["fault"].str.fullmatch(rf"{hit}(,for=[\w.]+)?")
-        cell = trials[is_hit]
+        cell = trials[kinds == hit]
         finished = cell[cell["finished"]]
-        timed = finished[failover_times(finished).notna()]
+        timed = finished[_list_gaps(finished).notna()]
         if not timed.empty:
             runs[hit] = choose_trial(timed)
         elif finished.empty and not cell.empty:
             runs[hit] = _choose_failure(cell)
     return runs
+
+
+def _list_gaps(trials: pd.DataFrame) -> "pd.Series[float]":
+    """Return the failover times (s), or how long a paused leader kept all others waiting."""
+    is_paused = mark_faults(trials, lambda fault: fault.pauses)
+    has_waited = is_paused & (trials["leaderless_s"] >= MIN_DISPLAYED_TIME_S)
+    return trials["failover_time_s"].fillna(trials["leaderless_s"].where(has_waited))
 
 
 def _choose_failure(trials: pd.DataFrame) -> StoredTimes:
@@ -92,7 +99,7 @@ def _choose_failure(trials: pd.DataFrame) -> StoredTimes:
 
 def choose_trial(trials: pd.DataFrame) -> StoredTimes:
     """Choose the trial that is nearest to the medians of its cell."""
-    times = pd.concat([failover_times(trials), trials["overlap_s"]], axis="columns").fillna(0.0)
+    times = pd.concat([_list_gaps(trials), trials["overlap_s"]], axis="columns").fillna(0.0)
     distances = (times - times.median()).abs()
     nearest = distances.sum(axis=1).argmin()
     trial = trials["trial"].iloc[nearest]

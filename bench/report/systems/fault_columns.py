@@ -2,8 +2,7 @@
 
 from typing import NamedTuple
 
-from bench.trial.format_names_and_units import split_duration
-from bench.trial.network.latency import seconds
+from bench.trial.fault_spec import read_fault
 
 MAX_COLUMNS = 6
 FAILOVER_TITLE = "Failover time after a fault of the leader"
@@ -49,7 +48,7 @@ class ColumnTable(NamedTuple):
 
 def table_title(fault: str) -> str:
     """Return the title of the table that shows a fault."""
-    kind, _ = split_duration(fault)
+    kind = read_fault(fault).kind
     for title, heads in TABLES.items():
         if kind in heads:
             return title
@@ -63,9 +62,9 @@ def shows_failover(fault: str) -> bool:
 
 def column_order(fault: str) -> tuple[int, float]:
     """Return the sort key of a fault: as in `FAULT_HEADS`, then by duration."""
-    kind, length = split_duration(fault)
-    rank = [*FAULT_HEADS, kind].index(kind)
-    return rank, seconds(length or "0s")
+    spec = read_fault(fault)
+    rank = [*FAULT_HEADS, spec.kind].index(spec.kind)
+    return rank, spec.duration.number if spec.duration else 0
 
 
 def divide_columns(faults: list[str]) -> list[ColumnTable]:
@@ -81,5 +80,5 @@ def divide_columns(faults: list[str]) -> list[ColumnTable]:
 
 def list_chart_columns(faults: list[str]) -> list[int]:
     """Return the columns that the chart shows: the longest of each of `CHART_FAULTS`."""
-    last = {split_duration(fault)[0]: column for column, fault in enumerate(faults)}
+    last = {read_fault(fault).kind: column for column, fault in enumerate(faults)}
     return [last[kind] for kind in CHART_FAULTS if kind in last]

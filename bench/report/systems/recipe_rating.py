@@ -1,4 +1,4 @@
-"""Rate lock and lease recipes by their leaderless time after a crash or a pause."""
+"""Rate lock and lease recipes by their failover time after a crash or a pause."""
 
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -8,16 +8,15 @@ import pandas as pd
 
 import bench.services as services
 from bench.report.data.aggregates import median_interval
+from bench.report.data.grouping import map_faults
 from bench.report.data.load import load_results
 from bench.report.data.ranking import tied_for_best
 from bench.report.data.results import Results, paused_ids
 from bench.trial.execution_record import TrialVerdict
-from bench.trial.network.latency import seconds
 
 ROOT = Path(__file__).parents[3]
 INSTALLED_RESULTS = ROOT / "bench" / "docs" / "results"  # see `bench/package/build.py`
 STORED_SYSTEMS = (INSTALLED_RESULTS if INSTALLED_RESULTS.exists() else ROOT / "results") / "systems"
-TIMES = r"[:,](?:for|every)=[^,+]+"  # in the text of a fault
 DEFAULT_TTL = 3.0  # seconds, if the run chose no other
 # Seconds of split brain that rule a recipe out; a busy machine delays a process by almost as much
 MAX_TOLERATED_S = 0.15
@@ -68,7 +67,7 @@ def rate_recipes(results: Results) -> pd.DataFrame:
 
     Columns:
         against: the reason not to recommend it, or an empty string.
-        crash, hang: leaderless seconds after a crash and after a pause.
+        crash, hang: failover times (s) after a crash and after a pause.
         crashes, hangs: how many trials these are medians of.
         time, low, high: the longer of these times, with its interval.
         faults: how many others were tried.
@@ -105,13 +104,14 @@ def _select_recipe_trials(results: Results) -> pd.DataFrame:
     contends = trials["idle_requests_s"].notna()
     recipes = trials.loc[contends, "algorithm"]
     trials = trials[trials["algorithm"].isin(recipes)]
-    lengths = trials["fault"].str.extract(r"^pause:leader,for=([^+]+)$", expand=False)
-    pause = lengths.map(seconds, na_action="ignore").astype(float)
+    kinds = map_faults(trials, lambda fault: fault.kind)
+    durations = map_faults(trials, lambda fault: fault.duration_s).astype(float)
+    pause = durations.where(kinds == "pause:leader")
     longest = pause.groupby(trials["algorithm"]).transform("max")
     ttl = trials["parameters"].str.extract(r"\bttl=([\d.]+)", expand=False)
     return trials.assign(
-        kind=trials["fault"].str.replace(TIMES, "", regex=True),
-        crashed=trials["fault"] == "leader-crash",
+        kind=kinds,
+        crashed=kinds == "leader-crash",
         hung=pause == longest,
         pause=pause,
         kept=trials["leader"] == paused_ids(trials),
@@ -135,8 +135,10 @@ def _rate_recipe(mine: pd.DataFrame, conditions: ComparisonConditions) -> dict[s
     has_size = mine["n"] == conditions.n
     cell = mine[mine["finished"] & has_size]
     # Without those on another host than most, whose times do not count
-    crash = cell.loc[cell["crashed"], "leaderless_s"].dropna()
-    hang = cell.loc[cell["hung"], "leaderless_s"].dropna()
+    crash = cell.loc[cell["crashed"], "failover_time_s"].dropna()
+    # A paused leader that was not replaced has no failover time, but its users waited
+    gaps = cell["failover_time_s"].fillna(cell["leaderless_s"])
+    hang = gaps[cell["hung"]].dropna()
     longer = max(crash, hang, key=lambda times: times.median())
     low, high = median_interval(longer)
     name = str(mine["algorithm"].iloc[0])

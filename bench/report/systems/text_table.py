@@ -1,12 +1,12 @@
 """Tabulate the real systems of a run as text, for the terminal, Markdown and the notebook."""
 
-from typing import Any
-
 import pandas as pd
 
-from bench.report.data.grouping import needs_quorum, read_cells
+from bench.report.data.classification import Outcome
 from bench.report.data.results import Results
-from bench.trial.format_names_and_units import FAILS, NOT_TESTED
+from bench.report.table.measures import FAILOVER, LEADERLESS, OUTAGE, REQUESTS
+from bench.report.table.system_cells import SystemCell, list_system_cells
+from bench.trial.format_names_and_units import FAILS
 
 SYSTEM_COLUMNS = (
     "real system",
@@ -34,41 +34,49 @@ def list_systems(results: Results) -> list[list[str]]:
 
     The list is empty if the run has no real systems.
     """
-    cells = read_cells(results.systems.system_summary)
     lines = []
-    for (name, settings, n, fault), cell in cells.items():
-        line = [f"{name} {settings}".strip(), fault, str(n), f"{cell['elected']}/{cell['valid']}"]
-        if cell["fails"]:
-            line.append(FAILS)
-        elif cell["finished"]:
-            line += _list_costs(name, cell)
+    for cell in list_system_cells(results.systems):
+        name = f"{cell.system} {cell.settings}".strip()
+        elected = f"{cell.ending.elected}/{cell.ending.trials}"
+        line = [name, cell.election.name, str(cell.n), elected]
+        if cell.ending.trials:
+            line += _list_costs(cell)
         lines.append(line)
     return lines
 
 
-def _list_costs(name: str, cell: dict[Any, Any]) -> list[str]:
-    """Return the columns from the fifth on for a real system that elected leaders."""
-    late = _format_rounded(cell["late"])
-    if not pd.isna(cell["late"]):
-        late += f" / {_format_rounded(cell['accepted'])}"
-    overlap = _format_times(cell["overlap"])
-    if cell["untested"] == cell["finished"]:
-        overlap = NOT_TESTED
-    elif cell["overlap"] > 0 and needs_quorum(name):
-        overlap += " (stale leader)"
+def _list_costs(cell: SystemCell) -> list[str]:
+    """Return the columns from the fifth on for a cell that has valid trials."""
+    stale = _format_rounded(cell.tally.stale_acts)
+    if not pd.isna(cell.tally.stale_acts):
+        stale += f" / {_format_rounded(cell.tally.stale_accepted)}"
+    leaderless = cell.estimates[LEADERLESS]
     return [
-        _format_times(cell["failover_time"]),
-        _format_times(cell["leaderless"], cell["least"], cell["most"]),
-        overlap,
-        late,
-        _format_rounded(cell["requests"]),
-        _format_rounded(cell["outage"]),
-        _format_rounded(cell["lost"]),
+        FAILS if cell.fails else _format_times(cell.estimates[FAILOVER].value),
+        _format_times(leaderless.value, leaderless.least, leaderless.most),
+        format_two_leaders(cell),
+        stale,
+        _format_rounded(cell.estimates[REQUESTS].value),
+        _format_rounded(cell.estimates[OUTAGE].value),
+        _format_rounded(cell.tally.acked_lost),
     ]
 
 
+def format_two_leaders(cell: SystemCell) -> str:
+    """Say for how many seconds two led, and in how many trials."""
+    ending = cell.ending
+    if ending.outcome is Outcome.NOT_TESTED:
+        return ending.text
+    if not ending.duration:
+        return _format_times(0)
+    # So that it does not read like none at all
+    time = "<0.01" if ending.overlap_s < 0.005 else _format_times(ending.overlap_s)
+    stale = f"({Outcome.STALE_LEADER.value})" if cell.has_quorum else ""
+    return " ".join(filter(None, [time, ending.frequency, stale]))
+
+
 def _format_times(time: float, *ends: float) -> str:
-    """Format a time (s) with its range, or a dash if all trials ran on another host."""
+    """Format a time (s) with its range, or a dash if there is none."""
     if pd.isna(time):
         return "—"
     span = "–".join(f"{end:.2f}" for end in ends)

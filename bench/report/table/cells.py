@@ -9,19 +9,20 @@ import pandas as pd
 from algorithms import ALGORITHMS
 from bench.report.data.aggregates import (
     SUMMARY_COLUMNS,
-    medians_with_intervals,
+    read_estimates,
     sends_periodically,
-    times_with_intervals,
 )
+from bench.report.data.classification import mark_late_successors
 from bench.report.data.grouping import has_heartbeats
 from bench.report.data.results import Results
 from bench.report.table.measures import FAILOVER, MEASURES, Caveat, Measure
-from bench.report.table.outcomes import Ending, Outcome, list_endings, mark_late_successors
+from bench.report.table.outcomes import NO_VALID_TRIAL, Ending, list_endings
 from bench.report.table.setups import Setup, Stage
 from bench.trial.format_names_and_units import format_span
 
 PERFECT_DETECTOR = "a perfect detector"
-NO_VALID_TRIAL = Ending(Outcome.NOT_TESTED, 0, 0, 0, math.nan)
+# What `has_random_timers` observes of the built-in algorithms. A run records it for all others
+RANDOM_TIMERS = ("raft",)
 
 
 class Cell(NamedTuple):
@@ -68,6 +69,7 @@ class Behaviour(NamedTuple):
     """What most trials of a cell did, as far as it decides whether the cell can be ranked."""
 
     engine: str
+    has_random_timers: bool
     has_own_heartbeats: bool
     uses_heartbeats: bool  # its own, or those of a failure detector
     heartbeat_s: float  # the period; NaN if unknown, like the next
@@ -91,13 +93,15 @@ class Behaviour(NamedTuple):
 
     def find_caveat(self, measure: Measure, setup: Setup) -> Caveat | None:
         """Return why a measure of these trials says little about the algorithm, if it does."""
-        has_timers = self.has_own_heartbeats and (self.waits or not setup.is_first)
+        # Without a failure detector, it is a node's own timer that notices a fault
+        starts_by_timer = self.waits or (self.has_own_heartbeats and not setup.is_first)
+        starts_at_random = self.has_random_timers and starts_by_timer
         # With heartbeats, every failover includes a timeout, and `Caveat.DETECTION` compares them
         is_detected = measure is FAILOVER and self.uses_heartbeats
         holds = {
             Caveat.CPU_BOUND: self.is_cpu_bound,
             Caveat.TIMEOUT: self.waits and not is_detected,
-            Caveat.TIMERS: has_timers and setup.initiators != "one",
+            Caveat.TIMERS: starts_at_random and setup.initiators != "one",
             Caveat.PERIODIC: self.has_own_heartbeats and self.is_silent,
             Caveat.HEALED: self.is_late,
             # Under other faults nothing is ranked, and the outcome says what happened
@@ -112,7 +116,7 @@ def compute_cells(results: Results, setups: list[Setup]) -> Iterator[tuple[str, 
     endings = list_endings(results, SUMMARY_COLUMNS)
     behaviours = _observe(results)
     for measure in MEASURES:
-        estimates = _estimate(results, measure)
+        estimates = estimate_measure(results, measure)
         for key, behaviour in behaviours.items():
             algorithm, fault, n = key
             setup = by_name[fault]
@@ -131,49 +135,62 @@ def compute_cells(results: Results, setups: list[Setup]) -> Iterator[tuple[str, 
             yield algorithm, setup, int(n), cell
 
 
-def _estimate(results: Results, measure: Measure) -> dict[Any, tuple[float, float, float, int]]:
+def estimate_measure(
+    results: Results, measure: Measure
+) -> dict[Any, tuple[float, float, float, int]]:
     """Return the median of each cell, its interval, and the number of trials."""
-    columns = [*SUMMARY_COLUMNS, "round", "clock_error_s", measure.column]
-    trials = results.finished[columns].dropna(subset=measure.column)
-    if trials.empty:
-        return {}
-    samples = trials.groupby(SUMMARY_COLUMNS, sort=False)[measure.column]
-    if measure.is_time:
-        found = times_with_intervals(trials, SUMMARY_COLUMNS, measure.column, "time")
-    else:
-        found = medians_with_intervals(samples)
-    rows = found.assign(trials=samples.size()).itertuples(name=None)
-    return {key: (value, low, high, count) for key, value, low, high, count in rows}
+    estimates = read_estimates(results.finished, SUMMARY_COLUMNS, measure.column)
+    return {key: estimate[:4] for key, estimate in estimates.items()}
 
 
 def _observe(results: Results) -> dict[Any, Behaviour]:
     """Return the behaviour of each cell, in the order of the trials."""
     trials = results.trials
+    cells = [trials[key] for key in SUMMARY_COLUMNS]
+    settings = _list_settings(results).groupby(cells, sort=False).first()
+
+    # A mark holds for a cell if it does for most of its finished trials
+    marks = _mark_trials(trials).astype(float).where(trials["finished"])
+    usual = marks.groupby(cells, sort=False).mean() > 0.5
+
+    rows = settings.join(usual).itertuples(name=None)
+    return {key: Behaviour(*fields) for key, *fields in rows}
+
+
+def _list_settings(results: Results) -> pd.DataFrame:
+    """Return the fields of `Behaviour` that all trials of a cell share."""
+    trials = results.trials
     periodic = set(trials.loc[sends_periodically(trials), "algorithm"])
+    randomized = set()
     for name in results.algorithms:
-        built_in = ALGORITHMS.get(results.variant(name).algorithm)
-        if built_in and built_in.model.pulse:
+        algorithm = results.variant(name).algorithm
+        if algorithm in ALGORITHMS and ALGORITHMS[algorithm].model.pulse:
             periodic.add(name)
+        if results.metadata.random_timers.get(algorithm, algorithm in RANDOM_TIMERS):
+            randomized.add(name)
+    has_own_heartbeats = trials["algorithm"].isin(periodic)
+    return pd.DataFrame(
+        {
+            "engine": trials["engine"],
+            "has_random_timers": trials["algorithm"].isin(randomized),
+            "has_own_heartbeats": has_own_heartbeats,
+            "uses_heartbeats": has_heartbeats(trials) | has_own_heartbeats,
+            "heartbeat_s": trials["heartbeat_s"],
+            "timeout_s": trials["timeout_s"],
+        }
+    )
+
+
+def _mark_trials(trials: pd.DataFrame) -> pd.DataFrame:
+    """Return the fields of `Behaviour` in which the trials of a cell may differ."""
     has_elected = trials["failover_time_s"].notna() | (trials["faults_planned"] == 0)
-    marks = pd.DataFrame(
+    reaches_all = trials["messages"] >= trials["n"] - 1
+    return pd.DataFrame(
         {
             "waits": trials["waits"],
             "is_cpu_bound": trials["cpu_bound"],
             "is_late": mark_late_successors(trials),
             "is_outside_model": trials["within_model"].isin([False]),
-            "is_silent": has_elected & (trials["messages"] < trials["n"] - 1),
+            "is_silent": has_elected & ~reaches_all,
         }
     )
-    keys = [trials[key] for key in SUMMARY_COLUMNS]
-    usual = marks.astype(float).where(trials["finished"]).groupby(keys, sort=False).mean() > 0.5
-    settings = pd.DataFrame(
-        {
-            "engine": trials["engine"],
-            "has_own_heartbeats": trials["algorithm"].isin(periodic),
-            "uses_heartbeats": has_heartbeats(trials) | trials["algorithm"].isin(periodic),
-            "heartbeat_s": trials["heartbeat_s"],
-            "timeout_s": trials["timeout_s"],
-        }
-    )
-    found = settings.groupby(keys, sort=False).first().join(usual)
-    return {key: Behaviour(*values) for key, *values in found.itertuples(name=None)}

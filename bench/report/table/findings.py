@@ -1,7 +1,7 @@
 """State the few findings of a size, each about one measure and with its condition."""
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from bench.report.data.results import Results
@@ -32,11 +32,14 @@ def list_findings(results: Results, sections: Sequence[Section]) -> list[Finding
     """List the findings of the sections of one size: on measures, and on the worst outcome."""
     findings = []
     for measure in MEASURES:
-        shown = [it for it in sections if measure in it.scored and it.has_values(measure)]
-        findings += [_find_best(results, it, measure) for it in shown[:MAX_PER_MEASURE]]
+        scored = [section for section in sections if measure in section.scored]
+        measured = [section for section in scored if section.has_values(measure)]
+        for section in measured[:MAX_PER_MEASURE]:
+            findings.append(_find_best(results, section, measure))
     worst = choose_worst(sections)
     if worst is None:
         return findings[:MAX_FINDINGS]
+    # A failure always gets a place
     return [*findings[: MAX_FINDINGS - 1], _find_outcome(results, worst)]
 
 
@@ -66,21 +69,30 @@ def _find_best(results: Results, section: Section, measure: Measure) -> Finding:
     """Name the first place of a column, or else give the range of its values."""
     column = section.columns[measure]
     rivals, best, obstacle = rank(column)
-    values = [column[name].value for name in best or column]
-    span = f"{format_range(values, measure.format)} {measure.unit}"
+
+    def format_values(names: Iterable[str]) -> str:
+        values = [column[name].value for name in names]
+        return f"{format_range(values, measure.format)} {measure.unit}"
+
     if not best:
         detail = results.join_names(column) if len(column) == 1 else obstacle
-        return Finding(measure.name, section.setup.title, span, detail)
+        return Finding(measure.name, section.setup.title, format_values(column), detail)
 
-    others = [name for name in rivals if name not in best]
-    answer = results.join_names(best) if others else "No clear difference"
-    if others and len(best) > MAX_NAMED:
+    details = [format_values(best)]
+    behind = [name for name in rivals if name not in best]
+    if not behind:
+        answer = "No clear difference"
+    elif len(best) <= MAX_NAMED:
+        answer = results.join_names(best)
+    else:
         answer = f"{len(best)} of {len(rivals)} tie"
-        span += f"; behind: {name_some(results, others)}"
-    if excluded := [name for name in column if name not in rivals]:
-        theirs = format_range([column[name].value for name in excluded], measure.format)
-        span += f"; not ranked: {name_some(results, excluded)} ({theirs} {measure.unit})"
-    return Finding(measure.least, section.setup.title, answer, span)
+        details.append(f"behind: {name_some(results, behind)}")
+
+    # A reader would otherwise wonder why a lower value in the table did not win
+    excluded = [name for name in column if name not in rivals]
+    if excluded:
+        details.append(f"not ranked: {name_some(results, excluded)} ({format_values(excluded)})")
+    return Finding(measure.least, section.setup.title, answer, "; ".join(details))
 
 
 def _find_outcome(results: Results, section: Section) -> Finding:
@@ -101,11 +113,14 @@ def _find_outcome(results: Results, section: Section) -> Finding:
 
 def list_caveats(results: Results, columns: Sequence[Column]) -> list[str]:
     """Explain the marks in some columns, as in `† Raft: includes a timeout`."""
+    # The inner dict keeps each algorithm once, in the order of the table
     names = defaultdict[tuple[Caveat, str], dict[str, None]](dict)
     for column in columns:
         for name, cell in column.items():
             if cell.caveat:
-                names[cell.caveat, cell.caveat.text.format(detector=cell.detector)][name] = None
+                text = cell.caveat.text.format(detector=cell.detector)
+                names[cell.caveat, text][name] = None
+
     notes = []
     for caveat, text in sorted(names, key=lambda key: list(Caveat).index(key[0])):
         labels = [results.variant(name).label for name in names[caveat, text]]

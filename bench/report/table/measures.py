@@ -107,3 +107,18 @@ LEADERLESS = Measure(
 )
 # In the order of the columns and the findings
 MEASURES = [MESSAGES, FAILOVER, LATENCY, HOPS, DETECTION, LEADERLESS]
+
+OUTAGE = Measure(
+    name="Writes fail",
+    column="outage_s",
+    unit="ms",
+    note="The longest time without a successful client write.",
+)
+REQUESTS = Measure(
+    name="Requests/s, idle",
+    column="idle_requests_s",
+    unit="requests/s",
+    note="What all replicas send to their backend while nothing fails.",
+)
+# Real systems count no messages, but have clients and backends
+SYSTEM_MEASURES = [FAILOVER, LEADERLESS, OUTAGE, REQUESTS]

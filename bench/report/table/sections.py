@@ -3,6 +3,7 @@
 import math
 from collections import defaultdict
 from collections.abc import Iterable
+from itertools import chain
 from statistics import multimode
 from typing import NamedTuple
 
@@ -43,8 +44,10 @@ class Section(NamedTuple):
     @property
     def scored(self) -> list[Measure]:
         """Return the measures that the scorecard shows: messages, and others that have values."""
-        measures = [it for it in self.columns if self.is_scored and self.setup.stage in it.stages]
-        return [it for it in measures if it is MESSAGES or self.has_values(it)]
+        if not self.is_scored:
+            return []
+        due = [measure for measure in self.columns if self.setup.stage in measure.stages]
+        return [measure for measure in due if measure is MESSAGES or self.has_values(measure)]
 
     @property
     def row_title(self) -> str:
@@ -84,11 +87,7 @@ def rank(column: Column) -> Ranking:
     """
     if any(cell.caveat is Caveat.CPU_BOUND for cell in column.values()):
         return Ranking([], [], "CPU-bound, so not ranked")
-    rivals = {
-        name: cell
-        for name, cell in column.items()
-        if cell.has_value and not cell.caveat and not cell.ending.outcome.is_failure
-    }
+    rivals = {name: cell for name, cell in column.items() if _competes(cell)}
     if len(rivals) < 2:
         return Ranking(list(rivals), [], "No two cells are comparable, so none is ranked")
     rows = [(cell.value, cell.low, cell.high) for cell in rivals.values()]
@@ -97,6 +96,10 @@ def rank(column: Column) -> Ranking:
         return Ranking(list(rivals), [], TOO_FEW)
     best = tied_for_best(intervals)
     return Ranking(list(rivals), [name for name in rivals if name in best])
+
+
+def _competes(cell: Cell) -> bool:
+    return cell.has_value and not cell.caveat and not cell.ending.outcome.is_failure
 
 
 def list_sections(results: Results) -> list[Section]:
@@ -116,7 +119,9 @@ def list_sections(results: Results) -> list[Section]:
         columns = {}
         for measure in MEASURES:
             cells = found[setup, n][measure]
-            column = _mark_other_detectors({name: cells[name] for name in order if name in cells})
+            column = {name: cells[name] for name in order if name in cells}
+            # Caveats come first, since a cell that has one does not compete
+            column = _mark_other_detectors(column)
             if setup in scored and setup.stage in measure.stages:
                 column = _mark_best(column)
             columns[measure] = column
@@ -126,8 +131,10 @@ def list_sections(results: Results) -> list[Section]:
 
 def order_algorithms(results: Results) -> list[str]:
     """Return the algorithms as they ran, with the variants of each together."""
-    owners = [results.variant(name).algorithm for name in results.algorithms]
-    return sorted(results.algorithms, key=lambda it: owners.index(results.variant(it).algorithm))
+    variants = defaultdict[str, list[str]](list)
+    for name in results.algorithms:
+        variants[results.variant(name).algorithm].append(name)
+    return list(chain.from_iterable(variants.values()))
 
 
 def _mark_other_detectors(column: Column) -> Column:
@@ -135,6 +142,7 @@ def _mark_other_detectors(column: Column) -> Column:
     commonest = multimode(cell.detector for cell in column.values())
     marked = dict(column)
     for name, cell in column.items():
+        # If several are equally common, none is the usual one
         is_usual = commonest == [cell.detector]
         matters = Caveat.DETECTION in cell.measure.caveats and cell.has_value
         if matters and not is_usual and not cell.caveat:

@@ -49,10 +49,9 @@ def list_setups(results: Results) -> list[Setup]:
     setups = []
     for name, own in conditions.groupby(trials["fault"], sort=False):
         election = results.election(str(name))
-        has_twin = any(
-            it.fault == election.fault and it.beats != election.beats for it in elections
-        )
-        setups.append(_make_setup(str(name), election, own, names_detector=has_twin))
+        # A title names the failure detector only if its fault ran with both
+        detectors = {other.beats for other in elections if other.fault == election.fault}
+        setups.append(_make_setup(str(name), election, own, names_detector=len(detectors) > 1))
     faults = [election.fault for election in elections]
 
     def order(setup: Setup) -> tuple[Stage, int, bool, str]:
@@ -93,7 +92,9 @@ def _make_setup(
     if stage is Stage.FIRST_ELECTION or not election.beats:
         words.append(_describe_initiators(initiators, stage))
     stated = (ONE_INITIATOR, f"initiators {initiators}")
-    words += [EXTREME_IDS.get(it, it) for it in election.conditions if it not in stated]
+    for condition in election.conditions:
+        if condition not in stated:
+            words.append(EXTREME_IDS.get(condition, condition))
     if names_detector:
         words.append("heartbeats" if election.beats else "perfect detector")
     has_random_ids = bool((conditions["ids"] == "random").all())

@@ -18,6 +18,7 @@ from bench.report.table.sections import Section, list_sections, order_algorithms
 from bench.report.table.setups import Setup, Stage
 from bench.trial.format_names_and_units import (
     ENGINE_LABELS,
+    format_count,
     format_trial_counts,
     join_names,
 )
@@ -86,7 +87,8 @@ def list_sheets(results: Results) -> list[Sheet]:
     """Return a sheet for each size of some algorithms' trials, ascending."""
     sections = list_sections(results)
     # An idle cluster has a plot of its own
-    shown = [it for it in sections if it.setup.stage is not Stage.IDLE] or sections
+    elections = [section for section in sections if section.setup.stage is not Stage.IDLE]
+    shown = elections or sections
     growth = _list_growth(results, shown)
     sheets = []
     for n in sorted({section.n for section in shown}):
@@ -106,13 +108,18 @@ def list_sheets(results: Results) -> list[Sheet]:
 
 def default_sheet(sheets: Sequence[Sheet]) -> Sheet:
     """Return the sheet with the most cells; of several, the one with the most nodes."""
-    return max(sheets, key=lambda it: (sum(len(part.endings) for part in it.sections), it.n))
+
+    def extent(sheet: Sheet) -> tuple[int, int]:
+        cells = sum(len(section.endings) for section in sheet.sections)
+        return cells, sheet.n
+
+    return max(sheets, key=extent)
 
 
 def _list_growth(results: Results, sections: Sequence[Section]) -> dict[tuple[Setup, str], str]:
     """Describe the growth of the messages where theorems count them: without heartbeats."""
     growth = {}
-    for setup in {it.setup for it in sections if it.is_scored}:
+    for setup in {section.setup for section in sections if section.is_scored}:
         if setup.election.beats and not setup.is_first:
             continue
         own = results.finished["fault"] == setup.name
@@ -125,26 +132,32 @@ def _list_growth(results: Results, sections: Sequence[Section]) -> dict[tuple[Se
 
 def _list_left_out(sections: Sequence[Section], shown: Sequence[Section]) -> Iterator[str]:
     """Yield the sizes, the setups and the failures of a run that some of its sections lack."""
-    sizes = sorted({it.n for it in sections} - {it.n for it in shown})
-    if sizes:
-        yield f"{join_names(f'{n:,}' for n in sizes)} nodes"
-    setups = {section.setup for section in shown}
-    titles = [*dict.fromkeys(it.setup.title for it in sections if it.setup not in setups)]
+    shown_sizes = {section.n for section in shown}
+    other_sizes = {section.n for section in sections} - shown_sizes
+    if other_sizes:
+        yield f"{join_names(map(format_count, sorted(other_sizes)))} nodes"
+
+    shown_setups = {section.setup for section in shown}
+    other_setups = [section.setup for section in sections if section.setup not in shown_setups]
+    titles = dict.fromkeys(setup.title for setup in other_setups)  # each once
     if len(titles) > MAX_LISTED:
         yield pluralize(len(titles), "other setup")
     else:
         yield from titles
+
+    # The choice of a size must not hide a failure
     for outcome in (Outcome.SPLIT_BRAIN, Outcome.NO_LEADER):
-        affected = [it for it in sections if outcome in it.outcomes]
-        if affected and not any(outcome in it.outcomes for it in shown):
+        affected = [section for section in sections if outcome in section.outcomes]
+        is_shown = any(outcome in section.outcomes for section in shown)
+        if affected and not is_shown:
             yield f"{outcome.value} among {affected[0].n:,} nodes ({affected[0].setup.title})"
 
 
 def describe_conditions(results: Results, sections: Sequence[Section]) -> str:
     """Say where the trials of some sections ran, with which ids, links and failure detector."""
     trials = results.trials
-    is_shown = trials["fault"].isin([it.setup.name for it in sections])
-    trials = trials[is_shown & trials["n"].isin([it.n for it in sections])]
+    is_shown = trials["fault"].isin([section.setup.name for section in sections])
+    trials = trials[is_shown & trials["n"].isin([section.n for section in sections])]
     conditions = trial_conditions(trials, results.metadata)
     cells = [cell for section in sections for cell in section.columns[MESSAGES].values()]
     counts = [cell.trials for cell in cells if cell.trials] or [0]
@@ -153,16 +166,23 @@ def describe_conditions(results: Results, sections: Sequence[Section]) -> str:
     parts += _describe_shared(conditions, results)
     if delta := format_delta(trials):
         parts.append(f"timeouts are multiples of {delta}")
-    faulty = [section for section in sections if not section.setup.is_first]
-    detectors = {cell.detector for it in faulty for cell in it.columns[MESSAGES].values()}
-    if detectors:
+    if detectors := _list_detectors(sections):
         parts.append(f"faults are detected by {', or '.join(sorted(detectors))}")
     return f"{'; '.join(parts)}."
 
 
+def _list_detectors(sections: Sequence[Section]) -> set[str]:
+    """Return how the nodes of some sections detect faults; a first election has none to detect."""
+    detectors = set[str]()
+    for section in sections:
+        if not section.setup.is_first:
+            detectors.update(cell.detector for cell in section.columns[MESSAGES].values())
+    return detectors
+
+
 def _describe_shared(conditions: pd.DataFrame, results: Results) -> Iterator[str]:
     """Yield the conditions that have the same value in all trials."""
-    shared = {name: it.iloc[0] for name, it in conditions.items() if it.nunique() == 1}
+    shared = conditions.iloc[0][conditions.nunique() == 1]
     if "ids" in shared:
         yield "random ids" if shared["ids"] == "random" else f"ids {shared['ids']}"
     if shared.get("latency"):

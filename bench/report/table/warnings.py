@@ -7,9 +7,9 @@ import pandas as pd
 
 from algorithms import ALGORITHMS
 from bench._support.plural import pluralize
+from bench.report.data.classification import Outcome, mark_outcome
 from bench.report.data.results import Results
 from bench.report.narrative.run_metadata import format_busy_machine, format_unfinished
-from bench.report.table.outcomes import WORST_FIRST, Outcome, classify_trials
 from bench.trial.execution_record import StopReason, TrialVerdict
 from bench.trial.format_names_and_units import fault_title
 
@@ -44,10 +44,9 @@ def list_warnings(results: Results) -> Iterator[RunWarning]:
 def describe_failures(results: Results) -> str | None:
     """Count the trials that did not end with one leader or had split brain, with their faults."""
     valid = results.trials[~results.trials["invalid"]]
-    outcomes = classify_trials(results.textbook).reindex(valid.index)
     kinds = {
         "did not end with one leader": valid[~valid["elected"]],
-        "had split brain": valid[outcomes == WORST_FIRST.index(Outcome.SPLIT_BRAIN)],
+        "had split brain": valid[mark_outcome(valid, Outcome.SPLIT_BRAIN)],
     }
     parts = []
     for words, failed in kinds.items():

@@ -82,6 +82,7 @@ class Manifest(Struct, UsedAsDict):
     # A report never loads users' code, so it takes these two from here
     labels: dict[str, str] = {}
     needs: dict[str, list[str]] = {}
+    random_timers: dict[str, bool] = {}  # as observed of the users' algorithms whose timers fired
     measurements: dict[str, Measurement] = {}  # what the latency files held, by name
     cpu_costs: list[FittedCosts] = []
     tune: dict[str, str | bool | list[str] | None] = {}  # the options of that command

@@ -32,6 +32,8 @@ CASES = {
             "finished": [True, False, False, False, False, False, False, True],
             "broken": [False, True, False, False, False, False, False, False],
             "real": [False] * 7 + [True],
+            "has_quorum": [False] * 7 + [True],
+            "outcome": ["one leader", "no leader", None, None, "one leader", "no leader", "no leader", "one leader"],
             "latency_s": [1.5, None, None, 1, 1, None, None, None],
         },
     ),

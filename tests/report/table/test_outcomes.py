@@ -50,4 +50,4 @@ def test_an_ending_counts_valid_trials_and_times_the_affected_ones(tmp_path):
     rows = trials(fault=ISOLATED, failover_s=2.0, overlap_s=[0.0, 0.0, 0.0, 1.0, 3.0])
     others = [*trials(fault=ISOLATED, **FAILED), *trials(fault=ISOLATED, overlap_s=9.0, **KILLED)]
     (section,) = list_sections(run_of(tmp_path / "run", rows, others).textbook)
-    assert section.endings["bully"] == (Outcome.SPLIT_BRAIN, 2, 6, 5, 2.0)
+    assert section.endings["bully"] == (Outcome.SPLIT_BRAIN, 2, 6, 5, 2.0, 3.0)

@@ -81,7 +81,7 @@ def test_a_cell_with_a_failed_trial_is_never_best(tmp_path, flaw):
 def test_a_cell_with_a_caveat_does_not_compete(tmp_path, name, columns, measure, caveat):
     lowest = trials(name, 5, **{"messages": 7, "elect_s": 0.6, "message_delays": 1} | columns)
     others = [trials(it, 5, messages=9 * k, elect_s=k, message_delays=k) for it, k in (("bully", 2), ("ring", 3))]
-    (section,) = sheet_of(tmp_path, lowest, *others).sections
+    (section,) = sheet_of(tmp_path, lowest, *others, random_timers={"mine.py:Timers": True}).sections
     assert (section.columns[measure][name].caveat, best(section, measure)) == (caveat, ["bully"])
 
 

@@ -17,7 +17,7 @@ from matplotlib.patches import Rectangle
 from bench.services.harness.effects import missing_effect
 from bench.services.harness.options_and_rows import min_fault_duration
 from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY, save_figure
-from bench.trial.format_names_and_units import MIN_DISPLAYED_TIME_S, NOT_TESTED
+from bench.trial.format_names_and_units import NOT_TESTED
 from bench.trial.row import SystemTrial
 from tests.tools.docs.formatting import format_number, format_table
 from tests.tools.studies.libraries import (
@@ -45,7 +45,7 @@ class Outcome(NamedTuple):
     @property
     def split(self) -> list[SystemTrial]:
         """The trials with split brain."""
-        return [row for row in self.rows if row.overlap_s >= MIN_DISPLAYED_TIME_S]
+        return [row for row in self.rows if row.overlap_s > 0]
 
     @property
     def stuck(self) -> list[SystemTrial]:

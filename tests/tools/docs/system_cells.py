@@ -6,10 +6,12 @@ from typing import NamedTuple
 
 import pandas as pd
 
-from bench.report.data.aggregates import NEARLY_ALL
+from bench.report.data.aggregates import mark_ended_leaderless
+from bench.report.data.classification import Outcome, mark_outcome
+from bench.report.data.grouping import map_faults
 from bench.report.data.load import load_results
-from bench.report.systems.failover import failover_times, uses_stand_in
-from bench.trial.format_names_and_units import MIN_DISPLAYED_TIME_S, NOT_TESTED, split_duration
+from bench.report.table.system_cells import uses_stand_in
+from bench.trial.format_names_and_units import NOT_TESTED
 from tests import ROOT
 
 STORED = ROOT / "results"
@@ -34,15 +36,12 @@ def load_trials() -> pd.DataFrame:
     """Return the stored trials of systems and recipes, with the derived columns that the tables use."""
     runs = [load_results(STORED / name).trials for name in ("systems", "libraries")]
     trials = pd.concat(runs, ignore_index=True)
-    # Older rows did not count the leaders at the end, and have the verdict "unknown"
-    was_leaderless = trials["leaderless_s"] >= NEARLY_ALL * trials["wall_s"]
-    had_no_leader = (trials["verdict"] == "unknown") & trials["leaders"].isna() & was_leaderless
     return trials.assign(
-        verdict=trials["verdict"].mask(had_no_leader, "no_leader"),
-        failover=failover_times(trials),
-        kind=trials["fault"].map(lambda fault: split_duration(fault)[0]),
+        verdict=trials["verdict"].mask(mark_ended_leaderless(trials), "no_leader"),
+        failover=trials["failover_time_s"],
+        kind=map_faults(trials, lambda fault: fault.kind),
         stand_in=uses_stand_in(trials),
-        is_split=trials["overlap_s"] >= MIN_DISPLAYED_TIME_S,
+        is_split=mark_outcome(trials, Outcome.SPLIT_BRAIN, Outcome.STALE_LEADER),
     )
 
 
@@ -75,7 +74,7 @@ def format_cell(trials: pd.DataFrame, column: str) -> str:
     valid = valid[~valid["untested"]]
     if valid.empty:
         return NOT_TESTED
-    elected = valid[valid["elected"]]
+    elected = valid[valid["finished"]]
     parts = [format_range(elected[column].dropna(), column)] if len(elected) else []
     for verdict, rows in valid[~valid["elected"]].groupby("verdict"):
         count = f"{len(rows)} of {len(valid)}: " if len(rows) < len(valid) else ""

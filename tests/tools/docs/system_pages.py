@@ -20,7 +20,8 @@ from bench.report.data.grouping import needs_quorum
 from bench.report.data.load import load_results
 from bench.services.catalogue import RECIPES, SYSTEMS
 from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY, save_figure
-from bench.trial.format_names_and_units import NOT_TESTED, split_duration
+from bench.trial.fault_spec import read_fault
+from bench.trial.format_names_and_units import NOT_TESTED
 from tests.tools.docs.system_cells import (
     CRASH,
     LEADER_FAULTS,
@@ -73,7 +74,7 @@ CHOICES = {  # by backend, its programs in the order of choose.md
     "Redis": ["redis_leader.py", "redis_leader.py with Sentinel", "redlock_leader.js"],
     "Kubernetes": ["kubernetes_leader.py"],
 }
-FAULT_NAMES = {split_duration(fault.format(time=1))[0]: name for name, fault in libraries.RECIPE_FAULTS.items()}
+FAULT_NAMES = {read_fault(fault.format(time=1)).kind: name for name, fault in libraries.RECIPE_FAULTS.items()}
 
 
 class Table(NamedTuple):
@@ -366,7 +367,8 @@ def draw_bar(axis: Axes, row: int, trials: pd.DataFrame) -> None:
         axis.text(0.5, row, "not recorded", va="center", color=GREY)
         return
     time = times.median()
-    overlap = elected[OVERLAP].median()
+    overlaps = trials.loc[trials["is_split"], OVERLAP]
+    overlap = overlaps.median() if len(overlaps) else 0
     axis.barh(row, time, height=0.6, color=FAILOVER_COLOUR)
     axis.barh(row, overlap, height=0.6, left=time, color=SPLIT_BRAIN_COLOUR)
     label = f"{format_number(time)} s"

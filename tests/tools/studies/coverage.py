@@ -14,9 +14,9 @@ from typing import NamedTuple
 import pandas as pd
 
 from bench.errors import BadInputError
-from bench.report.data.aggregates import summarise_cells
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
+from bench.report.data.summary_frames import make_summary
 from bench.trial.format_names_and_units import MIN_DISPLAYED_TIME_S
 
 GOAL = 0.9
@@ -47,7 +47,7 @@ def list_intervals(run: Results, over_rounds: bool = True) -> pd.DataFrame:
         trials = part.trials[part.trials["wall_s"].notna()]
         if not over_rounds:
             trials = trials.assign(round=float("nan"))
-        cells = summarise_cells(trials)[[measure, f"{measure}_low", f"{measure}_high"]]
+        cells = make_summary(trials)[[measure, f"{measure}_low", f"{measure}_high"]]
         cells = cells.set_axis(["median", "low", "high"], axis="columns").dropna()
         parts[measure] = cells[cells["median"] >= (MIN_DISPLAYED_TIME_S if measure == "failover_time" else 0)]
     return pd.concat(parts, names=["measure"])

@@ -1,0 +1,99 @@
+"""Classify how each trial ended, by one rule for algorithms and real systems."""
+
+from enum import Enum
+
+import numpy as np
+import pandas as pd
+
+from bench.report.data.grouping import map_faults, mark_faults, needs_quorum
+from bench.runs.storage.manifest import Manifest
+from bench.trial.execution_record import TrialVerdict
+from bench.trial.loader.labels import MAJORITY
+
+
+class Outcome(Enum):
+    """What happened to the leadership, worst first. The values are the words of a report."""
+
+    SPLIT_BRAIN = "split brain"
+    NO_LEADER = "no leader"
+    STALE_LEADER = "stale leader"
+    NOT_TESTED = "not tested"
+    ONE_LEADER = "one leader"
+
+    @property
+    def is_failure(self) -> bool:
+        return self in (Outcome.SPLIT_BRAIN, Outcome.NO_LEADER)
+
+    @property
+    def key(self) -> str:
+        """Return its name in style sheets."""
+        return self.value.replace(" ", "-")
+
+
+WORST_FIRST = list(Outcome)
+OUTCOME_TYPE = pd.CategoricalDtype([outcome.value for outcome in WORST_FIRST], ordered=True)
+
+
+def classify_trials(trials: pd.DataFrame) -> "pd.Series[str]":
+    """Return the value of each valid trial's `Outcome`."""
+    is_real = trials["real"]
+    # Nodes that disagree need not lead, but a real system's verdict counts its leaders
+    ends_with_two = is_real & (trials["verdict"] == TrialVerdict.SPLIT)
+    has_two = (trials["overlap_anywhere"] > 0) | ends_with_two
+    # The violations of a real system are reused fencing tokens, also by one leader after another
+    shares_term = ~is_real & (trials["violations"] > 0)
+    # The harness of real systems has judged the effect, since it knows their leases and backends
+    had_no_effect = trials["untested"] | (~is_real & _mark_too_short(trials))
+
+    # The first rule that holds decides
+    rules = {
+        Outcome.SPLIT_BRAIN: shares_term | (has_two & ~trials["has_quorum"]),
+        Outcome.NO_LEADER: ~trials["elected"] | trials["livelock"].isin([True]),
+        Outcome.STALE_LEADER: has_two,
+        Outcome.NOT_TESTED: trials["overlap_anywhere"].isna() | had_no_effect,
+    }
+    places = [WORST_FIRST.index(outcome) for outcome in rules]
+    otherwise = WORST_FIRST.index(Outcome.ONE_LEADER)
+    codes = np.select(list(rules.values()), places, otherwise)
+    outcomes = pd.Series(pd.Categorical.from_codes(codes, dtype=OUTCOME_TYPE), trials.index)
+    return outcomes.mask(trials["invalid"])
+
+
+def mark_outcome(trials: pd.DataFrame, *outcomes: Outcome) -> "pd.Series[bool]":
+    """Mark the trials that have one of some outcomes."""
+    return trials["outcome"].isin([outcome.value for outcome in outcomes])
+
+
+def mark_quorums(trials: pd.DataFrame, manifest: Manifest) -> "pd.Series[bool]":
+    """Mark the trials of algorithms and systems whose leader cannot commit without a majority."""
+    built_in = filter(needs_quorum, trials["algorithm"].unique())
+    declared = [name for name, needs in manifest.needs.items() if MAJORITY in needs]
+    return trials["algorithm"].isin([*built_in, *declared])
+
+
+def _list_interruptions(trials: pd.DataFrame) -> "pd.Series[float]":
+    """Return the seconds after which each trial's pause or partition ended; NaN without one."""
+    return map_faults(trials, lambda fault: fault.interruption_s).astype(float)
+
+
+def mark_late_successors(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the trials in which the fault ended before the nodes replaced the leader."""
+    return trials["failover_s"] >= _list_interruptions(trials)
+
+
+def _mark_too_short(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the trials whose fault ended before a timeout, or before a successor that was due."""
+    durations = _list_interruptions(trials)
+    is_replaced = trials["failover_s"] < durations
+    is_due = _mark_unseated(trials) & durations.notna()
+    is_undetectable = durations <= trials["timeout_s"]
+    return ~is_replaced & (is_due | is_undetectable)
+
+
+def _mark_unseated(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the trials whose leader could not serve during the fault."""
+    by_design = mark_faults(trials, lambda fault: fault.unseats_leader)
+    # A fault that names a position hits the leader in some trials only
+    hit_leader = trials["fault_log"].str.contains("(leader)", regex=False)
+    disables = mark_faults(trials, lambda fault: fault.disables_target)
+    return by_design | (hit_leader & disables)
