@@ -41,6 +41,7 @@ from bench.verify.model_check import (
 from bench.verify.model_variations import Variation
 from bench.verify.options import VerifyOptions, choose_arrangements, command_for, make_system
 from bench.verify.replay_walk_shrink import Walk, find_by_random_walks, follow_schedule
+from bench.verify.rerun import CANNOT_RERUN, list_crash_free
 from bench.verify.simulation_checks import FailedElection
 
 LINE_WIDTH = 80  # of the output; commands to copy are never folded
@@ -55,6 +56,7 @@ class Finding(NamedTuple):
     outcome: Outcome
     reason: str
     replay: str | None = None  # the command that reproduces a violation
+    rerun: str | None = None  # what goes wrong when the suite reruns it after a crash
 
 
 def run_verify(
@@ -71,14 +73,25 @@ def run_verify(
         found = examine_size(options, algorithm, n, write)
         findings[f"{algorithm} n={n}"] = found
         verdict = Verdict(found.outcome, found.reason).as_json()
-        systems.append({"algorithm": algorithm, "n": n, **verdict, "replay": found.replay})
-    return conclude(summarize(findings), as_json, systems=systems)
+        details = {"replay": found.replay, "rerun": found.rerun}
+        systems.append({"algorithm": algorithm, "n": n, **verdict, **details})
+    return conclude(note_failed_reruns(summarize(findings), findings), as_json, systems=systems)
+
+
+def note_failed_reruns(verdict: Verdict, findings: Mapping[str, Finding]) -> Verdict:
+    """Add to a verdict which systems were judged without crashes, and why."""
+    notes = [
+        f"{name} was judged without crashes, since {CANNOT_RERUN}: {found.rerun}"
+        for name, found in findings.items()
+        if found.rerun
+    ]
+    return Verdict(verdict.outcome, "; ".join([verdict.reason, *notes]))
 
 
 def summarize(findings: Mapping[str, Finding]) -> Verdict:
     """Return the verdict on all systems, with the reason of the first that is worst."""
     name = min(findings, key=lambda name: WORST_FIRST.index(findings[name].outcome))
-    outcome, reason, _ = findings[name]
+    outcome, reason, *_ = findings[name]
     if len(findings) == 1:
         return Verdict(outcome, reason)
     if outcome == Outcome.PASS:
@@ -126,6 +139,8 @@ def search_arrangements(
     found.
     """
     result = model_check(options, algorithm, arrangements)
+    if not isinstance(result, SearchSummary) and result.is_in_rerun:
+        return judge_without_crashes(options, result, write)
     if isinstance(result, Violation):
         finding = report_counterexample(result, write)
         if result.is_within_model:
@@ -135,11 +150,7 @@ def search_arrangements(
         within = search_arrangements(on_time, algorithm, arrangements, write)
         return finding if within.outcome == Outcome.PASS else within
     if isinstance(result, FailedElection):
-        heading = format_heading(result.system)
-        reason = f"in a simulated election, {result.what}"
-        write(fold(f"{heading}: {reason}"))
-        write(f"{INDENT}again: {result.again}")
-        return Finding(Outcome.FAIL, reason, result.again)
+        return report_failed_election(result, write)
     system = result.system
     if result.never_elects:
         write(fold(f"{algorithm}  n={system.n}: {NEVER_ELECTS}"))
@@ -151,6 +162,40 @@ def search_arrangements(
     return Finding(Outcome.PASS, describe_pass(result))
 
 
+def judge_without_crashes(
+    options: VerifyOptions, failure: Violation | FailedElection, write: Write
+) -> Finding:
+    """Judge an algorithm by itself after its rerun failed, and then report that failure apart."""
+    algorithm = failure.system.scenario.algorithm
+    findings = list[Finding]()
+    lines = list[str]()
+    for crash_free, n in list_crash_free(options, failure.system.ids):
+        said = list[str]()
+        finding = examine_size(crash_free, algorithm, n, said.append)
+        if finding.outcome == Outcome.FAIL:
+            write("\n".join(said))
+            return finding
+        findings.append(finding)
+        lines = lines or said
+
+    write("\n".join(lines))
+    write(f'With failures="none", {CANNOT_RERUN}:')
+    if isinstance(failure, Violation):
+        report_counterexample(failure, write)
+    else:
+        report_failed_election(failure, write)
+    own = findings[0]
+    return own._replace(replay=failure.again, rerun=failure.what)
+
+
+def report_failed_election(failed: FailedElection, write: Write) -> Finding:
+    """Print a simulated election that fails, and how to run it again."""
+    reason = f"in a simulated election, {failed.what}"
+    write(fold(f"{format_heading(failed.system)}: {reason}"))
+    write(f"{INDENT}again: {failed.again}")
+    return Finding(Outcome.FAIL, reason, failed.again)
+
+
 def describe_pass(summary: SearchSummary) -> str:
     """Describe what a PASS covers, and which combinations of faults it does not."""
     states = sum(found.states for _, found in summary.results)
@@ -158,7 +203,7 @@ def describe_pass(summary: SearchSummary) -> str:
     if summary.further:
         reason += ", nor with further faults, added one kind at a time"
     if summary.sampled:
-        reason += f"; only sampled: {', '.join(it.words for it in summary.sampled)}"
+        reason += f"; only sampled: {', '.join(summary.sampled)}"
     return reason
 
 
@@ -335,6 +380,8 @@ def walk_randomly(
         return Finding(Outcome.PASS, reason)
     found = f"seed {seed}, execution {number}, shrunk to {pluralize(len(walk.steps), 'step')}"
     violation = Violation(Variation("", options), system, walk)
+    if violation.is_in_rerun:
+        return judge_without_crashes(options, violation, write)
     return report_counterexample(violation, write, f" ({found})")
 
 

@@ -15,6 +15,7 @@ from algorithms.model import Id
 from bench._support.progress_clock import note_progress
 from bench.engines.simulate.nontermination import diagnose_nontermination
 from bench.trace.narration import name_by_ids
+from bench.trial.execution_record import EventKind
 from bench.verify.describe_search_limits import SAMPLE_WALKS
 from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.explorer.model.states import MAX_STEPS
@@ -22,11 +23,13 @@ from bench.verify.explorer.search import NONTERMINATION, SearchResult, explore
 from bench.verify.model_variations import (
     Variation,
     find_draw_dependence,
+    find_foreign_rng,
     find_hash_dependence,
     find_id_dependence,
     list_asymmetric_ids,
     list_samples,
     list_variations,
+    sample_ids,
 )
 from bench.verify.options import VerifyOptions, command_for, make_system
 from bench.verify.replay_walk_shrink import Walk, find_by_random_walks, follow_schedule, shrink
@@ -37,6 +40,7 @@ MAX_MEMORY = 4e9  # bytes of this process, after which a search is given up
 # would fill the memory without a counterexample
 STATES_BEFORE_SIMULATION = 8_000
 MAX_SIMULATED_NODES = 8  # with more, a correct election may exceed the limits of a simulated one
+VALUE_WALKS = 3  # random walks for each sampled arrangement of ids
 NEVER_ELECTS = "no execution elects a leader"
 
 
@@ -59,6 +63,13 @@ class Violation(NamedTuple):
         return not self.variation.options.late or self.system.model.timing != "synchronous"
 
     @property
+    def is_in_rerun(self) -> bool:
+        """Return whether the execution has a crash that the suite handles for the algorithm."""
+        events = [event.what for step in self.walk.steps for event in step.events]
+        is_rerun = self.system.model.failures == "none" and EventKind.CRASH in events
+        return is_rerun and self.is_within_model
+
+    @property
     def again(self) -> str:
         """Return the command that replays the execution."""
         return command_for(self.variation.options, self.system.scenario, self.walk.schedule)
@@ -71,7 +82,7 @@ class SearchSummary(msgspec.Struct):
     results: list[tuple[str, SearchResult]] = []  # for each arrangement of ids
     reached: set[str] = set()  # the handlers that ran in any of them
     further: list[Variation] = []  # what else was searched
-    sampled: list[Variation] = []  # what had too many states, and got random walks instead
+    sampled: list[str] = []  # what no search could exhaust, and got random walks instead
     missing: list[str] = []  # why that is not all that the model allows
 
     @property
@@ -168,17 +179,35 @@ def search_variations(options: VerifyOptions, summary: SearchSummary) -> ModelCh
             why = f"only {found.states:,} states with {variation.words} were searched"
             summary.missing.append(f"{why}; use a --limit above {variation.options.limit:,}")
         else:
-            summary.sampled.append(variation)
+            summary.sampled.append(variation.words)
     if system.randomness.draws_truncated and not any(found.ends for _, found in summary.results):
         summary.missing.append("nodes drew random numbers again and again in every execution")
-    for find in (find_draw_dependence, find_id_dependence, find_hash_dependence):
+    for find in (find_foreign_rng, find_hash_dependence):
         untried = find(options, system)
         if untried:
             summary.missing.append(untried)
     # Simulations come first, because they end soon if an election never does
     failed = find_failed_election(options, system)
     algorithm = system.scenario.algorithm
-    return failed or sample_variations(samples, algorithm, system.ids, SAMPLE_WALKS) or summary
+    wrong = failed or sample_variations(samples, algorithm, system.ids, SAMPLE_WALKS)
+    return wrong or sample_values(options, summary) or summary
+
+
+def sample_values(options: VerifyOptions, summary: SearchSummary) -> Violation | None:
+    """Take random walks with other ids and random numbers, if nodes do more than compare them."""
+    system = summary.system
+    draws = find_draw_dependence(options, system)
+    ids = find_id_dependence(options, system)
+    summary.sampled += filter(None, (draws, ids))
+    if not (draws or ids):
+        return None
+    for number, drawn in enumerate(sample_ids(system.n, SAMPLE_WALKS, options.seed)):
+        sample = Variation("", msgspec.structs.replace(options, seed=options.seed + number))
+        arrangement = drawn if ids else system.ids
+        violation = sample_variations([sample], system.scenario.algorithm, arrangement, VALUE_WALKS)
+        if violation:
+            return violation
+    return None
 
 
 def sample_variations(

@@ -3,12 +3,14 @@
 An algorithm is called safe only if all of these hold as well:
 
 - Other ids, and the same ids at other positions. Nodes that only compare ids behave alike
-  then, which a `Bisimulation` shows without a search.
+  then, which a `Bisimulation` shows without a search. If they do more, further ids are searched,
+  and random ones are sampled.
 - Other values of random draws, in the same way.
 - Early timers, lost or duplicated messages, and recoveries. Each is searched alone, and
   together with the faults that the user asked for.
 """
 
+import random
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import permutations
 from typing import Any, NamedTuple
@@ -32,6 +34,7 @@ LARGE_IDS = tuple(1024 + identity for identity in OTHER_IDS)
 # Ids for nodes that compute with them: all have the same remainder by any number up to 10, and as
 # texts they have another order
 SIMILAR_IDS = (5040, 10080, 15120, 20160, 25200, 30240)
+ID_RANGES = (30, 300, 10**6)  # of sampled ids: scores tie more often among small ones
 NO_FAULTS = dict.fromkeys(("crashes", "recoveries", "losses", "duplicates", "early_timers"), 0)
 CRASH_SEARCH_LIMIT = 20_000  # states of a variation with the default crash, which nobody asked for
 VALUES = 8  # how many values around each that was tried are compared with it
@@ -94,7 +97,11 @@ def list_further_faults(options: VerifyOptions, system: StateSpace) -> Iterator[
     early = {"late": True, "epochs": options.epochs or 1}
     if omits_early_timers(system):
         words = f"timers at any time in {pluralize(early['epochs'], 'election')}"
-        yield Variation(words, change(**early), "--late-timers")
+        # Without terms, no limit on elections bounds the retransmissions. A fault budget does
+        has_budget = rules.forgets and model.timing == "partially synchronous"
+        yield Variation(words, change(**early), "--late-timers", not has_budget)
+        if has_budget:
+            yield Variation("an early timer", change(early_timers=1), "--early-timers")
         if system.n == 2 and not options.epochs:  # they have few enough states for one more
             both = change(late=True, epochs=2)
             yield Variation("timers at any time in 2 elections", both, "--late-timers", False)
@@ -173,12 +180,19 @@ def rename(ids: Sequence[Id], others: Sequence[Id]) -> tuple[Id, ...]:
 
 
 def find_id_dependence(options: VerifyOptions, system: StateSpace) -> str | None:
-    """Describe why untried ids might make a difference, or return None."""
+    """Name the ids that need a sample, or return None if the searched ones stand for all."""
     if options.ids != "all" or system.model.identity == "anonymous":
         return None
     if computes_with_ids(options, system, has_late_timers=not system.rules.timed):
-        return "with other ids nodes do something else, because they do more than compare them"
+        return "other ids"
     return None
+
+
+def sample_ids(n: int, count: int, seed: int) -> Iterator[tuple[Id, ...]]:
+    """Yield random arrangements of random ids."""
+    rng = random.Random(f"{seed}/ids")
+    for _ in range(count):
+        yield tuple(rng.sample(range(1, rng.choice(ID_RANGES)), n))
 
 
 def computes_with_ids(
@@ -220,10 +234,15 @@ def find_hash_dependence(_options: VerifyOptions, system: StateSpace) -> str | N
 # -- random numbers ------------------------------------------------------------------------------
 
 
+def find_foreign_rng(_options: VerifyOptions, system: StateSpace) -> str | None:
+    """Describe why the search cannot choose the nodes' random numbers, or return None."""
+    if all(map(is_redirectable, system.randomness.shared_rngs)):
+        return None
+    return "it draws random numbers that no search can choose; draw from self.rng"
+
+
 def find_draw_dependence(options: VerifyOptions, system: StateSpace) -> str | None:
-    """Describe why untried random values might make a difference, or return None."""
-    if not all(map(is_redirectable, system.randomness.shared_rngs)):
-        return "it draws random numbers that no search can choose; draw from self.rng"
+    """Name the draws that need a sample, or return None if the searched ones stand for all."""
     for step in range(VALUES):
         substitute = NearbyValues(max(2, system.n), step)
         if has_known_responses(system, substitute):
@@ -232,7 +251,7 @@ def find_draw_dependence(options: VerifyOptions, system: StateSpace) -> str | No
         other.randomness.substitute = substitute
         # Some numbers are delays. If timers need not be exact, early ones are searched, too
         if not Bisimulation(system, other, has_late_timers=not system.rules.timed).holds:
-            return "with other random numbers nodes do something else"
+            return "other random numbers"
     return None
 
 

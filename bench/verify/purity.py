@@ -5,7 +5,8 @@ import os
 import pickle
 import subprocess
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from contextlib import suppress
 from functools import partial
 from hashlib import blake2b
 from typing import Any
@@ -15,13 +16,16 @@ from algorithms.model import Node
 from bench.regress.oracle.checked_simulation import (
     RUNAWAY_EVENTS,
     CheckedSimulation,
+    RunawayError,
     blame_algorithm,
     raise_nonconforming,
 )
 from bench.regress.oracle.random_scenarios import draw_scenarios
 from bench.regress.oracle.theorem_check import Runner, measure_trial
 from bench.trial.execution_record import Execution
+from bench.trial.loader.detect_nondeterminism import seed_rngs
 from bench.trial.loader.forbid_shared_state import SHARED_STATE_HINT
+from bench.trial.loader.resolve import SHARED_RNGS, find_algorithm
 from bench.trial.scenario import Scenario
 
 CONTAINERS = (list, dict, set)
@@ -65,11 +69,18 @@ def run_probed(scenario: Scenario, take: Callable[..., Any]) -> tuple[list[Node]
 # -- purity --------------------------------------------------------------------------------------
 
 
-def handle_twice(probe: NodeProbe, event: str, *arguments: Any) -> Any:
-    """Let a copy of the node handle each event after it, and compare."""
+def handle_twice(probe: NodeProbe, event: str, *arguments: Any, rngs: Sequence[Any] = ()) -> Any:
+    """Let a copy of the node handle each event after it, and compare.
+
+    Both draw the same numbers from the shared `rngs`, and each gets its own copy of a message.
+    """
     twin = copy.deepcopy(probe.node)
+    copies = copy.deepcopy(arguments)
+    seed = str([rng.random() for rng in rngs])
+    seed_rngs(rngs, seed)
     result = getattr(probe.node, event)(*arguments)
-    getattr(twin, event)(*arguments)
+    seed_rngs(rngs, seed)
+    getattr(twin, event)(*copies)
     for what in COMPARED:
         ours = getattr(probe.node, what)
         theirs = getattr(twin, what)
@@ -80,9 +91,11 @@ def handle_twice(probe: NodeProbe, event: str, *arguments: Any) -> Any:
 
 def check_purity(algorithm: str, engine: Runner) -> None:
     """Check that handlers are functions of state and event, and nodes share no state."""
+    find_algorithm(algorithm)  # which finds its shared RNGs
+    take = partial(handle_twice, rngs=SHARED_RNGS.get(algorithm, ()))
     for scenario in draw_scenarios(algorithm, 20, 1, "simulate", faults=("none",), alive=2):
         with blame_algorithm(scenario, "simulate"):
-            nodes, _ = run_probed(scenario, handle_twice)
+            nodes, _ = run_probed(scenario, take)
         one, other = nodes[:2]
         for name, value in vars(one).items():
             is_own = isinstance(value, CONTAINERS) and name not in GIVEN_BY_ENGINE
@@ -119,7 +132,8 @@ def fingerprint(algorithm: str) -> str:
     """Return a digest of all deliveries and rows of ten simulated trials."""
     digest = blake2b(digest_size=8)
     for scenario in draw_scenarios(algorithm, 10, 3, "simulate"):
-        with blame_algorithm(scenario, "simulate"):
+        # A trial that does not end has a trace, too, and other checks say whose fault it is
+        with blame_algorithm(scenario, "simulate"), suppress(RunawayError):
             watch = CheckedSimulation(scenario)
 
             def observe(*delivery: object, watch: CheckedSimulation = watch) -> None:

@@ -19,6 +19,7 @@ from bench.trial.row import Trial, may_fail
 from bench.trial.scenario import Scenario, trial_seed
 from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.options import VerifyOptions
+from bench.verify.rerun import is_rerun
 
 ELECTIONS = 5  # of each kind
 SIMULATED_DELTA = 0.001  # the bound on one hop, in seconds
@@ -33,6 +34,7 @@ class FailedElection(NamedTuple):
     system: StateSpace
     what: str  # the violation
     again: str  # the command that reproduces it
+    is_in_rerun: bool = False  # after a crash that the suite handles for the algorithm
 
 
 def find_failed_election(options: VerifyOptions, system: StateSpace) -> FailedElection | None:
@@ -44,7 +46,8 @@ def find_failed_election(options: VerifyOptions, system: StateSpace) -> FailedEl
         execution = CheckedSimulator().run(scenario)
         row, _ = measure_trial(execution, scenario, "simulate")
         if row.is_broken and not may_fail(system.node_class, row.verdict):
-            return FailedElection(system, describe_end(row), replay_command(scenario, "simulate"))
+            again = replay_command(scenario, "simulate")
+            return FailedElection(system, describe_end(row), again, is_rerun(scenario))
     return None
 
 

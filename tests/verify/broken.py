@@ -263,14 +263,17 @@ class Thankful(Flood):
         pass
 
 
+def is_real_process() -> bool:
+    return str(getattr(__import__("__main__"), "__file__", "")).endswith("prestart_launcher.py")
+
+
 class Looks(Flood):
     """Behaves differently on real processes."""
 
     claims = Flood.claims
 
     def choose(self) -> Id:
-        real = str(getattr(__import__("__main__"), "__file__", "")).endswith("prestart_launcher.py")
-        return min(self.id, *self.heard) if real else super().choose()
+        return min(self.id, *self.heard) if is_real_process() else super().choose()
 
 
 Change = tuple[str, str, str]  # algorithm, old line, new line

@@ -10,6 +10,7 @@ import pytest
 
 from bench.regress.oracle.checked_simulation import CheckedSimulator, NonconformingError, replay_command
 from bench.regress.oracle.random_scenarios import draw_scenarios
+from bench.verify.conformance.invariants import RerunError
 from bench.verify.conformance.main import checks
 from tests.tools.mutants.catalogue import plant
 from tests.verify.broken import BROKEN, Change
@@ -28,6 +29,8 @@ def failing(algorithm: str, only: set[str] | None = None) -> set[str]:
         try:
             if check.run is not None and (only is None or check.name in only):
                 check.run()
+        except RerunError:
+            pass  # it does not fail the algorithm
         except NonconformingError:
             found.add(check.name)
     return found

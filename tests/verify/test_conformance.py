@@ -15,8 +15,11 @@ from bench.engines.processes.node_pool import Processes
 from bench.regress.oracle.checked_simulation import CheckedSimulator, NonconformingError
 from bench.regress.oracle.random_scenarios import draw_scenarios
 from bench.trial.scenario import Scenario
+from bench.verify.conformance.invariants import run_and_check
 from bench.verify.conformance.main import Check, check_claims, check_imports, check_parity, checks, run_conformance
+from bench.verify.conformance.schedule_checks import ID_CHANGES
 from bench.verify.purity import fingerprint
+from bench.verify.rerun import CANNOT_RERUN
 from tests import ROOT
 from tests.helpers.commands import bench
 
@@ -85,8 +88,23 @@ def test_the_catalogue_passes(algorithm: str) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("algorithm", ALGORITHMS)
-def test_all_of_the_catalogue_passes_on_real_processes(algorithm: str) -> None:
+def test_all_of_the_catalogue_passes_on_real_processes(algorithm: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert run_conformance(algorithm, "processes") == 0
+    assert CANNOT_RERUN not in capsys.readouterr().out
+
+
+@pytest.mark.costly
+@pytest.mark.one_in(3, rest="slow")
+@pytest.mark.parametrize("algorithm", ALGORITHMS)
+def test_the_catalogue_only_compares_ids(algorithm: str) -> None:
+    def measure(scenario: Scenario) -> object:
+        row, kinds, _ = run_and_check(CheckedSimulator(), scenario)
+        return scenario.position_of(row.leader), [kind.count for kind in kinds if kind.kind_class != "detector"]
+
+    for scenario in draw_scenarios(algorithm, 20, 6, "simulate"):
+        usual = measure(scenario)
+        for change in ID_CHANGES:
+            assert measure(msgspec.structs.replace(scenario, ids=tuple(map(change, scenario.ids)))) == usual
 
 
 @pytest.mark.costly
@@ -120,7 +138,7 @@ def test_parity_sees_an_engine_that_forgets_the_class_of_a_long_message(monkeypa
     monkeypatch.setattr("bench.verify.conformance.schedule_checks.draw_scenarios", hasten)
     with pytest.raises(
         NonconformingError,
-        match=r"stop is 'horizon', not 'settled'.*bench.verify.conformance.message_padding:tests.helpers.forgetful%3AOmega",
+        match=r"message_padding:tests%2Ehelpers%2Eforgetful%3AOmega",
     ):
         check_parity("tests.helpers.forgetful:Omega", CheckedSimulator())
 

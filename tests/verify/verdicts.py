@@ -738,7 +738,7 @@ class FirstText(Roll):
 
 
 class Buckets(Roll):
-    """Open: of those with the highest remainder the highest leads, and no search tries all ids."""
+    """Right: of those with the highest remainder the highest leads."""
 
     def best(self) -> Id:
         return max(self.ranks, key=lambda it: (it % 5, it))

@@ -27,6 +27,7 @@ class NonconformingError(ElectionBenchError, AssertionError):
 
     Attributes:
         what: the violation, without the hint.
+        again: the command that reproduces it.
     """
 
     def __init__(self, what: str, hint: str = "", again: str = "") -> None:
@@ -37,6 +38,7 @@ class NonconformingError(ElectionBenchError, AssertionError):
             message += f". See it again: {again}"
         super().__init__(message)
         self.what = what
+        self.again = again
 
 
 class RunawayError(ElectionBenchError):
@@ -55,6 +57,8 @@ def replay_command(scenario: Scenario, engine: str) -> str:
     words += ["--delta", f"{scenario.delta * 1e3:g}ms", "--horizon", f"{scenario.horizon:g}s"]
     if scenario.dead:
         words += ["--dead", ",".join(map(str, scenario.dead))]
+    if scenario.detector_timing is not None:
+        words += ["--detector", scenario.detector]
     if scenario.latency:
         words += ["--latency", scenario.latency]
     if scenario.node_class.model.topology == "any":

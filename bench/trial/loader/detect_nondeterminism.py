@@ -136,13 +136,17 @@ def seeding(
     """Seed the shared RNGs while nodes are created, for algorithms that bypass `rng`."""
 
     def make_seeded(position: Position, incarnation: int = 0) -> Node:
-        text = f"{seed}/{position}/{incarnation}"
-        for one in rngs:
-            if isinstance(one, random.Random):
-                one.seed(text)
-            else:
-                bits = getattr(one, "bit_generator", None) or one._bit_generator
-                bits.state = type(bits)(crc32(text.encode())).state
+        seed_rngs(rngs, f"{seed}/{position}/{incarnation}")
         return make(position, incarnation)
 
     return make_seeded
+
+
+def seed_rngs(rngs: Sequence[Any], text: str) -> None:
+    """Seed RNGs of Python and numpy with a text."""
+    for one in rngs:
+        if isinstance(one, random.Random):
+            one.seed(text)
+        else:
+            bits = getattr(one, "bit_generator", None) or one._bit_generator
+            bits.state = type(bits)(crc32(text.encode())).state

@@ -6,7 +6,7 @@ from bench.regress.oracle.random_scenarios import DRAWN_SIZES, draw_scenarios
 from bench.regress.oracle.theorem_check import Runner, check_trial
 from bench.trial.row import Trial
 from bench.trial.scenario import Scenario, find_algorithm
-from bench.verify.conformance.invariants import make_check_scenario
+from bench.verify.conformance.invariants import blame_rerun, make_check_scenario, reruns_last
 
 
 def check_witness(algorithm: str, engine: Runner) -> None:
@@ -35,14 +35,17 @@ def check_claims(algorithm: str, engine: Runner) -> None:
     The causal depth is checked too, if it is claimed.
     """
     count = 150 if engine.deterministic else 50
-    for scenario in draw_scenarios(algorithm, count, 8, engine.name):
+    for scenario in reruns_last(draw_scenarios(algorithm, count, 8, engine.name)):
         check_against_theorem(engine, scenario)
 
 
 def check_against_theorem(engine: Runner, scenario: Scenario) -> Trial:
     """Run a trial, and fail if it differs from the closed form."""
-    with blame_algorithm(scenario, engine.name):
+    with blame_rerun(scenario), blame_algorithm(scenario, engine.name):
         checked = check_trial(engine, scenario)
+        if checked.wrong and checked.row.is_broken:
+            hint = "elect the same live leader in every live node"
+            raise_nonconforming("; ".join(checked.wrong), hint, scenario, engine.name)
     if checked.wrong:
         hint = "correct the algorithm, or the closed form that it claims"
         raise_nonconforming("; ".join(checked.wrong), hint, scenario, engine.name)

@@ -9,9 +9,9 @@ from bench.regress.oracle.checked_simulation import blame_algorithm, raise_nonco
 from bench.regress.oracle.random_scenarios import DRAWN_SIZES, draw_scenarios
 from bench.regress.oracle.theorem_check import Runner, delta_of
 from bench.trial.failure_detector import Detector, parse_detector
-from bench.trial.faults import parse_joined
+from bench.trial.faults import is_covered, parse_joined
 from bench.trial.scenario import find_algorithm, parse_parameters
-from bench.verify.conformance.invariants import make_check_scenario, run_and_check
+from bench.verify.conformance.invariants import make_check_scenario, reruns_last, run_and_check
 
 CRASH_TRIALS = 400  # simulated trials with crashes at random times
 LOSSY_TRIALS = 400  # simulated trials with message loss, recoveries, pauses and partitions
@@ -63,7 +63,7 @@ def check_resilience(algorithm: str, engine: Runner) -> None:
     faults = ["leader-crash"]
     for hops, together in product((0.5, 2, 6, 16), (1, 1, 2)):
         faults.append(f"crash:random={together},within={format_fault_duration(hop * hops)}")
-    for scenario in draw_scenarios(algorithm, count, 9, engine.name, faults=faults):
+    for scenario in reruns_last(draw_scenarios(algorithm, count, 9, engine.name, faults=faults)):
         run_and_check(engine, scenario)
 
 
@@ -76,10 +76,17 @@ def check_adversity(algorithm: str, engine: Runner) -> None:
     delta = delta_of(algorithm, engine.name)
     hop = delta if engine.deterministic else REAL_HOP
     count = LOSSY_TRIALS if engine.deterministic else REAL_TRIALS
-    beats = find_algorithm(algorithm).model.pulse is not None
-    detector = Detector.PERFECT if beats else str(parse_detector(Detector.HEARTBEAT, delta))
+    model = find_algorithm(algorithm).model
+    detectors = [str(parse_detector(Detector.HEARTBEAT, delta))]
+    if model.pulse is not None or model.start == "all":
+        detectors = [Detector.PERFECT]
+    elif model.failures == "none":
+        # Without a false suspicion no rerun helps, and the algorithm must repeat what was lost
+        detectors.append(Detector.PERFECT)
     faults = list_tolerated_faults(algorithm, delta, hop)
-    for scenario in draw_scenarios(algorithm, count, 11, engine.name, (3, 4, 5), ("none",)):
+    drawn = draw_scenarios(algorithm, count, 11, engine.name, (3, 4, 5), ("none",))
+    scenarios = []
+    for scenario, detector in product(drawn, detectors):
         chosen = random.Random(scenario.seed).choice(faults)
         faulty = msgspec.structs.replace(
             scenario,
@@ -88,7 +95,9 @@ def check_adversity(algorithm: str, engine: Runner) -> None:
             faults=parse_joined(chosen),
             detector=detector,
         )
-        run_and_check(engine, faulty)
+        scenarios.append(faulty)
+    for scenario in reruns_last(scenarios):
+        run_and_check(engine, scenario)
 
 
 def list_tolerated_faults(algorithm: str, delta: float, hop: float) -> list[str]:
@@ -112,7 +121,8 @@ def list_tolerated_faults(algorithm: str, delta: float, hop: float) -> list[str]
     for time in (hop, long / 10):
         span = min(8 * long, 100 * time)  # for twenty crashes or so
         faults.append(f"churn:rate={0.2 / time:g},for={format_fault_duration(span)}")
-    return faults
+    model = node_class.model
+    return [it for it in faults if is_covered(parse_joined(it), model.timing, model.channels)]
 
 
 def format_fault_duration(time: float) -> str:

@@ -1,9 +1,15 @@
 """Run a trial, and check the invariants that hold for every trial within the model."""
 
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
 from typing import Any
 
 from algorithms.model import Id
-from bench.regress.oracle.checked_simulation import blame_algorithm, raise_nonconforming
+from bench.regress.oracle.checked_simulation import (
+    NonconformingError,
+    blame_algorithm,
+    raise_nonconforming,
+)
 from bench.regress.oracle.theorem_check import (
     Runner,
     delta_of,
@@ -13,9 +19,30 @@ from bench.regress.oracle.theorem_check import (
 from bench.trial.execution_record import Execution, StopReason, TrialVerdict
 from bench.trial.row import KindCount, Trial, may_fail
 from bench.trial.scenario import Scenario, trial_seed
+from bench.verify.rerun import is_rerun
 
 # A trial is repeated because a hop slower than delta says nothing about a synchronous algorithm
 MAX_ATTEMPTS = 5
+
+
+class RerunError(NonconformingError):
+    """The suite's re-election fails, which is no failure of an algorithm for `failures="none"`."""
+
+
+def reruns_last(scenarios: Iterable[Scenario]) -> list[Scenario]:
+    """Order trials so that the algorithm is judged before a `RerunError` can end the check."""
+    return sorted(scenarios, key=is_rerun)
+
+
+@contextmanager
+def blame_rerun(scenario: Scenario) -> Iterator[None]:
+    """Turn the failure of an election into a `RerunError` if the suite reruns it in this trial."""
+    try:
+        yield
+    except NonconformingError as wrong:
+        if is_rerun(scenario):
+            raise RerunError(wrong.what, again=wrong.again) from None
+        raise
 
 
 def make_check_scenario(
@@ -33,13 +60,13 @@ def make_check_scenario(
 
 def run_and_check(engine: Runner, scenario: Scenario) -> tuple[Trial, list[KindCount], Execution]:
     """Run a trial inside the model and check it, whatever the algorithm claims."""
-    with blame_algorithm(scenario, engine.name):
+    with blame_rerun(scenario), blame_algorithm(scenario, engine.name):
         for _ in range(MAX_ATTEMPTS):
             execution = engine.run(scenario)
             row, kinds = measure_trial(execution, scenario, engine.name)
             if row.within_model or row.error or may_fail(scenario.node_class, row.verdict):
                 break
-    check_row(row, scenario, engine.name)
+        check_row(row, scenario, engine.name)
     return row, kinds, execution
 
 

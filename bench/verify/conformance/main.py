@@ -22,7 +22,7 @@ from bench._support.verdict import Outcome, Verdict
 from bench.engines.processes import open_processes
 from bench.errors import BadInputError
 from bench.regress.oracle.checked_simulation import CheckedSimulator, NonconformingError
-from bench.regress.oracle.theorem_check import Runner
+from bench.regress.oracle.theorem_check import Runner, claims_of
 from bench.regress.verdict_output import conclude, note_missing_parity
 from bench.trial.loader.resolve import is_program
 from bench.trial.scenario import find_algorithm
@@ -34,6 +34,7 @@ from bench.verify.conformance.fault_checks import (
     check_resilience,
 )
 from bench.verify.conformance.grade_submissions import grade
+from bench.verify.conformance.invariants import RerunError
 from bench.verify.conformance.model_checks import check_interleavings
 from bench.verify.conformance.schedule_checks import (
     check_agreement,
@@ -44,6 +45,7 @@ from bench.verify.conformance.schedule_checks import (
 )
 from bench.verify.conformance.static_checks import check_declaration, check_imports, check_knowledge
 from bench.verify.purity import check_determinism, check_pickling, check_purity
+from bench.verify.rerun import CANNOT_RERUN
 
 CheckFunction = Callable[[str, Runner], None]
 CHECKS: tuple[CheckFunction, ...] = (  # in the order in which they are printed
@@ -86,7 +88,7 @@ class Check(msgspec.Struct, frozen=True):
 def list_checks(node_class: type[Node]) -> dict[CheckFunction, str | None]:
     """Map every check to the reason why it does not apply to an algorithm, or None."""
     model = node_class.model
-    claims = getattr(node_class, "claims", None)
+    claims = claims_of(node_class)
     reasons: dict[CheckFunction, str | None] = dict.fromkeys(CHECKS)
     if model.timing != "asynchronous":
         reasons[check_late] = f"the model is {model.timing}"
@@ -94,10 +96,9 @@ def list_checks(node_class: type[Node]) -> dict[CheckFunction, str | None]:
         reasons[check_order] = "nodes have no ids"
     if model.topology not in ("complete", "any") or "neighbours" in model.knows:
         reasons[check_labels] = "port labels carry meaning in this model"
-    if not claims:
-        reasons[check_witness] = "it claims no counts"
+    if not (claims.claims_counts or claims.claims_epochs or claims.leader or claims.depth):
         reasons[check_claims] = "it claims no counts"
-    elif not claims.best_case and not claims.worst_case:
+    if not claims.best_case and not claims.worst_case:
         reasons[check_witness] = "it names no best or worst case"
     if model.failures != "minority":
         reasons[check_minority] = "one live node is enough"
@@ -131,6 +132,7 @@ def run_conformance(algorithm: str, engine_name: str, as_json: TextIO | None = N
         return report_failures(grade(algorithm, engine_name, find_first_failure), "file", as_json)
     find_algorithm(algorithm)  # or a `ValueError` says that there is none
     failures = dict[str, str | None]()
+    rerun = None
     with RUNNERS[engine_name](algorithm) as engine:
         for check in checks(algorithm, engine):
             if check.run is None:
@@ -138,26 +140,37 @@ def run_conformance(algorithm: str, engine_name: str, as_json: TextIO | None = N
                 continue
             note_progress(f"checking {check.name}")
             wrong = run_check(check)
+            if isinstance(wrong, RerunError):
+                rerun = rerun or wrong.what
+                print(f"note    {check.name}: {CANNOT_RERUN}: {wrong}", flush=True)
+                continue
             failures[check.name] = None if wrong is None else str(wrong)
             if wrong is None:
                 print(f"ok      {check.name}", flush=True)
             else:
                 print(f"FAILED  {check.name}: {wrong}", flush=True)
-    return report_failures(failures, "check", as_json)
+    return report_failures(failures, "check", as_json, rerun)
 
 
-def report_failures(failures: Mapping[str, str | None], noun: str, as_json: TextIO | None) -> int:
-    """Print the verdict on some checks or files, each with its failure; return the exit code."""
+def report_failures(
+    failures: Mapping[str, str | None], noun: str, as_json: TextIO | None, rerun: str | None = None
+) -> int:
+    """Print the verdict on some checks or files, each with its failure; return the exit code.
+
+    `rerun` is what goes wrong when the suite reruns the algorithm after a crash.
+    """
     failed = [name for name, failure in failures.items() if failure]
     total = pluralize(len(failures), noun)
     verdict = Verdict(Outcome.PASS, f"{total} passed")
     if failed:
         verdict = Verdict(Outcome.FAIL, f"{len(failed)} of {total} failed: {', '.join(failed)}")
+    elif rerun:
+        verdict = Verdict(Outcome.PASS, f"{total} passed, but {CANNOT_RERUN}: {rerun}")
     entries = [
         {noun: name, "verdict": Outcome.FAIL if failure else Outcome.PASS, "reason": failure}
         for name, failure in failures.items()
     ]
-    return conclude(note_missing_parity(verdict), as_json, **{f"{noun}s": entries})
+    return conclude(note_missing_parity(verdict), as_json, rerun=rerun, **{f"{noun}s": entries})
 
 
 def run_check(check: Check) -> NonconformingError | None:
@@ -181,6 +194,6 @@ def find_first_failure(
         for check in checks(algorithm, engine):
             begin(check.name)
             wrong = run_check(check)
-            if wrong is not None:
+            if wrong is not None and not isinstance(wrong, RerunError):
                 return f"{check.name}: {wrong.what}"
     return None

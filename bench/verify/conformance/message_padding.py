@@ -20,9 +20,10 @@ PADDING = "x" * 10_000
 def padded_algorithm_name(algorithm: str) -> str:
     """Return the name under which an algorithm with padded messages is loaded.
 
-    Its own name is quoted, so that its colon and slashes are not parsed as part of this one.
+    Its own name is quoted, so that its colon, dots and slashes are not parsed as part of this one.
     """
-    return f"{__name__}:{quote(algorithm, safe='')}"
+    quoted = quote(algorithm, safe="").replace(".", "%2E")
+    return f"{__name__}:{quoted}"
 
 
 @cache

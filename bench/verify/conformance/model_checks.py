@@ -5,9 +5,12 @@ from bench.errors import BadInputError
 from bench.regress.oracle.checked_simulation import NonconformingError
 from bench.regress.oracle.theorem_check import Runner
 from bench.trial.scenario import find_algorithm
+from bench.verify.conformance.invariants import RerunError
 from bench.verify.explorer.search import explore
 from bench.verify.model_check import (
     NEVER_ELECTS,
+    ModelCheckResult,
+    SearchSummary,
     Violation,
     model_check,
     replay_violation,
@@ -15,7 +18,7 @@ from bench.verify.model_check import (
 )
 from bench.verify.model_variations import Variation, list_quorum_samples
 from bench.verify.options import SEARCH_LIMIT, VerifyOptions, choose_arrangements, make_system
-from bench.verify.simulation_checks import FailedElection
+from bench.verify.rerun import list_crash_free
 
 # State limit of a bounded search; a few systems have more, and some interleavings go unchecked
 MAX_STATES = 70_000
@@ -72,10 +75,23 @@ def sample_quorums(algorithm: str) -> Violation | None:
 def verify_by_default(algorithm: str) -> None:
     """Fail if `verify -a` without further options would find a violation."""
     options = VerifyOptions(algorithms=(algorithm,), nodes=(3,), limit=SEARCH_LIMIT)
-    arrangements = choose_arrangements(find_algorithm(algorithm), 3, options.ids, options.seed)
+    verdict = search_all(options, algorithm, 3)
+    if isinstance(verdict, SearchSummary):
+        return
+    for crash_free, n in list_crash_free(options, verdict.system.ids):
+        search_all(crash_free, algorithm, n)
+    raise RerunError(verdict.what, again=verdict.again)
+
+
+def search_all(options: VerifyOptions, algorithm: str, n: int) -> ModelCheckResult:
+    """Model-check `n` nodes, and fail on any violation but one in the suite's rerun."""
+    arrangements = choose_arrangements(find_algorithm(algorithm), n, options.ids, options.seed)
     verdict = model_check(options, algorithm, list(arrangements))
-    if isinstance(verdict, Violation | FailedElection):
+    if not isinstance(verdict, SearchSummary):
+        if verdict.is_in_rerun:
+            return verdict
         raise NonconformingError(verdict.what, REPLAY_HINT, verdict.again)
     if verdict.never_elects:
         again = format_command("verify", "-a", algorithm)
         raise NonconformingError(NEVER_ELECTS, "call self.elect", again)
+    return verdict

@@ -4,11 +4,12 @@ Stepwise agreement and independence of port labels are properties of the algorit
 runs it. They are checked in the simulator, which can inspect every event.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import AbstractContextManager, nullcontext
 
 import msgspec
 
+from algorithms import ALGORITHMS
 from algorithms.model import Id
 from bench.engines.processes import open_processes
 from bench.regress.oracle.checked_simulation import (
@@ -19,10 +20,22 @@ from bench.regress.oracle.checked_simulation import (
     relabel_ports,
 )
 from bench.regress.oracle.random_scenarios import draw_scenarios
-from bench.regress.oracle.theorem_check import Runner, measure_trial, schedule_dependent_kinds
+from bench.regress.oracle.theorem_check import (
+    Runner,
+    check_trial,
+    claims_of,
+    measure_trial,
+    schedule_dependent_kinds,
+)
 from bench.trial.execution_record import TrialVerdict
 from bench.trial.scenario import Scenario, find_algorithm
-from bench.verify.conformance.invariants import check_row, measure_invariants, run_and_check
+from bench.verify.conformance.cost_checks import check_against_theorem
+from bench.verify.conformance.invariants import (
+    check_row,
+    measure_invariants,
+    reruns_last,
+    run_and_check,
+)
 from bench.verify.conformance.message_padding import padded_algorithm_name
 
 # Order-preserving changes of ids: to 9, 10, ..., which have another order as text; to others of two
@@ -77,41 +90,44 @@ def check_late(algorithm: str, engine: Runner) -> None:
 
 
 def check_order(algorithm: str, engine: Runner) -> None:
-    """Check that only the order of ids matters.
+    """Check that ids other than 1 to n elect one leader, too, and that the claims hold for them."""
+    for scenario in reruns_last(draw_scenarios(algorithm, 20, 6, "simulate")):
+        others = [
+            msgspec.structs.replace(scenario, ids=tuple(map(change, scenario.ids)))
+            for change in ID_CHANGES
+        ]
+        check_like(scenario, CheckedSimulator(), others)
 
-    Other ids in the same order must elect the same position, with as many messages.
+
+def check_like(usual: Scenario, engine: Runner, others: Iterable[Scenario]) -> None:
+    """Hold variants of a trial to the claims, if the `usual` one meets them in simulation.
+
+    If it does not, that is for `check_claims` to report, and they need only elect a leader.
     """
-    for scenario in draw_scenarios(algorithm, 20, 6, "simulate"):
-        usual = measure_leader_and_counts(scenario)
-        for change in ID_CHANGES:
-            other = msgspec.structs.replace(scenario, ids=tuple(map(change, scenario.ids)))
-            found = measure_leader_and_counts(other)
-            if found != usual:
-                what = f"ids {scenario.ids} give {usual}, {other.ids} give {found}"
-                raise_nonconforming(what, "compare ids and do nothing else with them", other)
-
-
-def measure_leader_and_counts(scenario: Scenario) -> tuple[int, dict[str, int]]:
-    """Simulate a trial, and return the leader's position and the counts by kind."""
-    row, kinds, _ = run_and_check(CheckedSimulator(), scenario)
-    assert row.leader is not None
-    counts = {kind.kind: kind.count for kind in kinds if kind.kind_class != "detector"}
-    return scenario.ids.index(row.leader), counts
+    simulator = CheckedSimulator()
+    run_and_check(simulator, usual)
+    with blame_algorithm(usual, simulator.name):
+        deviates = check_trial(simulator, usual).wrong
+    check = run_and_check if deviates else check_against_theorem
+    for other in others:
+        check(engine, other)
 
 
 def check_labels(algorithm: str, engine: Runner) -> None:
     """Check that port labels carry no meaning if nodes do not know their neighbours.
 
-    Other labels must give the same counts. Counts that depend on the schedule may also depend on
+    Other labels must give the same counts, if exact ones are claimed. Other counts may depend on
     the order of the labels, and then only the election must succeed.
     """
-    name = find_algorithm(algorithm).__name__
+    node_class = find_algorithm(algorithm)
+    name = node_class.__name__
+    has_counts = claims_of(node_class).claims_counts
     for scenario in draw_scenarios(algorithm, 30, 7, "simulate", faults=("none",), alive=2):
         with blame_algorithm(scenario, "simulate"):
             execution = relabel_ports(scenario).run()
         row, kinds = measure_trial(execution, scenario, "simulate")
         check_row(row, scenario, "simulate")
-        if schedule_dependent_kinds(execution, scenario) != set():
+        if not has_counts or schedule_dependent_kinds(execution, scenario) != set():
             continue
         usual_execution = CheckedSimulator().run(scenario)
         usual, usual_kinds = measure_trial(usual_execution, scenario, "simulate")
@@ -124,10 +140,13 @@ def check_labels(algorithm: str, engine: Runner) -> None:
 
 
 def check_parity(algorithm: str, engine: Runner) -> None:
-    """Check that real processes and the simulator agree, unless the schedule decides.
+    """Check that real processes elect one leader, and that the claims hold there.
 
-    They must have the same winner, counts, bytes and claimed depth. The same holds with padded
-    messages, except for randomised algorithms: a log keeps only the draws in short messages.
+    What is not claimed may depend on their schedule. Only of the catalogue is it known that exact
+    counts also fix the bytes and the winner, so it serves to compare the engines in those.
+
+    The same holds with padded messages, except for randomised algorithms: a log keeps only the
+    draws in short messages.
     """
     long = padded_algorithm_name(algorithm)
     scenarios = [*draw_scenarios(algorithm, 16, 10, "processes")]
@@ -138,8 +157,11 @@ def check_parity(algorithm: str, engine: Runner) -> None:
     if engine.deterministic:
         opened = open_processes(algorithm, long)
     with opened as processes:
-        for scenario in scenarios:
-            compare_engines(processes, scenario)
+        for scenario in reruns_last(scenarios):
+            if algorithm in ALGORITHMS:
+                compare_engines(processes, scenario)
+            else:
+                check_like(scenario, processes, [scenario])
 
 
 def compare_engines(processes: Runner, scenario: Scenario) -> None:

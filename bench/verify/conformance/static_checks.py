@@ -5,10 +5,12 @@ import inspect
 import sys
 import textwrap
 from collections.abc import Iterator
+from pathlib import Path
 
 from algorithms.model import Message, Node
 from bench.regress.oracle.checked_simulation import raise_nonconforming
 from bench.regress.oracle.theorem_check import Runner
+from bench.trial.loader.forbid_shared_state import list_own_classes
 from bench.trial.loader.resolve import is_users_code
 from bench.trial.scenario import find_algorithm
 
@@ -20,12 +22,10 @@ DOCSTRING_HEADINGS = (
     "Beyond the model",
     "References",
 )
-IMPURE_MODULES = {  # modules that give access to a clock, I/O or shared randomness
-    *("asyncio", "datetime", "multiprocessing", "os", "random", "secrets", "signal"),
-    *("socket", "subprocess", "sys", "threading", "time", "uuid"),
+IMPURE_MODULES = {  # modules that give access to a clock, I/O, unseeded randomness or the engines
+    *("asyncio", "bench", "datetime", "multiprocessing", "os", "secrets", "signal"),
+    *("socket", "subprocess", "threading", "time", "uuid"),
 }
-OUR_PACKAGES = ("bench", "algorithms", "election_bench")
-MODEL_NAMES = ("election_bench", "algorithms.model")  # under which it imports the model
 ENGINE_ONLY_ATTRIBUTES = {"links", "key", "circle", "place"}  # which engines keep on a node
 
 # -- what the class says -------------------------------------------------------------------------
@@ -116,18 +116,14 @@ def imported_modules(source: str) -> set[str]:
 
 
 def check_imports(algorithm: str, engine: Runner) -> None:
-    """Check that the module imports only `election_bench` and pure libraries.
-
-    That excludes clocks, I/O and other algorithms.
-    """
-    module = find_algorithm(algorithm).__module__
-    # The first component of a relative name is the empty string
-    forbidden = {*IMPURE_MODULES, *OUR_PACKAGES, "", module.split(".")[0]}
-    for name in sorted(imported_modules(inspect.getsource(sys.modules[module]))):
-        if name not in MODEL_NAMES and name.split(".")[0] in forbidden:
-            instead = "draw from self.rng, wait with set_timer, and keep the rest in the same file"
-            hint = f"import election_bench only; {instead}"
-            raise_nonconforming(f"{module} imports {name}", hint, algorithm)
+    """Check that no file of the algorithm's classes imports a clock or I/O."""
+    for kind in list_own_classes(find_algorithm(algorithm)):
+        module = sys.modules[kind.__module__]
+        for name in sorted(imported_modules(inspect.getsource(module))):
+            if name.split(".")[0] in IMPURE_MODULES:
+                what = f"{Path(inspect.getfile(module)).name} imports {name}"
+                hint = "draw from self.rng, wait with set_timer, and communicate with send"
+                raise_nonconforming(what, hint, algorithm)
 
 
 def check_knowledge(algorithm: str, engine: Runner) -> None:

@@ -254,8 +254,8 @@ class StateSpace:
         return False
 
     def has_no_faults_left(self, state: SystemState) -> bool:
-        """Return whether no recovery, loss or duplication can happen any more."""
-        if not self.rules.has_reliable_links(state):
+        """Return whether no recovery, loss, duplication or early timer can happen any more."""
+        if not self.rules.has_reliable_links(state) or state[EARLY] < self.rules.early_timers:
             return False
         if not self.rules.recoveries:
             return True

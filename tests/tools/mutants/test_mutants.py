@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from bench.regress.oracle.checked_simulation import CheckedSimulator, NonconformingError
+from bench.verify.conformance.invariants import RerunError
 from bench.verify.conformance.main import checks
 from tests.tools.mutants.catalogue import MUTANTS, Mutant, plant
 
@@ -22,6 +23,8 @@ def catching(algorithm: str, only: set[str]) -> set[str]:
             continue
         try:
             check.run()
+        except RerunError:
+            pass  # it does not fail the algorithm
         except NonconformingError:
             found.add(check.name)
     return found

@@ -5,7 +5,7 @@ from election_bench import NEXT, Announcement, Claims, Message, Model, Node
 
 
 class Census(Message, frozen=True):
-    entries: tuple  # of (id, (jobs, queue))
+    entries: tuple[tuple[int, tuple[int, int]], ...]  # of (id, (jobs, queue))
 
 
 class Result(Announcement, frozen=True):

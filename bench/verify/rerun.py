@@ -1,0 +1,41 @@
+"""Tell a failure of an algorithm from one of the re-election that the suite adds.
+
+With `failures="none"` a crash is outside the algorithm's model, and the suite reruns the algorithm
+among the survivors. If only that fails, it is reported beside the verdict.
+"""
+
+from collections.abc import Iterator, Sequence
+from itertools import combinations
+
+from msgspec.structs import replace
+
+from algorithms.model import Id
+from bench.regress.oracle.random_scenarios import count_planned_crashes
+from bench.trial.network.topology import graphs_of
+from bench.trial.scenario import Scenario
+from bench.verify.options import VerifyOptions
+
+CANNOT_RERUN = "the suite cannot always rerun it after a crash"
+
+
+def is_rerun(scenario: Scenario) -> bool:
+    """Return whether the suite may rerun the algorithm in a trial."""
+    may_suspect = count_planned_crashes(scenario) > 0 or scenario.detector_timing is not None
+    return may_suspect and scenario.node_class.model.failures == "none"
+
+
+def list_crash_free(
+    options: VerifyOptions, ids: Sequence[Id]
+) -> Iterator[tuple[VerifyOptions, int]]:
+    """Yield the options and sizes of the elections that a rerun among these ids consists of.
+
+    The first has all nodes, and the others have the possible survivors.
+    """
+    n = len(ids)
+    crash_free = replace(options, crashes=0, recoveries=0)
+    yield crash_free, n
+    for size in range(max(2, n - options.crashes), n):
+        topology = options.topology if options.topology in graphs_of(size) else "grid"
+        for survivors in combinations(ids, size):
+            named = ",".join(map(str, survivors))
+            yield replace(crash_free, ids=named, initiators="any", topology=topology), size
