@@ -9,7 +9,7 @@ from bench._support.shell_commands import format_invocation
 from bench.report.all_cells import list_everything
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
-from bench.report.diff.compare import overlay_runs
+from bench.report.diff.paired_cells import overlay_runs
 from bench.report.embedded_traces import pack_traces
 from bench.report.narrative.cluster_projection import describe_projections, list_projection_tables
 from bench.report.narrative.hosts_network import describe_network

@@ -21,7 +21,7 @@ from bench.report.table.sheets import Sheet, default_sheet, list_sheets
 from bench.report.table.warnings import list_warnings
 
 # For a narrow terminal
-SHORT_OUTCOMES = {Outcome.SPLIT_BRAIN: "split", Outcome.STALE_LEADER: "stale"}
+SHORT_OUTCOMES = {Outcome.SPLIT_BRAIN: "2 leaders", Outcome.STALE_LEADER: "stale"}
 
 
 class Tone(Enum):
@@ -161,9 +161,8 @@ def _format_pattern(section: Section, name: str, is_brief: bool) -> Entry:
         if is_brief:
             second = second.replace("messages", "msgs")
     elif is_brief:
-        word = ending.outcome.value
-        short = ending.text.replace(word, SHORT_OUTCOMES.get(ending.outcome, word))
-        second = "\n".join(filter(None, [*short.split(" in "), ending.duration]))
+        word = SHORT_OUTCOMES.get(ending.outcome, ending.outcome.value)
+        second = "\n".join(filter(None, [word, ending.share, ending.duration]))
     return Entry(time, _tone(ending), second)
 
 

@@ -275,7 +275,7 @@ def test_two_leaders_outside_the_model_may_be_chance(first: Path, second: Path) 
     change(second, "trials.csv", add("violations", 1, fault=LOSSY, algorithm="bully", n="3", rep="0"))
     assert found(first, second) == []
     change(second, "trials.csv", add("violations", 1, fault=LOSSY, algorithm="bully", n="3"))
-    assert found(first, second) == [("two leaders", "bully", 3, "worse")]
+    assert found(first, second) == [(what, "bully", 3, "worse") for what in ("split brain", "two leaders")]
     assert compare(first, second).exit_code == 1
 
 

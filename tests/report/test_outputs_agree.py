@@ -1,5 +1,6 @@
 """Hold the page, the terminal, Markdown, LaTeX and the notebook against each other, over random runs.
 
+Comparisons and real systems, also those of the manual, are held against the table of all cells.
 Each output is read back from its text. Markdown is the one that the others are compared with, and
 `tests/tools/fuzz_claims` holds the table itself against the rows.
 """
@@ -14,13 +15,23 @@ from rich.console import Console
 
 from bench import api
 from bench._support.escaping import escape_latex
+from bench.report.all_cells import list_everything
 from bench.report.data.load import load_results
+from bench.report.diff.compare import COMPARED, compare_results
+from bench.report.diff.output import describe_changes
+from bench.report.diff.paired_cells import overlay_runs
 from bench.report.html_report import build_report
 from bench.report.markdown_summary import list_markdown_parts
 from bench.report.plots.latex import describe_run, list_algorithm_tables
+from bench.report.systems.failover_matrix import list_matrices
+from bench.report.systems.text_table import SYSTEM_COLUMNS, list_systems
+from bench.report.table.measures import FAILOVER, LEADERLESS
 from bench.report.table.outcomes import Outcome
+from bench.report.table.system_cells import list_system_cells
 from bench.report.terminal_summary import summary_table
 from tests.helpers.sampling import slow_except
+from tests.helpers.written_runs import run_of, system_trials, trials
+from tests.tools.docs import system_cells as manual
 from tests.tools.fuzz_claims.chosen import choose_classes, choose_history
 from tests.tools.fuzz_claims.made import Run, write
 
@@ -174,3 +185,79 @@ def test_each_check_finds_a_planted_contradiction(tmp_path, lie):
     for check in CHECKS:
         with pytest.raises(AssertionError):
             check(results, said)
+
+
+# -- comparisons and real systems ------------------------------------------------------------------------------------
+
+# Of twelve trials of an isolated leader, how many have two leaders; the first of each pair has a quorum
+AFFECTED = [0, 2, 12]
+SUBJECTS = {"algorithms": (trials, "raft", "bully"), "systems": (system_trials, "etcd", "redis-lock")}
+
+
+def write_partitions(folder, subjects, affected, failover_s):
+    make, *names = SUBJECTS[subjects]
+    columns = {
+        "fault": "partition:leader-alone,for=9s",
+        "overlap_s": [3.0] * affected + [0.0] * (12 - affected),
+        "failover_s": [failover_s + step / 100 for step in range(12)],
+        "leaderless_s": failover_s / 2,
+    }
+    return run_of(folder, *(make(name, **columns) for name in names))
+
+
+def read_all_cells(results):
+    table = list_everything(results)
+    return {row[0].lower(): dict(zip(table.heads, row, strict=True)) for row in table.rows}
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("subjects", SUBJECTS)
+@pytest.mark.parametrize("affected", AFFECTED[1:])
+def test_a_comparison_says_what_the_two_reports_say(tmp_path, subjects, affected):
+    before = write_partitions(tmp_path / "old", subjects, 0, failover_s=1.0)
+    after = write_partitions(tmp_path / "new", subjects, affected, failover_s=3.0)
+    old, new, both = map(read_all_cells, (before, after, overlay_runs(after, before)))
+    comparison = compare_results(before, after)
+    slower = [change for change in comparison.changes if change.verdict == "slower"]
+    assert Counter(COMPARED[change.what] for change in slower) == {FAILOVER: 2, LEADERLESS: 2}
+    for change in slower:
+        name, measure = change.cell.algorithm, COMPARED[change.what]
+        assert measure.format(change.before) == old[name][measure.head] == both[name][f"{measure.name}, before"]
+        assert measure.format(change.after) == new[name][measure.head]
+    for name, line in new.items():
+        assert both[name]["Outcome, before"] == old[name]["Outcome"] == "one leader"
+        assert f": {line['Outcome']}, was one leader" in " ".join(describe_changes(comparison))
+    assert comparison.fails == (affected == 12)
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("affected", AFFECTED)
+def test_every_output_gives_a_real_system_the_outcome_of_an_algorithm(tmp_path, affected):
+    book, real = (write_partitions(tmp_path / name, name, affected, 1.0) for name in SUBJECTS)
+    outcomes = [[line["Outcome"] for line in read_all_cells(run).values()] for run in (book, real)]
+    assert outcomes[0] == outcomes[1]
+
+    share = " in 2 of 12" if affected == 2 else ""
+    (matrix,) = list_matrices(real.systems)
+    shown = {cell.two_leaders for cell in matrix.cells if cell.two}
+    printed = [line[SYSTEM_COLUMNS.index("split brain, s")] for line in list_systems(real)]
+    if affected:
+        assert shown == {f"stale leader 3.00 s{share}", f"split brain 3.00 s{share}"}
+        assert printed == [f"3.00{share} (stale leader)", f"3.00{share}"]
+    else:
+        assert (shown, printed) == (set(), ["0.00", "0.00"])
+
+
+@pytest.mark.costly
+def test_the_manual_says_of_each_stored_cell_what_its_report_says():
+    stored = manual.load_trials().query("run == 'systems'").groupby(["algorithm", "parameters", "n", "fault"])
+    for cell in list_system_cells(load_results(manual.STORED / "systems")):
+        rows = stored.get_group(cell.key)
+        overlaps = manual.format_overlaps(rows)
+        if cell.ending.duration:
+            assert overlaps.startswith(f"{cell.ending.affected} of {cell.ending.trials},"), cell.key
+        else:
+            assert overlaps.startswith(("0 of", "not tested", manual.NOT_TRIED)), cell.key
+        failover = cell.estimates[FAILOVER]
+        medians = re.findall(r"^([\d.,]+)(?: \(|;|$)", manual.format_cell(rows, "failover"))
+        assert medians == ([manual.format_number(failover.value)] if failover.trials else []), cell.key

@@ -17,7 +17,8 @@ def name_settings(results: Results) -> Results:
     trials = results.trials
     parts = pd.DataFrame({"algorithm": trials["algorithm"], "settings": trials["parameters"]})
     names, variants = name_groups(parts, ServiceVariant)
-    return replace(results, trials=trials.assign(algorithm=names), variants=variants)
+    older = results.before and results.before.named_like(trials, names, variants)
+    return replace(results, trials=trials.assign(algorithm=names), variants=variants, before=older)
 
 
 def select_leases(results: Results) -> Results:

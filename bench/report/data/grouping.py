@@ -6,7 +6,7 @@ fault says how. All code that works on rows thus treats `leader-crash · dead 0`
 as two faults.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from functools import cache, partial
 from typing import Any, TypeVar
@@ -216,17 +216,17 @@ def trial_conditions(trials: pd.DataFrame, manifest: Manifest) -> pd.DataFrame:
 
 
 def name_comparable_elections(
-    trials: pd.DataFrame, manifest: Manifest
+    trials: pd.DataFrame, manifest: Manifest, more: Iterable[str] = ()
 ) -> "tuple[pd.Series[str], ElectionKinds]":
     """Name elections like `name_elections`, but with names that are equal in every run.
 
-    A name has all non-default conditions except `dead` and `delta`. Cells of two runs can thus be
-    compared, whatever else the runs contain.
+    A name has all non-default conditions except `dead`, and `delta` and `engine` only if they are
+    among `more`. Cells of two runs can thus be compared, whatever else the runs contain.
     """
     found = trial_conditions(trials, manifest)
     found["detector"] = found["detector"].map(lambda text: normalize_parameters(text, {}))
     described = pd.DataFrame(index=trials.index)
-    for name in ("ids", "initiators", "latency", "detector", "cores"):
+    for name in ("ids", "initiators", "latency", "detector", "cores", *more):
         words = f"{name} " + found[name]
         described[name] = words.mask(found[name].isin(USUAL_CONDITIONS[name]), "")
     topology = found["topology"]

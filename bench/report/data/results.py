@@ -270,9 +270,19 @@ class Results:
         parts = pd.DataFrame({"algorithm": names, "settings": apart})
         parts["own_label"] = [labels.get(name, "") for name in names]
         names, variants = name_groups(parts, Variant)
-        older = self.before and self.before.textbook
+        older = self.before and self.before.named_like(trials, names, variants)
         trials = trials.assign(algorithm=names)
         return replace(self, trials=trials, variants=variants, before=older)
+
+    def named_like(
+        self, newer: pd.DataFrame, names: "pd.Series[str]", variants: Mapping[str, Variant]
+    ) -> "Results":
+        """Return the trials whose algorithm and parameters `newer` has too, under its `names`."""
+        keys = ["algorithm", "parameters"]
+        known = newer[keys].assign(name=names).drop_duplicates(keys).set_index(keys)
+        found = self.trials[keys].join(known, on=keys)["name"]
+        trials = self.trials.assign(algorithm=found)[found.notna()]
+        return replace(self, trials=trials, variants=variants)
 
     @cached_property
     def primary(self) -> "Results":

@@ -5,16 +5,15 @@ There are three kinds of comparison:
 - Trials whose message counts only the algorithm decides are compared in pairs, by message type
   (`paired_trials`). So are trials of the same simulation. If the schedule affects the counts, the
   sign test tells growth from noise.
-- Other counts and times are compared cell by cell, as two samples.
-- So are the fractions of trials that failed.
+- Each measure of the report's table is compared cell by cell, as two samples.
+- So are the fractions of trials that failed, by the table's outcomes.
 
-`significance` has the tests, and `output` formats the result.
+`paired_cells` pairs the cells, `significance` has the tests, and `output` formats the result.
 """
 
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from enum import StrEnum, auto
-from itertools import product
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -23,15 +22,25 @@ import pandas as pd
 
 from bench._support.plural import pluralize
 from bench.errors import BadInputError
+from bench.report.data.classification import Outcome, mark_outcome
 from bench.report.data.grouping import (
     ElectionKinds,
     has_heartbeats,
-    name_comparable_elections,
-    name_comparable_parameters,
 )
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
-from bench.report.diff.paired_trials import PAIRED_COLUMNS, pair_trials
+from bench.report.diff.paired_cells import (
+    CellPair,
+    ComparedCell,
+    align_runs,
+    describe_election,
+    explain_no_common_cell,
+    find_cells,
+    list_unpaired,
+    pair_algorithms,
+    pair_cells,
+)
+from bench.report.diff.paired_trials import PAIRED_COLUMNS, pair_kinds, pair_trials
 from bench.report.diff.significance import (
     ALPHA,
     Ratio,
@@ -44,19 +53,30 @@ from bench.report.diff.significance import (
     rank_test,
 )
 from bench.report.narrative.hosts_network import list_hosts
+from bench.report.table.measures import HOPS, MEASURES, MESSAGES, SYSTEM_MEASURES, Measure
+from bench.report.table.outcomes import Ending, list_endings
 from bench.runs.storage.manifest import Manifest
 from bench.runs.storage.rerun_commands import format_resume
 from bench.trial.format_names_and_units import format_ms
 from bench.trial.loader.checksums import find_changed
-from bench.trial.loader.labels import pair
 
 # A column that only this module has: heartbeats per second, or in a simulation their number
 RATE = "heartbeats"
-TIME_COLUMNS = {"latency_s": "latency, ms", "leaderless_s": "leaderless time, ms"}
+HEARTBEATS = Measure("Heartbeats", RATE, "heartbeats", "Of an algorithm that sends nothing else.")
+COMPARED = {
+    measure.column: measure for measure in (MESSAGES, HEARTBEATS, *MEASURES, *SYSTEM_MEASURES)
+}
+GATED = (MESSAGES.column, RATE)  # more of these fails a comparison; other measures are reported
+TIME_COLUMNS = [column for column, measure in COMPARED.items() if measure.is_time]
+
 MarkFailed = Callable[[pd.DataFrame], "pd.Series[bool]"]
+BROKEN = "broken promises"
+# A trial has only its worst outcome, which must not hide that another failure is new. So a trial
+# with split brain also counts if it elected nobody, or if both leaders are of one election
 FAILURES: dict[str, MarkFailed] = {
-    "broken promises": lambda trials: trials["broken"],
-    "failed elections": lambda trials: ~trials["elected"],
+    BROKEN: lambda trials: trials["broken"],
+    "split brain": lambda trials: mark_outcome(trials, Outcome.SPLIT_BRAIN),
+    "failed elections": lambda trials: mark_outcome(trials, Outcome.NO_LEADER) | ~trials["elected"],
     "two leaders": lambda trials: trials["violations"] > 0,
 }
 
@@ -77,26 +97,8 @@ class Difference(StrEnum):
     BETTER = auto()
     SLOWER = auto()
     FASTER = auto()
-    CHANGED = auto()  # another count in the same simulation
+    CHANGED = auto()  # neither of these, such as another count in the same simulation
     SAME = auto()
-
-
-class ComparedCell(NamedTuple):
-    """What the trials of a cell have in common in both runs: the columns `PAIRED_COLUMNS`."""
-
-    algorithm: str
-    parameters: str
-    n: int
-    fault: str
-    dead: str  # positions
-
-
-class CellPair(NamedTuple):
-    """The trials of both runs in one cell."""
-
-    cell: ComparedCell
-    before: pd.DataFrame
-    after: pd.DataFrame
 
 
 @dataclass(frozen=True)
@@ -104,7 +106,7 @@ class ComparedValue:
     """One thing that was compared."""
 
     cell: ComparedCell
-    what: str  # a kind of message, `messages`, or a key of `TIME_COLUMNS` or `FAILURES`
+    what: str  # a kind of message, or a key of `COMPARED` or `FAILURES`
     before: float  # the mean of exact counts, the median of a sample, or a number of trials
     after: float
     verdict: Difference
@@ -115,6 +117,14 @@ class ComparedValue:
     pairs: tuple[int, int] = (0, 0)  # of exact counts: trials that differ, and trials compared
     trials: tuple[int, int] = (0, 0)  # of failures: the trials that count in both runs
     seen_in: int | None = None  # of failures: a trial of the second run that fails
+
+
+class OutcomeChange(NamedTuple):
+    """A cell to which the two reports give different outcomes, by chance or not."""
+
+    cell: ComparedCell
+    before: Ending
+    after: Ending
 
 
 @dataclass(frozen=True)
@@ -133,6 +143,8 @@ class Comparison:
     labels: dict[str, str] = field(default_factory=dict)  # that users' algorithms declare
     untimed: int = 0  # cells with a time that could not be compared
     missing: int = 0  # cells that only the first run has
+    unpaired: int = 0  # simulated cells whose trials could not be compared in pairs
+    outcomes: list[OutcomeChange] = field(default_factory=list)
 
     @property
     def fails(self) -> bool:
@@ -149,21 +161,21 @@ def compare_results(before: Results, after: Results) -> Comparison:
     """Compare two runs that were read; raise BadInputError if they share no cell."""
     names = (before.folder.name, after.folder.name)
     gaps = [*_find_interrupted(before), *_find_interrupted(after), *_find_copy(before, after)]
-    before = _align(before, {})
-    aliases = pair(after.algorithms, before.algorithms)
-    after = _align(after, aliases)
+    aliases = pair_algorithms(after, before)
+    notes = _note_renames(aliases)
+    gaps += _find_ambiguous(before, after, aliases)
+    before, after = map(_add_rate, align_runs(before, after, aliases))
     elections = {**before.elections, **after.elections}
-    cells_before = _find_cells(before.trials)
-    cells_after = _find_cells(after.trials)
+    cells_before = find_cells(before.trials)
+    cells_after = find_cells(after.trials)
     shared = cells_before & cells_after
     if not shared:
-        raise BadInputError(_explain_no_common_cell(names, cells_before, cells_after, elections))
+        raise BadInputError(explain_no_common_cell(names, cells_before, cells_after, elections))
 
-    notes = []
     for name, cells in zip(names, (cells_before, cells_after), strict=True):
         if alone := len(cells - shared):
             notes.append(f"{pluralize(alone, 'cell')} in {name} only")
-    notes += _note_conditions(before, after)
+    notes += _note_conditions(before, after, aliases)
 
     changes, exact = compare_counts(before, after)
     changes += compare_safety(before, after)
@@ -181,37 +193,111 @@ def compare_results(before: Results, after: Results) -> Comparison:
     if missing := len(cells_before - shared):
         newly = [it for it in after.metadata.skipped if it not in before.metadata.skipped]
         gaps += [f"{names[1]} skipped trials: {reason}" for reason in newly]
-    old, new = (shared & _find_cells(_valid_trials(run)) for run in (before, after))
-    if unjudged := shared - (old & new):
-        # A cell that is invalid in both runs hides no change
-        place = notes if old and old == new else gaps
-        place.append(f"a run has no valid trial in {len(unjudged)} of {len(shared)} cells")
-    unclear = [change for change in changes if change.verdict == Difference.UNCLEAR]
-    gaps += _describe_inconclusive(unclear, elections)
-    counted = shared & _find_cells(before.trials.dropna(subset="messages"))
-    if uncounted := counted - exact - _find_counted(changes):
-        what = f"no message count could be compared in {len(uncounted)} of {len(counted)} cells"
-        place = gaps if uncounted == counted else notes
-        place.append(f"{what}: they have too few trials, or other seeds")
-    folders = (before.folder, after.folder)
+    unpaired = len(_find_unpaired(before, after))
+    omissions = [
+        *_describe_invalid(before, after, shared),
+        *_describe_inconclusive(changes, elections),
+        *_describe_uncounted(before, shared, exact | _find_counted(changes)),
+        *_describe_unpaired(before, after, unpaired),
+    ]
+    for text, is_gap in omissions:
+        place = gaps if is_gap else notes
+        place.append(text)
+
     labels = dict(before.metadata.labels)
     for name, label in after.metadata.labels.items():
         labels[aliases.get(name, name)] = label
     return Comparison(
-        *names, changes, notes, gaps, elections, folders, after.metadata, labels, untimed, missing
+        *names,
+        changes=changes,
+        notes=notes,
+        gaps=gaps,
+        elections=elections,
+        folders=(before.folder, after.folder),
+        manifest=after.metadata,
+        labels=labels,
+        untimed=untimed,
+        missing=missing,
+        unpaired=unpaired,
+        outcomes=list(_compare_outcomes(before, after)),
     )
+
+
+def _add_rate(results: Results) -> Results:
+    """Return a run with the column `RATE`."""
+    trials = results.trials
+    heartbeats = trials["detector_messages"]
+    rate = heartbeats / trials["wall_s"].fillna(1)
+    sent_only_heartbeats = (trials["messages"] == 0) & (heartbeats > 0)
+    return replace(results, trials=trials.assign(**{RATE: rate.where(sent_only_heartbeats)}))
+
+
+# -- what could not be compared ------------------------------------------------------------------
+
+
+class Omission(NamedTuple):
+    """Something that a comparison could not decide."""
+
+    text: str
+    is_gap: bool  # whether it keeps the comparison from passing
+
+
+def _describe_invalid(
+    before: Results, after: Results, shared: set[ComparedCell]
+) -> Iterator[Omission]:
+    old, new = (shared & find_cells(_valid_trials(run)) for run in (before, after))
+    if unjudged := shared - (old & new):
+        text = f"a run has no valid trial in {len(unjudged)} of {len(shared)} cells"
+        # A cell that is invalid in both runs hides no change
+        yield Omission(text, is_gap=not old or old != new)
+
+
+def _describe_uncounted(
+    before: Results, shared: set[ComparedCell], compared: set[ComparedCell]
+) -> Iterator[Omission]:
+    counted = shared & find_cells(before.trials.dropna(subset="messages"))
+    if uncounted := counted - compared:
+        what = f"no message count could be compared in {len(uncounted)} of {len(counted)} cells"
+        text = f"{what}: they have too few trials, or other seeds"
+        yield Omission(text, is_gap=uncounted == counted)
+
+
+def _describe_unpaired(before: Results, after: Results, cells: int) -> Iterator[Omission]:
+    what = f"the trials of {pluralize(cells, 'simulated cell')} could not be paired"
+    if cells and _lost_seeds(before, after):
+        yield Omission(f"{what}: the runs had one --seed, but their rows share none", is_gap=True)
+    elif cells:
+        text = f"{what} (other seeds or settings), so a few more messages may pass"
+        yield Omission(text, is_gap=False)
+
+
+def _find_unpaired(before: Results, after: Results) -> set[ComparedCell]:
+    """Return the cells that both runs simulated, but of which no two trials are a pair."""
+    old, new = (run.finished[run.finished["wall_s"].isna()] for run in (before, after))
+    simulated = find_cells(old) & find_cells(new)
+    return simulated and simulated - find_cells(pair_trials(before, after))
+
+
+def _lost_seeds(before: Results, after: Results) -> bool:
+    """Return whether runs that must share seeds do not, as after a spreadsheet has rounded them."""
+    old = before.metadata.settings
+    new = after.metadata.settings
+    if old is None or new is None:
+        return False
+    must_share = (old.seed, old.independent_faults) == (new.seed, new.independent_faults)
+    return must_share and not before.trials["seed"].isin(after.trials["seed"]).any()
 
 
 def _find_counted(changes: Iterable[ComparedValue]) -> set[ComparedCell]:
     """Return the cells whose message counts were compared, in pairs or as samples."""
-    return {it.cell for it in changes if it.pairs[1] or it.what in ("messages", RATE)}
+    return {it.cell for it in changes if it.pairs[1] or it.what in GATED}
 
 
 def _find_untimed(results: Results, changes: list[ComparedValue]) -> set[ComparedCell]:
     """Return the cells that have a time above 0 which is not among the `changes`."""
     cells = set[ComparedCell]()
     for column in TIME_COLUMNS:
-        timed = _find_cells(results.finished[results.finished[column] > 0])
+        timed = find_cells(results.finished[results.finished[column] > 0])
         cells |= timed - {change.cell for change in changes if change.what == column}
     return cells
 
@@ -220,87 +306,16 @@ def _valid_trials(results: Results) -> pd.DataFrame:
     return results.trials[~results.trials["invalid"]]
 
 
-# -- the cells of two runs -----------------------------------------------------------------------
-
-
-def _align(results: Results, names: dict[str, str]) -> Results:
-    """Normalize a run's cell names for comparison, and add the column `RATE`.
-
-    `names` maps its algorithms to other names.
-    """
-    trials = results.trials.copy()
-    heartbeats = trials["detector_messages"]
-    rate = heartbeats / trials["wall_s"].fillna(1)
-    sent_only_heartbeats = (trials["messages"] == 0) & (heartbeats > 0)
-    trials[RATE] = rate.where(sent_only_heartbeats)
-    trials["algorithm"] = trials["algorithm"].replace(names)
-    trials["parameters"] = name_comparable_parameters(trials)
-    trials["fault"], elections = name_comparable_elections(trials, results.metadata)
-    return replace(results, trials=trials, elections=elections)
-
-
-def _find_cells(trials: pd.DataFrame) -> set[ComparedCell]:
-    rows = trials[PAIRED_COLUMNS].itertuples(index=False, name=None)
-    return {ComparedCell(*row) for row in rows}
-
-
-def _pair_cells(before: pd.DataFrame, after: pd.DataFrame) -> Iterator[CellPair]:
-    """Return the trials of both runs for each cell that they share."""
-    new = _split_cells(after)
-    for cell, rows in _split_cells(before).items():
-        if cell in new:
-            yield CellPair(cell, rows, new[cell])
-
-
-def _split_cells(trials: pd.DataFrame) -> dict[ComparedCell, pd.DataFrame]:
-    cells: Any = trials.groupby(PAIRED_COLUMNS, sort=False)
-    return {ComparedCell(*key): rows for key, rows in cells}
-
-
-def _explain_no_common_cell(
-    names: tuple[str, str],
-    before: set[ComparedCell],
-    after: set[ComparedCell],
-    elections: ElectionKinds,
-) -> str:
-    """Explain why two runs share no cell.
-
-    They differ in algorithms, sizes and faults, or only in their conditions.
-    """
-    both = f"{names[0]} and {names[1]}"
-    for old in sorted(before):
-        for new in sorted(after):
-            same_fault = elections[old.fault].fault == elections[new.fault].fault
-            if same_fault and old[:3] == new[:3] and old != new:
-                unlike = "; ".join(describe_election(elections, cell) for cell in (old, new))
-                return f"{both} cannot be compared, because their conditions differ: {unlike}"
-    for old, new in product(sorted(before), sorted(after)):
-        if old != new and old._replace(parameters=new.parameters) == new:
-            unlike = f"{old.parameters or 'the defaults'}; {new.parameters or 'the defaults'}"
-            hint = "to see them side by side, give --param both values in one run"
-            reason = f"{old.algorithm} has other parameters: {unlike}"
-            return f"{both} cannot be compared, because {reason}; {hint}"
-    if before & after:
-        return f"{both} cannot be compared, because their elections ran on other engines"
-    return f"{both} have no algorithm, size and fault in common"
-
-
-def describe_election(elections: ElectionKinds, cell: ComparedCell) -> str:
-    """Format the election of a cell as users write it."""
-    label = elections[cell.fault].label
-    return f"{label}, dead {cell.dead}" if cell.dead else label
-
-
 # -- what to know about the runs -----------------------------------------------------------------
 
 
-def _note_conditions(before: Results, after: Results) -> list[str]:
+def _note_conditions(before: Results, after: Results, aliases: dict[str, str]) -> list[str]:
     """List other differences between two runs that may explain a change."""
     notes = []
     machines = [_describe_machine(before), _describe_machine(after)]
     if machines[0] != machines[1] and not before.simulated:
         notes.append(f"other machines: {'; '.join(machines)}")
-    if changed := _find_changed(before, after):
+    if changed := _find_changed(before, after, aliases):
         notes.append(f"other code: {', '.join(changed)}")
     if files := before.metadata.list_changed_files(after.metadata):
         notes.append(f"another network under the same name: {', '.join(files)}")
@@ -310,6 +325,21 @@ def _note_conditions(before: Results, after: Results) -> list[str]:
     return notes + _describe_delta(before, after)
 
 
+def _note_renames(aliases: dict[str, str]) -> list[str]:
+    """Name the pairs of algorithms that differ in more than their directory."""
+    renamed = [(new, old) for new, old in aliases.items() if Path(new).name != Path(old).name]
+    return [f"{new} is taken for a new name of {old}" for new, old in renamed]
+
+
+def _find_ambiguous(before: Results, after: Results, aliases: dict[str, str]) -> list[str]:
+    """Explain why runs cannot pass if a renamed algorithm may have escaped the comparison."""
+    old = ", ".join(list_unpaired(before, aliases.values()))
+    new = ", ".join(list_unpaired(after, aliases))
+    if not old or not new:
+        return []
+    return [f"cannot tell which of {old} became which of {new}; keep a file's or a class's name"]
+
+
 def _describe_machine(results: Results) -> str:
     if results.spans_hosts:
         return ", ".join(list_hosts(results))
@@ -317,11 +347,11 @@ def _describe_machine(results: Results) -> str:
     return f"{machine.cpu}, {machine.cores}, {machine.release}"
 
 
-def _find_changed(before: Results, after: Results) -> list[str]:
+def _find_changed(before: Results, after: Results, aliases: dict[str, str]) -> list[str]:
     """Return the algorithm files that differ between the runs, whatever their directory."""
     old = before.metadata.sources
     new = after.metadata.sources
-    same = pair(old, new)
+    same = {name: other for other, name in aliases.items() if name in old and other in new}
     return find_changed(
         {name: old[name] for name in same},
         {name: new[other] for name, other in same.items()},
@@ -430,11 +460,11 @@ def _count_messages(before: Results, after: Results, pairs: pd.DataFrame) -> pd.
     sides = []
     for run, trial in ((before, "trial_a"), (after, "trial_b")):
         is_election = run.kinds["class"] != "detector"
-        partners = pairs[["pair", trial]]
-        kinds = run.kinds[is_election].merge(partners, left_on="trial", right_on=trial)
-        groups = kinds.groupby(["pair", "kind"], sort=False)
-        sides.append(groups["count"].sum())
-    both = pd.concat(sides, axis=1, keys=["old", "new"])
+        partners = pairs[["pair", "algorithm", trial]]
+        sides.append(run.kinds[is_election].merge(partners, left_on="trial", right_on=trial))
+    renamed = pair_kinds(*sides)
+    sent = [side.groupby(["pair", "kind"], sort=False)["count"].sum() for side in renamed]
+    both = pd.concat(sent, axis=1, keys=["old", "new"])
     counts = both.fillna(0).reset_index()
     counts["differ"] = counts["new"] != counts["old"]
     counts["more"] = counts["new"] > counts["old"]
@@ -462,13 +492,19 @@ def _compare_measures(
     before: Results, after: Results, exact: set[ComparedCell]
 ) -> list[ComparedValue]:
     """Compare counts and times as samples; not the messages of cells whose counts are `exact`."""
+    gated = [column for column in GATED if before.trials[column].notna().any()]
+    reported = []
+    for column in COMPARED:
+        is_measured = any((run.finished[column] > 0).any() for run in (before, after))
+        if is_measured and column not in GATED:
+            reported.append(column)
+
     changes = []
-    counts = [name for name in ("messages", RATE) if before.trials[name].notna().any()]
-    for column in counts:
-        without = exact if column == "messages" else set()
-        changes += compare_measure(before, after, column, without, len(counts))
-    for column in TIME_COLUMNS:
-        changes += compare_measure(before, after, column, set(), len(TIME_COLUMNS))
+    # Each family shares a level of significance, so that a new measure does not weaken the gate
+    for family in (gated, reported):
+        for column in family:
+            without = exact if column == MESSAGES.column else set()
+            changes += compare_measure(before, after, column, without, len(family))
     return changes
 
 
@@ -495,7 +531,7 @@ def compare_measure(
     """
     samples = []
     tests: list[Significance] = []
-    for cell, old_trials, new_trials in _pair_cells(before.finished, after.finished):
+    for cell, old_trials, new_trials in pair_cells(before.finished, after.finished):
         old = old_trials[column].dropna().to_numpy(float)
         new = new_trials[column].dropna().to_numpy(float)
         if cell in without or not len(old) or not len(new):
@@ -527,17 +563,20 @@ def _judge_samples(samples: SamplePair, column: str, p: float, margin: float) ->
     ratio = hodges_lehmann(old.clip(NEARLY_ZERO), new.clip(NEARLY_ZERO))
     longest = margin * max(1.0, delta)
     shortest = min(1.0, delta) / margin
-    # No machine makes an algorithm send more messages
-    explained = column != "messages" and ratio.low <= longest and ratio.high >= shortest
+    # No machine makes an algorithm send more messages, or take more hops
+    is_count = COMPARED[column] in (MESSAGES, HOPS)
+    explained = not is_count and ratio.low <= longest and ratio.high >= shortest
     if not old.any() or max(ratio.high, 1 / ratio.low) > MAX_RATIO:
         ratio = Ratio(np.nan, np.nan, np.nan)
 
     if p >= ALPHA or explained:
         verdict = Difference.SAME
-    elif column in TIME_COLUMNS:
+    elif column in GATED:
+        verdict = Difference.WORSE if grown else Difference.BETTER
+    elif column in (*TIME_COLUMNS, HOPS.column):
         verdict = Difference.SLOWER if grown else Difference.FASTER
     else:
-        verdict = Difference.WORSE if grown else Difference.BETTER
+        verdict = Difference.CHANGED
     return ComparedValue(
         cell,
         column,
@@ -572,14 +611,23 @@ def compare_safety(before: Results, after: Results) -> list[ComparedValue]:
     A violated property is never noise, so any larger fraction is a regression. Outside the
     algorithm's model, Fisher's exact test decides for the other failures.
     """
-    pairs = list(_pair_cells(_valid_trials(before), _valid_trials(after)))
+    pairs = list(pair_cells(_valid_trials(before), _valid_trials(after)))
     changes: list[ComparedValue] = []
     for what, mark_failed in FAILURES.items():
         found = [_count_failed(pair, what, mark_failed) for pair in pairs]
-        if what != "broken promises":
+        if what != BROKEN:
             found = _discount_noise(found)
         changes += found
     return changes
+
+
+def _compare_outcomes(before: Results, after: Results) -> Iterator[OutcomeChange]:
+    """Yield the cells whose outcome differs between the tables of two runs."""
+    old: dict[Any, Ending] = list_endings(before, PAIRED_COLUMNS)
+    new = list_endings(after, PAIRED_COLUMNS)
+    for key, ending in old.items():
+        if key in new and new[key].outcome is not ending.outcome:
+            yield OutcomeChange(ComparedCell(*key), ending, new[key])
 
 
 def _count_failed(pair: CellPair, what: str, mark_failed: MarkFailed) -> ComparedValue:
@@ -593,6 +641,8 @@ def _count_failed(pair: CellPair, what: str, mark_failed: MarkFailed) -> Compare
     verdict = Difference.BETTER if growth else Difference.SAME
     if growth > 0:
         verdict = Difference.WORSE
+    elif growth < 0 and mark_outcome(new_trials, Outcome.NOT_TESTED).any():
+        verdict = Difference.CHANGED  # what was not tested has not been fixed
     seen_in = int(bad.iloc[0]) if new else None
     return ComparedValue(cell, what, old, new, verdict, trials=sizes, seen_in=seen_in)
 
@@ -603,7 +653,8 @@ def _discount_noise(changes: list[ComparedValue]) -> list[ComparedValue]:
     for change in changes:
         old_size, new_size = change.trials
         tests.append(fisher_test(int(change.before), old_size, int(change.after), new_size))
-    corrected = holm_correction(tests, len(FAILURES) - 1)
+    # Split brain and failed elections share the level; `two leaders` is a part of the former
+    corrected = holm_correction(tests, 2)
     judged = []
     for change, p in zip(changes, corrected, strict=True):
         if not p < ALPHA:  # nor if it is NaN
@@ -614,10 +665,13 @@ def _discount_noise(changes: list[ComparedValue]) -> list[ComparedValue]:
     return judged
 
 
-def _describe_inconclusive(unclear: list[ComparedValue], elections: ElectionKinds) -> list[str]:
+def _describe_inconclusive(
+    changes: list[ComparedValue], elections: ElectionKinds
+) -> Iterator[Omission]:
     """Describe what seems worse, but has too few trials to show it."""
+    unclear = [change for change in changes if change.verdict == Difference.UNCLEAR]
     if not unclear:
-        return []
+        return
     first = max(unclear, key=lambda change: change.after / change.trials[1])
     cell = first.cell
     old, new = first.trials
@@ -625,26 +679,5 @@ def _describe_inconclusive(unclear: list[ComparedValue], elections: ElectionKind
     counts = f"{first.before:g} of {old} trials before and {first.after:g} of {new} after"
     more = f" ({len(unclear)} such cells)" if len(unclear) > 1 else ""
     few = "so few trials cannot show whether that is noise"
-    return [f"{first.what}: {counts} in {where}{more}; {few}, so run more with --trials"]
-
-
-# -- an older run under a newer one --------------------------------------------------------------
-
-
-def overlay_runs(results: Results, older: Results) -> Results:
-    """Combine a run with the part of an older one that ran the same elections.
-
-    Raise BadInputError if there is no such part: what cannot be compared is not shown side by side.
-    """
-    names = (older.folder.name, results.folder.name)
-    aliases = pair(older.algorithms, results.algorithms)
-    older = replace(older, trials=older.trials.replace({"algorithm": aliases}))
-    old = _align(older, {})
-    new = _align(results, {})
-    keys = [*PAIRED_COLUMNS, "engine"]  # simulated and real times do not compare
-    is_alike = old.trials.set_index(keys).index.isin(new.trials.set_index(keys).index)
-    if not is_alike.any():
-        elections = {**old.elections, **new.elections}
-        cells = (_find_cells(old.trials), _find_cells(new.trials))
-        raise BadInputError(_explain_no_common_cell(names, *cells, elections))
-    return replace(results, before=older.select(pd.Series(is_alike, older.trials.index)))
+    text = f"{first.what}: {counts} in {where}{more}; {few}, so run more with --trials"
+    yield Omission(text, is_gap=True)

@@ -1,6 +1,7 @@
 """Format a comparison of two runs as text, as a table and as a figure."""
 
 from collections import Counter
+from itertools import cycle
 from statistics import geometric_mean
 from typing import Any
 
@@ -18,18 +19,21 @@ from bench._support.plural import pluralize
 from bench._support.shell_commands import format_command
 from bench._support.text_tables import as_markdown
 from bench._support.verdict import Outcome, Verdict
+from bench.report.data.classification import WORST_FIRST
 from bench.report.data.grouping import Variant
 from bench.report.diff.compare import (
+    BROKEN,
+    COMPARED,
     FAILURES,
-    RATE,
     TIME_COLUMNS,
     ComparedValue,
     Comparison,
     Difference,
-    describe_election,
 )
+from bench.report.diff.paired_cells import ComparedCell, describe_election
 from bench.report.diff.significance import ALPHA
 from bench.report.plots.drawing.style import algorithm_style
+from bench.report.table.measures import LEADERLESS, MESSAGES
 from bench.runs.storage.rerun_commands import format_replay
 from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY
 from bench.trial.format_names_and_units import disambiguating_files, format_count, format_ms
@@ -53,12 +57,17 @@ BAD = {
 TEST = "samples are compared by the Mann–Whitney U test with Holm's correction"
 # The lines of the summary
 EXACT = "exact counts by message type"
-SAMPLED = {"messages": "schedule-dependent messages", RATE: "heartbeats", **TIME_COLUMNS}
 SAFETY = "safety and liveness"
-MEASURE_LABELS = TIME_COLUMNS | {
-    "broken promises": "property violations",
+# These are also the values of `measure` in the JSON, where they must stay
+MEASURE_LABELS = {column: measure.head.lower() for column, measure in COMPARED.items()} | {
+    LEADERLESS.column: "leaderless time, ms",
+    BROKEN: "property violations",
     "two leaders": "split brain in one election",
 }
+SAMPLED = {column: MEASURE_LABELS[column] for column in COMPARED}
+SAMPLED[MESSAGES.column] = "schedule-dependent messages"
+MAX_OUTCOMES = 10  # that the summary names
+MARKERS = dict(zip(TIME_COLUMNS, cycle("so^Dv")))
 
 
 # -- in words ------------------------------------------------------------------------------------
@@ -70,10 +79,27 @@ def describe_changes(comparison: Comparison) -> list[str]:
     for name in (EXACT, *SAMPLED.values(), SAFETY):
         if changes := [change for change in comparison.changes if _name_group(change) == name]:
             lines.append(f"{name}: {_sum_up(changes)}")
+    lines += _describe_outcomes(comparison)
     if any(not np.isnan(change.p) for change in comparison.changes):
         lines.append(f"{TEST}: p < {ALPHA}")
     gaps = [f"NOT COMPARED: {gap}" for gap in comparison.gaps]
     return lines + comparison.notes + gaps
+
+
+def _describe_outcomes(comparison: Comparison) -> list[str]:
+    """Name the cells whose outcome has changed, the worst first."""
+    changes = sorted(comparison.outcomes, key=lambda new: WORST_FIRST.index(new.after.outcome))
+    lines = []
+    for cell, before, after in changes[:MAX_OUTCOMES]:
+        lines.append(f"outcome of {_name_cell(comparison, cell)}: {after.text}, was {before.text}")
+    if others := len(changes[MAX_OUTCOMES:]):
+        lines.append(f"another outcome in {pluralize(others, 'more cell')}; --json lists all")
+    return lines
+
+
+def _name_cell(comparison: Comparison, cell: ComparedCell) -> str:
+    name = _label(comparison, cell.algorithm, cell.parameters)
+    return f"{name}, {cell.n} nodes, {describe_election(comparison.elections, cell)}"
 
 
 def _name_group(change: ComparedValue) -> str:
@@ -113,6 +139,10 @@ def judge_comparison(comparison: Comparison) -> Verdict:
     reason = f"no regression in {len(comparison.changes):,} compared values"
     if verdicts[Difference.SLOWER]:
         reason += f"; {verdicts[Difference.SLOWER]} slower, which does not fail"
+    if comparison.outcomes:
+        reason += f"; another outcome in {pluralize(len(comparison.outcomes), 'cell')}"
+    if comparison.unpaired:
+        reason += f"; the trials of {pluralize(comparison.unpaired, 'cell')} are not paired"
     if comparison.untimed:
         reason += f"; too few trials for the times of {pluralize(comparison.untimed, 'cell')}"
     if comparison.missing:
@@ -129,11 +159,16 @@ def make_json(comparison: Comparison) -> dict[str, Any]:
         numbers = ("before", "after", "ratio", "low", "high", "p")
         found = {name: float(getattr(change, name)) for name in numbers}
         values.append({**cell, "measure": measure, **found, "change": change.verdict})
+    outcomes = []
+    for place, before, after in comparison.outcomes:
+        cell = place._asdict() | {"n": int(place.n)}
+        outcomes.append({**cell, "before": before.outcome.value, "after": after.outcome.value})
     return {
         **judge_comparison(comparison).as_json(),
         "before": comparison.before,
         "after": comparison.after,
         "values": values,
+        "outcomes": outcomes,
         "notes": comparison.notes,
         "not_compared": comparison.gaps,
     }
@@ -231,10 +266,10 @@ def _head_lines(comparison: Comparison) -> tuple[str, str, str]:
 
 def _name_value(comparison: Comparison, change: ComparedValue) -> str:
     """Name what was compared, and in which cell."""
-    name, n, election, measure, *_ = _list_fields(change, comparison)
+    measure = MEASURE_LABELS.get(change.what, change.what)
     if _name_group(change) == EXACT:
         measure = f"{measure} messages"
-    return f"{measure} of {name}, {n} nodes, {election}"
+    return f"{measure} of {_name_cell(comparison, change.cell)}"
 
 
 def _find_worst(comparison: Comparison) -> ComparedValue | None:
@@ -284,7 +319,8 @@ def plot_ratios_by_cell(comparison: Comparison) -> Figure:
     rows = _list_plot_rows(changes)
     algorithms = list(dict.fromkeys(algorithm for algorithm, _, _ in rows))
     width = 2.6 + 3.2 * max(1, len(faults))
-    height = 1.7 + 0.2 * len(rows)
+    times = list(dict.fromkeys(change.what for change in changes))
+    height = 1.7 + 0.1 * max(2, len(times)) * len(rows)
     figure = Figure(figsize=(width, height), layout="constrained")
     if not faults:
         figure.suptitle("These runs have no times that could be compared", weight="bold")
@@ -295,7 +331,9 @@ def plot_ratios_by_cell(comparison: Comparison) -> Figure:
         for change in changes:
             if change.cell.fault == fault:
                 colour = algorithm_style(change.cell.algorithm, algorithms).colour
-                _draw_ratio(axis, change, rows.index(change.cell[:3]), colour)
+                # The times of a cell lie one below the other, around the middle of its row
+                offset = 0.6 * ((times.index(change.what) + 0.5) / len(times) - 0.5)
+                _draw_ratio(axis, change, rows.index(change.cell[:3]) + offset, colour)
         axis.grid(axis="y", visible=False)
         axis.set_title(comparison.elections[fault].label)
         axis.set_xlabel(f"{comparison.after} / {comparison.before} (above 1: longer)")
@@ -308,11 +346,12 @@ def plot_ratios_by_cell(comparison: Comparison) -> Figure:
     panels[0].set_ylim(len(rows) - 0.4, -0.6)
     title = "Ratio of times, with 95% confidence interval"
     figure.suptitle(title, x=0.01, ha="left", weight="bold")
-    handles = [
-        Line2D([], [], marker="o", color=GREY, label="latency"),
-        Line2D([], [], marker="D", color=GREY, label="leaderless time"),
-        Line2D([], [], marker="o", color=GREY, markerfacecolor="white", label="not significant"),
-    ]
+    handles = []
+    for time in times:
+        label = MEASURE_LABELS[time].removesuffix(", ms")
+        handles.append(Line2D([], [], marker=MARKERS[time], color=GREY, label=label))
+    hollow = Line2D([], [], marker="o", color=GREY, mfc="white", label="not significant")
+    handles.append(hollow)
     figure.legend(handles=handles, loc="outside lower left", ncols=3, frameon=False)
     return figure
 
@@ -337,13 +376,9 @@ def _scale_ratios(axis: Axes, changes: list[ComparedValue]) -> None:
     axis.minorticks_off()
 
 
-def _draw_ratio(axis: Axes, change: ComparedValue, row: int, colour: str) -> None:
-    """Draw one ratio with its interval: latencies above the middle of a row, others below."""
-    y = row + 0.15
-    marker = "D"
-    if change.what == "latency_s":
-        y = row - 0.15
-        marker = "o"
+def _draw_ratio(axis: Axes, change: ComparedValue, y: float, colour: str) -> None:
+    """Draw one ratio with its interval."""
+    marker = MARKERS[change.what]
     if np.isnan(change.ratio):
         axis.text(1, y, f" {change.verdict}; no ratio to a time of 0", fontsize=7, va="center")
     fill = "white" if change.verdict == Difference.SAME else colour

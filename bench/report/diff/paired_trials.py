@@ -1,7 +1,8 @@
 """Pair the trials of two runs that must send exactly the same messages."""
 
 from functools import lru_cache
-from typing import NamedTuple
+from itertools import product
+from typing import Any, NamedTuple
 
 import pandas as pd
 
@@ -13,6 +14,7 @@ from bench.trial.parameter_units import resolve_units, split_parameters
 from bench.trial.scenario import parse_parameters
 
 PAIRED_COLUMNS = ["algorithm", "parameters", "n", "fault", "dead"]  # of a cell of both runs
+Counts = dict[str, dict[Any, int]]  # of messages, by type and pair of trials
 
 
 class ArrangedElection(NamedTuple):
@@ -121,31 +123,74 @@ def pair_trials(before: Results, after: Results) -> pd.DataFrame:
     """
     old_seeds = set(before.trials["seed"])
     shared = not old_seeds.isdisjoint(after.trials["seed"])
-    simulated = shared and _same_simulation(before, after)
+    repeats = shared and _same_simulation(before, after)
     same = [*PAIRED_COLUMNS, "fixed"]
     if shared:
         same = [*PAIRED_COLUMNS, "seed", "topology", "ids", "initiators"]
-    kept = [*same, "occurrence", "trial", "exact"]
+    kept = [*same, "occurrence", "trial", "exact", "repeated"]
     sides = []
     for results in (before, after):
         fixed = _predict_all(results)
         trials = results.trials.assign(fixed=fixed, exact=fixed != "")
         # Two grids of a run may hold the same trial: the first is paired with the first
         trials["occurrence"] = trials.groupby(same).cumcount()
-        paired = trials["finished"] & (trials["exact"] | simulated)
+        trials["repeated"] = trials["wall_s"].isna() & repeats
+        paired = trials["finished"] & (trials["exact"] | trials["repeated"])
         sides.append(trials.loc[paired, kept])
     old, new = sides
     both = old.merge(new, on=[*same, "occurrence"], suffixes=("_a", "_b"))
     both["exact"] = both["exact_a"] & both["exact_b"]
     columns = [*PAIRED_COLUMNS, "trial_a", "trial_b", "exact"]
-    return both.loc[both["exact"] | simulated, columns]
+    is_repeated = both["repeated_a"] & both["repeated_b"]
+    return both.loc[both["exact"] | is_repeated, columns]
 
 
 def _same_simulation(before: Results, after: Results) -> bool:
-    """Return whether both runs are simulations with the same link latency."""
+    """Return whether a seed gives the same simulation in both runs."""
     old = before.metadata.settings
     new = after.metadata.settings
-    for key in ("latency", "delta", "initiators"):
-        if getattr(old, key, None) != getattr(new, key, None):
-            return False
-    return before.simulated and after.simulated
+    keys = ("latency", "delta", "initiators")
+    return all(getattr(old, key, None) == getattr(new, key, None) for key in keys)
+
+
+# -- message types -------------------------------------------------------------------------------
+
+
+def pair_kinds(old: pd.DataFrame, new: pd.DataFrame) -> tuple[pd.DataFrame, pd.DataFrame]:
+    """Give a renamed message type one name in the counts of both runs.
+
+    The columns are `algorithm`, `pair`, `kind` and `count`.
+    """
+    sides = old.copy(), new.copy()
+    for algorithm in old["algorithm"].unique():
+        before, after = (_list_counts(side[side["algorithm"] == algorithm]) for side in sides)
+        names = _match_kinds(before, after)
+        for side in sides:
+            is_own = side["algorithm"] == algorithm
+            side.loc[is_own, "kind"] = side.loc[is_own, "kind"].replace(names)
+    return sides
+
+
+def _list_counts(kinds: pd.DataFrame) -> Counts:
+    by_kind = kinds.set_index("pair").groupby("kind", sort=False)["count"]
+    return {str(kind): counts.to_dict() for kind, counts in by_kind}
+
+
+def _match_kinds(before: Counts, after: Counts) -> dict[str, str]:
+    """Return the name under which to compare each message type that only one run has."""
+    gone = [kind for kind in before if kind not in after]
+    added = [kind for kind in after if kind not in before]
+    names = {}
+    # Equal counts in every trial identify a type
+    for old, new in product(gone, added):
+        if old in gone and new in added and before[old] == after[new]:
+            names[old] = new
+            gone.remove(old)
+            added.remove(new)
+    # So does its place among the declared types
+    if len(gone) == len(added):
+        return names | dict(zip(gone, added, strict=True))
+    # Otherwise nothing says which became which, and their sum is compared
+    if gone and added:
+        names |= dict.fromkeys(gone + added, " + ".join(added))
+    return names

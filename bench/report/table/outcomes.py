@@ -36,9 +36,12 @@ class Ending(NamedTuple):
     @property
     def frequency(self) -> str:
         """Return `in 2 of 5`, or an empty string if all trials had the outcome."""
-        if self.affected == self.trials:
-            return ""
-        return f"in {self.affected:,} of {self.trials:,}"
+        return self.share and f"in {self.share}"
+
+    @property
+    def share(self) -> str:
+        """Return `2 of 5`, or an empty string if all trials had the outcome."""
+        return "" if self.affected == self.trials else f"{self.affected:,} of {self.trials:,}"
 
     @property
     def is_uneventful(self) -> bool:

@@ -12,8 +12,8 @@ from bench.report.diff.compare import (
     compare_results,
     compare_runs,
     compare_safety,
-    overlay_runs,
 )
+from bench.report.diff.paired_cells import overlay_runs
 from tests.helpers.fake_runs import HEARTBEAT
 from tests.helpers.written_runs import FAILED, KILLED, SIMULATED, plain, run_of, system_trials, trials
 
@@ -169,10 +169,25 @@ def test_any_growth_of_a_count_that_a_theorem_fixes_is_worse(tmp_path) -> None:
         "Same": (5, 5, "same", (0, 4)),
         "Mixed": (5, 3.25, "worse", (3, 4)),
         "Fewer": (5, 4.5, "better", (1, 4)),
-        "Gone": (0.25, 0, "better", (1, 4)),
-        "New": (0, 0.5, "worse", (1, 4)),
+        "New": (0.25, 0.5, "worse", (1, 4)),
     }
     assert exact == {it.cell for it in changes} == {("bully", "", 8, "none", "")}
+
+
+@pytest.mark.parametrize(
+    ("after", "verdicts"),
+    [
+        ({"Y": [9], "X": [5]}, {"X": "same", "Y": "same"}),
+        ({"X": [6], "Y": [2]}, {"X": "worse", "Y": "better"}),
+        ({"X": [5], "B": [9], "Y": [1]}, {"X": "same", "B": "same", "Y": "worse"}),
+        ({"X": [5]}, {"X": "same", "B": "better"}),
+        ({"X": [15]}, {"X": "worse"}),
+    ],
+)
+def test_a_renamed_message_is_compared_with_its_former_self(tmp_path, after, verdicts) -> None:
+    run = run_of(tmp_path / "run", trials())
+    changes, _ = compare_counts(with_kinds(run, A=[5], B=[9]), with_kinds(run, **after))
+    assert {change.what: change.verdict for change in changes} == verdicts
 
 
 def test_in_the_same_simulation_the_sign_test_tells_growth_from_noise(tmp_path) -> None:
@@ -213,13 +228,14 @@ def test_a_violated_property_is_never_noise_and_another_failure_may_be(tmp_path)
         "killed": (failing(0, 2), {"stop": ["killed", "quiescent"], "verdict": ["unknown", "elected"]}),
     }
     found = {(it.cell.algorithm, it.what): it for it in compare_safety(*two_runs(tmp_path, cells))}
-    assert len(found) == 3 * len(cells)
+    assert len(found) == 4 * len(cells)
     assert {key: (it.before, it.after, it.trials, it.verdict) for key, it in found.items() if it.verdict != "same"} == {
         ("bug", "broken promises"): (0, 2, (10, 10), "worse"),
         ("fixed", "broken promises"): (1, 0, (10, 10), "better"),
         ("fails", "failed elections"): (1, 10, (10, 10), "worse"),
         ("recovers", "failed elections"): (10, 0, (10, 10), "better"),
         ("too few", "failed elections"): (0, 3, (2, 3), "unclear"),
+        ("split", "split brain"): (0, 10, (10, 10), "worse"),
         ("split", "two leaders"): (0, 10, (10, 10), "worse"),
     }
     assert [found[cell, "broken promises"].seen_in for cell in ("bug", "fixed")] == [8, None]

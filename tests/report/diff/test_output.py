@@ -164,6 +164,7 @@ def test_json() -> None:
         "before": "old",
         "after": "new",
         "values": [cell | {"measure": "latency"} | slower, cell | {"measure": "Coordinator"} | same],
+        "outcomes": [],
         "notes": ["a note"],
         "not_compared": ["a gap"],
     }

@@ -1,0 +1,213 @@
+"""Pair the cells of two runs by their conditions, whatever each run calls them.
+
+`compare` and `report --against` both begin here.
+"""
+
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterable, Iterator
+from dataclasses import replace
+from itertools import product
+from pathlib import PurePath
+from typing import Any, NamedTuple
+
+import pandas as pd
+
+from algorithms import ALGORITHMS
+from bench.errors import BadInputError
+from bench.report.data.grouping import (
+    ElectionKinds,
+    map_faults,
+    name_comparable_elections,
+    name_comparable_parameters,
+    trial_conditions,
+)
+from bench.report.data.results import Results
+from bench.report.diff.paired_trials import PAIRED_COLUMNS
+from bench.trial.fault_spec import read_fault
+from bench.trial.loader.labels import pair
+
+# Two runs may differ in these. They set cells apart only where one run has several values
+LOOSE_CONDITIONS = ("delta", "engine")
+
+
+class ComparedCell(NamedTuple):
+    """What the trials of a cell have in common in both runs: the columns `PAIRED_COLUMNS`."""
+
+    algorithm: str
+    parameters: str
+    n: int
+    fault: str
+    dead: str  # positions
+
+
+class CellPair(NamedTuple):
+    """The trials of both runs in one cell."""
+
+    cell: ComparedCell
+    before: pd.DataFrame
+    after: pd.DataFrame
+
+
+# -- algorithms ----------------------------------------------------------------------------------
+
+
+def pair_algorithms(run: Results, other: Results) -> dict[str, str]:
+    """Return what `other` calls each algorithm of `run`, also if a file or class was renamed."""
+    aliases = pair(run.algorithms, other.algorithms)
+    # What a rename may leave alone, the most telling first
+    for trait in (_get_file, _get_class, _list_kinds, _is_left_over):
+        ours = _index_unique(run, list_unpaired(run, aliases), trait)
+        theirs = _index_unique(other, list_unpaired(other, aliases.values()), trait)
+        aliases |= {name: theirs[value] for value, name in ours.items() if value in theirs}
+    return aliases
+
+
+def list_unpaired(run: Results, paired: Iterable[str]) -> list[str]:
+    """List the users' algorithms of a run that are not `paired`."""
+    names = run.trials.loc[~run.trials["real"], "algorithm"].unique()
+    known = {*ALGORITHMS, *paired}
+    return [name for name in names if name not in known]
+
+
+def _index_unique(
+    run: Results, names: list[str], trait: Callable[[Results, str], Hashable]
+) -> dict[Hashable, str]:
+    """Return by its trait each of the `names` that shares it with no other."""
+    groups = defaultdict[Hashable, list[str]](list)
+    for name in names:
+        groups[trait(run, name)].append(name)
+    return {value: group[0] for value, group in groups.items() if len(group) == 1}
+
+
+def _get_file(_: Results, name: str) -> str:
+    return PurePath(name).name.partition(":")[0]
+
+
+def _get_class(_: Results, name: str) -> str:
+    return name.rpartition(":")[2]
+
+
+def _list_kinds(run: Results, name: str) -> frozenset[str]:
+    numbers = run.trials.loc[run.trials["algorithm"] == name, "trial"]
+    return frozenset(run.kinds.loc[run.kinds["trial"].isin(numbers), "kind"])
+
+
+def _is_left_over(_: Results, name: str) -> bool:
+    """Return a trait that all share, which pairs the last algorithm of each run."""
+    return True
+
+
+# -- cells ---------------------------------------------------------------------------------------
+
+
+def align_runs(run: Results, other: Results, aliases: dict[str, str]) -> tuple[Results, Results]:
+    """Return both runs with equal `PAIRED_COLUMNS` for equal conditions.
+
+    `other` takes the spelling of `run`, and `aliases` renames its algorithms.
+    """
+    own = set(other.trials["fault_spec"].unique())
+    # A spelling that both runs have is paired already
+    missed = [text for text in run.trials["fault_spec"].unique() if text not in own]
+    spellings = {read_fault(text).key: text for text in missed}
+    respelled = other.trials.assign(
+        algorithm=other.trials["algorithm"].replace(aliases),
+        fault_spec=map_faults(other.trials, lambda fault: spellings.get(fault.key, fault.text)),
+    )
+    runs = [_name_cells(run), _name_cells(replace(other, trials=respelled))]
+    varied = [name for name in LOOSE_CONDITIONS if any(_varies(one, name) for one in runs)]
+    if varied:
+        runs = [_name_cells(one, varied) for one in runs]
+    return runs[0], runs[1]
+
+
+def _name_cells(run: Results, more: Iterable[str] = ()) -> Results:
+    faults, elections = name_comparable_elections(run.trials, run.metadata, more)
+    trials = run.trials.assign(parameters=name_comparable_parameters(run.trials), fault=faults)
+    return replace(run, trials=trials, elections=elections)
+
+
+def _varies(run: Results, condition: str) -> bool:
+    """Return whether a condition has several values within a cell."""
+    values = trial_conditions(run.trials, run.metadata)[condition]
+    cells = [run.trials[key] for key in PAIRED_COLUMNS]
+    return bool(values.groupby(cells).nunique().max() > 1)
+
+
+def find_cells(trials: pd.DataFrame) -> set[ComparedCell]:
+    rows = trials[PAIRED_COLUMNS].itertuples(index=False, name=None)
+    return {ComparedCell(*row) for row in rows}
+
+
+def pair_cells(before: pd.DataFrame, after: pd.DataFrame) -> Iterator[CellPair]:
+    """Return the trials of both runs for each cell that they share."""
+    new = _split_cells(after)
+    for cell, rows in _split_cells(before).items():
+        if cell in new:
+            yield CellPair(cell, rows, new[cell])
+
+
+def _split_cells(trials: pd.DataFrame) -> dict[ComparedCell, pd.DataFrame]:
+    cells: Any = trials.groupby(PAIRED_COLUMNS, sort=False)
+    return {ComparedCell(*key): rows for key, rows in cells}
+
+
+def explain_no_common_cell(
+    names: tuple[str, str],
+    before: set[ComparedCell],
+    after: set[ComparedCell],
+    elections: ElectionKinds,
+) -> str:
+    """Explain why two runs share no cell.
+
+    They differ in algorithms, sizes and faults, or only in their conditions.
+    """
+    both = f"{names[0]} and {names[1]}"
+    for old in sorted(before):
+        for new in sorted(after):
+            same_fault = elections[old.fault].fault == elections[new.fault].fault
+            if same_fault and old[:3] == new[:3] and old != new:
+                unlike = "; ".join(describe_election(elections, cell) for cell in (old, new))
+                return f"{both} cannot be compared, because their conditions differ: {unlike}"
+    for old, new in product(sorted(before), sorted(after)):
+        if old != new and old._replace(parameters=new.parameters) == new:
+            unlike = f"{old.parameters or 'the defaults'}; {new.parameters or 'the defaults'}"
+            hint = "to see them side by side, give --param both values in one run"
+            reason = f"{old.algorithm} has other parameters: {unlike}"
+            return f"{both} cannot be compared, because {reason}; {hint}"
+    if before & after:
+        return f"{both} cannot be compared, because their elections ran on other engines"
+    return f"{both} have no algorithm, size and fault in common"
+
+
+def describe_election(elections: ElectionKinds, cell: ComparedCell) -> str:
+    """Format the election of a cell as users write it."""
+    label = elections[cell.fault].label
+    return f"{label}, dead {cell.dead}" if cell.dead else label
+
+
+# -- an older run under a newer one --------------------------------------------------------------
+
+
+def overlay_runs(results: Results, older: Results) -> Results:
+    """Combine a run with the part of an older one that ran the same elections, under its names.
+
+    Raise BadInputError if there is no such part: what cannot be compared is not shown side by side.
+    """
+    new, old = align_runs(results, older, pair_algorithms(older, results))
+    keys = [*PAIRED_COLUMNS, "engine"]  # simulated and real times do not compare
+    new_cells = pd.MultiIndex.from_frame(new.trials[keys])
+    old_cells = pd.MultiIndex.from_frame(old.trials[keys])
+    is_alike = old_cells.isin(new_cells)
+    if not is_alike.any():
+        folders = (older.folder.name, results.folder.name)
+        elections = {**old.elections, **new.elections}
+        cells = (find_cells(old.trials), find_cells(new.trials))
+        raise BadInputError(explain_no_common_cell(folders, *cells, elections))
+
+    # A run names only the conditions that vary in it, so its own names would pair the wrong cells
+    names = results.trials[["parameters", "fault"]].set_index(new_cells)
+    names = names[~new_cells.duplicated()].reindex(old_cells[is_alike])
+    trials = old.trials[is_alike].assign(
+        parameters=names["parameters"].to_numpy(), fault=names["fault"].to_numpy()
+    )
+    return replace(results, before=replace(older, trials=trials, elections=results.elections))
