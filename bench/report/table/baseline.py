@@ -37,11 +37,12 @@ class Baseline:
         new = section.columns[measure][name]
         if old is None or not old.has_value:
             return None
-        if measure.format(old.value) == measure.format(new.value):
+        was = measure.format(old.value)
+        if was == measure.format(new.value):
             return None
         if is_slower(new.low, old.high):
-            return Change(old.text, "bad")
-        return Change(old.text, "good" if is_slower(old.low, new.high) else "")
+            return Change(was, "bad")
+        return Change(was, "good" if is_slower(old.low, new.high) else "")
 
     def compare_outcome(self, section: Section, name: str) -> Change | None:
         """Return how the trials of a cell ended before, or None if they ended alike."""
