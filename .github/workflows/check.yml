@@ -17,5 +17,6 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: "3.11"
+      - run: chmod o+x "$HOME" # some tests give up root, and must still read the checkout
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0 # lets replicas have network namespaces
       - run: sudo -E env "PATH=$PATH" .ci/run # root installs the real systems

@@ -17,9 +17,13 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: "3.11"
-      - run: sudo apt-get update && sudo apt-get install -y etcd-server libcurator-recipes-java postgresql redis-server zookeeper
+      - run: sudo .ci/install-programs
+      # The real API server and kube-scheduler
+      - run: |
+          "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/kubernetes" --override-channels --channel conda-forge kubernetes-server
+          echo "$RUNNER_TEMP/kubernetes/bin" >> "$GITHUB_PATH"
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0 # lets replicas have network namespaces
-      - run: cp -r results/libraries before && make study NAME=libraries PYTHON=python
+      - run: cp -r results/libraries before && make study NAME=libraries ARGS=--complete PYTHON=python
       - run: .venv/bin/election-bench compare before results/libraries --markdown | tee -a "$GITHUB_STEP_SUMMARY"
         shell: bash # sets pipefail, so that the exit code is that of compare
       - uses: actions/upload-artifact@v7

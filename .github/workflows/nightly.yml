@@ -8,6 +8,9 @@ on:
 permissions:
   contents: read
 
+env:
+  RAFT_LIBRARY_TESTS: tests/trial/loader/external/test_raft_libraries.py
+
 jobs:
   slow:
     runs-on: ubuntu-24.04
@@ -17,14 +20,29 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: "3.11"
-      - run: sudo .ci/install-programs ceph-mon golang-go openvswitch-switch texlive-latex-recommended
+      - run: sudo .ci/install-programs ceph-mon openvswitch-switch texlive-latex-recommended
       # The real API server and kube-scheduler
       - run: |
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/kubernetes" --override-channels --channel conda-forge kubernetes-server
+      - run: chmod o+x "$HOME" # some tests give up root, and must still read the checkout
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0 # lets replicas have network namespaces
       - run: make setup-all PYTHON=python
       # Some tests need root, and with --complete a skipped test fails
-      - run: sudo -E env "PATH=$PATH:$RUNNER_TEMP/kubernetes/bin" make --keep-going test-slow test-browser-slow test-perf TESTS=--complete
+      - run: sudo -E env "PATH=$PATH:$RUNNER_TEMP/kubernetes/bin" make --keep-going test-slow test-browser-slow test-perf TESTS="--complete --ignore=$RAFT_LIBRARY_TESTS"
+
+  raft-libraries:
+    runs-on: ubuntu-24.04
+    container: debian:12 # the adapters are written for its versions of the libraries
+    timeout-minutes: 30
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates gcc libc6-dev make python3-venv
+      - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.25"
+          cache: false
+      - run: make setup && .venv/bin/pip install --constraint .venv/constraints.txt pysyncobj
+      - run: .venv/bin/pytest --complete "$RAFT_LIBRARY_TESTS"
 
   bare-machine:
     runs-on: ubuntu-24.04

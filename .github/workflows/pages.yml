@@ -14,6 +14,7 @@ concurrency: pages
 
 jobs:
   publish:
+    if: github.event.repository.has_pages # skipped until Pages is on
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     environment:

@@ -11,7 +11,19 @@ import pytest
 
 from tests import ROOT
 
-CHROMIUM = next(filter(None, map(shutil.which, ("chromium", "chromium-browser", "google-chrome"))), None)
+
+def find_chromium() -> str | None:
+    """Return a Chromium that can open temporary files, which a snap cannot."""
+    for path in filter(None, map(shutil.which, ("chromium", "chromium-browser", "google-chrome"))):
+        with open(path, "rb") as program:
+            starts_a_snap = b"/snap/bin/" in program.read(4096)  # as Ubuntu's script `chromium-browser` does
+        if not starts_a_snap and Path(path).resolve().name != "snap":
+            return path
+    return None
+
+
+CHROMIUM = find_chromium()
+NO_CHROMIUM = "there is no Chromium: apt-get install chromium; on Ubuntu, where that is a snap, install Google Chrome"
 
 
 @pytest.fixture(scope="session")
@@ -20,7 +32,7 @@ def browser() -> Iterator[Any]:
         "playwright.sync_api", reason="Playwright is not installed: make test-browser installs it"
     )
     if CHROMIUM is None:
-        pytest.skip("there is no Chromium: apt-get install chromium")
+        pytest.skip(NO_CHROMIUM)
     with api.sync_playwright() as playwright:
         chromium = playwright.chromium.launch(executable_path=CHROMIUM, args=["--no-sandbox"] * (os.geteuid() == 0))
         yield chromium

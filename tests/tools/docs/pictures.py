@@ -14,7 +14,7 @@ from PIL import Image
 from playwright.sync_api import sync_playwright
 
 from tests import ROOT
-from tests.browser.conftest import CHROMIUM
+from tests.browser.conftest import CHROMIUM, NO_CHROMIUM
 
 FIGURES = ROOT / "bench" / "docs" / "figures"
 WIDTH = 1360
@@ -61,7 +61,7 @@ def take_live(browser: Any) -> None:
 
 def main() -> None:
     if CHROMIUM is None:
-        sys.exit("there is no Chromium: apt-get install chromium")
+        sys.exit(NO_CHROMIUM)
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=CHROMIUM, args=["--no-sandbox"] * (os.geteuid() == 0))
         take_report(browser)

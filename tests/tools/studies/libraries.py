@@ -268,11 +268,18 @@ class OneTrialWorker(SystemWorker):
         return False
 
 
+def report_skipped(cells: Sequence[Cell], complete: bool) -> None:
+    """Print why this machine cannot measure some cells; then exit if all must be measured."""
+    reasons = [skip_reason(one.scenario) for cell in cells for one in Schedule(make_grid(cell, 1), {})]
+    for reason in dict.fromkeys(filter(None, reasons)):
+        print("SKIPPED", reason)
+    if complete and any(reasons):
+        raise click.UsageError("--complete: install what is named above")
+
+
 def measure(cells: Sequence[Cell], jobs: int, deadline: float, trials: int = TRIALS) -> Iterator[list[SystemTrial]]:
     """Run `jobs` trials at a time until the monotonic `deadline`, and yield the rows of each complete cell."""
     planned = [one for cell in cells for one in Schedule(make_grid(cell, trials), {})]
-    for reason in dict.fromkeys(filter(None, (skip_reason(one.scenario) for one in planned))):
-        print("SKIPPED", reason)
     planned = [one for one in planned if not skip_reason(one.scenario)]
     done = defaultdict[Cell, list[SystemTrial]](list)
     for _ in range(ATTEMPTS):
@@ -310,7 +317,8 @@ def plan_rounds(cells: Sequence[Cell], store: Store, today: str) -> tuple[list[C
 @click.argument("names", nargs=-1)
 @click.option("--for", "budget", metavar="DURATION", help="Stop measuring after this long.")
 @click.option("--jobs", default=6, show_default=True, help="Trials at a time; they mostly wait.")
-def main(names: tuple[str, ...], budget: str | None, jobs: int) -> None:
+@click.option("--complete", is_flag=True, help="Fail at once if a cell would be skipped.")
+def main(names: tuple[str, ...], budget: str | None, jobs: int, complete: bool) -> None:
     """Install and measure libraries, and rewrite their page."""
     deadline = time.monotonic() + (seconds(budget) if budget else math.inf)
 
@@ -325,6 +333,7 @@ def main(names: tuple[str, ...], budget: str | None, jobs: int) -> None:
     cells = list_cells()
     store = load_store()
     cells = [cell for cell in cells if is_chosen(cell.program)]
+    report_skipped(cells, complete)
     try:
         for chosen in plan_rounds(cells, store, str(date.today())):
             for rows in measure(chosen, jobs, deadline):

@@ -5,6 +5,7 @@ import shutil
 from pathlib import Path
 from typing import Any
 
+import click
 import msgspec
 import pytest
 
@@ -15,6 +16,7 @@ from tests.tools.docs.library_page import find_outcomes, label_cell
 from tests.tools.studies.libraries import (
     LIBRARIES,
     RECIPES,
+    SENTINEL,
     STORED,
     TRIALS,
     Cell,
@@ -27,6 +29,7 @@ from tests.tools.studies.libraries import (
     pool_rows,
     read,
     recipe_cells,
+    report_skipped,
     save_store,
 )
 
@@ -129,3 +132,12 @@ def test_only_trials_whose_fault_took_effect_decide_the_verdict(
     too_short = make_rows(store, 4, fault=cell.fault, failover_s=12.0)
     outcomes = find_outcomes({"pause": cell}, {cell: too_short + make_rows(store, fault=cell.fault, **columns)})
     assert label_cell(outcomes["pause"])[0] == label
+
+
+def test_a_complete_study_skips_nothing(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+    monkeypatch.setattr("shutil.which", lambda *_, **__: None)
+    cells = [Cell(SENTINEL, "leader-crash")]
+    report_skipped(cells, complete=False)
+    assert "redis-sentinel" in capsys.readouterr().out
+    with pytest.raises(click.UsageError):
+        report_skipped(cells, complete=True)
