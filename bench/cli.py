@@ -197,6 +197,7 @@ def run(  # noqa: PLR0913
     """Run elections under injected faults, and write a row for each trial, figures and a report.
     The defaults of -a, -n, -f, -t and --delta come from the profile `default`, or from --profile.
     The exit code is 1 if a safety or liveness property was violated, or if no trial was valid.
+    A violation under faults that the algorithm's model excludes is reported, but exits 0.
 
     Example: election-bench run -a bully,ring -n 4,8 -f leader-crash -t 20
     """
@@ -253,7 +254,7 @@ def replay(folder: str, trial: int | None, algorithms: str, as_json: TextIO | No
     """Rerun trial number TRIAL of the stored run RUN, and compare the result with the stored row.
 
     Without TRIAL, rerun all trials as a new run. The exit code is 1 if a safety or liveness
-    property was violated.
+    property was violated, unless under faults that the algorithm's model excludes.
 
     Example: election-bench replay results/latest 17
     """

@@ -99,6 +99,7 @@ def list_warnings(experiment: Experiment, found: Candidate) -> Iterator[str]:
     for default in experiment.candidates:
         if options.is_etcd and default.timeout_s == etcd.DEFAULT_TIMEOUT_S != found.timeout_s:
             yield from _list_trades(options, found, default)
+            yield "all members of the cluster need the same values, or it may become unstable"
     if options.is_etcd and found.failover_p99_s >= etcd.CLIENT_DEADLINE_S / 2:
         yield (
             f"a failover may take {_format_duration(found.failover_p99_s)} (p99). After 10 s "

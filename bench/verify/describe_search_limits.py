@@ -39,7 +39,7 @@ def describe_varied(system: StateSpace) -> str:
     if crashes:
         words.append("re-election included")
         if system.rules.forgets:
-            words.append("but not its replies to outdated messages")
+            words.append("messages of an earlier election are dropped without a reply")
     words += describe_timers(system)
     if system.rules.epochs:
         words.append(f"at most {pluralize(system.rules.epochs, 'election')}")

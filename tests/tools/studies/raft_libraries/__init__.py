@@ -1,4 +1,4 @@
-"""Run four Raft libraries beside our Raft with equal timers, and write the table and the plot of raft-libraries.md.
+"""Run four Raft libraries beside our Raft with equal timeouts, and write the table and the plot of raft-libraries.md.
 
 python -m tests.tools.studies.raft_libraries [SEED]
 
