@@ -14,8 +14,8 @@ from pathlib import Path
 from statistics import median
 from tempfile import TemporaryDirectory
 
-from bench.runs.project_cluster_latency import median_latencies, read_trials
-from bench.runs.storage.reader import read_manifest
+from bench.runs.project_cluster_latency import median_latencies
+from bench.runs.storage.reader import read_manifest, read_rows
 from bench.trial.format_names_and_units import algorithm_label
 from tests import ROOT
 from tests.helpers.dask_cluster import namespace_hosts
@@ -60,7 +60,7 @@ def make_table(folder: Path) -> str:
         if not simulated.exists():
             model = ("--cores", "each", "--costs", real, "--latency", f"{round_trip / 2:.3f}ms")
             run(delay, "-e", "simulate", *model, "-o", simulated)
-        measured, modelled = (median_latencies(read_trials(it)) for it in (real, simulated))
+        measured, modelled = (median_latencies(read_rows(it)) for it in (real, simulated))
         errors = []
         for fault, label in FAULTS.items():
             heads.append(f"{delay.replace('ms', ' ms')} a hop, {label}")
@@ -68,7 +68,7 @@ def make_table(folder: Path) -> str:
                 one, other = (1e3 * it[algorithm, HOSTS, fault].median for it in (measured, modelled))
                 cells[algorithm].append(f"{one:.1f} / {other:.1f}")
                 errors.append(abs(other / one - 1))
-        clock_error = 1e3 * median(row.clock_error_s for row in read_trials(real))
+        clock_error = 1e3 * median(row.clock_error_s for row in read_rows(real))
         found = f"the simulation is off by {median(errors):.1%} in the median, and by {max(errors):.1%} at worst"
         setting = f"Round trip {round_trip:.1f} ms, δ {DELTAS[delay][:-2]} ms, clock error {clock_error:.1f} ms"
         notes.append(f"- {setting}: {found}.")
