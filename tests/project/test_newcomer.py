@@ -102,7 +102,9 @@ def find_commands(text: str, folder: Path) -> Iterator[tuple[str, int]]:
 
 
 def test_every_command_of_the_readme_ends_as_it_says(newcomer: Newcomer) -> None:
-    for command, code in find_commands((newcomer.clone / "README.md").read_text(), newcomer.clone):
+    text = (newcomer.clone / "README.md").read_text()
+    copy_linked_files(text, newcomer.clone)
+    for command, code in find_commands(text, newcomer.clone):
         command = re.sub("^make bench ", "make bench-quick ", command)  # the same steps, with fewer trials
         command = re.sub("^make ", f"make PYTHON={newcomer.python} ", command)
         command = re.sub("^election-bench ", ".venv/bin/election-bench ", command)  # the README adds that to PATH

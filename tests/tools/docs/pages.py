@@ -101,7 +101,7 @@ def shorten(command: str) -> str:
 
 def copy_linked_files(text: str, folder: Path) -> None:
     """Copy the example programs that a page links into `folder`, as its reader would."""
-    for name in re.findall(r"\]\(((?:recipes|programs|services)/[\w./-]+)\)", text):
+    for name in re.findall(r"\]\((?:bench/docs/)?((?:recipes|programs|services)/[\w./-]+)\)", text):
         if (DOCS / name).is_file():
             shutil.copy(DOCS / name, folder)
 
@@ -193,7 +193,7 @@ def try_commands(commands: list[str], folder: Path) -> None:
 def drawn_files(text: str, home: Path) -> dict[str, Path]:
     """Map each figure and player that the page links to the file of that name that its commands wrote in `home`."""
     written = {path.name: path for path in (home / ELECTIONS).rglob("*") if path.is_file()}
-    linked = re.findall(r"\]\(((?:figures|players)/[^)]+)\)", text)
+    linked = re.findall(r"\]\(((?:bench/docs/)?(?:figures|players)/[^)]+)\)", text)
     return {link: written[Path(link).name] for link in linked if Path(link).name in written}
 
 
