@@ -182,7 +182,6 @@ doubt: setup # fuzz the engines against each other, and reports against their ro
 ## Repeat a study
 
 STUDY_RULES := tests/tools/studies/studies.mk
-STUDIES := $(if $(NAME),$(shell sed -n 's/^study-\([a-z-]*\):.*/\1/p' $(STUDY_RULES)))
 -include $(STUDY_RULES)
 
 study: $(addprefix study-,$(filter $(STUDIES),$(NAME))) # list the studies; NAME=papers runs one, and ARGS='...' passes arguments to it

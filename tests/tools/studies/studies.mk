@@ -76,5 +76,6 @@ study-reaction: $(BIN)/playwright # how fast the page of live reacts; needs Chro
 
 # These also work without `study`, as in `make ttl`
 SHORTCUTS := historic-bugs rankings ttl families scale raft-paper raft-libraries papers libraries endurance survivors perf
+STUDIES := $(shell sed -n 's/^study-\([a-z-]*\):.*/\1/p' $(STUDY_RULES))
 .PHONY: $(SHORTCUTS) $(addprefix study-,$(STUDIES))
 $(SHORTCUTS): %: study-%
