@@ -61,13 +61,14 @@ def test_a_target_waits_out_a_pause_and_says_what_that_costs(tune):
     default, _, long = result["candidates"]
     assert default["causes"]["pauses"]["per_hour"] == pytest.approx(1 / 6)
     assert long["spurious_per_hour"] == 0
-    flags, gain, limit, trade, lease, deadline = result["answer"]
+    flags, gain, limit, trade, lease, members, deadline = result["answer"]
     assert flags == "Recommended: --heartbeat-interval=500 --election-timeout=5000 --pre-vote=true"
     assert "defaults" in gain
     assert "4/day" in gain
     assert "pauses of 2.7 s" in limit
     assert "2.7 s in the longest pause" in trade
     assert "at least 8 s" in lease
+    assert "all members" in members
     assert "Patroni" in deadline
     assert long["leaderless_s_per_day"]["pauses"] == pytest.approx(4 * 2.7)
     assert default["leaderless_s_per_day"]["pauses"] == pytest.approx(4 * default["failover_mean_s"], rel=0.3)

@@ -135,7 +135,7 @@ def test_only_trials_whose_fault_took_effect_decide_the_verdict(
 
 
 def test_a_complete_study_skips_nothing(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
-    monkeypatch.setattr("shutil.which", lambda *_, **__: None)
+    monkeypatch.setattr("tests.tools.studies.libraries.skip_reason", lambda _: "redis-sentinel is not installed")
     cells = [Cell(SENTINEL, "leader-crash")]
     report_skipped(cells, complete=False)
     assert "redis-sentinel" in capsys.readouterr().out
