@@ -127,7 +127,7 @@ no_browser_option = click.option("--no-browser", is_flag=True, help="Only print 
 )
 @list_option("-a", "--algorithms", help="Names from `list`, all, file.py:Class, or ./program.")
 @list_option("-n", "--nodes", help="Cluster sizes, such as 4,8,16.")
-@list_option("-f", "--faults", help="Such as none,leader-crash; `list faults` has all.")
+@list_option("-f", "--faults", help="Such as none,leader-crash or loss:0.1,0.2; see `list faults`.")
 @one_option(
     "-e", "--engine", help="The engine: processes, simulate or hosts.  [default: processes]"
 )

@@ -39,6 +39,7 @@ from bench.runs.engine_registry import (
 )
 from bench.runs.plan.parameter_sweep import expand_sweeps, has_values
 from bench.runs.plan.trial_numbering import Schedule
+from bench.runs.plan.value_sweep import expand_options
 from bench.runs.project_cluster_latency import check_projectable
 from bench.runs.storage.manifest import Manifest
 from bench.trial.faults import (
@@ -50,6 +51,7 @@ from bench.trial.faults import (
     parse_fault,
     parse_faults,
 )
+from bench.trial.ids_initiators_seed import EXTREMES
 from bench.trial.loader.resolve import is_users_code
 from bench.trial.network.latency import (
     forget_measurements,
@@ -76,9 +78,8 @@ GRID_OPTIONS = {"nodes", "faults", "detector", "ids", "initiators", "dead", "top
 # Each with an example for the error message
 REQUIRED_OPTIONS = {"algorithms": "bully,ring", "nodes": "4,8"}
 DEFAULT_PLANS = tuple(parse_faults("none,leader-crash"))
-# The algorithms of a run that chooses its own sizes or faults, but no algorithms
-CLASSICS = ["bully", "ring", "lamport", "chang_roberts", "randomized"]
-DEFAULT_TRIALS = 30  # of such a run; `make bench` has no time for as many
+# Of a run that chooses its own sizes or faults; `make bench` has no time for as many
+DEFAULT_TRIALS = 30
 # A trial has room for one of each
 SINGLE_FAULTS = {"crash-at", "delay", "duplicate", "loss", "reorder", "slow", "write"}
 PROFILES = Path(__file__).parents[1] / "profiles"
@@ -131,7 +132,8 @@ def check_profile_table(table: Mapping[str, Any], profile: str) -> None:
         option = OPTIONS[key]
         try:
             msgspec.convert(value, option.schema)
-            option.parse(value)
+            for expanded in expand_options({key: value}):
+                option.parse(expanded[key])
         except (msgspec.ValidationError, ValueError, BadInputError) as error:
             reason = str(error).removeprefix(f"--{key}: ")
             if "; " not in reason:
@@ -193,7 +195,6 @@ def profile_defaults(profile: str, options: Mapping[str, Any]) -> dict[str, Any]
         del defaults["delta"]
     if options.keys() & GRID_OPTIONS:
         del defaults["param"]
-        defaults["algorithms"] = CLASSICS
         if profile == "default":
             defaults["trials"] = DEFAULT_TRIALS
     if options.keys() & {*GRID_OPTIONS, "algorithms", "engine"}:
@@ -274,11 +275,11 @@ def make_settings(options: Mapping[str, Any], profile: str, chosen: bool = True)
     `also` may hold more tables of options. Faults that apply to none of the algorithms are dropped,
     unless the user has `chosen` them.
     """
-    shared = parse_options(without_also(options))
-    grids = make_grids(shared, profile, chosen)
-    for table in options.get("also", []):
-        own = parse_options(without_also(table))
-        grids += make_grids({**shared, **own}, profile, chosen)
+    tables = list[Options]()
+    for own in ({}, *options.get("also", [])):
+        tables += map(parse_options, expand_options(without_also({**options, **own})))
+    shared = tables[0]
+    grids = [grid for table in tables for grid in make_grids(table, profile, chosen)]
     if not grids:
         # This raises the error that says what the faults apply to
         make_grids(shared, profile, chosen=True)
@@ -468,7 +469,8 @@ def options_of(settings: Settings) -> dict[str, Any]:
     """Return the options that `make_settings` turns into `settings`."""
     options: dict[str, Any] = msgspec.to_builtins(settings)
     del options["profile"]
-    if not options.pop("all_start") and settings.initiators == "all":
+    # The best and the worst ids bring their own initiators, unless the option is given
+    if not options.pop("all_start") and settings.initiators == "all" and settings.ids in EXTREMES:
         del options["initiators"]
     # If there was one, it is among the faults
     if not settings.latency:

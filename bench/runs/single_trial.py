@@ -13,6 +13,7 @@ from bench.errors import BadInputError
 from bench.runs.engine_registry import get_engine
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.run_warnings import explain_horizon
+from bench.runs.plan.value_sweep import expand_options
 from bench.runs.settings import make_settings, settings_of
 from bench.runs.storage.reader import read_manifest, read_rows
 from bench.trial.events import Log
@@ -52,6 +53,9 @@ def single_trial_settings(options: Mapping[str, Any]) -> Settings:
     forget_measurements()
     usual = {"nodes": "5", "faults": "none", "trials": "1"}
     settings = make_settings({**usual, **options}, "")
+    for option, value in options.items():
+        if len(expand_options({option: value})) > 1:
+            raise BadInputError(f"--{option}: only one trial is shown; give one value")
     for option in ("algorithms", "nodes", "faults"):
         values = set[object]()
         for grid in settings.grids:

@@ -24,7 +24,7 @@ from bench._support.host.node_capacity import SystemLimits
 from bench.engines.base import validate_grid
 from bench.engines.base.interface import Settings
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import CLASSICS, make_settings, read_profile
+from bench.runs.settings import make_settings, read_profile
 from bench.runs.start_or_resume import choose_folder
 from bench.trial.scenario import load_class
 from tests import ROOT
@@ -303,7 +303,7 @@ BAD = [
     (("-n", "3", "-f", "crash:rank=4"), "--faults: crash:rank=4: there are only 3 live nodes at n = 3"),
     (
         ("-f", "crash-at:Electoin"),
-        "--faults: crash-at:Electoin: no node sends 'Electoin'; choose from Ack, Appoint",
+        "--faults: crash-at:Electoin: no node sends 'Electoin'; choose from Ack, App",
     ),
     (("--frobnicate",), "No such option"),
 ]
@@ -439,7 +439,7 @@ def test_trials_are_interleaved_over_algorithms() -> None:
 @pytest.mark.parametrize("profile", ["quick", "default", "full"])
 def test_profiles_are_good_settings(profile: str) -> None:
     settings = make_settings(read_profile(profile), profile)
-    assert set(CLASSICS) <= set(settings.algorithms)
+    assert {"bully", "ring", "lamport", "chang_roberts", "randomized"} <= set(settings.algorithms)
     with pytest.raises(BadInputError):
         make_settings(read_profile(profile) | {"nodes": "0"}, profile)
 

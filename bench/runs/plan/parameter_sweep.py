@@ -10,12 +10,12 @@ from algorithms.model import Parameter
 from bench.engines.base.interface import Settings
 from bench.engines.base.parse_run_options import Assignment, Options, canonical_name, split_words
 from bench.errors import BadInputError, reading
+from bench.runs.plan.value_sweep import MAX_COMBINATIONS, expand_ranges
 from bench.trial.failure_detector import Detector, parse_detector, split_detectors
 from bench.trial.parameter_units import accepts, durations, normalize_value, split_parameters
 from bench.trial.scenario import find_algorithm
 
 DETECTOR = "heartbeat"  # the owner of the failure detector's parameters
-MAX_COMBINATIONS = 1000  # for one algorithm
 
 Combination = tuple[Assignment, ...]  # one value for each parameter
 
@@ -80,7 +80,9 @@ def _combine(
     for owner, name, text in assignments:
         # A user's parameter may itself take a list
         is_one = name in declared and accepts(declared[name], text)
-        for word in [text] if is_one else split_words(text):
+        with reading("--param"):
+            words = [text] if is_one else expand_ranges(split_words(text))
+        for word in words:
             one = _in_own_unit(Assignment(owner, name, word), declared)
             values.setdefault(name, {}).setdefault(normalize_value(one.text), one)
     count = prod(map(len, values.values()))
