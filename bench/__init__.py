@@ -30,7 +30,16 @@ __all__ += ["BadInput", "PageError", "Unrepeatable"]  # old names, served by `_c
 
 
 def __getattr__(name: str) -> Any:
-    if name not in ("run", "read", "figures", "draw", "try_service", "benchmark_election"):
+    if name not in (
+        "run",
+        "read",
+        "figures",
+        "draw",
+        "plot",
+        "table",
+        "try_service",
+        "benchmark_election",
+    ):
         raise AttributeError(f"module 'bench' has no attribute {name!r}")
     # Loaded lazily, since node processes import this module, too
     if "bench.api" not in sys.modules:

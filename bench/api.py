@@ -5,12 +5,14 @@
 
 import random
 import shlex
-from collections.abc import Iterable, Iterator, Mapping, Set
+from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Never
 
 import numpy as np
+import pandas as pd
+from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
 from bench._support.text_files import expand_home
@@ -21,6 +23,16 @@ from bench.report.data.load import load_results
 from bench.report.data.results import Results
 from bench.report.html_report import list_figures
 from bench.report.notebook_html import format_notebook_html
+from bench.report.plots.drawing.panel import Look
+from bench.report.plots.drawing.plain_figure import (
+    count_rows_and_columns,
+    fill_axes,
+    fill_figure,
+    recolour,
+)
+from bench.report.plots.drawing.style import distinct_styles, obeying_rc_params
+from bench.report.table.query import make_frame, query
+from bench.report.table.questions import drop_single_values
 from bench.runs.plan.time_budget import parse_time_budget
 from bench.runs.project_cluster_latency import store_projections
 from bench.runs.settings import choose_settings
@@ -176,16 +188,102 @@ def figures(results: Results) -> list[str]:
     return [shown.stem for shown, _ in list_figures(results)]
 
 
-def draw(results: Results, name: str) -> Figure:
+def draw(results: Results, name: str, *, figsize: tuple[float, float] | None = None) -> Figure:
     """Return one figure of the report as a matplotlib figure.
+
+    The `rcParams` that you have changed override the report's style. In another size, given as
+    `figsize` in inches or set later, the figure lays itself out again.
 
     Raises:
         BadInputError: if the run has no such figure.
     """
     for shown, part in list_figures(results):
         if shown.stem == name:
-            return shown.plot(part)
+            with obeying_rc_params():
+                figure = shown.plot(part)
+            if figsize is not None:
+                figure.set_size_inches(*figsize)
+            return figure
     raise BadInputError(f"this run has no figure {name!r}; it has {', '.join(figures(results))}")
+
+
+def table(
+    results: Results,
+    measure: str | None = None,
+    x: str | None = None,
+    *,
+    statistic: str = "median",
+    **where: object,
+) -> pd.DataFrame:
+    """Return a measure against an axis as a data frame, with a row for each cell.
+
+    The frame has a column for each axis; that of a duration ends in `_ms`. Then come `measure`,
+    its `value` with the 95% interval from `low` to `high`, their `unit`, the messages by the
+    `theorem`, the valid `trials`, how many of them `elected` one leader, their worst `outcome`, and
+    the `caveat` that keeps the value from being ranked. `attrs["caption"]` describes it in words.
+
+    Parameters:
+        results: a run.
+        measure: such as `messages`, `latency`, `failover`, `elected`, or a numeric column of the
+            trials; by default that of the report's first plot.
+        x: an option that the run varies, such as `n`, `loss`, `timeout` or `algorithm`; by default
+            that of the report's first plot.
+        statistic: `median` or `mean`.
+        where: the values to keep of any option, such as `n=16` or `algorithm=["ring", "raft"]`.
+
+    Raises:
+        BadInputError: if the run has no such measure, axis or value.
+    """
+    return make_frame(query(results, measure, x, statistic, _format_selection(where)))
+
+
+def plot(  # noqa: PLR0913 (those of `table`, and where and how to draw)
+    results: Results,
+    measure: str | None = None,
+    x: str | None = None,
+    *,
+    statistic: str = "median",
+    ax: Axes | None = None,
+    palette: Sequence[Any] | Mapping[str, Any] | None = None,
+    **where: object,
+) -> Axes:
+    """Draw what `table` returns, in the style of your `rcParams`, and return the first axes.
+
+    A numeric axis gives a labelled line for each algorithm, and any other a dot plot. A marker is
+    hollow if some of its trials failed, and a cross stands for a cell in which most did.
+
+    Parameters:
+        results, measure, x, statistic, where: as in `table`.
+        ax: the axes to draw into; a further axis of the run then gives line styles. By default a
+            new pyplot figure, in which a further axis gives panels.
+        palette: colours, as a list or by algorithm.
+
+    Raises:
+        BadInputError: as `table` does, or if more than four panels would share `ax`.
+    """
+    found = drop_single_values(query(results, measure, x, statistic, _format_selection(where)))
+    with obeying_rc_params():
+        styles = recolour(distinct_styles(found.names), found, palette)
+    if ax is not None:
+        fill_axes(ax, found, styles)
+        return ax
+    # Importing pyplot chooses a backend, which nothing else needs
+    from matplotlib import pyplot as plt
+
+    rows, columns = count_rows_and_columns(len(found.panels))
+    width, height = plt.rcParams["figure.figsize"]
+    size = (width * max(1, 0.75 * columns), height * max(1, 0.75 * rows))
+    return fill_figure(plt.figure(figsize=size, layout="constrained"), found.panels, Look(styles))[
+        0
+    ]
+
+
+def _format_selection(where: Mapping[str, object]) -> dict[str, list[str]]:
+    selection = {}
+    for name, value in where.items():
+        values = value if isinstance(value, Iterable) and not isinstance(value, str) else [value]
+        selection[name] = [*map(format_option, values)]
+    return selection
 
 
 def try_service(  # noqa: PLR0913 (the options of the command)

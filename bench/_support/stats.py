@@ -237,3 +237,15 @@ def rate_per_hour(counts: Sequence[int], times_s: Sequence[float]) -> tuple[floa
         dispersion = max(1.0, pearson / (len(counts) - 1))
     low, high = poisson_interval(total / dispersion)
     return total / hours, low * dispersion / hours, high * dispersion / hours
+
+
+def wilson_interval(successes: int, trials: int) -> tuple[float, float]:
+    """Return Wilson's 95% score interval for a probability."""
+    z = 1.959963984540054  # the normal quantile of 0.975
+    failures = trials - successes
+    centre = (successes + z * z / 2) / (trials + z * z)
+    margin = z * sqrt(successes * failures / trials + z * z / 4) / (trials + z * z)
+    # At the ends, rounding would leave the estimate outside of its interval
+    low = centre - margin if successes else 0.0
+    high = centre + margin if failures else 1.0
+    return low, high

@@ -2,7 +2,7 @@
 
 import sys
 from pathlib import Path
-from typing import TextIO
+from typing import Any, TextIO
 
 import click
 import msgspec
@@ -31,6 +31,27 @@ from bench.errors import BadInputError
     help="Also write single-column figures for a paper, with captions and tables in LaTeX.",
 )
 @click.option("--advice", is_flag=True, help="Also recommend one of the run's locks or leases.")
+@click.option(
+    "--export",
+    "exports",
+    metavar="FILE",
+    multiple=True,
+    help="Only write one plot (.pdf, .svg, .png) or table (.csv, .md, .tex). May be repeated.",
+)
+@one_option(
+    "--measure", metavar="NAME", help="What to export: messages, latency, failover, elected, ..."
+)
+@one_option("--by", metavar="AXIS", help="Export against this option: n, loss, timeout, ...")
+@click.option(
+    "--where",
+    metavar="AXIS=VALUE",
+    multiple=True,
+    help="Export only these trials, such as n=16. May be repeated.",
+)
+@click.option("--mean", is_flag=True, help="Export means instead of medians, beside the theorems.")
+@one_option(
+    "--size", metavar="WxH", help="Export a plot without a heading, such as 3.3x2.4 inches."
+)
 @progress_by_clock()
 def report(  # noqa: PLR0913 (the options of the command)
     folders: tuple[str, ...],
@@ -39,6 +60,8 @@ def report(  # noqa: PLR0913 (the options of the command)
     figures: bool,
     paper: bool,
     advice: bool,
+    exports: tuple[str, ...],
+    **choice: Any,
 ) -> None:
     """Rebuild the figures and the report from the stored rows of RUN (default: results/latest).
 
@@ -56,6 +79,18 @@ def report(  # noqa: PLR0913 (the options of the command)
     from bench.runs.storage.writer import Run
 
     runs = [find_run(folder) for folder in folders or ["results/latest"]]
+    if exports:
+        whole = {
+            "out": out,
+            "against": against,
+            "figures": figures,
+            "paper": paper,
+            "advice": advice,
+        }
+        _refuse_given(whole, "it is for the whole report; leave it out, or --export")
+        _export(runs, exports, choice)
+        return
+    _refuse_given(choice, "it chooses what to export; add for example --export plot.pdf")
     are_several = len(runs) > 1
     if out and not are_several:
         raise BadInputError("--out: only several runs need a new directory; leave it out")
@@ -67,6 +102,33 @@ def report(  # noqa: PLR0913 (the options of the command)
         from bench.report.plots.paper import write_paper
 
         click.echo(write_paper(load_results(run.folder, compact=True)))
+
+
+def _refuse_given(options: dict[str, Any], reason: str) -> None:
+    for name, value in options.items():
+        if value:
+            raise BadInputError(f"--{name}: {reason}")
+
+
+def _export(runs: list[Path], files: tuple[str, ...], choice: dict[str, Any]) -> None:
+    """Write the chosen measure into each file, and print its caption."""
+    from bench._support.text_files import escape_controls, expand_home
+    from bench.report.data.load import load_results
+    from bench.report.export import check_export, export, parse_size, parse_where
+    from bench.report.table.captions import format_whole_caption
+    from bench.report.table.query import query
+
+    paths = [Path(expand_home(file)) for file in files]
+    for path in paths:
+        check_export(path)
+    size = parse_size(choice["size"]) if choice["size"] else None
+    where = parse_where(choice["where"])
+    results = load_results(*runs)
+    statistic = "mean" if choice["mean"] else "median"
+    table = query(results, choice["measure"], choice["by"], statistic, where)
+    for path in paths:
+        export(table, path, size)
+    click.echo(escape_controls(format_whole_caption(table)))
 
 
 @click.command(short_help="Compare two runs, and fail on a regression.")

@@ -27,6 +27,7 @@ from bench.report.systems.advice import answer_service
 from bench.report.systems.failover_matrix import MAX_WATCHED, Matrix, list_matrices
 from bench.report.systems.failover_race import BUTTONS
 from bench.report.systems.race_svg import format_race
+from bench.report.table.axis_summary import list_size_grids, summarise_sweep
 from bench.report.table.growth import GROWTH_NOTE
 from bench.report.table.measures import MEASURES
 from bench.report.table.sheets import default_sheet, list_sheets
@@ -87,6 +88,8 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
         "against": older and (older.metadata.run or older.folder.name),
         "warnings": list(list_warnings(results)),
         "network": describe_network(results),
+        "sweep": summarise_sweep(results),
+        "size_grids": list_size_grids(default_sheet(sheets)) if sheets else [],
         "sheets": sheets,
         "has_patterns": any(sheet.patterns for sheet in sheets),
         "chosen": default_sheet(sheets).n if sheets else None,

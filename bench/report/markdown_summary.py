@@ -7,7 +7,8 @@ from bench._support.text_tables import as_markdown, make_table
 from bench.report.data.results import Results
 from bench.report.narrative.cluster_projection import describe_projections, list_projection_tables
 from bench.report.systems.text_table import LATE_ACTS, SYSTEM_COLUMNS, list_systems
-from bench.report.text_blocks import Entry, Grid, Tone, list_blocks
+from bench.report.table.grids import Entry, Grid, Tone
+from bench.report.text_blocks import list_blocks
 
 
 def list_markdown_parts(results: Results) -> list[str]:
@@ -45,7 +46,7 @@ def format_grid(grid: Grid) -> str:
 
 
 def _format_entry(entry: Entry) -> str:
-    text = escape_markdown(", ".join(filter(None, [entry.text, entry.second])))
+    text = escape_markdown(", ".join(filter(None, [entry.text, *entry.second.splitlines()])))
     return f"**{text}**" if entry.tone is Tone.BEST else text
 
 

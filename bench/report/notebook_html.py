@@ -6,7 +6,8 @@ from html import escape
 from bench.report.data.results import Results
 from bench.report.plots.render import list_figures
 from bench.report.systems.text_table import SYSTEM_COLUMNS, list_systems
-from bench.report.text_blocks import Entry, Grid, Tone, list_blocks
+from bench.report.table.grids import Entry, Grid, Tone
+from bench.report.text_blocks import list_blocks
 from bench.trace.figure_style_and_save import format_svg
 
 MAX_INLINE_FIGURES = 2  # the most important ones; `eb.draw` shows the others
@@ -38,7 +39,7 @@ def _format_grid(grid: Grid) -> str:
 
 
 def _format_entry(entry: Entry) -> str:
-    text = "<br>".join(escape(line) for line in (entry.text, entry.second) if line)
+    text = "<br>".join(escape(line) for line in (entry.text, *entry.second.splitlines()) if line)
     tag = TAGS.get(entry.tone)
     return f"<{tag}>{text}</{tag}>" if tag else text
 

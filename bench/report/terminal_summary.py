@@ -12,7 +12,8 @@ from bench._support.text_tables import print_rows
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
 from bench.report.narrative.cluster_projection import describe_projections, list_projection_tables
-from bench.report.text_blocks import Entry, Grid, GridColumn, Tone, list_blocks
+from bench.report.table.grids import Entry, Grid, GridColumn, Tone
+from bench.report.text_blocks import list_blocks
 
 STYLES = {Tone.BEST: "bold", Tone.CAUTION: "yellow", Tone.FAILURE: "red", Tone.NOTE: "dim"}
 MAX_LABEL_WIDTH = 26  # characters; longer labels wrap, and in a narrow terminal at the next

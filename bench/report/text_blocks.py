@@ -4,19 +4,18 @@ The terminal, Markdown and the notebook format these blocks, and add nothing to 
 """
 
 from collections.abc import Iterator, Sequence
-from enum import Enum, auto
-from typing import NamedTuple
 
 from bench._support.plural import pluralize
 from bench.report.data.results import Results
 from bench.report.narrative.hosts_network import describe_network
 from bench.report.systems.advice import answer_service
+from bench.report.table.axis_summary import list_size_grids, summarise_sweep
 from bench.report.table.cells import Cell
+from bench.report.table.grids import Entry, Grid, GridColumn, Tone
 from bench.report.table.growth import explain_growth
 from bench.report.table.measures import FAILOVER, MESSAGES
 from bench.report.table.outcomes import Ending, Outcome
 from bench.report.table.sections import Section
-from bench.report.table.setups import Setup
 from bench.report.table.sheets import Sheet, default_sheet, list_sheets
 from bench.report.table.warnings import list_warnings
 
@@ -24,75 +23,40 @@ from bench.report.table.warnings import list_warnings
 SHORT_OUTCOMES = {Outcome.SPLIT_BRAIN: "2 leaders", Outcome.STALE_LEADER: "stale"}
 
 
-class Tone(Enum):
-    """The emphasis of a text."""
-
-    PLAIN = auto()
-    BEST = auto()
-    CAUTION = auto()
-    FAILURE = auto()
-    NOTE = auto()
-
-
-class Entry(NamedTuple):
-    """A cell of a grid, or a paragraph."""
-
-    text: str = ""
-    tone: Tone = Tone.PLAIN
-    second: str = ""  # a second line
-
-
-class GridColumn(NamedTuple):
-    """A column of a grid."""
-
-    group: str  # the heading above it and its neighbours
-    head: str
-    entries: list[Entry]
-
-    @property
-    def title(self) -> str:
-        """Return both headings in one."""
-        return f"{self.head} ({self.group})" if self.group else self.head
-
-
-class Grid(NamedTuple):
-    """A table of texts."""
-
-    title: str
-    labels: list[str]  # of the rows
-    columns: list[GridColumn]
-
-
 Block = Entry | Grid
 
 
 def list_blocks(results: Results, is_brief: bool = False) -> list[Block]:
-    """List the grids of a run's default size with their notes, and then its conclusions.
+    """List the grids of a run's sweep and default size, with their notes and conclusions.
 
     A brief summary has no growth, only the intervals of failover times, and shorter words.
     """
-    book = results.textbook.primary
-    blocks = list[Block]()
-    if sheets := list_sheets(book):
-        sheet = default_sheet(sheets)
-        if sheet.scorecard:
-            blocks.append(make_scorecard(sheet, is_brief))
-        if sheet.patterns:
-            blocks.append(make_matrix(sheet, is_brief))
-        # With fixed ids the counts are exact, so readers compare each size with a formula
-        fixed = [it.setup for it in sheet.scorecard if not it.setup.has_random_ids]
-        left_out = list(sheet.left_out)
-        if fixed and len(sheets) > 1:
-            blocks += [make_size_grid(sheets, setup) for setup in fixed]
-            left_out[0] = f"the other measures of {left_out[0]}"
-        if not is_brief:
-            growth = [text for it in sheet.scorecard for text in sheet.list_growth(it).values()]
-            blocks += [Entry(note, Tone.NOTE) for note in explain_growth(growth)]
-        blocks += [Entry(note, Tone.NOTE) for note in _list_notes(results, sheet, left_out)]
-        blocks += [Entry(finding.sentence) for finding in sheet.findings]
+    sweep = summarise_sweep(results, has_intervals=not is_brief)
+    blocks: list[Block] = [*sweep.grids, *(Entry(note, Tone.NOTE) for note in sweep.notes)]
+    blocks += [Entry(finding.sentence) for finding in sweep.findings]
+    sheets = [] if sweep.is_complete else list_sheets(results.textbook.primary)
+    if sheets:
+        blocks += _list_sheet_blocks(results, default_sheet(sheets), is_brief)
     if not results.systems.trials.empty:
         blocks.append(Entry(f"For a service: {answer_service(results).sentence}."))
     return blocks + [Entry(warning.text, Tone.FAILURE) for warning in list_warnings(results)]
+
+
+def _list_sheet_blocks(results: Results, sheet: Sheet, is_brief: bool) -> list[Block]:
+    blocks = list[Block]()
+    if sheet.scorecard:
+        blocks.append(make_scorecard(sheet, is_brief))
+    if sheet.patterns:
+        blocks.append(make_matrix(sheet, is_brief))
+    left_out = list(sheet.left_out)
+    if by_size := list_size_grids(sheet):
+        blocks += by_size
+        left_out[0] = f"the other measures of {left_out[0]}"
+    if not is_brief:
+        growth = [text for it in sheet.scorecard for text in sheet.list_growth(it).values()]
+        blocks += [Entry(note, Tone.NOTE) for note in explain_growth(growth)]
+    blocks += [Entry(note, Tone.NOTE) for note in _list_notes(results, sheet, left_out)]
+    return blocks + [Entry(finding.sentence) for finding in sheet.findings]
 
 
 def make_scorecard(sheet: Sheet, is_brief: bool) -> Grid:
@@ -104,18 +68,6 @@ def make_scorecard(sheet: Sheet, is_brief: bool) -> Grid:
             filled = [entries.get(name, Entry()) for name in names]
             columns.append(GridColumn(section.setup.title, head, filled))
     return Grid(pluralize(sheet.n, "node"), [*map(sheet.label, names)], columns)
-
-
-def make_size_grid(sheets: Sequence[Sheet], setup: Setup) -> Grid:
-    """Return the messages of one setup, by algorithm and size."""
-    sections = [it for sheet in sheets for it in sheet.scorecard if it.setup == setup]
-    names = sheets[0].list_algorithms(sections)
-    columns = []
-    for section in sections:
-        cells = section.columns[MESSAGES]
-        entries = [_format_cell(cells[it], False) if it in cells else Entry() for it in names]
-        columns.append(GridColumn("", f"n={section.n}", entries))
-    return Grid(f"Messages: {setup.title}", [*map(sheets[0].label, names)], columns)
 
 
 def _list_columns(

@@ -12,8 +12,8 @@ from bench.engines.base.node_state_history import replay_states
 from bench.errors import BadInputError
 from bench.runs.engine_registry import get_engine
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.run_warnings import explain_horizon
 from bench.runs.plan.value_sweep import expand_options
+from bench.runs.run_warnings import explain_horizon
 from bench.runs.settings import make_settings, settings_of
 from bench.runs.storage.reader import read_manifest, read_rows
 from bench.trial.events import Log

@@ -101,3 +101,14 @@ def noticed(number: int, algorithm: str = "bully", n: int = 8, fault: str = "lea
     """A plausible row of a run with heartbeats: 20 periods, in which a failure detector sends 2n - 1 messages each."""
     changes = {"detector": HEARTBEAT, "detector_messages": 20 * (2 * n - 1), "wall_s": 1.0, "detect_s": 0.25} | changes
     return make_trial(number, algorithm, n, fault, **changes)
+
+
+def lossy() -> list[Trial]:
+    """Ten trials at each of three rates of loss. Bully always elects; Ring fails 0, 2 and 8 times."""
+    failure: dict[str, Any] = {"verdict": "no_leader", "leader": None, "within_model": False}
+    rows = list[Trial]()
+    for fault, failures in {"none": 0, "loss:0.3": 8, "loss:0.1": 2}.items():
+        for rep in range(10):
+            rows.append(make_trial(len(rows), "bully", fault=fault, messages=60 + rep**2))
+            rows.append(make_trial(len(rows), "ring", fault=fault, **(failure if rep < failures else {})))
+    return rows

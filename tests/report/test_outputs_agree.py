@@ -22,11 +22,12 @@ from bench.report.diff.output import describe_changes
 from bench.report.diff.paired_cells import overlay_runs
 from bench.report.html_report import build_report
 from bench.report.markdown_summary import list_markdown_parts
-from bench.report.plots.latex import describe_run, list_algorithm_tables
+from bench.report.plots.latex import describe_run, list_algorithm_tables, list_axis_tables
 from bench.report.systems.failover_matrix import list_matrices
 from bench.report.systems.text_table import SYSTEM_COLUMNS, list_systems
 from bench.report.table.measures import FAILOVER, LEADERLESS
 from bench.report.table.outcomes import Outcome
+from bench.report.table.questions import list_size_tables, list_sweep_tables
 from bench.report.table.system_cells import list_system_cells
 from bench.report.terminal_summary import summary_table
 from tests.helpers.sampling import slow_except
@@ -88,7 +89,11 @@ class Markdown:
         self.warnings = "" if parts[0].startswith(("- ", "| ")) else parts[0]
         self.tables = [part for part in parts if part.startswith("| ")]
         self.notes = parts[-1]
-        self.n = re.search(r"([\d,]+) node", self.tables[0])[1]
+        # The tables of one size; a sweep may have only those along its axis
+        sizes = [re.match(r"\| (?:Failover, )?([\d,]+) node", table) for table in self.tables]
+        self.sheet_tables = [size.string for size in sizes if size]
+        self.n = next((size[1] for size in sizes if size), None)
+        self.titles = [table.split("|")[1].strip() for table in self.tables]
         self.cells = []  # row, column, text
         for table in self.tables:
             heads, _, *rows = ([it.strip() for it in line[1:-1].split("|")] for line in table.splitlines())
@@ -133,14 +138,18 @@ def check_page(results, said):
     card = re.search(r'<section class="scorecard" data-n="\d+">.*?</section>', page, re.S)[0]
     matrix = re.search(r'<div data-n="\d+">.*?</table>', page, re.S)
     assert said.warnings in plain(page.partition("<section")[0])
-    tiles = re.findall(r"<strong>(.*?)</strong> (.*?)</small>\s<b>(.*?)</b>\s<span>(.*?)</span>", card)
+    opening = page.partition("<section")[0]
+    tiles = re.findall(
+        r"<strong>(.*?)</strong> (.*?)</small>\s<b>(.*?)</b>\s<span>(.*?)</span>", opening + (card if said.n else "")
+    )
     assert [html.unescape("{} ({}): {}. {}.".format(*tile)) for tile in tiles] == said.findings
 
-    rows = read_html(card)
-    label = r"</i>([^<\n]*)"
-    bold = [(row[0], cell) for row in rows for cell in row[1:] if re.match(r'<td class="\w+ best', cell)]
+    by_axis = re.findall(r'<div class="wide by-axis".*?</div>', page, re.S)
+    rows = read_html("".join([card if said.n else "", *by_axis]))
+    label = r'(?:</i>|"row">)([^<\n]+)'
+    bold = [(row[0], cell) for row in rows for cell in row[1:] if re.match(r'<td class="(\w+ )?best', cell)]
     assert Counter((html.unescape(re.search(label, th)[1]), number(plain(td))) for th, td in bold) == said.bold
-    patterns = read_html(matrix[0]) if matrix and len(said.tables) > ("<table" in card) else []
+    patterns = read_html(matrix[0]) if matrix and len(said.sheet_tables) > ("<table" in card) else []
     cells = [plain(cell) for row in (*rows, *patterns) for cell in row[1:]]
     assert said.numbers <= Counter(map(number, cells))
     assert set(re.findall(OUTCOME, " ".join(cells))) == set(said.outcomes)
@@ -149,6 +158,9 @@ def check_page(results, said):
 def check_latex(results, said):
     assert describe_run(results).startswith(said.warnings)
     tables = [it for it in list_algorithm_tables(results.textbook.primary) if f"-{said.n}-nodes" in it.stem]
+    for by_axis in [*list_sweep_tables(results), *list_size_tables(results.textbook.primary)]:
+        titles = tuple(f"{title}." for title in said.titles)
+        tables += [table for table in list_axis_tables(by_axis, "") if table.caption.startswith(titles)]
     text = "\n".join(table.tabular for table in tables)
     lines = [line.removesuffix(r" \\").split(" & ") for line in text.splitlines() if " & " in line]
     bold = Counter((it[0], value) for it in lines for value in re.findall(r"\\textbf\{(.*?)\}", " ".join(it)))
@@ -157,7 +169,7 @@ def check_latex(results, said):
     assert bold == Counter((escape_latex(row), number(text)) for row, text in shown)
     assert Counter(re.findall(OUTCOME, text)) >= said.outcomes
     assert set(re.findall(OUTCOME, text)) == set(said.outcomes)
-    conditions = re.search(r"Medians of [^;]*", said.notes)[0].rpartition("trial")[2].removeprefix("s")
+    conditions = re.search(r"(Medians|Cells) of [^;]*", said.notes)[0].rpartition("trial")[2].removeprefix("s")
     assert all(conditions in table.caption for table in tables)
 
 

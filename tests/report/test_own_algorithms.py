@@ -63,7 +63,7 @@ def test_nine_algorithms_have_nine_looks_in_a_figure_and_in_the_page(tmp_path: P
     names = [f"own.py:Mine{number}" for number in range(9)]
     rows = [make_trial(k, names[k % 9], n=(4, 8)[k % 2], messages=12) for k in range(18)]
     figure = api.draw(read(tmp_path / "run", rows), "messages_by_n")
-    points = [container[0] for axis in figure.axes for container in axis.containers]
+    points = [line for axis in figure.axes for line in axis.lines if len(line.get_xdata()) > 1]
     drawn = {(to_hex(line.get_color()).upper(), line.get_marker()) for line in points}
     assert len(drawn) == 9
     assert drawn == {algorithm_style(name, names)[:2] for name in names}

@@ -14,7 +14,7 @@ from algorithms import ALGORITHMS
 from bench._support.escaping import escape_latex
 from bench.report.data.load import load_results
 from bench.report.plots.latex import caption_figure
-from bench.report.plots.paper import COLUMN_STYLE, choose_styles, plot_column, write_paper
+from bench.report.plots.paper import COLUMN_STYLE, choose_styles, plot_column, tabulate_fault, write_paper
 from tests import ROOT
 from tests.helpers.fake_runs import make_trial, write_run
 from tests.helpers.needs import need
@@ -59,7 +59,7 @@ def test_captions_name_the_error_bars_and_tables_have_intervals_and_trial_counts
     rows = [make_trial(k, messages=60 + k) for k in range(5)]
     folder = write_paper(load_results(write_run(tmp_path / "run", rows)))
     messages, latency, table = re.findall(r"\\caption.*", (folder / "floats.tex").read_text())
-    assert re.search("5 trials.*minimum.*maximum", messages)
+    assert re.search("5 trials.*95.*confidence interval", messages)
     assert r"Error bars show the distribution-free 95\% confidence interval" in latency
     assert r"95\% confidence interval" in table
     (bully,) = re.findall("Bully.*", (folder / "table-8-nodes.tex").read_text())
@@ -68,7 +68,7 @@ def test_captions_name_the_error_bars_and_tables_have_intervals_and_trial_counts
 
 def test_a_caption_names_the_interval_over_rounds(tmp_path: Path) -> None:
     rows = [make_trial(k, round=k % 3) for k in range(6)]
-    caption = caption_figure(load_results(write_run(tmp_path / "run", rows)), "none", "latency")
+    caption = caption_figure(tabulate_fault(load_results(write_run(tmp_path / "run", rows)), "none", "latency"))
     assert "prediction interval" in caption
     assert "confidence interval" not in caption
 
@@ -76,9 +76,10 @@ def test_a_caption_names_the_interval_over_rounds(tmp_path: Path) -> None:
 def test_equal_series_stand_side_by_side(tmp_path: Path) -> None:
     rows = [make_trial(k, ("bully", "ring")[k % 2], n=(4, 8)[k // 2]) for k in range(4)]
     (axis,) = plot_column(load_results(write_run(tmp_path / "run", rows)).textbook, "none", "messages").axes
-    bully, ring = (container[0] for container in axis.containers)
+    bully, ring = axis.lines
     assert list(bully.get_ydata()) == list(ring.get_ydata())
-    assert all(ring.get_xdata() > 1.03 * bully.get_xdata())
+    left, right = (line.get_transform().transform(line.get_xydata())[:, 0] for line in (bully, ring))
+    assert all(right > left + 2), "pixels"
 
 
 def test_no_two_algorithms_look_alike_in_grey_and_none_is_pale() -> None:
@@ -94,7 +95,7 @@ def test_latex_prints_what_a_user_wrote() -> None:
 
 
 def test_a_legend_shows_a_name_that_begins_with_an_underscore(tmp_path: Path) -> None:
-    rows = [make_trial(k, algorithm="my.py:_Mine") for k in range(4)]
+    rows = [make_trial(k, algorithm="my.py:_Mine", n=4 + k) for k in range(4)]
     figure = plot_column(load_results(write_run(tmp_path / "run", rows)).textbook, "none", "messages")
     assert [text.get_text() for text in figure.legends[0].get_texts()] == ["_Mine"]
 
@@ -102,4 +103,4 @@ def test_a_legend_shows_a_name_that_begins_with_an_underscore(tmp_path: Path) ->
 def test_the_axis_shows_each_error_bar_to_its_end(tmp_path: Path) -> None:
     rows = [make_trial(k, elect_s=0.2 if k == 5 else 0.1, agree_s=0.0) for k in range(6)]
     (axis,) = plot_column(load_results(write_run(tmp_path / "run", rows)).textbook, "none", "latency").axes
-    assert axis.get_ylim()[1] >= 200
+    assert axis.get_xlim()[1] >= 200

@@ -14,6 +14,7 @@ from bench.report.data.load import load_results
 from bench.report.diff.compare import compare_results
 from bench.report.diff.output import format_markdown
 from bench.report.plots.latex import caption_figure, list_algorithm_tables
+from bench.report.plots.paper import tabulate_fault
 from bench.report.plots.render import list_figures
 from bench.report.terminal_summary import summary_table
 from tests.helpers.fake_runs import PAUSE, grid, make_trial, noticed, read
@@ -55,7 +56,7 @@ def comparison(folder: Path) -> str:
 def paper(folder: Path) -> str:
     results = read(folder, grid(trials=5)).textbook
     table = list_algorithm_tables(results)[0]
-    return "\n".join([caption_figure(results, "none", "latency"), table.format_float(), table.tabular])
+    return "\n".join([caption_figure(tabulate_fault(results, "none", "latency")), table.format_float(), table.tabular])
 
 
 @pytest.mark.parametrize("write", [summary, projected_summary, figure_headings, comparison, paper])

@@ -1,8 +1,8 @@
 """The public Python API of election-bench, a benchmark suite for leader election.
 
-Public are the names in `__all__`: `run`, `read`, `figures`, `draw`, `try_service` and
-`benchmark_election` with their results, the model in which algorithms are written, the base classes
-of adapters for real systems, and the errors. All modules below this package or `bench` are
+Public are the names in `__all__`: `run`, `read`, `plot`, `table`, `figures`, `draw`, `try_service`
+and `benchmark_election` with their results, the model in which algorithms are written, the base
+classes of adapters for real systems, and the errors. All modules below this package or `bench` are
 internal.
 
 This package loads `bench` and `algorithms` from the installation, even if the working directory has
@@ -59,7 +59,7 @@ from bench.errors import (  # noqa: E402
 )
 
 if TYPE_CHECKING:
-    from bench.api import benchmark_election, draw, figures, read, run, try_service
+    from bench.api import benchmark_election, draw, figures, plot, read, run, table, try_service
     from bench.report.data.results import Results
     from bench.services.model import Adapter, ClockedRecipe, Recipe, Server, System
     from bench.services.probe.result import Tried, TriedFault
@@ -69,7 +69,8 @@ BadInput = BadInputError  # the old name
 # Loaded on first use, since node processes import this package, too
 LAZY = {
     **dict.fromkeys(
-        ("benchmark_election", "draw", "figures", "read", "run", "try_service"), "bench"
+        ("benchmark_election", "draw", "figures", "plot", "read", "run", "table", "try_service"),
+        "bench",
     ),
     "Results": "bench.report.data.results",
     **dict.fromkeys(("Tried", "TriedFault"), "bench.services.probe.result"),
@@ -97,8 +98,10 @@ __all__ = [
     "benchmark_election",
     "draw",
     "figures",
+    "plot",
     "read",
     "run",
+    "table",
     "try_service",
 ]
 __all__ += model.__all__

@@ -1,6 +1,6 @@
 """Compute the message counts of the theorems and lower bounds that apply to a run."""
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 import numpy as np
@@ -8,10 +8,16 @@ import pandas as pd
 
 from algorithms import ALGORITHMS
 from bench._support.stats import harmonic
-from bench.report.data.grouping import ONE_INITIATOR, pick
+from bench.report.data.aggregates import SUMMARY_COLUMNS
+from bench.report.data.axes import CellKey, Place
+from bench.report.data.grouping import pick
 from bench.report.data.results import Results
+from bench.trial.fault_spec import read_fault
 from bench.trial.format_names_and_units import BASELINE_FAULTS
 from bench.trial.parameter_units import normalize_parameters
+
+# The case of a theorem that each arrangement of the ids measures
+CASES = {"best": "best", "random": "mean", "worst": "worst"}
 
 
 def predict(algorithm: str, fault: str, initiators: str, nodes: Iterable[int]) -> pd.DataFrame:
@@ -28,9 +34,7 @@ def predict(algorithm: str, fault: str, initiators: str, nodes: Iterable[int]) -
     claims = ALGORITHMS[algorithm].claims
     bounds = getattr(claims, initiators)
     formulas = [getattr(bounds, column).value for column in columns]
-    dead = 0
-    if fault == "leader-crash":
-        dead = 1
+    dead = int(read_fault(fault).is_leader_crash)
     sizes = [n for n in nodes if n - dead >= 2]
     rows = []
     for n in sizes:
@@ -74,22 +78,35 @@ def predict_messages(
     """
     columns = ["algorithm", "fault", "parameters", "n", "starts", "dead"]
     rows = pick(results.finished[columns], algorithm=algorithm, fault=fault)
-    election = results.election(fault)
+    starts = rows.loc[rows["n"] == rows["n"].max(), "starts"].unique()
+    settings = rows[["parameters", "dead"]].drop_duplicates().itertuples(index=False)
+    fits = len(starts) == 1 and all(_has_theorem(results, algorithm, fault, *it) for it in settings)
     name = results.variant(algorithm).algorithm
-    declared = ALGORITHMS[name].parameters if name in ALGORITHMS else {}
-    chosen = [normalize_parameters(text, declared) for text in rows["parameters"].unique()]
-    is_largest = rows["n"] == rows["n"].max()
-    starts = rows.loc[is_largest, "starts"].unique()
-    fits = (
-        len(starts) == 1
-        and not any(chosen)
-        and not rows["dead"].any()
-        and not election.beats
-        and {*election.conditions} <= {ONE_INITIATOR}
-    )
-    if not fits:
-        return predict(name, election.fault, "some", nodes)  # which has no formula
-    return predict(name, election.fault, starts[0], nodes)
+    # If only some nodes start, there is no formula
+    return predict(name, results.election(fault).fault, starts[0] if fits else "some", nodes)
+
+
+def predict_cells(results: Results, places: Mapping[CellKey, Place]) -> dict[CellKey, float]:
+    """Return the messages that theorems give: the mean for random ids, or the best or worst."""
+    firsts = results.trials.drop_duplicates(SUMMARY_COLUMNS)
+    rows = firsts[[*SUMMARY_COLUMNS, "starts", "parameters", "dead"]].itertuples(index=False)
+    found = {}
+    for algorithm, fault, n, starts, *settings in rows:
+        case = CASES.get(str(places[algorithm, fault, n]["ids"]))
+        live = n - results.election(fault).spec.is_leader_crash
+        has_formula = starts != "some" and _has_theorem(results, algorithm, fault, *settings)
+        if case and has_formula and live >= 2:
+            bounds = getattr(ALGORITHMS[results.variant(algorithm).algorithm].claims, starts)
+            found[algorithm, fault, n] = _evaluate(getattr(bounds, case).value, n, live)
+    return found
+
+
+def _has_theorem(results: Results, algorithm: str, fault: str, parameters: str, dead: str) -> bool:
+    """Return whether an algorithm is built in, and ran as its theorem assumes."""
+    known = ALGORITHMS.get(results.variant(algorithm).algorithm)
+    if known is None or dead or not results.election(fault).plain:
+        return False
+    return not normalize_parameters(parameters, known.parameters)
 
 
 def lower_bounds(results: Results, fault: str, algorithms: Sequence[str]) -> list[LowerBound]:

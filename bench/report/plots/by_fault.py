@@ -8,6 +8,7 @@ from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
 from bench.report.data.figure_subsets import name_settings
+from bench.report.data.grouping import map_faults, mark_faults
 from bench.report.data.results import Results, trials_at_largest_n
 from bench.report.plots.drawing.layout import describe_conditions, make_figure, set_ticks
 from bench.report.plots.drawing.strips import (
@@ -19,8 +20,7 @@ from bench.report.plots.drawing.strips import (
     set_strip_axis,
 )
 from bench.report.plots.drawing.style import COLOURS, algorithm_style, report_figure
-from bench.trial.format_names_and_units import split_duration
-from bench.trial.network.latency import seconds
+from bench.trial.fault_spec import read_fault
 
 # -- times under each fault ----------------------------------------------------------------------
 
@@ -142,7 +142,7 @@ def _draw_gaps(
 
 def _shorten_faults(rows: pd.DataFrame) -> pd.DataFrame:
     """Drop the duration from fault names, unless a system ran with several durations."""
-    kinds = rows["fault"].str.replace(r"[:,]for=[\w.]+", "", regex=True)
+    kinds = map_faults(rows, lambda fault: fault.kind)
     lengths = rows["fault"].groupby([rows["algorithm"], kinds]).nunique()
     if lengths.max() == 1:
         return rows.assign(fault=kinds)
@@ -167,8 +167,8 @@ def plot_outage_by_ttl(results: Results) -> Figure:
     words = f"{trials} · load of the machine: {load.min():.0f} to {load.max():.0f}"
     title = "Failover time and spurious failovers by TTL"
     figure, (left, right) = make_figure(title, words, [], 2, (4.8, 3.2))
-    _draw_outages(left, rows[rows["fault"] == "leader-crash"])
-    _draw_failovers(right, rows[rows["fault"].str.startswith("pause:leader")])
+    _draw_outages(left, rows[mark_faults(rows, lambda fault: fault.is_leader_crash)])
+    _draw_failovers(right, rows[mark_faults(rows, lambda fault: fault.pauses)])
     for axis in (left, right):
         axis.set(xlabel="TTL (s)", xscale="log")
         set_ticks(axis.xaxis, sorted(rows["ttl"].unique()))
@@ -189,11 +189,11 @@ def _draw_outages(axis: Axes, crashed: pd.DataFrame) -> None:
 
 def _draw_failovers(axis: Axes, paused: pd.DataFrame) -> None:
     """Draw how often a pause unseats a live leader, by TTL."""
-    share = paused.groupby(["fault", "ttl"], sort=False)["unseated"].mean()
-    lengths = {fault: split_duration(fault)[1] for fault in paused["fault"].unique()}
+    share = paused.groupby(["fault_spec", "ttl"], sort=False)["unseated"].mean()
+    lengths = {fault: read_fault(fault).duration_s for fault in paused["fault_spec"].unique()}
     colours = ("#88CCEE", "#0072B2", "#E69F00", "#D55E00", *COLOURS)
-    faults = sorted(lengths, key=lambda fault: seconds(lengths[fault]))
+    faults = sorted(lengths, key=lambda fault: lengths[fault])
     for fault, colour in zip(faults, colours, strict=False):
-        label = f"pause of {lengths[fault]}"
+        label = f"pause of {lengths[fault]:g} s"
         axis.plot(100 * share[fault].sort_index(), "o-", color=colour, label=label)
     axis.set(title="the leader pauses", ylabel="spurious failovers (%)")

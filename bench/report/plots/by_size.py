@@ -10,7 +10,7 @@ from matplotlib.figure import Figure
 from matplotlib.patches import Patch
 
 from bench._support.stats import fit_line
-from bench.report.data.aggregates import P99_TRIALS, PHASES, times_with_intervals
+from bench.report.data.aggregates import P99_TRIALS, PHASES
 from bench.report.data.results import (
     Results,
     count_messages_by_kind,
@@ -18,24 +18,18 @@ from bench.report.data.results import (
 )
 from bench.report.plots.drawing.bars import EDGE, Segment, draw_bars, make_bar_figure
 from bench.report.plots.drawing.curves import (
-    CurvePanel,
-    dodge_factors,
-    last_value,
     panel_size,
 )
 from bench.report.plots.drawing.layout import (
     ALGORITHM_GID_PREFIX,
-    PANEL,
-    LineEnd,
     add_tooltips,
     describe_conditions,
     label_in_order,
-    label_line_ends,
     make_panel_figure,
     set_ticks,
     set_value_axis,
-    spaced_ticks,
 )
+from bench.report.plots.drawing.page_figure import plot_table
 from bench.report.plots.drawing.style import (
     FOLDED,
     PHASE_STYLES,
@@ -44,6 +38,8 @@ from bench.report.plots.drawing.style import (
     report_figure,
     tint,
 )
+from bench.report.table.by_axis import Curve, Panel, tabulate
+from bench.report.table.measures import LATENCY
 from bench.trial.format_names_and_units import format_count, format_ms, format_value
 
 # -- how latency is distributed ------------------------------------------------------------------
@@ -238,36 +234,14 @@ def plot_latency_by_delay(results: Results) -> Figure:
 
     It shows medians with their 95% confidence intervals.
     """
-    rows = results.trials
-    cells = 1e3 * times_with_intervals(rows, ["algorithm", "delay"], "latency_s", "time")
-    subtitle = describe_conditions(
-        results,
-        f"n = {rows['n'].iloc[0]}, first election",
-        "median, 95% interval",
-        "slope at the line's end",
-    )
-    figure, (axis,) = make_panel_figure("Election latency by link delay", subtitle, ["none"], PANEL)
-    longest_ms = 1e3 * rows["delay"].max()
-    # Markers stand side by side: algorithms with equally many hops would cover one another
-    shifts = {name: 0.35 * longest_ms * math.log(it) for name, it in dodge_factors(results).items()}
-    panel = CurvePanel(axis, results, nudges={}, shifts=shifts)
     slopes = delay_slopes(results)
-    ends = []
-    for name in results.algorithms:
-        cell = cells.loc[[name]].droplevel("algorithm")
-        cell.index *= 1e3
-        panel.draw_points(name, cell, "{:g} ms a link: {} ms")
-        text = results.variant(name).label
-        if name in slopes:
-            text += f", {slopes[name]:.1f} hops"
-        ends.append(LineEnd(name, text, last_value(cell["time"])))
-    axis.set(xlabel="delay added to every link (ms)", ylabel="election latency (ms)")
-    axis.set_title(f"first election on delayed links, n = {rows['n'].iloc[0]}")
-    axis.set_xlim(-0.06 * longest_ms, 1.06 * longest_ms)
-    set_ticks(axis.xaxis, spaced_ticks(1e3 * rows["delay"].unique()))
-    set_value_axis(axis, "y", pd.concat([cells["time"], cells["time_high"]]))
-    label_line_ends(axis, ends)
-    return figure
+
+    def label(_panel: Panel, curve: Curve) -> str:
+        if curve.name not in slopes:
+            return curve.label
+        return f"{curve.label}, {slopes[curve.name]:.1f} hops"
+
+    return plot_table(tabulate(results, [LATENCY], "delay"), label=label)
 
 
 def delay_slopes(delayed: Results) -> dict[str, float]:

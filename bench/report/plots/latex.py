@@ -1,6 +1,7 @@
 """Write the captions and tables of `report --paper` as LaTeX."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import zip_longest
 from typing import NamedTuple
 
 import pandas as pd
@@ -11,9 +12,13 @@ from bench.report.data.aggregates import MIN_INTERVAL_TRIALS, MIN_ROUNDS
 from bench.report.data.grouping import needs_quorum, read_cells
 from bench.report.data.results import Results
 from bench.report.narrative.hosts_network import describe_network
-from bench.report.table.findings import list_caveats
+from bench.report.table.by_axis import AxisTable
+from bench.report.table.captions import format_caption, name_measure
+from bench.report.table.findings import capitalize, list_caveats
+from bench.report.table.grids import Entry, Grid, Tone, make_axis_grid
 from bench.report.table.measures import FAILOVER, LATENCY, MESSAGES, Measure
-from bench.report.table.sections import Section, list_sections
+from bench.report.table.outcomes import Ending
+from bench.report.table.sections import Section
 from bench.report.table.sheets import Sheet, describe_conditions, list_sheets
 from bench.report.table.warnings import list_warnings
 from bench.trial.format_names_and_units import (
@@ -26,9 +31,11 @@ from bench.trial.format_names_and_units import (
 DIRECTORY = r"\benchdir"  # the macro by which a document says where the files are
 PREAMBLE = rf"\providecommand{{{DIRECTORY}}}{{.}}"
 MAX_ROWS = 36  # of a table, so that it fits on a page with its caption
+MAX_CHARACTERS = 50  # of a row, so that it fits a column
 # Suffixes of the keys of a line
 INTERVAL = ", interval"
 BEST = ", best"
+SUBJECTS = {MESSAGES: "Messages per election", LATENCY: "Election latency"}
 STALE_NOTE = "Two leaders are split brain, unless the old one is stale: it has no quorum."
 ELECTED_NOTE = "Elected: trials that ended with one leader, of all valid ones."
 
@@ -58,6 +65,11 @@ class LatexTable(NamedTuple):
         ]
         return _format_float("table", parts)
 
+    def format_whole(self) -> str:
+        """Return the `table` environment with the rows in it."""
+        caption = _format_caption(self.caption, f"tab:{self.stem}")
+        return _format_float("table", [caption, self.tabular.rstrip()])
+
 
 def format_figure(stem: str, caption: str) -> str:
     """Return the `figure` environment that includes a PDF file."""
@@ -73,37 +85,32 @@ def _format_float(kind: str, parts: Iterable[str]) -> str:
 
 
 def _format_caption(text: str, label: str) -> str:
-    escaped = escape_latex(text).replace("δ", r"$\delta$")
-    return rf"\caption{{{escaped}}}\label{{{label}}}"
+    return rf"\caption{{{escape_latex(text)}}}\label{{{label}}}"
 
 
 # -- captions ------------------------------------------------------------------------------------
 
 
-def caption_figure(results: Results, fault: str, measure: str, is_log_log: bool = False) -> str:
-    """Say what the figure of `messages` or `latency` by size shows, and what its error bars are."""
-    part = results.select(results.trials["fault"] == fault)
-    sections = [section for section in list_sections(results) if section.setup.name == fault]
-    what = "Messages per election"
-    bars = "the minimum and the maximum"
-    notes = []
-    if measure == "latency":
-        what = "Election latency"
+def caption_figure(table: AxisTable) -> str:
+    """Say what the figure of a table with one panel shows, and what its error bars are."""
+    panel = table.panels[0]
+    results = table.results
+    setups = [section.setup.name for section in panel.sections]
+    part = results.select(results.trials["fault"].isin(setups))
+    subject = SUBJECTS.get(panel.measure) or capitalize(name_measure(panel.measure))
+    bars = "the 95% confidence interval"
+    if panel.measure.is_time:
         bars = _describe_interval(part)
-        notes = describe_network(part)
-    columns = [it.columns[LATENCY if measure == "latency" else MESSAGES] for it in sections]
-    if caveats := list_caveats(results, columns):
-        notes.append(f"Not comparable: {'; '.join(caveat[2:] for caveat in caveats)}.")
-    return " ".join(
-        [
-            f"{what} by number of nodes ({sections[0].setup.title}).",
-            describe_conditions(results, sections),
-            f"Error bars show {bars}.",
-            "Both axes are logarithmic." if is_log_log else "The horizontal axis is logarithmic.",
-            "Series are shifted horizontally so that equal ones stay visible.",
-            *notes,
-        ]
-    )
+    sentences = [
+        f"{subject} by {table.x.words} ({panel.title}).",
+        format_caption(table),
+        f"Error bars show {bars}.",
+    ]
+    if panel.has_lines and len(panel.curves) > 1:
+        sentences.append("Series are shifted horizontally so that equal ones stay visible.")
+    if panel.measure.is_time:
+        sentences += describe_network(part)
+    return " ".join(sentences)
 
 
 def describe_run(results: Results) -> str:
@@ -199,7 +206,7 @@ def _make_line(sheet: Sheet, section: Section, name: str, measures: Sequence[Mea
         "Algorithm": sheet.label(name),
         "Election": section.setup.title,
         "Elected": f"{ending.elected:,}/{ending.trials:,}",
-        "Outcome": ending.text.replace(" in ", " ").replace(" of ", "/"),
+        "Outcome": _format_ending(ending),
     }
     for measure in measures:
         cell = section.columns[measure][name]
@@ -208,6 +215,49 @@ def _make_line(sheet: Sheet, section: Section, name: str, measures: Sequence[Mea
         if cell.is_best:
             line[measure.head + BEST] = "yes"
     return line
+
+
+def _format_ending(ending: Ending) -> str:
+    if ending.affected < ending.trials:
+        return f"{ending.outcome.value} {ending.affected:,}/{ending.trials:,}"
+    return ending.outcome.value
+
+
+def list_axis_tables(table: AxisTable, stem: str) -> list[LatexTable]:
+    """List a table for each panel. Values of the axis that do not fit continue below the others."""
+    tables = []
+    for number, panel in enumerate(table.panels, 1):
+        grid = make_axis_grid(table, panel, has_intervals=False)
+        caption = f"{grid.title}. {format_caption(table.keep([panel]))}"
+        if any(point.cell.is_best for point in panel.points):
+            caption += " Bold marks the best."
+        own_stem = f"{stem}-{number}" if number > 1 else stem
+        tables.append(LatexTable(own_stem, _format_grid(grid), caption))
+    return tables
+
+
+def _format_grid(grid: Grid) -> str:
+    entries = [entry for column in grid.columns for entry in column.entries]
+    texts = [line for entry in entries for line in (entry.text, *entry.second.splitlines())]
+    widest = 1 + max(map(len, [*texts, *(column.head for column in grid.columns)]))
+    step = max(1, (MAX_CHARACTERS - max(map(len, grid.labels))) // widest)
+    rows = []
+    for first in range(0, len(grid.columns), step):
+        columns = grid.columns[first : first + step]
+        heads = [escape_latex(column.head) for column in columns]
+        if first:
+            rows.append(r"\midrule")
+        rows += [_format_row(["", *heads]), r"\midrule"]
+        for place, label in enumerate(grid.labels):
+            cells = [_list_lines(column.entries[place]) for column in columns]
+            rows += map(_format_row, zip_longest([escape_latex(label)], *cells, fillvalue=""))
+    return _enclose_rows(rows, "l" + r"@{\quad}r" * min(step, len(grid.columns)))
+
+
+def _list_lines(entry: Entry) -> list[str]:
+    text = escape_latex(entry.text)
+    notes = [rf"{{\scriptsize {escape_latex(line)}}}" for line in entry.second.splitlines()]
+    return [rf"\textbf{{{text}}}" if entry.tone is Tone.BEST else text, *notes]
 
 
 def make_systems_table(chosen: Mapping[str, pd.DataFrame], labels: Mapping[str, str]) -> LatexTable:
@@ -253,14 +303,16 @@ def _format_tabular(lines: Iterable[TableLine], columns: Sequence[Column]) -> st
     for election, rows in sections.items():
         title = rf"\multicolumn{{{width}}}{{@{{}}l}}{{\emph{{{escape_latex(election)}}}}}"
         body += [r"\addlinespace", _format_row([title]), *rows]
+    return _enclose_rows([_format_row(headers), r"\midrule", *body], alignment)
+
+
+def _enclose_rows(rows: Iterable[str], alignment: str) -> str:
     return "\n".join(
         [
             r"\begingroup\footnotesize\setlength{\tabcolsep}{2pt}%",
             rf"\begin{{tabular}}{{@{{}}{alignment}@{{}}}}",
             r"\toprule",
-            _format_row(headers),
-            r"\midrule",
-            *body,
+            *rows,
             r"\bottomrule",
             r"\end{tabular}\endgroup",
             "",

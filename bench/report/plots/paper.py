@@ -1,12 +1,12 @@
 """Export figures for one column of a two-column paper, with tables and captions.
 
 Each fault has its own figure, without a title, because a paper has captions. Text is as large as in
-a caption. Algorithms differ in marker, fill and line style, so that they can be told apart in
+a caption. Algorithms differ in marker and line style, so that they can be told apart in
 greyscale.
 """
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from itertools import product
 from pathlib import Path
 from typing import Any
@@ -19,9 +19,14 @@ from matplotlib.figure import Figure
 
 from bench._support.atomic_write import make_folder, replace_file
 from bench.report.data.results import Results
-from bench.report.plots.drawing.curves import dodge_factors, error_lengths
-from bench.report.plots.drawing.layout import set_node_axis, set_value_axis
-from bench.report.plots.drawing.style import LINE_STYLES, MARKERS, Style, algorithm_style
+from bench.report.plots.drawing.panel import Look
+from bench.report.plots.drawing.plain_figure import fill_figure
+from bench.report.plots.drawing.style import (
+    LINE_STYLES,
+    MARKERS,
+    Style,
+    distinct_styles,
+)
 from bench.report.plots.latex import (
     PREAMBLE,
     caption_figure,
@@ -29,9 +34,14 @@ from bench.report.plots.latex import (
     describe_run,
     format_figure,
     list_algorithm_tables,
+    list_axis_tables,
     make_systems_table,
 )
+from bench.report.table.by_axis import AxisTable
+from bench.report.table.measures import LATENCY, MESSAGES
+from bench.report.table.questions import list_size_tables, list_sweep_tables, tabulate_by_size
 from bench.trace.figure_style_and_save import FIGURE_STYLE, save_figure
+from bench.trial.fault_spec import read_fault
 
 WIDTH = 3.33  # inches: a column of ACM; one of IEEE has 3.5
 COLUMN_STYLE = FIGURE_STYLE | {
@@ -40,7 +50,10 @@ COLUMN_STYLE = FIGURE_STYLE | {
     "xtick.labelsize": 7.5,
     "ytick.labelsize": 7.5,
     "legend.fontsize": 7.5,
+    "axes.titlesize": 8,
+    "legend.columnspacing": 1.0,
     "lines.linewidth": 1.0,
+    "lines.markersize": 4,
 }
 MAX_LUMINANCE = 0.22  # above this, a line is hard to see on white paper
 SYSTEM_FAULTS = {  # the default faults, and their labels
@@ -48,11 +61,7 @@ SYSTEM_FAULTS = {  # the default faults, and their labels
     "pause:leader": "leader paused",
     "partition:leader-alone": "leader isolated",
 }
-# The summary columns for the centre and the error bars, their scale, and the axis label
-DRAWN_MEASURES = {
-    "messages": ("messages", "messages_min", "messages_max", 1.0, "messages"),
-    "latency": ("latency", "latency_low", "latency_high", 1e3, "election latency (ms)"),
-}
+DRAWN_MEASURES = {"messages": MESSAGES, "latency": LATENCY}  # under each fault
 
 
 def write_paper(results: Results) -> Path:
@@ -60,37 +69,58 @@ def write_paper(results: Results) -> Path:
     folder = make_folder(results.folder / "paper")
     book = results.textbook.primary
     systems = choose_systems(results.systems)
+    sweeps = list_sweep_tables(results)
     floats = [PREAMBLE]
     with mpl.rc_context(COLUMN_STYLE):
-        for fault, measure in product(book.headline.ran, DRAWN_MEASURES):
-            stem = f"{measure}-{_file_stem(fault)}"
-            figure = plot_column(book.headline, fault, measure)
+        for stem, table in _list_figures(book, sweeps):
+            figure = _plot_panel(table)
             save_figure(figure, folder / f"{stem}.pdf")
-            is_log_log = figure.axes[0].get_yscale() == "log"
-            caption = caption_figure(book.headline, fault, measure, is_log_log)
-            floats.append(format_figure(stem, caption))
+            floats.append(format_figure(stem, caption_figure(table) + _describe_scales(figure)))
         for fault, mine in systems.items():
             stem = f"systems-{_file_stem(fault)}"
             save_figure(plot_systems(mine), folder / f"{stem}.pdf")
             floats.append(format_figure(stem, caption_systems(SYSTEM_FAULTS[fault], mine)))
-    tables = list_algorithm_tables(book)
+    tables = []
+    for swept in sweeps or list_size_tables(book):
+        tables += list_axis_tables(swept, f"table-{_file_stem(swept.stem)}")
+    tables += list_algorithm_tables(book)
     tables = [it._replace(caption=f"{it.caption} {describe_run(results)}".strip()) for it in tables]
     # All faults together would be longer than a page
     for place, (fault, mine) in enumerate(systems.items()):
         stem = f"table-systems-{_file_stem(fault)}" if place else "table-systems"
         tables.append(make_systems_table({fault: mine}, SYSTEM_FAULTS)._replace(stem=stem))
-    for table in tables:
-        replace_file(folder / f"{table.stem}.tex", table.tabular.encode())
-        floats.append(table.format_float())
+    for part in tables:
+        replace_file(folder / f"{part.stem}.tex", part.tabular.encode())
+        floats.append(part.format_float())
     replace_file(folder / "floats.tex", "\n".join(floats).encode())
     return folder
 
 
-def _file_stem(fault: str) -> str:
-    """Return a file name for a fault that LaTeX accepts."""
-    if fault == "none":  # papers include the files by this name
-        return "cold-start"
-    return re.sub(r"[^a-z0-9]+", "-", fault.lower()).strip("-")
+def _list_figures(book: Results, sweeps: Iterable[AxisTable]) -> Iterator[tuple[str, AxisTable]]:
+    """Yield the file name and the one panel of each figure: by the sweep, and then by size."""
+    for table in sweeps:
+        for number, panel in enumerate(table.panels, 1):
+            stem = f"{table.stem}-{number}" if number > 1 else table.stem
+            yield _file_stem(stem), table.keep([panel])
+    for fault, measure in product(book.headline.ran, DRAWN_MEASURES):
+        # Papers include the first election by this name
+        name = "cold-start" if read_fault(fault).is_none else _file_stem(fault)
+        yield f"{measure}-{name}", tabulate_fault(book.headline, fault, measure)
+
+
+def _describe_scales(figure: Figure) -> str:
+    """Return a sentence on the logarithmic axes after a space, or an empty string."""
+    axes = figure.axes[0]
+    scales = {"horizontal": axes.get_xscale(), "vertical": axes.get_yscale()}
+    sides = [side for side, scale in scales.items() if scale != "linear"]
+    if len(sides) == len(scales):
+        return " Both axes are logarithmic."
+    return f" The {sides[0]} axis is logarithmic." if sides else ""
+
+
+def _file_stem(name: str) -> str:
+    """Return a file name that LaTeX accepts."""
+    return re.sub(r"[^a-z0-9]+", "-", name.lower()).strip("-")
 
 
 # -- figures -------------------------------------------------------------------------------------
@@ -98,14 +128,13 @@ def _file_stem(fault: str) -> str:
 
 def choose_styles(names: Iterable[str]) -> dict[str, Style]:
     """Choose print styles: no two algorithms share marker and line, and none is pale."""
-    names = list(names)
     styles = {}
-    for place, name in enumerate(names):
+    for place, (name, usual) in enumerate(distinct_styles(names).items()):
         lap, turn = divmod(place, len(MARKERS))
         marker = MARKERS[turn]
         # When the markers repeat, each gets another line style than before
         line = LINE_STYLES[(place + lap) % len(LINE_STYLES)]
-        colour = darken(algorithm_style(name, names).colour)
+        colour = darken(usual.colour)
         styles[name] = Style(colour, marker, line)
     return styles
 
@@ -120,47 +149,28 @@ def darken(colour: str) -> str:
     return to_hex((red, green, blue))
 
 
-def plot_column(results: Results, fault: str, measure: str) -> Figure:
-    """Plot one measure against n under one fault: medians with error bars.
+def tabulate_fault(results: Results, fault: str, measure: str) -> AxisTable:
+    """Tabulate one of `DRAWN_MEASURES` under one fault, by size or else by algorithm."""
+    part = results.select(results.trials["fault"] == fault)
+    return tabulate_by_size(part, [DRAWN_MEASURES[measure]])
 
-    Series are shifted a little along n, so that equal ones do not hide each other.
-    """
-    *columns, scale, label = DRAWN_MEASURES[measure]
-    rows = -(-len(results.algorithms) // 3)
-    height = 2.1 + 0.15 * rows
+
+def plot_column(results: Results, fault: str, measure: str) -> Figure:
+    """Plot one of `DRAWN_MEASURES` under one fault."""
+    return _plot_panel(tabulate_fault(results, fault, measure))
+
+
+def _plot_panel(table: AxisTable) -> Figure:
+    panel = table.panels[0]
+    # Inches, with the rows of the legend or of the dots
+    if panel.has_lines:
+        height = 2.2 + 0.08 * len(panel.curves)
+    else:
+        height = 0.8 + 0.17 * len(panel.points)
     figure = Figure(figsize=(WIDTH, height), layout="constrained")
-    axis = figure.subplots()
-    seen = []
-    nudges = dodge_factors(results)
-    for place, (name, style) in enumerate(choose_styles(results.algorithms).items()):
-        cells = results.cells.over_n(name, fault)[columns] * scale
-        if cells.empty:
-            continue
-        middle, low, high = (cells[column] for column in cells)
-        axis.errorbar(
-            cells.index * nudges[name],
-            middle,
-            error_lengths(middle, low, high),
-            label=results.variant(name).label,
-            color=style.colour,
-            marker=style.marker,
-            linestyle=style.line,
-            markersize=4,
-            markerfacecolor="white" if place % 2 else style.colour,
-            elinewidth=0.7,
-        )
-        seen += [middle, high]
-    set_node_axis(axis, results.sizes)
-    set_value_axis(axis, "y", pd.concat(seen))
-    axis.set_ylabel(label)
-    # Without handles, matplotlib leaves out a name that begins with an underscore
-    figure.legend(
-        handles=axis.containers,
-        loc="outside lower center",
-        ncols=3,
-        frameon=False,
-        columnspacing=1.0,
-    )
+    # The run's algorithms come first, so that each looks the same in all figures
+    names = table.names if table.x.is_parameter else [*table.results.variants, *table.names]
+    fill_figure(figure, table.panels, Look(choose_styles(names), is_shifted=True))
     return figure
 
 
@@ -177,9 +187,10 @@ def choose_systems(systems: Results) -> dict[str, pd.DataFrame]:
     cells = cells[cells["parameters"] == ""]
     usual_n = cells["n"].mode().min()
     cells = cells[cells["n"] == usual_n]
+    kinds = cells["fault"].map(lambda name: systems.election(name).spec.kind)
     found = {}
     for fault in SYSTEM_FAULTS:
-        has_met = cells["fault"].str.fullmatch(rf"{fault}(,for=[\w.]+)?")
+        has_met = kinds == fault
         mine = cells[has_met].drop_duplicates("algorithm")
         mine = mine.set_index("algorithm")
         if mine.empty:

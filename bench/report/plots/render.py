@@ -18,7 +18,6 @@ from bench.report.data.figure_subsets import (
     select_idle,
     select_leases,
     select_projected,
-    select_swept,
 )
 from bench.report.data.results import Results, trials_at_largest_n
 from bench.report.plots import (  # noqa: F401 (they register their figures)
@@ -35,6 +34,7 @@ from bench.report.plots.drawing.layout import Heading, ReportFigure, panel_box
 from bench.report.plots.drawing.style import FIGURES, FOLDED, ON_REQUEST, SIMULATION, FigureSpec
 from bench.report.plots.drawing.svg_panels import FigurePanel, cut_panels
 from bench.report.plots.timeline import plot_leaders_by_time
+from bench.report.table.questions import select_sweep
 from bench.runs.storage.reader import read_events, stored_events
 from bench.trace.figure_style_and_save import format_svg, save_figure
 from bench.trial.events import Log
@@ -61,13 +61,27 @@ def list_figures(results: Results) -> list[tuple[FigureSpec, Results]]:
     # Figures register in the order of imports, which differs between programs
     for spec in sorted(FIGURES, key=attrgetter("rank", "stem")):
         part = _select_part(results, spec.part)
-        if not part.trials["finished"].any():
+        # A sweep also shows where all trials failed
+        shown = ~part.trials["invalid"] if spec.part == "swept" else part.trials["finished"]
+        if not shown.any():
             continue
         if spec.needs and not (trials_at_largest_n(part)[spec.needs] > 0).any():
             continue
         is_sparse = spec.min_trials > 1 and part.summary["finished"].max() < spec.min_trials
         found.append((spec._replace(rank=ON_REQUEST) if is_sparse else spec, part))
-    return found
+    return _add_sweeps(found)
+
+
+def _add_sweeps(found: list[tuple[FigureSpec, Results]]) -> list[tuple[FigureSpec, Results]]:
+    """Add the figures of each sweep. Without several sizes, those by size only repeat them."""
+    swept = next((part for spec, part in found if spec.part == "swept"), None)
+    if swept is None:
+        return found
+    figures = {spec.stem: (spec, swept) for spec in by_parameter.list_sweep_figures(swept)}
+    for spec, part in found:
+        is_repeated = spec.part == "main" and part.trials["n"].nunique() == 1
+        figures[spec.stem] = (spec._replace(rank=FOLDED) if is_repeated else spec, part)
+    return sorted(figures.values(), key=lambda figure: figure[0].rank)
 
 
 def _select_part(results: Results, part: str) -> Results:
@@ -77,7 +91,7 @@ def _select_part(results: Results, part: str) -> Results:
         case "leases":
             return select_leases(results)
         case "swept":
-            return select_swept(results)
+            return select_sweep(results)
         case "projected":
             return select_projected(contest)
         case "main":  # the faults of the headline, under every failure detector
@@ -109,7 +123,7 @@ def _draw_figure(folder: Path, spec: FigureSpec, part: Results, every: bool) -> 
     assert isinstance(figure, ReportFigure)
     svg = _save_formats(folder, spec.stem, figure, every)
     boxes = [(str(axis.get_label()), panel_box(axis)) for axis in figure.boxes]
-    panels = cut_panels(svg, boxes) if spec.rank < ON_REQUEST else []
+    panels = cut_panels(svg, boxes) if spec.rank < ON_REQUEST and figure.compares else []
     is_simulation = spec.rank == SIMULATION
     is_folded = spec.rank >= FOLDED
     return RenderedFigure(spec.stem, spec.caption, panels, figure.heading, is_simulation, is_folded)

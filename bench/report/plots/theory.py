@@ -1,7 +1,8 @@
 """Plot the measured messages beside the theorems' cases and the lower bounds."""
 
-import math
 import re
+from collections.abc import Iterator
+from functools import partial
 
 import numpy as np
 from matplotlib.figure import Figure
@@ -9,74 +10,69 @@ from matplotlib.figure import Figure
 from algorithms import ALGORITHMS
 from bench.report.data.results import Results
 from bench.report.data.theory_bounds import lower_bounds, predict_messages
-from bench.report.plots.drawing.curves import CurvePanel, last_value, make_growth_panels
-from bench.report.plots.drawing.layout import LineEnd, describe_conditions
-from bench.report.plots.drawing.style import FOLDED, report_figure
-from bench.trace.figure_style_and_save import GREY
+from bench.report.plots.drawing.page_figure import THEOREM, Guide, plot_table
+from bench.report.plots.drawing.style import DASHED, FOLDED, report_figure
+from bench.report.table.by_axis import Curve, Panel, tabulate
+from bench.report.table.estimators import Statistic
+from bench.report.table.measures import MESSAGES
+from bench.trial.fault_spec import read_fault
+
+MEAN = {"linewidth": 4, "alpha": 0.25}
+EXTREME = {"linewidth": 0.7, "linestyle": DASHED, "alpha": 0.6}
+LOWER_BOUND = {"linewidth": 1.1, "linestyle": "dotted"}
 
 
 @report_figure(
     "headline",
-    "Markers are medians, and whiskers span the range. Lines are the theory: solid for the mean, "
-    "dashed for the best and the worst case. Dotted lines are lower bounds; a bound on the mean "
-    "does not limit single runs or the median.",
+    "Markers are means, and whiskers their 95% intervals. A broad pale line is the theorem's mean, "
+    "and thin dashed ones are its best and worst case; at a single size, they are short bars. Grey "
+    "dotted lines are lower bounds; a bound on the mean does not limit single runs.",
     rank=FOLDED,
 )
 def plot_bounds_by_n(results: Results) -> Figure:
-    """Plot messages against n with the theorems' curves and lower bounds, a panel per fault."""
-    subtitle = describe_conditions(results, "median, whiskers from minimum to maximum")
-    figure, growth = make_growth_panels(results, "Messages, theorems and lower bounds", subtitle)
-    sizes = results.sizes
-    between = [round(n) for n in np.geomspace(sizes[0], sizes[-1], 40)]
-    grid = sorted({*sizes, *between})
-    for panel in growth:
-        ends = _draw_bounds(panel, grid)
-        for name in panel.algorithms:
-            ends.append(_draw_messages(panel, name, grid))
-        trials = results.finished
-        panel.set_axes("messages", trials.loc[trials["fault"] == panel.fault, "messages"], ends)
-    return figure
+    """Plot messages against n with the theorems' curves and lower bounds, a panel per setup."""
+    x = "n" if results.trials["n"].nunique() > 1 else "algorithm"
+    table = tabulate(results, [MESSAGES], x, Statistic.MEAN)
+    title = "Messages, theorems and lower bounds"
+    return plot_table(table, title, "", partial(_label, results), partial(_list_guides, results))
 
 
-def _draw_bounds(panel: CurvePanel, grid: list[int]) -> list[LineEnd]:
-    """Draw the lower bounds at these numbers of nodes."""
-    results = panel.results
-    dead = 1 if results.election(panel.fault).fault == "leader-crash" else 0
-    ends = []
-    for bound in lower_bounds(results, panel.fault, panel.algorithms):
-        sizes = [n for n in grid if bound.value(n - dead) > 0]
-        values = [bound.value(n - dead) for n in sizes]
-        panel.axis.plot(sizes, values, color=GREY, linewidth=1.1, linestyle="dotted", zorder=1)
-        end = values[-1] if values else math.nan
-        ends.append(LineEnd("", bound.text, end))
-    return ends
+def _list_guides(results: Results, panel: Panel) -> Iterator[Guide]:
+    ran = sorted(section.n for section in panel.sections)
+    sizes = sorted({*ran, *(round(n) for n in np.geomspace(ran[0], ran[-1], 40))})
+    setup = panel.sections[0].setup
+    for curve in panel.curves:
+        cases = predict_messages(results, curve.name, setup.name, sizes).dropna(axis="columns")
+        if cases.empty:
+            continue
+        for case, counts in cases.items():
+            if not panel.has_lines:
+                yield Guide(curve.name, [curve.points[0].x], list(counts), THEOREM)
+            elif case == "mean":
+                yield Guide(curve.name, list(cases.index), list(counts), MEAN)
+            elif "mean" not in cases or not np.allclose(counts, cases["mean"]):
+                yield Guide(curve.name, list(cases.index), list(counts), EXTREME)
+    if not panel.has_lines:
+        return
+    dead = int(setup.election.spec.is_leader_crash)
+    for bound in lower_bounds(results, setup.name, [curve.name for curve in panel.curves]):
+        if shown := [n for n in sizes if bound.value(n - dead) > 0]:
+            yield Guide("", shown, [bound.value(n - dead) for n in shown], LOWER_BOUND, bound.text)
 
 
-def _draw_messages(panel: CurvePanel, name: str, grid: list[int]) -> LineEnd:
-    """Draw the messages of an algorithm, and the theory at these numbers of nodes."""
-    results = panel.results
-    variant = results.variant(name)
-    cells = results.cells.over_n(name, panel.fault)
-    lines = predict_messages(results, name, panel.fault, grid)
-    text = variant.label
-    end = last_value(cells["messages"])
-    if not lines.empty:
-        panel.draw_theory(name, lines)
-        fault = results.election(panel.fault).name
-        text = f"{text} {mean_formula(variant.algorithm, fault)}".strip()
-        if not math.isnan(mean := last_value(lines["mean"])):
-            end = mean
-    if end == 0:
-        text = f"{variant.label}: none"
-    points = cells[["messages", "messages_min", "messages_max"]]
-    line = "none" if lines["mean"].count() else None
-    panel.draw_points(name, points, "n = {}: {} messages", line)
-    return LineEnd(name, text, end)
+def _label(results: Results, panel: Panel, curve: Curve) -> str:
+    """Label a line with its formula, if that is the one for its ids and initiators."""
+    setup = panel.sections[0].setup
+    is_usual = setup.has_random_ids and setup.initiators == "all"
+    if not is_usual or np.isnan(curve.points[-1].theorem):
+        return curve.label
+    formula = mean_formula(results.variant(curve.name).algorithm, setup.election.fault)
+    return f"{curve.label} {formula}".strip()
 
 
 def mean_formula(name: str, fault: str) -> str:
     """Return the theorem's mean for a first election if it is short, else an empty string."""
-    if fault != "none":
+    if not read_fault(fault).is_none:
         return ""
     text = ALGORITHMS[name].claims.all.mean.text
     is_short = len(text) <= 12 and "n" in text and not re.search("[a-z]{4}", text)

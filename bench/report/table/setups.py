@@ -90,7 +90,7 @@ def _make_setup(
 
     words = [fault_title(election.fault)]
     if stage is Stage.FIRST_ELECTION or not election.beats:
-        words.append(_describe_initiators(initiators, stage))
+        words.append(describe_initiators(initiators, stage))
     stated = (ONE_INITIATOR, f"initiators {initiators}")
     for condition in election.conditions:
         if condition not in stated:
@@ -111,7 +111,7 @@ def _classify_stage(fault: FaultSpec) -> Stage:
     return Stage.OTHER_FAULT
 
 
-def _describe_initiators(initiators: str, stage: Stage) -> str:
+def describe_initiators(initiators: str, stage: Stage) -> str:
     verb = "start" if stage in (Stage.FIRST_ELECTION, Stage.IDLE) else "notice"
     if initiators == "one":
         return f"one node {verb}s"

@@ -26,6 +26,7 @@ from bench.trial.loader.labels import list_needs
 from bench.trial.network.topology import GRAPHS
 
 MAX_LISTED = 3  # setups that a sheet names as left out
+MAX_DETECTORS = 3  # that the conditions name
 
 
 class Sheet(NamedTuple):
@@ -153,20 +154,31 @@ def _list_left_out(sections: Sequence[Section], shown: Sequence[Section]) -> Ite
             yield f"{outcome.value} among {affected[0].n:,} nodes ({affected[0].setup.title})"
 
 
-def describe_conditions(results: Results, sections: Sequence[Section]) -> str:
-    """Say where the trials of some sections ran, with which ids, links and failure detector."""
+def describe_conditions(
+    results: Results,
+    sections: Sequence[Section],
+    statistic: str = "Medians",
+    counts: Sequence[int] = (),
+) -> str:
+    """Say where the trials of some sections ran, with which ids, links and failure detector.
+
+    `counts` are the trials behind each value, if they are not those of the messages.
+    """
     trials = results.trials
     is_shown = trials["fault"].isin([section.setup.name for section in sections])
     trials = trials[is_shown & trials["n"].isin([section.n for section in sections])]
     conditions = trial_conditions(trials, results.metadata)
     cells = [cell for section in sections for cell in section.columns[MESSAGES].values()]
-    counts = [cell.trials for cell in cells if cell.trials] or [0]
+    counts = [*filter(None, counts or (cell.trials for cell in cells))] or [0]
     engines = join_names(ENGINE_LABELS[engine] for engine in sorted(set(trials["engine"])))
-    parts = [f"Medians of {format_trial_counts(counts)} {engines}"]
+    parts = [f"{statistic} of {format_trial_counts(counts)} {engines}"]
     parts += _describe_shared(conditions, results)
     if delta := format_delta(trials):
         parts.append(f"timeouts are multiples of {delta}")
-    if detectors := _list_detectors(sections):
+    detectors = _list_detectors(sections)
+    if len(detectors) > MAX_DETECTORS:
+        parts.append(f"faults are detected with {len(detectors)} different timings")
+    elif detectors:
         parts.append(f"faults are detected by {', or '.join(sorted(detectors))}")
     return f"{'; '.join(parts)}."
 

@@ -62,7 +62,7 @@ def expand_faults(text: str) -> str:
     """Repeat each plan of `--faults` for all combinations of its values."""
     # A comma ends a plan, unless a further value or parameter follows
     continuation = "|".join([r"\.?\d", r"\w+=", *CRASH_TIMINGS])
-    plans = []
+    plans = list[str]()
     for plan in re.split(rf",(?!{continuation})", text):
         # Fixed texts and lists of values alternate
         choices = [[part] for part in _VALUES_OF_FAULT.split(plan)]

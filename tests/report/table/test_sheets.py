@@ -173,7 +173,7 @@ def test_conditions_are_named_by_value_in_any_order_of_merged_runs(tmp_path):
         for first, second in (("near", "far"), ("far", "near"))
     )
     assert one == other
-    assert all(f"all start, latency {it}" in one[2] for it in ("1ms", "10ms"))
+    assert "by link latency: first election, all start, n = 4 | 1 ms | 10 ms |" in one[2]
 
 
 @pytest.mark.usefixtures("no_figures")

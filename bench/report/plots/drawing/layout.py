@@ -1,6 +1,5 @@
 """Lay out the panels of a figure, scale their axes and label their lines."""
 
-import itertools
 import math
 import re
 import textwrap
@@ -15,11 +14,15 @@ from matplotlib.axes import Axes
 from matplotlib.axis import Axis
 from matplotlib.collections import CircleCollection
 from matplotlib.figure import Figure
+from matplotlib.font_manager import FontProperties
+from matplotlib.lines import Line2D
+from matplotlib.text import Text
 from matplotlib.ticker import FixedLocator, LogLocator, NullLocator
+from matplotlib.transforms import offset_copy
 
 from bench.report.data.results import Results
 from bench.report.narrative.run_metadata import format_delta
-from bench.report.plots.drawing.style import algorithm_style
+from bench.report.plots.drawing.style import Style, algorithm_style
 from bench.trace.figure_style_and_save import GREY
 from bench.trial.format_names_and_units import format_trial_counts
 
@@ -28,6 +31,7 @@ POINTS = 72  # per inch
 LABEL_SPACING = 1.28  # font sizes
 X_LABEL_GAP = 0.28  # inches between a panel and its axis label, like the next
 Y_LABEL_GAP = 0.6
+LABEL_FONT_SIZE = 10.3  # the largest for which those gaps suffice
 Box = tuple[float, float, float, float]  # left, top, width and height in points
 Size = tuple[float, float]  # width and height in inches
 
@@ -57,8 +61,69 @@ class Heading(NamedTuple):
 class ReportFigure(Figure):
     """A figure that keeps what the page needs to show its panels separately."""
 
-    heading: Heading
-    boxes: dict[Axes, Box]  # empty if the figure is shown whole
+    def __init__(self, heading: Heading, width: float, body: float) -> None:
+        """Create a figure with `body` inches below its heading."""
+        super().__init__(figsize=(width, body))
+        if not heading.title:
+            raise ValueError("a figure needs a title: what it shows")
+        self.heading = heading
+        self.boxes = dict[Axes, Box]()  # empty if the figure is shown whole
+        self.compares = True  # whether it has several values; the page leaves out a single one
+        self.end_labels = list[Artist]()
+        self.handles = dict[str, Artist]()  # of the legend, or of the one for `end_labels`
+        self._legend_font = FontProperties(size=mpl.rcParams["legend.fontsize"])
+        self._title = self.suptitle(heading.title, ha="left", weight="bold", size=12)
+        self._subtitle = self.text(0, 0, heading.subtitle, size=9, color=GREY, linespacing=1.25)
+        self.top = self._place_heading()  # inches
+        super().set_size_inches(width, self.top + body)
+        self._place_heading()
+
+    def _place_heading(self) -> float:
+        """Wrap the heading to the width of the figure, and return its height in inches."""
+        width, height = self.get_size_inches()
+        top = 0.1
+        for text, per_inch, line_height in ((self._title, 9.8, 0.25), (self._subtitle, 14, 0.18)):
+            wrapped = wrap_text(text.get_text(), max(10, int(width * per_inch)))
+            place = (0.1 / width, 1 - top / height)
+            text.set(text=wrapped, position=place, ha="left", va="top", in_layout=False)
+            if text.get_visible():
+                top += line_height * len(wrapped.splitlines())
+        return top
+
+    def set_size_inches(self, *size: Any, **options: Any) -> None:
+        before = tuple(self.get_size_inches())
+        super().set_size_inches(*size, **options)
+        if tuple(self.get_size_inches()) != before:
+            self.rearrange()
+
+    def rearrange(self) -> None:
+        """Fit everything into the figure, whatever its size and fonts. This makes drawing slower.
+
+        Labels beside the lines need the room that they were made for, so a legend replaces them.
+        """
+        width, height = self.get_size_inches()
+        top = self._place_heading()
+        while self.end_labels:
+            self.end_labels.pop().remove()
+        for axis in self.boxes:
+            axis.set_in_layout(True)
+            room = int(8 * width / min(2, len(self.boxes)))
+            for text in axis.get_children():
+                if isinstance(text, Text) and text not in axis.texts:  # a title
+                    text.set_text(wrap_text(text.get_text(), max(10, room)))
+        self.legends.clear()
+        if self.handles:
+            columns = fit_legend(list(self.handles), width, self._legend_font.get_size())
+            place = (0.02 / width, 1 - (top - 0.02) / height)
+            look: Any = {"ncols": columns, "frameon": False, "prop": self._legend_font}
+            self.legend(
+                handles=self.handles.values(), loc="upper left", bbox_to_anchor=place, **look
+            )
+            top += (
+                1.9 * self._legend_font.get_size() / POINTS * math.ceil(len(self.handles) / columns)
+            )
+        rect = (0, 0, 1, max(0.2, 1 - top / height))
+        self.set_layout_engine("constrained", rect=rect, w_pad=0.08, h_pad=0.08)
 
 
 def describe_conditions(
@@ -89,20 +154,10 @@ def make_figure(
     rows = math.ceil(panels / columns)
     width = max(7.2, columns * size[0])
     labels = [str(handle.get_label()) for handle in handles]
-    per_row = _fit_legend(labels, width)
-    legend = 0.24 * math.ceil(len(handles) / per_row)
-    figure, top = _start_figure(Heading(title, subtitle), width, legend + rows * size[1])
-    height = figure.get_figheight()
-    below = 1 - (top + legend) / height
-    figure.set_layout_engine("constrained", rect=(0, 0, 1, below), w_pad=0.08, h_pad=0.08)
-    if handles:
-        figure.legend(
-            handles=handles,
-            loc="upper left",
-            bbox_to_anchor=(0.02 / width, 1 - (top - 0.02) / height),
-            ncols=per_row,
-            frameon=False,
-        )
+    legend = 0.24 * math.ceil(len(handles) / fit_legend(labels, width))
+    figure = ReportFigure(Heading(title, subtitle), width, legend + rows * size[1])
+    figure.handles = dict(zip(labels, handles, strict=True))
+    figure.rearrange()
     axes = figure.subplots(rows, columns, squeeze=False)
     for unused in axes.flat[panels:]:
         unused.set_visible(False)
@@ -126,7 +181,8 @@ def make_panel_figure(  # noqa: PLR0913
     rows = math.ceil(len(labels) / columns)
     width = columns * size[0]
     gap = 0.08  # inches below the heading
-    figure, top = _start_figure(Heading(title, subtitle), width, gap + rows * size[1])
+    figure = ReportFigure(Heading(title, subtitle), width, gap + rows * size[1])
+    grid = figure.add_gridspec(rows, columns)
     height = figure.get_figheight()
     across = size[0] - margins.left - margins.right
     down = size[1] - margins.below - margins.above
@@ -134,46 +190,26 @@ def make_panel_figure(  # noqa: PLR0913
     for place, label in enumerate(labels):
         row, column = divmod(place, columns)
         left = column * size[0]
-        above = top + gap + row * size[1]
+        above = figure.top + gap + row * size[1]
         below = height - above - size[1] + margins.below
         rect = ((left + margins.left) / width, below / height, across / width, down / height)
-        axis = figure.add_axes(rect, label=label)
+        axis = figure.add_subplot(grid[place], label=label)
+        axis.set_position(rect)
         # At fixed places, axis labels line up, and drawing measures no ticks for them
-        axis.xaxis.set_label_coords(0.5, -X_LABEL_GAP / down)
-        axis.yaxis.set_label_coords(-Y_LABEL_GAP / across, 0.5)
+        zoom = max(1.0, mpl.rcParams["font.size"] / LABEL_FONT_SIZE)
+        axis.xaxis.set_label_coords(
+            0.5, 0, offset_copy(axis.transAxes, figure, y=-X_LABEL_GAP * zoom)
+        )
+        axis.yaxis.set_label_coords(
+            0, 0.5, offset_copy(axis.transAxes, figure, x=-Y_LABEL_GAP * zoom)
+        )
         axes.append(axis)
         box = (POINTS * left, POINTS * above, POINTS * size[0], POINTS * size[1])
         figure.boxes[axis] = box
     return figure, axes
 
 
-def _start_figure(head: Heading, width: float, body: float) -> tuple[ReportFigure, float]:
-    """Return a figure with `body` inches below its heading, and the heading's height."""
-    if not head.title:
-        raise ValueError("a figure needs a title: what it shows")
-    title = _wrap(head.title, int(width * 9.8))
-    small = _wrap(head.subtitle, int(width * 14))
-    under_title = 0.12 + 0.24 * len(title)
-    top = under_title + 0.19 * len(small)
-    height = top + body
-    figure = ReportFigure(figsize=(width, height))
-    figure.heading = head
-    figure.boxes = {}
-    left = 0.1 / width
-    figure.text(left, 1 - 0.1 / height, "\n".join(title), va="top", weight="bold", size=12)
-    figure.text(
-        left,
-        1 - under_title / height,
-        "\n".join(small),
-        va="top",
-        size=9,
-        color=GREY,
-        linespacing=1.25,
-    )
-    return figure, top
-
-
-def _wrap(text: str, width: int) -> list[str]:
+def wrap_text(text: str, width: int) -> str:
     """Wrap a text to `width` characters.
 
     There is no break around an equals sign, or between a number and its unit.
@@ -181,12 +217,14 @@ def _wrap(text: str, width: int) -> list[str]:
     inseparable = r" = |(?<=\d) (?=ms)|: (?=processes|simulate)"
     joined = re.sub(inseparable, lambda found: found[0].replace(" ", "\xa0"), text)
     lines = textwrap.wrap(joined, width, break_on_hyphens=False)
-    return [line.replace("\xa0", " ") for line in lines]
+    return "\n".join(lines).replace("\xa0", " ")
 
 
-def _fit_legend(labels: Sequence[str], width: float) -> int:
+def fit_legend(labels: Sequence[str], width: float, font_size: float | None = None) -> int:
     """Return how many legend columns fit into `width` inches, filled column by column."""
-    widths = [0.58 + 0.075 * len(label) for label in labels]
+    font_size = font_size or FontProperties(size=mpl.rcParams["legend.fontsize"]).get_size()
+    around = mpl.rcParams["legend.handlelength"] + mpl.rcParams["legend.columnspacing"] + 0.6
+    widths = [font_size * (around + 0.6 * len(label)) / POINTS for label in labels]
     fitting = 1
     for columns in range(1, len(labels) + 1):
         taken = sum(max(column) for column in np.array_split(widths, columns))
@@ -210,19 +248,20 @@ class LineEnd(NamedTuple):
     algorithm: str  # an empty string for a lower bound
     text: str
     value: float  # NaN if the line does not exist
+    short: str = ""  # its label in a legend, if that differs
 
 
-def label_line_ends(axis: Axes, ends: Sequence[LineEnd]) -> None:
+def label_line_ends(axis: Axes, ends: Sequence[LineEnd], styles: Mapping[str, Style] = {}) -> None:
     """Label lines at their right ends; `axis` must have its final limits."""
     scale = axis.transData + axis.transAxes.inverted()
-    named = [end for end in ends if np.isfinite(end.value)]
+    named = [end for end in ends if not np.isnan(end.value)]
     heights = []
     for end in named:
-        _, height = scale.transform((1, end.value))
+        _, height = scale.transform((1, min(end.value, axis.get_ylim()[1])))
         # A log axis has no position for 0, so that label stands at the bottom
         heights.append(max(0.0, height))
     for end, y in zip(named, _keep_apart(heights, _label_spacing(axis)), strict=True):
-        _label_line_end(axis, end, y)
+        _label_line_end(axis, end, y, styles.get(end.algorithm))
 
 
 def label_in_order(axis: Axes, labels: Mapping[str, str]) -> None:
@@ -238,16 +277,23 @@ def _label_spacing(axis: Axes) -> float:
     return float(LABEL_SPACING * mpl.rcParams["font.size"] / (POINTS * inches))
 
 
-def _label_line_end(axis: Axes, end: LineEnd, y: float) -> None:
+def _label_line_end(axis: Axes, end: LineEnd, y: float, style: Style | None = None) -> None:
     """Label a line at height `y`, a fraction of the height of the axes."""
     look: Any = {"transform": axis.transAxes, "clip_on": False}
-    if not end.algorithm:
-        axis.text(1.03, y, end.text, va="center", color=GREY, **look)
-        return
-    colour, marker, _ = algorithm_style(end.algorithm)
-    look["gid"] = ALGORITHM_GID_PREFIX + end.algorithm
-    axis.plot([1.02], [y], marker=marker, color=colour, markersize=5, **look)
-    axis.text(1.06, y, end.text, va="center", color="#000000", **look)
+    if end.algorithm:
+        colour, marker, _ = style or algorithm_style(end.algorithm)
+        look["gid"] = ALGORITHM_GID_PREFIX + end.algorithm
+        drawn: list[Artist] = [
+            *axis.plot([1.02], [y], marker=marker, color=colour, markersize=5, **look)
+        ]
+        drawn.append(axis.text(1.06, y, end.text, va="center", **look))
+        handle = Line2D([], [], color=colour, marker=marker, label=end.short or end.text)
+    else:
+        drawn = [axis.text(1.03, y, end.text, va="center", color=GREY, **look)]
+        handle = Line2D([], [], color=GREY, linestyle="dotted", label=end.text)
+    if isinstance(axis.figure, ReportFigure):
+        axis.figure.end_labels += drawn
+        axis.figure.handles[str(handle.get_label())] = handle
 
 
 def _keep_apart(heights: Sequence[float], least: float) -> list[float]:
@@ -312,32 +358,6 @@ def set_ticks(
     ruler.set_major_formatter(words)
 
 
-def spaced_ticks(values: Iterable[float]) -> list[float]:
-    """Return ticks for a linear axis from 0, without those whose labels would touch."""
-    first, *others = sorted(values)
-    kept = [first]
-    for value in others:
-        if value - kept[-1] >= 0.15 * others[-1]:
-            kept.append(value)
-    return kept
-
-
-def set_node_axis(axis: Axes, nodes: Sequence[int]) -> None:
-    """Set a log axis with ticks at the sizes that ran, as many as fit without touching."""
-    least = min(nodes)
-    most = max(nodes)
-    span = math.log(most / least) or 3.0
-    ticks: list[int] = []
-    for n in sorted(nodes, reverse=True):
-        if not ticks or math.log(ticks[-1] / n) > 0.06 * span:
-            ticks.append(n)
-    margin = 0.05 * span if len(nodes) > 1 else 0.5
-    left = least * math.exp(-margin)
-    right = most * math.exp(margin)
-    axis.set(xscale="log", xlim=(left, right), xlabel="nodes n")
-    set_ticks(axis.xaxis, ticks)
-
-
 def set_value_axis(axis: Axes, which: str, values: "pd.Series[float]") -> None:
     """Set a log axis with plain tick labels, or a linear one if the range is narrow."""
     ruler: Axis = axis.yaxis
@@ -360,17 +380,10 @@ def set_value_axis(axis: Axes, which: str, values: "pd.Series[float]") -> None:
         ruler.set_minor_locator(NullLocator())
     elif which == "y":
         axis.set_ylim(0, top)
-    ruler.set_major_formatter(lambda value, _: _format_tick(value))
+    ruler.set_major_formatter(lambda value, _: format_tick(value))
 
 
-def _format_tick(value: float) -> str:
+def format_tick(value: float) -> str:
     if value < 1e6:
         return f"{value:,g}"
     return f"{value / 1e6:,g} M"
-
-
-def min_log_gap(nodes: Sequence[int]) -> float:
-    """Return the smallest distance between two sizes on a log axis."""
-    steps = itertools.pairwise(sorted(nodes))
-    distances = [math.log(after / before) for before, after in steps]
-    return min(distances, default=1.0)

@@ -8,8 +8,10 @@ An algorithm has the same colour, marker and line in every figure. The colours a
 of Okabe and Ito and of Tol, so that colour-blind readers can tell any two apart.
 """
 
+import re
 import zlib
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import wraps
 from typing import Any, NamedTuple
@@ -96,6 +98,7 @@ class Style(NamedTuple):
 
 # The algorithms of the run whose figure is being drawn
 _drawn = ContextVar[Iterable[str]]("drawn", default=())
+_overrides = ContextVar[dict[str, Any] | None]("overrides", default=None)  # of `rcParams`
 
 
 def algorithm_style(name: str, among: Iterable[str] = ()) -> Style:
@@ -104,6 +107,33 @@ def algorithm_style(name: str, among: Iterable[str] = ()) -> Style:
     No two built-in algorithms share both colour and marker, and user-defined ones have markers of
     their own. These differ `among` the algorithms of a run, by default the one being drawn.
     """
+    style = _usual_style(name, among)
+    names = list(among or _drawn.get())
+    cycle = (_overrides.get() or {}).get("axes.prop_cycle")
+    if cycle is None or name not in names:
+        return style
+    own = list(cycle)[names.index(name) % len(cycle)]
+    keys = ("color", "marker", "linestyle")
+    return Style(*map(own.get, keys, style))
+
+
+def distinct_styles(names: Iterable[str]) -> dict[str, Style]:
+    """Return the styles of the curves of one figure, in which no variant looks like another."""
+    names = list(dict.fromkeys(names))
+    # A curve along a parameter is none of the variants of the run
+    among = _drawn.get() if set(names) <= set(_drawn.get()) else names
+    styles = {name: algorithm_style(name, among) for name in names}
+    # The style of a variant follows from a checksum of its name
+    for name in names:
+        taken = {style.colour for other, style in styles.items() if other != name}
+        is_variant = name not in ALGORITHMS and not is_users_code(name)
+        if is_variant and styles[name].colour in taken & set(COLOURS):
+            free = [colour for colour in COLOURS if colour not in taken]
+            styles[name] = styles[name]._replace(colour=[*free, styles[name].colour][0])
+    return styles
+
+
+def _usual_style(name: str, among: Iterable[str]) -> Style:
     names = list(ALGORITHMS)
     if name in names[: len(COLOURS) * len(LINE_STYLES)]:
         lap, place = divmod(names.index(name), len(COLOURS))
@@ -188,6 +218,40 @@ SIMULATION = 8  # the rank of figures of the simulated trials beside measured on
 ON_REQUEST = 9  # the rank of figures that only `report --figures` draws
 
 
+@contextmanager
+def obeying_rc_params() -> Iterator[dict[str, Any]]:
+    """Let the `rcParams` that a user has changed override the report's style, and yield them."""
+    changed = dict[str, Any]()
+    for name, value in dict.items(mpl.rcParams):
+        if name in FIGURE_STYLE and value != dict.get(mpl.rcParamsDefault, name):
+            changed[name] = value
+    token = _overrides.set(changed)
+    try:
+        yield changed
+    finally:
+        _overrides.reset(token)
+
+
+def in_report_style(plot: Plot) -> Plot:
+    """Wrap a function, so that it draws in the style of the report."""
+
+    @wraps(plot)
+    def draw(results: Results) -> Figure:
+        token = _drawn.set(results.variants)
+        try:
+            changed = _overrides.get() or {}
+            with mpl.rc_context(FIGURE_STYLE | changed):
+                figure = plot(results)
+                # Fixed margins suit only the report's own sizes of text
+                if any(re.search("(font|label|title).?size", name) for name in changed):
+                    getattr(figure, "rearrange", figure.tight_layout)()
+                return figure
+        finally:
+            _drawn.reset(token)
+
+    return draw
+
+
 def report_figure(
     part: str,
     caption: str,
@@ -201,15 +265,7 @@ def report_figure(
     """
 
     def register(plot: Plot) -> Plot:
-        @wraps(plot)
-        def draw(results: Results) -> Figure:
-            token = _drawn.set(results.variants)
-            try:
-                with mpl.rc_context(FIGURE_STYLE):
-                    return plot(results)
-            finally:
-                _drawn.reset(token)
-
+        draw = in_report_style(plot)
         FIGURES.append(FigureSpec(draw, part, caption, needs, rank, min_trials))
         return draw
 

@@ -1,0 +1,255 @@
+"""Find the axes of a run, which are its options with several values, and place its cells on them.
+
+An axis has the name of its option: `algorithm`, `n`, `fault`, `ids`, `latency`; a fault's value,
+such as `loss` or `pause.for`; a parameter, such as `timeout`; or `heartbeat.timeout`.
+"""
+
+from collections import defaultdict
+from collections.abc import Collection, Hashable, Iterable, Mapping
+from contextlib import suppress
+from math import isfinite
+from typing import Any, NamedTuple
+
+import pandas as pd
+
+from bench.report.data.aggregates import SUMMARY_COLUMNS
+from bench.report.data.grouping import (
+    distinguishing_conditions,
+    has_heartbeats,
+    read_records,
+    trial_conditions,
+)
+from bench.report.data.results import Results
+from bench.trial.failure_detector import Detector
+from bench.trial.fault_spec import FaultSpec, read_fault
+from bench.trial.faults import FAULTS, format_joined, read_fraction
+from bench.trial.network.latency import seconds
+from bench.trial.network.topology import GRAPHS
+from bench.trial.parameter_units import split_parameters
+
+Value = float | str
+CellKey = tuple[str, str, int]  # the values of `SUMMARY_COLUMNS`
+Place = dict[str, Value]  # of a cell, by option; an option that does not apply to it is missing
+
+# Their values name things, even if they look like numbers
+CATEGORICAL = ("algorithm", "fault", "engine", "detector", "ids", "initiators", "dead", "topology")
+# A trial without such a fault is the start of its sweep
+ZERO_IF_ABSENT = ("loss", "duplicate", "reorder", "delay", "write")
+WORDS = {"n": "cluster size", "delta": "δ", "latency": "link latency", "delay": "link delay"}
+
+
+class Axis(NamedTuple):
+    """An option of a run, and how its values are written."""
+
+    name: str
+    is_numeric: bool = False
+    unit: str = ""  # `ms`, `%` for a fraction, or an empty string
+    is_parameter: bool = False  # of an algorithm; any other option is the same for all
+
+    @property
+    def words(self) -> str:
+        """Return its name in a sentence."""
+        owner, _, key = self.name.rpartition(".")
+        if owner:
+            return f"{owner} {'duration' if key == 'for' else key}"
+        return WORDS.get(self.name, self.name)
+
+    @property
+    def label(self) -> str:
+        """Return its name beside the ticks of a plot."""
+        if self.name == "n":
+            return "nodes n"
+        return f"{self.words} (ms)" if self.unit == "ms" else self.words
+
+    def format_tick(self, value: Value) -> str:
+        if isinstance(value, str):
+            return value
+        return f"{100 * value:.10g}%" if self.unit == "%" else f"{value:,.10g}"
+
+    def format(self, value: Value) -> str:
+        """Format a value with its unit."""
+        tick = self.format_tick(value)
+        return f"{tick} ms" if self.unit == "ms" else tick
+
+    def describe(self, value: Value) -> str:
+        """Format a value with the name of the option, as in `loss 5%`."""
+        words = "n =" if self.name == "n" else self.words
+        return f"{words} {self.format(value)}"
+
+    def parse(self, text: str) -> Value:
+        """Return the value that a user means by a text; a plain number is in the axis's unit."""
+        quantity = _read_quantity(text) if self.is_numeric else None
+        return quantity.number if quantity else text
+
+
+class Coordinates(NamedTuple):
+    """The options of a run, and the value of each in each cell."""
+
+    options: dict[str, Axis]  # also those with one value
+    axes: dict[str, Axis]
+    places: dict[CellKey, Place]
+
+    def list_values(self, name: str) -> list[Value]:
+        """List the values of an option: numbers ascending, and texts as they ran."""
+        values = dict.fromkeys(place[name] for place in self.places.values() if name in place)
+        return sorted(values) if self.options[name].is_numeric else list(values)
+
+    @property
+    def sweeps(self) -> list[Axis]:
+        """Return the numeric axes besides the size, first the one with the most values."""
+
+        def order(axis: Axis) -> tuple[int, bool]:
+            # Periods and spreads are usually derived from a timeout
+            return -len(self.list_values(axis.name)), not axis.name.endswith("timeout")
+
+        numeric = [axis for axis in self.axes.values() if axis.is_numeric and axis.name != "n"]
+        return sorted(numeric, key=order)
+
+    @property
+    def main(self) -> Axis:
+        """Return the axis that the run asks about: a sweep, the size, or else the first one."""
+        size = [self.axes["n"]] if "n" in self.axes else []
+        return [*self.sweeps, *size, *self.axes.values(), self.options["algorithm"]][0]
+
+    def list_followers(self, x: Axis) -> list[Axis]:
+        """List the sweeps that only change together with `x`, and so start no further curve."""
+        if x not in self.sweeps:
+            return []
+        alike = ("algorithm", "fault", x.name)
+        others = [axis for axis in self.sweeps if axis != x]
+        return [axis for axis in others if not _varies(self.places.values(), axis.name, alike)]
+
+
+class Quantity(NamedTuple):
+    """A number that was typed."""
+
+    number: float
+    unit: str  # as in `Axis`
+
+
+class TypedCell(NamedTuple):
+    """The options of one cell, as texts."""
+
+    texts: dict[str, str]  # the fault is without its values, which have names of their own
+    parameters: list[str]  # the keys of `texts` that belong to the algorithm
+    fault: FaultSpec
+    delta_ms: float
+
+
+def find_axes(results: Results, asked: Collection[str] = ()) -> Coordinates:
+    """Return the coordinates of the cells of `results.textbook`, or of a part of it.
+
+    A number is swept if one algorithm met several of its values under the same kind of fault. The
+    options that are `asked` for count as swept in any case.
+    """
+    firsts = results.trials.drop_duplicates(SUMMARY_COLUMNS)
+    names = [results.variant(name).algorithm for name in firsts["algorithm"]]
+    typed = firsts.assign(algorithm=names, fault=firsts["fault_spec"])
+    conditions = trial_conditions(typed, results.metadata)
+    keys = firsts[SUMMARY_COLUMNS].itertuples(index=False, name=None)
+    cells = dict(zip(keys, _read_cells(typed, conditions), strict=True))
+
+    options = {}
+    for name in dict.fromkeys(name for cell in cells.values() for name in cell.texts):
+        if axis := _make_axis(name, cells.values(), name in asked):
+            options[name] = axis
+    places = {key: _locate(cell, options) for key, cell in cells.items()}
+
+    # Other conditions, such as the topology, only differ because the algorithms do
+    shared = {"algorithm", "n", "fault", "detector", *distinguishing_conditions(typed, conditions)}
+    axes = {}
+    for name, axis in options.items():
+        if _varies(places.values(), name, () if name in shared else ("algorithm",)):
+            axes[name] = axis
+    return Coordinates(options, axes, places)
+
+
+def _read_cells(typed: pd.DataFrame, conditions: pd.DataFrame) -> list[TypedCell]:
+    columns = typed[["algorithm", "n", "fault", "parameters", "delta_s"]]
+    rows = read_records(columns.assign(beats=has_heartbeats(typed)))
+    return list(map(_read_cell, rows, read_records(conditions)))
+
+
+def _read_cell(row: Mapping[str, Any], conditions: Mapping[str, str]) -> TypedCell:
+    fault = read_fault(row["fault"])
+    texts = {"algorithm": row["algorithm"], "n": str(row["n"])}
+    texts["fault"] = _strip_values(fault, fault.values)
+    texts |= {name: value.text for name, value in fault.values.items()}
+    texts |= conditions
+    if texts["topology"] not in GRAPHS:
+        texts["topology"] = ""
+    texts["detector"] = str(Detector.HEARTBEAT if row["beats"] else Detector.PERFECT)
+    for name, text in split_parameters(conditions["detector"]).items():
+        texts[f"heartbeat.{name}"] = text
+
+    parameters = {}
+    for name, text in split_parameters(row["parameters"]).items():
+        is_taken = name in texts or name in FAULTS
+        parameters[f"param.{name}" if is_taken else name] = text
+    given = {name: text for name, text in (texts | parameters).items() if text not in ("", "auto")}
+    return TypedCell(given, list(parameters), fault, 1e3 * row["delta_s"])
+
+
+def _make_axis(name: str, cells: Iterable[TypedCell], is_asked: bool) -> Axis | None:
+    """Describe an option. Return None for a fault's value that is not swept: it stays in there."""
+    having = [cell for cell in cells if name in cell.texts]
+    is_parameter = name in having[0].parameters
+    of_fault = having[0].fault.values.get(name)
+    quantities = [_read_quantity(cell.texts[name]) for cell in having]
+    numbers = [cell.texts | {name: number} for cell, number in zip(having, quantities, strict=True)]
+    is_swept = is_asked or name == "n" or _varies(numbers, name, (*CATEGORICAL, "n"))
+    if name in CATEGORICAL or not all(quantities) or not is_swept:
+        return None if of_fault else Axis(name, is_parameter=is_parameter)
+
+    unit = max(quantity.unit for quantity in quantities if quantity)
+    if of_fault and of_fault.unit == "fraction":
+        unit = "%"
+    return Axis(name, True, unit, is_parameter)
+
+
+def _locate(cell: TypedCell, options: Mapping[str, Axis]) -> Place:
+    place = Place()
+    for name, axis in options.items():
+        if name in cell.texts:
+            place[name] = _convert(cell.texts[name], axis, cell.delta_ms)
+        elif name in ZERO_IF_ABSENT and name not in cell.fault.names:
+            place[name] = 0.0
+    place["fault"] = _strip_values(cell.fault, options.keys() & cell.fault.values.keys())
+    return place
+
+
+def _convert(text: str, axis: Axis, delta_ms: float) -> Value:
+    quantity = _read_quantity(text) if axis.is_numeric else None
+    if quantity is None:
+        return text
+    # A plain number beside durations is a multiple of δ
+    if axis.unit == "ms" and not quantity.unit:
+        return round(quantity.number * delta_ms, 9)
+    return quantity.number
+
+
+def _read_quantity(text: str) -> Quantity | None:
+    """Parse a number or a duration. It is rounded, so that all spellings of it are equal."""
+    with suppress(ValueError):
+        number = read_fraction(text)
+        return Quantity(round(number, 12), "") if isfinite(number) else None
+    with suppress(ValueError):
+        return Quantity(round(1e3 * seconds(text), 9), "ms")
+    return None
+
+
+def _strip_values(fault: FaultSpec, names: Collection[str]) -> str:
+    """Return what all faults of a sweep share, such as `none` in a sweep of the loss."""
+    if not names:
+        return fault.text
+    gone = set(names) & set(ZERO_IF_ABSENT)
+    parts = tuple(part for part in fault.parts if part.name not in gone)
+    return read_fault(format_joined(parts) or "none").without(*names)
+
+
+def _varies(places: Iterable[Mapping[str, Hashable]], name: str, alike: Collection[str]) -> bool:
+    """Return whether an option differs between places that agree in the options `alike`."""
+    seen = defaultdict[Hashable, set[Hashable]](set)
+    for place in places:
+        seen[tuple(map(place.get, alike))].add(place.get(name))
+    return any(len(values) > 1 for values in seen.values())

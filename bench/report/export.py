@@ -1,0 +1,97 @@
+"""Write a table by axis to a file: as a plot or as a table, depending on the suffix."""
+
+import re
+from collections.abc import Iterable
+from pathlib import Path
+
+import matplotlib as mpl
+from matplotlib.figure import Figure
+
+from bench._support.atomic_write import replace_file
+from bench._support.escaping import escape_csv, escape_markdown
+from bench._support.text_files import check_writable
+from bench.errors import BadInputError
+from bench.report.markdown_summary import format_grid
+from bench.report.plots.drawing.layout import Size
+from bench.report.plots.drawing.page_figure import plot_table
+from bench.report.plots.drawing.panel import Look
+from bench.report.plots.drawing.plain_figure import fill_figure
+from bench.report.plots.drawing.style import distinct_styles, in_report_style, obeying_rc_params
+from bench.report.plots.latex import list_axis_tables
+from bench.report.plots.paper import COLUMN_STYLE
+from bench.report.table.by_axis import AxisTable
+from bench.report.table.captions import format_caption
+from bench.report.table.grids import make_axis_grid
+from bench.report.table.query import make_frame
+from bench.report.table.questions import drop_single_values
+from bench.trace.figure_style_and_save import save_figure
+
+PLOT_SUFFIXES = (".pdf", ".svg", ".png")
+TABLE_SUFFIXES = (".csv", ".md", ".tex")
+MIN_INCHES = 1.5
+MAX_INCHES = 40
+
+
+def check_export(path: Path) -> None:
+    """Refuse a file that cannot be written, or whose format is unknown."""
+    if path.suffix not in (*PLOT_SUFFIXES, *TABLE_SUFFIXES):
+        choice = (
+            f"{', '.join(PLOT_SUFFIXES)} for a plot, or {', '.join(TABLE_SUFFIXES)} for a table"
+        )
+        raise BadInputError(f"--export: {str(path)!r} has no known suffix; write {choice}")
+    check_writable("export", path)
+
+
+def parse_size(text: str) -> Size:
+    """Parse a width and a height in inches, such as `3.3x2.4`."""
+    found = re.fullmatch(r"(\d+\.?\d*)x(\d+\.?\d*)", text)
+    if not found or not all(MIN_INCHES <= float(side) <= MAX_INCHES for side in found.groups()):
+        advice = f"write inches from {MIN_INCHES} to {MAX_INCHES}, such as 3.3x2.4"
+        raise BadInputError(f"--size: {text!r} is not a width and a height; {advice}")
+    return float(found[1]), float(found[2])
+
+
+def parse_where(words: Iterable[str]) -> dict[str, list[str]]:
+    """Parse selections such as `n=8,16` into the values of each axis."""
+    where = dict[str, list[str]]()
+    for word in words:
+        name, equals, values = word.partition("=")
+        if not equals:
+            raise BadInputError(f"--where: {word!r} is not of the form AXIS=VALUE, such as n=16")
+        # A comma before `name=` belongs to a fault
+        where.setdefault(name, []).extend(re.split(r",(?!\w+=)", values))
+    return where
+
+
+def export(table: AxisTable, path: Path, size: Size | None) -> None:
+    """Write a file that `check_export` has accepted."""
+    if path.suffix in PLOT_SUFFIXES:
+        save_figure(_plot(drop_single_values(table), size), path)
+    else:
+        replace_file(path, _format_table(table, path).encode())
+
+
+def _plot(table: AxisTable, size: Size | None) -> Figure:
+    """Plot as the report does; or with a `size` for a paper, which has its own caption."""
+    with obeying_rc_params() as changed:
+        if size is None:
+            return in_report_style(lambda _results: plot_table(table))(table.results)
+        with mpl.rc_context(COLUMN_STYLE | changed):
+            figure = Figure(figsize=size, layout="constrained")
+            fill_figure(figure, table.panels, Look(distinct_styles(table.names), is_shifted=True))
+            # Ticks get their fonts when they are first drawn
+            figure.draw_without_rendering()
+            return figure
+
+
+def _format_table(table: AxisTable, path: Path) -> str:
+    match path.suffix:
+        case ".csv":
+            frame = make_frame(table).map(lambda it: escape_csv(it) if isinstance(it, str) else it)
+            return frame.to_csv(index=False, float_format="%.10g", lineterminator="\n")
+        case ".md":
+            grids = [format_grid(make_axis_grid(table, panel)) for panel in table.panels]
+            return "\n\n".join([*grids, escape_markdown(format_caption(table))]) + "\n"
+        case _:
+            stem = "-".join(re.findall(r"[A-Za-z0-9]+", path.stem))
+            return "\n".join(part.format_whole() for part in list_axis_tables(table, stem))

@@ -1,0 +1,222 @@
+"""Draw one panel of a table by axis into matplotlib axes. Sizes and fonts come from `rcParams`."""
+
+import math
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, NamedTuple
+
+import matplotlib as mpl
+import numpy as np
+from matplotlib.axes import Axes
+from matplotlib.lines import Line2D
+from matplotlib.transforms import ScaledTranslation
+
+from bench.report.plots.drawing.layout import ALGORITHM_GID_PREFIX, POINTS, add_tooltips
+from bench.report.plots.drawing.scales import (
+    MARGIN,
+    set_measure_scale,
+    set_option_scale,
+    set_percent_scale,
+)
+from bench.report.plots.drawing.style import Style, line_weight
+from bench.report.table.by_axis import Curve, Panel, Point
+from bench.report.table.captions import label_measure
+from bench.report.table.estimators import ELECTED
+from bench.report.table.measures import Caveat
+from bench.trace.figure_style_and_save import GREY
+
+SEE_THROUGH = (0, (3, 3))  # a line that lies on another one
+FAILED_HEIGHT = 0.96  # of the crosses for cells without a value, as a fraction of the axes
+MAX_SHIFT = 16  # points between the first and the last of curves that stand side by side
+# The ratio of the largest to the smallest value from which a scale is logarithmic
+LOG_BESIDE_LOG = 3
+LOG_BESIDE_LINEAR = 30
+HOLLOW = "some trials failed"
+CROSS = "most trials failed"
+
+
+class Look(NamedTuple):
+    """How the panels of one figure are drawn."""
+
+    styles: Mapping[str, Style]  # by the name of a curve
+    is_on_page: bool = False  # then marks have tooltips, and a line's style says if it is ranked
+    is_shifted: bool = False  # whether curves stand side by side, so that equal ones stay visible
+
+
+def draw_panel(axes: Axes, panel: Panel, look: Look, further: Sequence[float] = ()) -> None:
+    """Draw a measure against its axis: as lines if that is numeric, or else as a dot plot.
+
+    The scale also covers the `further` values, such as those of a neighbouring panel.
+    """
+    if panel.has_lines:
+        which = "y"
+        set_option_scale(axes, panel.x, [float(value) for value in panel.x_values])
+        _draw_lines(axes, panel, look)
+        headroom = 0.16 if any(map(is_crossed, panel.points)) else MARGIN
+    else:
+        which = "x"
+        _draw_dots(axes, panel, look)
+        headroom = 0.3  # for the value beside the last dot
+    if panel.measure is ELECTED:
+        set_percent_scale(axes, which, headroom)
+    else:
+        ratio = LOG_BESIDE_LINEAR if axes.get_xscale() == "linear" else LOG_BESIDE_LOG
+        set_measure_scale(axes, which, [*list_extents(panel), *further], ratio, headroom)
+    axes.set(**{f"{which}label": label_measure(panel.measure)})
+
+
+def list_extents(panel: Panel) -> Iterator[float]:
+    """Yield the values that the scale of a panel must cover, in its unit."""
+    for value, low, high in map(_scale, panel.points):
+        yield from (value, high)
+        # An interval that reaches nearly 0 would squeeze a log scale
+        yield max(low, value / 10)
+
+
+def is_crossed(point: Point) -> bool:
+    """Return whether a point has no value because most of its trials failed."""
+    ending = point.cell.ending
+    return not point.cell.has_value and 2 * ending.elected < ending.trials
+
+
+def _is_hollow(point: Point) -> bool:
+    return point.has_failures and point.cell.has_value
+
+
+def _scale(point: Point) -> tuple[float, float, float]:
+    cell = point.cell
+    factor = cell.measure.scale
+    return factor * cell.value, factor * cell.low, factor * cell.high
+
+
+def list_failure_handles(panels: Sequence[Panel]) -> list[Line2D]:
+    """Return the legend's entries for the marks of failed trials, as far as some occur."""
+    points = [point for panel in panels for point in panel.points]
+    mark: Any = {"color": GREY, "linestyle": "none", "markerfacecolor": "none"}
+    handles = []
+    if any(map(_is_hollow, points)):
+        handles.append(Line2D([], [], marker="o", label=HOLLOW, **mark))
+    if any(map(is_crossed, points)):
+        handles.append(Line2D([], [], marker="x", label=CROSS, **mark))
+    return handles
+
+
+# -- lines ---------------------------------------------------------------------------------------
+
+
+def _draw_lines(axes: Axes, panel: Panel, look: Look) -> None:
+    count = len(panel.curves)
+    step = min(mpl.rcParams["lines.markersize"] / 2, MAX_SHIFT / count) / POINTS
+    # Fractions mostly coincide, at 0 and 100%
+    is_shifted = look.is_shifted or panel.measure is ELECTED
+    for place, curve in enumerate(panel.curves):
+        style = look.styles[curve.name]
+        if look.is_on_page:
+            style = style._replace(line=_choose_line(curve, panel.curves[:place]))
+        # Only the picture shifts: the data of a line stay those of the table
+        inches = step * (place - (count - 1) / 2)
+        shift = ScaledTranslation(inches, 0, axes.figure.dpi_scale_trans)
+        if curve.is_level:
+            curve = curve._replace(points=[curve.points[0]._replace(x=x) for x in panel.x_values])
+            style = style._replace(marker="", line=SEE_THROUGH)
+        _draw_curve(axes, curve, style, axes.transData + shift if is_shifted else axes.transData)
+        if failed := [point.x for point in curve.points if is_crossed(point)]:
+            top = axes.get_xaxis_transform() + shift
+            _draw_crosses(axes, failed, [FAILED_HEIGHT] * len(failed), _ink(curve, style, top))
+        if look.is_on_page:
+            across = [float(point.x or 0) for point in curve.points]
+            values = [_scale(point)[0] for point in curve.points]
+            texts = [_describe(panel, curve, point) for point in curve.points]
+            add_tooltips(axes, across, values, texts, curve.name)
+
+
+def _choose_line(curve: Curve, below: Sequence[Curve]) -> Any:
+    """Return a dotted line for a curve that is not ranked, and a dashed one if it hides another."""
+    cells = [point.cell for point in curve.points if point.cell.has_value]
+    if cells and cells[-1].caveat not in (None, Caveat.CPU_BOUND):
+        return "dotted"
+    values = {point.x: point.cell.value for point in curve.points}
+    for other in below:
+        pairs = [(values.get(point.x, math.nan), point.cell.value) for point in other.points]
+        if sum(math.isclose(*pair, rel_tol=0.1) for pair in pairs) > len(values) / 2:
+            return SEE_THROUGH
+    return "solid"
+
+
+def _draw_curve(axes: Axes, curve: Curve, style: Style, transform: Any) -> None:
+    x = np.array([point.x for point in curve.points])
+    values, lows, highs = np.array([*map(_scale, curve.points)]).T
+    ink = _ink(curve, style, transform)
+    width = mpl.rcParams["lines.linewidth"]
+    line: Any = {"linestyle": style.line, "linewidth": width * line_weight(curve.name)}
+    axes.plot(x, values, marker=style.marker, label=curve.label, **line, **ink)
+    axes.vlines(x, lows, highs, linewidth=width / 2, alpha=0.7, zorder=1.5, **ink)
+    is_hollow = np.array([*map(_is_hollow, curve.points)])
+    if is_hollow.any():
+        hollow: Any = {"linestyle": "none", "markerfacecolor": axes.get_facecolor()}
+        axes.plot(x[is_hollow], values[is_hollow], marker=style.marker or "o", **hollow, **ink)
+
+
+def _ink(curve: Curve, style: Style, transform: Any) -> dict[str, Any]:
+    return {"color": style.colour, "gid": ALGORITHM_GID_PREFIX + curve.name, "transform": transform}
+
+
+def _draw_crosses(axes: Axes, x: Any, y: Any, ink: Mapping[str, Any]) -> None:
+    axes.plot(x, y, marker="x", linestyle="none", markeredgewidth=1.5, **ink)
+
+
+def _describe(panel: Panel, curve: Curve, point: Point) -> str:
+    """Return the tooltip of a point."""
+    cell = point.cell
+    text = f"{_name_point(panel, curve, point)}: {cell.quantity}"
+    if cell.interval:
+        text += f" ({cell.interval})"
+    return f"{text}; {cell.ending.text}" if point.has_failures else text
+
+
+def _name_point(panel: Panel, curve: Curve, point: Point) -> str:
+    if point.x is None or panel.x.name == "algorithm":
+        return curve.label
+    return f"{curve.label}, {panel.x.describe(point.x)}"
+
+
+# -- dots ----------------------------------------------------------------------------------------
+
+
+def list_rows(panel: Panel) -> list[tuple[str, Curve, Point]]:
+    """List the rows of a dot plot with their labels. Algorithms are sorted, the best first."""
+    rows = []
+    for curve in panel.curves:
+        rows += [(_name_point(panel, curve, point), curve, point) for point in curve.points]
+    if len(rows) == len(panel.curves):
+        sign = -1 if panel.measure is ELECTED else 1
+        rows.sort(key=lambda row: sign * row[2].cell.value if row[2].cell.has_value else math.inf)
+    return rows
+
+
+def _draw_dots(axes: Axes, panel: Panel, look: Look) -> None:
+    rows = list_rows(panel)
+    beside: Any = {"xytext": (7, 0), "textcoords": "offset points", "va": "center"}
+    for row, (label, curve, point) in enumerate(rows):
+        style = look.styles[curve.name]
+        cell = point.cell
+        if not cell.has_value:
+            left = axes.get_yaxis_transform()
+            text = "not measured"
+            if is_crossed(point):
+                _draw_crosses(axes, [0.03], [row], _ink(curve, style, left))
+                text = cell.ending.text
+            axes.annotate(text, (0.03, row), xycoords=left, color=GREY, **beside)
+            continue
+        value, low, high = _scale(point)
+        ink = _ink(curve, style, axes.transData)
+        face = axes.get_facecolor() if _is_hollow(point) else style.colour
+        axes.hlines(row, low, high, **ink)
+        dot: Any = {"marker": style.marker, "markerfacecolor": face, "linestyle": "none"}
+        axes.plot([value], [row], label=label, clip_on=False, **dot, **ink)
+        weight = "bold" if cell.is_best else "normal"
+        axes.annotate(cell.text, (np.fmax(value, high), row), weight=weight, **beside)
+        if look.is_on_page:
+            add_tooltips(axes, [value], [row], [_describe(panel, curve, point)], curve.name)
+    axes.set_yticks(range(len(rows)), [label for label, _, _ in rows])
+    axes.set_ylim(len(rows) - 0.5, -0.5)
+    axes.grid(axis="y", visible=False)

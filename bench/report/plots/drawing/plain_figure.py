@@ -1,0 +1,104 @@
+"""Draw a table by axis with a legend and without a heading, for a paper or a user's own figure."""
+
+import math
+from collections.abc import Mapping, Sequence
+from itertools import cycle
+from typing import Any
+
+import matplotlib as mpl
+from matplotlib.artist import Artist
+from matplotlib.axes import Axes
+from matplotlib.figure import Figure
+
+from bench.errors import BadInputError
+from bench.report.plots.drawing.layout import POINTS, fit_legend, wrap_text
+from bench.report.plots.drawing.panel import Look, draw_panel, list_extents, list_failure_handles
+from bench.report.plots.drawing.style import Style
+from bench.report.table.by_axis import AxisTable, Panel
+
+OVERLAID_LINES = ("solid", "dashed", "dotted", "dashdot")  # one for each panel
+
+
+def recolour(
+    styles: Mapping[str, Style], table: AxisTable, palette: Sequence[Any] | Mapping[str, Any] | None
+) -> dict[str, Style]:
+    """Give the curves of a table a user's colours: in turn, or by their names or labels."""
+    if isinstance(palette, str):
+        raise BadInputError(f"palette: {palette!r} is one text; give a list or a dict of colours")
+    if not isinstance(palette, Mapping):
+        palette = dict(zip(styles, cycle([] if palette is None else palette)))
+    recoloured = dict(styles)
+    for curve in (curve for panel in table.panels for curve in panel.curves):
+        for name in palette.keys() & {curve.name, curve.label}:
+            recoloured[curve.name] = styles[curve.name]._replace(colour=palette[name])
+    return recoloured
+
+
+def count_rows_and_columns(panels: int) -> tuple[int, int]:
+    return math.ceil(panels / 2), min(panels, 2)
+
+
+def fill_figure(figure: Figure, panels: Sequence[Panel], look: Look) -> list[Axes]:
+    """Draw panels into an empty figure with constrained layout, and one legend below them."""
+    rows, columns = count_rows_and_columns(len(panels))
+    # A character is about 0.6 times as wide as the font is large, and the ticks take some room
+    room = int(figure.get_figwidth() * POINTS / columns / mpl.rcParams["font.size"] / 0.85)
+    handles = dict[object, Artist]()
+    for place, panel in enumerate(panels, 1):
+        axes = figure.add_subplot(rows, columns, place)
+        alike = [other for other in panels if other.measure == panel.measure]
+        draw_panel(axes, panel, look, [value for other in alike for value in list_extents(other)])
+        if len(panels) > 1:
+            axes.set_title(wrap_text(panel.title, max(room, 10)))
+        handles |= _find_lines(axes, panel)
+    if entries := [*handles.values(), *list_failure_handles(panels)]:
+        ncols = fit_legend([str(entry.get_label()) for entry in entries], figure.get_figwidth())
+        figure.legend(handles=entries, loc="outside lower center", ncols=ncols, frameon=False)
+    return figure.axes
+
+
+def fill_axes(axes: Axes, table: AxisTable, styles: Mapping[str, Style]) -> None:
+    """Draw all panels of a table into one pair of axes, with a legend.
+
+    Raises:
+        BadInputError: if their lines could not be told apart.
+    """
+    panel, *others = table.panels
+    if others:
+        panel, styles = _overlay(table, styles)
+    draw_panel(axes, panel, Look(styles))
+    marks = list_failure_handles([panel])
+    # They are empty lines, so that a user's own call of `legend` finds them, too
+    for mark in marks:
+        axes.add_line(mark)
+    if panel.has_lines:
+        axes.legend()
+    elif marks:
+        axes.legend(handles=marks)
+
+
+def _overlay(table: AxisTable, styles: Mapping[str, Style]) -> tuple[Panel, dict[str, Style]]:
+    """Merge panels into one, in which each has a line style."""
+    panels = table.panels
+    if len(panels) > len(OVERLAID_LINES) or len({panel.measure for panel in panels}) > 1:
+        further = [
+            name for name in table.coordinates.axes if name not in ("algorithm", table.x.name)
+        ]
+        advice = f"leave out ax, or select a value of {', '.join(further)} by keyword"
+        raise BadInputError(f"these {len(panels)} panels do not fit into one ax; {advice}")
+    shared = set.intersection(*(set(panel.words) for panel in panels))
+    curves = []
+    overlaid = {}
+    for panel, line in zip(panels, OVERLAID_LINES, strict=False):
+        own = [word for word in panel.words if word not in shared]
+        for curve in panel.curves:
+            label = ", ".join([curve.label, *own])
+            overlaid[label] = styles[curve.name]._replace(line=line)
+            curves.append(curve._replace(name=label, label=label))
+    return panels[0]._replace(curves=curves), overlaid
+
+
+def _find_lines(axes: Axes, panel: Panel) -> dict[object, Artist]:
+    """Return the line of each curve by its label. The rows of a dot plot need no legend."""
+    labels = {curve.label for curve in panel.curves} if panel.has_lines else set()
+    return {line.get_label(): line for line in axes.lines if line.get_label() in labels}

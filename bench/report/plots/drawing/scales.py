@@ -1,0 +1,93 @@
+"""Choose the scales and ticks of a plot by axis."""
+
+import math
+from collections.abc import Iterable, Sequence
+from typing import Any
+
+import numpy as np
+from matplotlib.axes import Axes
+from matplotlib.ticker import LogLocator, MaxNLocator, NullLocator
+
+from bench.report.data.axes import Axis
+from bench.report.plots.drawing.layout import format_tick, set_ticks
+
+# Of the mean gap between values; if two are closer, a log scale may spread them better
+MIN_LINEAR_GAP = 0.5
+# In fractions of an axis
+TICK_CHARACTER = 0.036
+MARGIN = 0.06
+
+
+def set_option_scale(axes: Axes, x: Axis, values: Sequence[float]) -> None:
+    """Scale the x axis for two or more ascending values, with a tick at as many as fit."""
+    axes.set_xscale("linear")
+    linear_gap = np.diff(_normalize(axes, values)).min()
+    # Growth with the size is read from the slope between two log scales
+    if x.name == "n":
+        axes.set_xscale("log")
+    elif linear_gap < MIN_LINEAR_GAP / (len(values) - 1) and values[0] >= 0:
+        _set_log_scale(axes, "x", values[0] or values[1], has_zero=values[0] == 0)
+        if np.diff(_normalize(axes, values)).min() < linear_gap:
+            axes.set_xscale("linear")
+
+    ticks = []
+    free = math.inf  # where the label to the right begins
+    for value, position in reversed([*zip(values, _normalize(axes, values), strict=True)]):
+        half = TICK_CHARACTER * (len(x.format_tick(value)) + 0.6) / 2
+        if position + half <= free:
+            ticks.append(value)
+            free = position - half
+    set_ticks(axes.xaxis, ticks, lambda value, _: x.format_tick(value))
+    _set_limits(axes, "x", (values[0], values[-1]), MARGIN)
+    axes.set_xlabel(x.label)
+
+
+def set_measure_scale(
+    axes: Axes, which: str, values: Iterable[float], max_linear_ratio: float, headroom: float
+) -> None:
+    """Scale axis `x` or `y` linearly from 0, or logarithmically if the values lie far apart."""
+    ruler = getattr(axes, f"{which}axis")
+    known = [value for value in values if math.isfinite(value)]
+    positive = [value for value in known if value > 0] or [1.0]
+    least, most = min(positive), max(positive)
+    if most / least <= max_linear_ratio:
+        ruler.set_major_locator(MaxNLocator(5 if which == "y" else 4, steps=[1, 2, 5, 10]))
+        axes.set(**{f"{which}lim": (0, most * (1 + headroom))})
+    elif 0 in known:
+        _set_log_scale(axes, which, 10 ** round(math.log10(least)), has_zero=True)
+        _set_limits(axes, which, (0, most), headroom)
+    else:
+        _set_log_scale(axes, which, least, has_zero=False)
+        # Labels on the x axis stand side by side, so fewer of them fit
+        is_short = most / least < (500 if which == "y" else 50)
+        ruler.set_major_locator(LogLocator(subs=(1, 2, 5) if is_short else (1,)))
+        _set_limits(axes, which, (least, most), headroom)
+    ruler.set_minor_locator(NullLocator())
+    ruler.set_major_formatter(lambda value, _: format_tick(value))
+
+
+def set_percent_scale(axes: Axes, which: str, headroom: float) -> None:
+    set_ticks(getattr(axes, f"{which}axis"), range(0, 101, 25))
+    _set_limits(axes, which, (0, 100), headroom)
+
+
+def _set_log_scale(axes: Axes, which: str, least: float, has_zero: bool) -> None:
+    """Set a log scale. If it must show 0, it is linear up to `least`."""
+    set_scale = axes.set_xscale if which == "x" else axes.set_yscale
+    if has_zero:
+        set_scale("symlog", linthresh=least, linscale=0.5)
+    else:
+        set_scale("log")
+
+
+def _set_limits(axes: Axes, which: str, ends: tuple[float, float], headroom: float) -> None:
+    scale = getattr(axes, f"{which}axis").get_transform()
+    low, high = scale.transform(np.array(ends, dtype=float))
+    limits = np.array([low - MARGIN * (high - low), high + headroom * (high - low)])
+    axes.set(**{f"{which}lim": scale.inverted().transform(limits)})
+
+
+def _normalize(axes: Axes, values: Sequence[float]) -> Any:
+    """Return the positions of ascending values on the x axis, from 0 to 1."""
+    positions = axes.xaxis.get_transform().transform(np.array(values, dtype=float))
+    return (positions - positions[0]) / (positions[-1] - positions[0])

@@ -1,0 +1,123 @@
+"""Say in words what a table by axis shows, and which of its trials failed."""
+
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+
+from bench.report.data.axes import Axis, CellKey
+from bench.report.data.grouping import Variant
+from bench.report.table.by_axis import AxisTable, Point
+from bench.report.table.estimators import ELECTED, SPURIOUS
+from bench.report.table.findings import capitalize, list_caveats
+from bench.report.table.measures import Measure
+from bench.report.table.outcomes import Ending, Outcome
+from bench.report.table.sheets import describe_conditions
+from bench.trial.format_names_and_units import join_names
+
+MAX_LISTED = 3  # values of an axis; of more, a caption gives the range
+
+
+def name_measure(measure: Measure) -> str:
+    """Return the name of a measure within a sentence."""
+    if measure is ELECTED:
+        return "trials that end with one leader"
+    is_abbreviation = measure.name[:2].isupper()
+    return measure.name if is_abbreviation else measure.name.lower()
+
+
+def label_measure(measure: Measure) -> str:
+    """Return the name of a measure with its unit."""
+    name = name_measure(measure)
+    return name if name == measure.unit else f"{name} ({measure.unit})"
+
+
+def format_title(table: AxisTable) -> str:
+    """Return a title such as `Messages by cluster size`."""
+    names = dict.fromkeys(name_measure(panel.measure) for panel in table.panels)
+    return f"{capitalize(join_names(names))} by {table.x.words}"
+
+
+def format_whole_caption(table: AxisTable) -> str:
+    """Return the title and the caption, for a plot that has no heading."""
+    setup = f" ({table.panels[0].title})" if len(table.panels) == 1 else ""
+    return f"{format_title(table)}{setup}. {format_caption(table)}"
+
+
+def format_caption(table: AxisTable) -> str:
+    """Return the conditions of a table, its failed trials, and what its marks mean."""
+    sentences = [describe_trials(table), *describe_failures(table), *describe_marks(table)]
+    return " ".join(sentences)
+
+
+def describe_trials(table: AxisTable) -> str:
+    """Say which statistic of how many trials a table has, and under which conditions."""
+    sections = [section for panel in table.panels for section in panel.sections]
+    averaged = [panel for panel in table.panels if panel.measure not in (ELECTED, SPURIOUS)]
+    statistic = f"{table.statistic.capitalize()}s" if averaged else "Cells"
+    counts = [point.cell.trials for panel in averaged or table.panels for point in panel.points]
+    sentences = [describe_conditions(table.results, sections, statistic, counts)]
+    if followers := table.coordinates.list_followers(table.x):
+        names = join_names(axis.words for axis in followers)
+        sentences.append(f"Varied together with {table.x.words}: {names}.")
+    return " ".join(sentences)
+
+
+def describe_marks(table: AxisTable) -> list[str]:
+    """Explain the marks of the values, with the curves that have them."""
+    curves = [curve for panel in table.panels for curve in panel.curves]
+    columns = [{curve.name: point.cell} for curve in curves for point in curve.points]
+    variants = {curve.name: Variant(curve.name, own_label=curve.label) for curve in curves}
+    return [f"{note}." for note in list_caveats(replace(table.results, variants=variants), columns)]
+
+
+def describe_failures(table: AxisTable) -> Iterator[str]:
+    """Yield for each kind of failure which algorithms had it, how often and where."""
+    if failed := _list_failures(table, lambda ending: ending.trials - ending.elected):
+        yield f"Trials that failed to end with one leader: {failed}."
+    if split := _list_failures(table, _count_split_brain):
+        yield f"Trials with split brain: {split}."
+    if unstable := _list_failures(table, count_livelocks):
+        yield f"Trials with a livelock, in which no leader was stable: {unstable}."
+    for panel in table.panels:
+        if any(point.has_failures and not point.cell.has_value for point in panel.points):
+            yield f"Where most trials failed, there is no {table.statistic}."
+            return
+
+
+def count_livelocks(ending: Ending) -> int:
+    """Count the trials that had a leader when they ended, but no stable one."""
+    if ending.outcome is not Outcome.NO_LEADER:
+        return 0
+    return ending.affected - (ending.trials - ending.elected)
+
+
+def _count_split_brain(ending: Ending) -> int:
+    return ending.affected if ending.outcome is Outcome.SPLIT_BRAIN else 0
+
+
+def _list_failures(table: AxisTable, count: Callable[[Ending], int]) -> str:
+    """Sum the failures of each curve over the cells that have some, as in `Ring 3 of 40 (…)`."""
+    # A cell is in the panel of each measure, and counts once
+    affected = defaultdict[str, dict[CellKey, Point]](dict)
+    for curve in (curve for panel in table.panels for curve in panel.curves):
+        for point in curve.points:
+            if count(point.cell.ending):
+                affected[curve.label][point.key] = point
+    parts = []
+    for label, points in affected.items():
+        endings = [point.cell.ending for point in points.values()]
+        failed = sum(map(count, endings))
+        trials = sum(ending.trials for ending in endings)
+        where = _describe_places(table.x, list(points.values()))
+        parts.append(f"{label} {failed:,} of {trials:,}{where}")
+    return "; ".join(parts)
+
+
+def _describe_places(x: Axis, points: Sequence[Point]) -> str:
+    values = sorted({point.x for point in points if point.x is not None})
+    if not values or x.name == "algorithm":
+        return ""
+    first, *others = values
+    if x.is_numeric and len(values) > MAX_LISTED:
+        return f" ({x.describe(first)} to {x.format(others[-1])})"
+    return f" ({join_names([x.describe(first), *map(x.format, others)])})"

@@ -1,0 +1,102 @@
+"""Define tables of plain text, and lay out a panel of a table by axis as one."""
+
+import math
+from enum import Enum, auto
+from typing import NamedTuple
+
+from bench.report.data.axes import Value
+from bench.report.table.by_axis import AxisTable, Curve, Panel, Point
+from bench.report.table.captions import count_livelocks, label_measure
+from bench.report.table.estimators import ELECTED, SPURIOUS, Statistic
+from bench.report.table.findings import capitalize
+from bench.report.table.outcomes import Outcome
+
+
+class Tone(Enum):
+    """The emphasis of a text."""
+
+    PLAIN = auto()
+    BEST = auto()
+    CAUTION = auto()
+    FAILURE = auto()
+    NOTE = auto()
+
+
+class Entry(NamedTuple):
+    """A cell of a grid, or a paragraph."""
+
+    text: str = ""
+    tone: Tone = Tone.PLAIN
+    second: str = ""  # a second line
+
+
+class GridColumn(NamedTuple):
+    """A column of a grid."""
+
+    group: str  # the heading above it and its neighbours
+    head: str
+    entries: list[Entry]
+
+    @property
+    def title(self) -> str:
+        """Return both headings in one."""
+        return f"{self.head} ({self.group})" if self.group else self.head
+
+
+class Grid(NamedTuple):
+    """A table of texts."""
+
+    title: str
+    labels: list[str]  # of the rows
+    columns: list[GridColumn]
+
+    @property
+    def rows(self) -> list[tuple[str, tuple[Entry, ...]]]:
+        """Return the label and the entries of each row."""
+        entries = zip(*(column.entries for column in self.columns), strict=True)
+        return list(zip(self.labels, entries, strict=True))
+
+
+def make_axis_grid(table: AxisTable, panel: Panel, has_intervals: bool = True) -> Grid:
+    """Return a row for each curve of a panel, and a column for each value of its axis."""
+    is_mean = table.statistic is Statistic.MEAN and panel.measure not in (ELECTED, SPURIOUS)
+    name = "elected (%)" if panel.measure is ELECTED else label_measure(panel.measure)
+    name = capitalize(f"mean {name}" if is_mean else name)
+
+    def make_entry(curve: Curve, x: Value | None) -> Entry:
+        point = curve.points[0] if x is None else curve.at(x)
+        return _format_point(point, has_intervals, has_theorem=is_mean) if point else Entry()
+
+    heads: dict[Value | None, str]
+    match panel.x.name:
+        case "algorithm":
+            title = capitalize(panel.title)
+            heads = {None: name}
+        case "n":
+            title = f"{name}: {panel.title}"
+            heads = {n: f"n={int(n)}" for n in panel.x_values}
+        case _:
+            title = f"{name} by {panel.x.words}: {panel.title}"
+            heads = {x: panel.x.format(x) for x in panel.x_values}
+    columns = []
+    for x, head in heads.items():
+        columns.append(GridColumn("", head, [make_entry(curve, x) for curve in panel.curves]))
+    return Grid(title, [curve.label for curve in panel.curves], columns)
+
+
+def _format_point(point: Point, has_interval: bool, has_theorem: bool) -> Entry:
+    """Format a value, and below it its failed trials and the theorem's value."""
+    cell = point.cell
+    ending = cell.ending
+    notes = []
+    if ending.elected < ending.trials and cell.measure is not ELECTED:
+        notes.append(f"{ending.trials - ending.elected:,}/{ending.trials:,} failed")
+    if count_livelocks(ending):
+        notes.append("livelock")
+    if ending.outcome not in (Outcome.ONE_LEADER, Outcome.NO_LEADER):
+        notes.append(ending.outcome.value)
+    if has_theorem and not math.isnan(point.theorem):
+        notes.append(f"theorem {cell.measure.format(point.theorem)}")
+    tone = Tone.BEST if cell.is_best else Tone.PLAIN
+    text = f"{cell.text} ({cell.interval})" if has_interval and cell.interval else cell.text
+    return Entry(text, Tone.FAILURE if point.has_failures else tone, "\n".join(notes))

@@ -1,0 +1,153 @@
+"""Turn a user's choice of measure, axis and values into a table by axis, and that into a frame."""
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+import pandas as pd
+
+from bench.engines.base.parse_run_options import normalize_name
+from bench.errors import BadInputError
+from bench.report.data.aggregates import SUMMARY_COLUMNS
+from bench.report.data.axes import Axis, CellKey, Coordinates, find_axes
+from bench.report.data.figure_subsets import name_settings
+from bench.report.data.results import Results
+from bench.report.table.by_axis import AxisTable, Panel, Point, tabulate
+from bench.report.table.captions import format_whole_caption
+from bench.report.table.estimators import Statistic, find_measure, key_of
+from bench.report.table.questions import tabulate_sweep
+
+# Other names that users know from the options of `run`. On real processes, latency is a fault
+ALIASES = {"nodes": "n", "algorithms": "algorithm", "faults": "fault", "latency": "delay"}
+
+
+def query(
+    results: Results,
+    measure: str | None,
+    x: str | None,
+    statistic: str,
+    where: Mapping[str, Sequence[str]],
+) -> AxisTable:
+    """Tabulate a measure against `x`, over the cells that have one of the values in `where`.
+
+    Without a measure or an axis, take those with which the report opens.
+
+    Raises:
+        BadInputError: if the run has no such measure, option or value.
+    """
+    if statistic not in list(Statistic):
+        raise BadInputError(f"no statistic {statistic!r}; choose median or mean")
+    part = _choose_part(results, where)
+    asked = []
+    for word, texts in where.items():
+        asked.append(_find_option(part, word))
+        part = _select(part, asked[-1], texts)
+    coordinates = find_axes(part)
+    name = coordinates.main.name if x is None else _find_option(part, x)
+    if measure is None:
+        measure = _choose_measure(part, coordinates, name)
+    table = tabulate(part, [find_measure(part, measure)], name, Statistic(statistic), asked)
+    panels = [panel for panel in table.panels if panel.x_values and _is_measured(panel)]
+    if not panels:
+        raise BadInputError(f"no trial here has measured {measure!r}; try time or elected")
+    return table.keep(panels)
+
+
+def _is_measured(panel: Panel) -> bool:
+    """Return whether a panel has values, or lacks them only because its trials failed."""
+    return panel.has_values or all(point.has_failures for point in panel.points)
+
+
+def _choose_part(results: Results, where: Mapping[str, Sequence[str]]) -> Results:
+    """Return the algorithms of a run, or its real systems if it has no others or one is named."""
+    if results.trials.empty:
+        raise BadInputError("this run has no trials; go on with run --resume")
+    named = {text for texts in where.values() for text in texts}
+    if results.textbook.trials.empty or named & {"systems", *results.systems.algorithms}:
+        return results.textbook if results.systems.trials.empty else name_settings(results.systems)
+    return results.textbook
+
+
+def _choose_measure(results: Results, coordinates: Coordinates, x: str) -> str:
+    if coordinates.axes.get(x) in coordinates.sweeps:
+        for table in tabulate_sweep(results, coordinates.axes[x]):
+            return table.measure_key
+    return "time" if results.trials["real"].any() else "messages"
+
+
+def _find_option(results: Results, word: str) -> str:
+    """Return the option that a word means, also `raft.timeout` and the keyword `pause_for`."""
+    fault_values = [name for it in results.faults for name in results.election(it).spec.values]
+    options = find_axes(results, fault_values).options
+    spellings = {"_".join(name.replace("-", ".").split(".")): name for name in options}
+    parameter = word.rpartition(".")[2]
+    for name in (word, spellings.get(word), ALIASES.get(word), f"param.{parameter}", parameter):
+        if name in options:
+            return name
+    axes = ", ".join(find_axes(results).axes) or "no option"
+    raise BadInputError(f"no axis {word!r}; these trials vary in {axes}")
+
+
+def _select(results: Results, name: str, texts: Sequence[str]) -> Results:
+    """Keep the cells with one of some values, and the algorithms that have no such parameter."""
+    coordinates = find_axes(results, [name])
+    axis = coordinates.options[name]
+    places = coordinates.places
+    kept = []
+    for text in texts or [""]:
+        matches = [key for key in places if _matches(results, coordinates, key, axis, text)]
+        if not matches:
+            values = ", ".join(map(axis.format, coordinates.list_values(name)))
+            raise BadInputError(f"no trial has {name} {text!r}; choose from {values}")
+        kept += matches
+    if axis.is_parameter:
+        owners = {place["algorithm"] for place in places.values() if name in place}
+        kept += [key for key, place in places.items() if place["algorithm"] not in owners]
+    is_kept = pd.MultiIndex.from_frame(results.trials[SUMMARY_COLUMNS]).isin(kept)
+    return results.select(pd.Series(is_kept, results.trials.index))
+
+
+def _matches(
+    results: Results, coordinates: Coordinates, key: CellKey, axis: Axis, text: str
+) -> bool:
+    algorithm, fault, _ = key
+    if coordinates.places[key].get(axis.name, "default") == axis.parse(text):
+        return True
+    if axis.name == "algorithm":
+        return normalize_name(text) == normalize_name(results.variant(algorithm).label)
+    spec = results.election(fault).spec
+    return axis.name == "fault" and text in (spec.text, spec.kind)
+
+
+def make_frame(table: AxisTable) -> pd.DataFrame:
+    """Return a row for each point of a table, as `bench.api.table` describes it."""
+    coordinates = table.coordinates
+    axes = dict.fromkeys([coordinates.options["algorithm"], table.x, *coordinates.axes.values()])
+    rows = []
+    for point in (point for panel in table.panels for point in panel.points):
+        place = coordinates.places[point.key] | {"n": point.key[2]}
+        row = {_name_column(axis): place.get(axis.name) for axis in axes}
+        rows.append(row | _list_fields(point))
+    frame = pd.DataFrame(rows)
+    frame.attrs["caption"] = format_whole_caption(table)
+    return frame
+
+
+def _name_column(axis: Axis) -> str:
+    return f"{axis.name}_ms" if axis.unit == "ms" else axis.name
+
+
+def _list_fields(point: Point) -> dict[str, Any]:
+    cell = point.cell
+    scale = cell.measure.scale
+    return {
+        "measure": key_of(cell.measure),
+        "value": scale * cell.value,
+        "low": scale * cell.low,
+        "high": scale * cell.high,
+        "unit": cell.measure.unit,
+        "theorem": point.theorem,
+        "trials": cell.ending.trials,
+        "elected": cell.ending.elected,
+        "outcome": cell.ending.text,
+        "caveat": cell.caveat.text.format(detector=cell.detector) if cell.caveat else "",
+    }

@@ -1,0 +1,79 @@
+"""Choose the tables by axis that answer a run: those that every output opens with."""
+
+from collections.abc import Sequence
+
+from bench.report.data.axes import Axis, find_axes
+from bench.report.data.figure_subsets import name_settings, select_leases
+from bench.report.data.results import Results
+from bench.report.table.by_axis import AxisTable, tabulate
+from bench.report.table.estimators import ELECTED, TIME, Statistic
+from bench.report.table.measures import MESSAGES, Measure
+from bench.trial.ids_initiators_seed import EXTREMES
+
+
+def select_sweep(results: Results) -> Results:
+    """Return the algorithms or else the real systems if they have a sweep, or no trial."""
+    parts = [results.textbook.primary]
+    # TTLs have their own figure
+    if select_leases(results).trials.empty:
+        parts.append(name_settings(results.systems))
+    for part in parts:
+        if not part.trials.empty and _is_mostly_swept(part):
+            return part
+    return results.select(results.trials["trial"] < 0)
+
+
+def _is_mostly_swept(results: Results) -> bool:
+    """Return whether a run has a sweep. A few variants among many real systems are none."""
+    coordinates = find_axes(results)
+    if not coordinates.sweeps or not results.trials["real"].any():
+        return bool(coordinates.sweeps)
+    table = tabulate(results, [ELECTED], coordinates.main.name)
+    curves = [curve for panel in table.panels for curve in panel.curves]
+    swept = sum(len(curve.points) for curve in curves if len(curve.points) > 1)
+    return 2 * swept >= len(coordinates.places)
+
+
+def list_sweep_tables(results: Results) -> list[AxisTable]:
+    """List the tables of a whole run by its main sweep; none if it has no sweep."""
+    part = select_sweep(results)
+    return [] if part.trials.empty else tabulate_sweep(part, find_axes(part).main)
+
+
+def list_size_tables(results: Results) -> list[AxisTable]:
+    """List the table of the scorecard's messages by size; none if there is only one size."""
+    if results.trials["n"].nunique() < 2:
+        return []
+    table = tabulate_by_size(results, [MESSAGES])
+    scored = [panel for panel in table.panels if panel.sections[0].is_scored and panel.has_lines]
+    return [table.keep(scored)] if scored else []
+
+
+def tabulate_sweep(results: Results, x: Axis) -> list[AxisTable]:
+    """Return a table for each measure that says something about a sweep, the main one first."""
+    table = tabulate(results, [ELECTED, TIME, MESSAGES], x.name)
+    panels = [panel for panel in drop_single_values(table).panels if panel.has_values]
+    elected = [panel for panel in panels if panel.measure is ELECTED]
+    messages = [panel for panel in panels if panel.measure is MESSAGES]
+    times = [panel for panel in panels if panel.measure not in (ELECTED, MESSAGES)]
+    # A sweep of a probability asks what an algorithm survives, even if that is everything
+    has_failures = any(point.cell.value < 100 for panel in elected for point in panel.points)
+    if x.unit != "%" and not has_failures:
+        elected = []
+    return [table.keep(own) for own in (elected, times, messages) if own]
+
+
+def drop_single_values(table: AxisTable) -> AxisTable:
+    """Leave out the panels in which the axis does not vary, unless no other is left."""
+    varied = [panel for panel in table.panels if len(panel.x_values) > 1]
+    return table.keep(varied or table.panels)
+
+
+def tabulate_by_size(results: Results, measures: Sequence[Measure]) -> AxisTable:
+    """Tabulate measures by size; if there is only one, by algorithm or what else varies."""
+    coordinates = find_axes(results)
+    x = "n" if "n" in coordinates.axes else next(iter(coordinates.axes), "algorithm")
+    # Beside the best and the worst case stands the average case, which theorems give as a mean
+    has_extremes = not set(EXTREMES).isdisjoint(coordinates.list_values("ids"))
+    is_mean = has_extremes and list(measures) == [MESSAGES]
+    return tabulate(results, measures, x, Statistic.MEAN if is_mean else Statistic.MEDIAN)

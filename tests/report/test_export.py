@@ -1,0 +1,70 @@
+"""`report --export` writes one plot or table, and names its failed trials."""
+
+import re
+import subprocess
+
+import pandas as pd
+import pytest
+
+from bench import api
+from bench.report.plots.paper import write_paper
+from tests.helpers.commands import bench
+from tests.helpers.fake_runs import lossy, write_run
+from tests.helpers.needs import need
+
+pytestmark = pytest.mark.costly
+FAILED = "Ring 10 of 20"
+
+
+@pytest.fixture
+def folder(tmp_path):
+    write_run(tmp_path / "run", lossy())
+    return tmp_path
+
+
+def test_each_format_has_the_chosen_measure(folder):
+    files = [f"--export=out.{suffix}" for suffix in ("csv", "md", "tex", "pdf", "png", "svg")]
+    choice = ["--measure", "messages", "--by", "loss", "--where", "loss=0.1,0.3", "--mean", "--size", "3x2"]
+    assert FAILED in bench("report", "run", *files, *choice, cwd=folder).stdout
+    assert list(pd.read_csv(folder / "out.csv")["value"].fillna(-1)) == [88.5, 88.5, 64, -1]
+    for name in ("out.md", "out.tex"):
+        assert all(words in (folder / name).read_text() for words in ("88.5", "8/10 failed", FAILED))
+    assert re.search(rb"/MediaBox \[ ?0 0 216 144", (folder / "out.pdf").read_bytes())
+    assert "most trials failed" in (folder / "out.svg").read_text()
+    assert not (folder / "run" / "report.html").exists()
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        "--by loss",
+        *(f"--export a.csv {more}" for more in ("--export a.doc", "--size 3", "--where n", "--by x", "--paper")),
+    ],
+)
+def test_bad_input_gets_one_line_and_writes_nothing(folder, words):
+    assert bench("report", "run", *words.split(), cwd=folder, code=2).stderr.count("\n") == 1
+    assert [path.name for path in folder.iterdir()] == ["run"]
+
+
+def test_a_paper_opens_with_the_sweep_and_blames_those_that_failed(folder):
+    floats = (write_paper(api.read(folder / "run")) / "floats.tex").read_text()
+    captions = dict(pair[::-1] for pair in re.findall(r"\\caption\{(.*)\}\\label\{(.*)\}", floats))
+    assert next(iter(captions)) == "fig:elected-by-loss"
+    assert FAILED in captions["fig:messages-by-loss"]
+    assert "Ring: ran outside its model" in captions["fig:messages-by-loss"]
+
+
+@pytest.mark.slow
+def test_the_exports_compile_and_fit_a_column(folder):
+    need("pdflatex")
+    paper = write_paper(api.read(folder / "run"))
+    bench("report", "run", "--export", str(paper / "one.tex"), "--measure", "messages", cwd=folder)
+    lines = [
+        r"\documentclass[twocolumn]{article}\usepackage[margin=0.75in,columnsep=0.33in]{geometry}",
+        r"\usepackage{graphicx,booktabs}\begin{document}\input{floats}\input{one}\end{document}",
+    ]
+    (paper / "paper.tex").write_text("\n".join(lines))
+    command = ["pdflatex", "-interaction=nonstopmode", "-halt-on-error", "paper.tex"]
+    done = subprocess.run(command, cwd=paper, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout[-2000:]
+    assert "Overfull" not in done.stdout
