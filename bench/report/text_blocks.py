@@ -32,11 +32,15 @@ def list_blocks(results: Results, is_brief: bool = False) -> list[Block]:
     A brief summary has no growth, only the intervals of failover times, and shorter words.
     """
     sweep = summarise_sweep(results, has_intervals=not is_brief)
-    blocks: list[Block] = [*sweep.grids, *(Entry(note, Tone.NOTE) for note in sweep.notes)]
-    blocks += [Entry(finding.sentence) for finding in sweep.findings]
+    blocks = list[Block](sweep.grids)
     sheets = [] if sweep.is_complete else list_sheets(results.textbook.primary)
+    findings = list(sweep.findings)
     if sheets:
-        blocks += _list_sheet_blocks(results, default_sheet(sheets), is_brief)
+        sheet = default_sheet(sheets)
+        blocks += _list_sheet_blocks(results, sheet, is_brief)
+        findings += sheet.findings
+    blocks += [Entry(note, Tone.NOTE) for note in sweep.notes]
+    blocks += [Entry(finding.sentence) for finding in findings]
     if not results.systems.trials.empty:
         blocks.append(Entry(f"For a service: {answer_service(results).sentence}."))
     return blocks + [Entry(warning.text, Tone.FAILURE) for warning in list_warnings(results)]
@@ -56,7 +60,7 @@ def _list_sheet_blocks(results: Results, sheet: Sheet, is_brief: bool) -> list[B
         growth = [text for it in sheet.scorecard for text in sheet.list_growth(it).values()]
         blocks += [Entry(note, Tone.NOTE) for note in explain_growth(growth)]
     blocks += [Entry(note, Tone.NOTE) for note in _list_notes(results, sheet, left_out)]
-    return blocks + [Entry(finding.sentence) for finding in sheet.findings]
+    return blocks
 
 
 def make_scorecard(sheet: Sheet, is_brief: bool) -> Grid:

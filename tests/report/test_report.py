@@ -553,7 +553,7 @@ def marks(svg: str) -> list[str]:
 
 def test_a_new_figure_is_one_function(small: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     figures = list[FigureSpec]()
-    for module in ("style", "figures"):
+    for module in ("plots.drawing.style", "plots.render"):
         monkeypatch.setattr(f"bench.report.{module}.FIGURES", figures)
 
     @report_figure("headline", "A caption of its own.", rank=0)
@@ -714,10 +714,11 @@ def test_a_short_trial_beside_a_long_one_can_be_seen(others: tuple[str, ...], ax
     assert ("each has a time axis of its own" in figure.texts[1].get_text().replace("\n", " ")) == (axes == 2)
 
 
-def test_a_fault_after_which_nobody_sends_has_a_panel(tmp_path: Path) -> None:
+def test_a_fault_after_which_nobody_sends_is_shown(tmp_path: Path) -> None:
     rows = [make_trial(0, messages=64), make_trial(1, messages=6400), make_trial(2, fault="crash:rank=2", messages=0)]
-    (_, silent) = plot_messages_by_n(read(tmp_path / "r", rows)).axes
-    assert silent.get_xscale() == "linear"
+    (axis,) = plot_messages_by_n(read(tmp_path / "r", rows)).axes
+    assert [text.get_text() for text in axis.texts] == ["3,232", "0"]
+    assert axis.get_xlim()[0] <= 0
 
 
 def test_a_trial_in_which_nothing_follows_the_fault_has_an_axis_that_can_be_read() -> None:

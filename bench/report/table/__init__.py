@@ -9,4 +9,14 @@ The page, the terminal, Markdown, LaTeX, the notebook and the main plots only re
     sections    the cells of one setup and size, and which are best
     findings    the few statements above the table
     sheets      all of that for one size, with its conditions
+
+The same cells along an axis of the run:
+
+    estimators    means, fractions and costs, besides the medians
+    by_axis       a measure against an axis, in panels and curves
+    captions      what such a table shows, and which trials failed
+    grids         a panel as texts
+    questions     the tables with which a report opens
+    axis_summary  their grids and findings
+    query         the table that a user asks for
 """

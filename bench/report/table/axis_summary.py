@@ -42,6 +42,8 @@ def summarise_sweep(results: Results, has_intervals: bool = True) -> AxisSummary
     findings = [finding for panel in shown.panels if (finding := _find(panel))]
     cells = {point.key for panel in shown.panels for point in panel.points}
     is_complete = cells == shown.coordinates.places.keys() and not results.trials["real"].any()
+    if not is_complete:
+        notes.insert(0, f"In the tables by {shown.x.words}:")
     return AxisSummary(
         _make_grids(shown, has_intervals), findings[:MAX_FINDINGS], notes, is_complete
     )

@@ -81,14 +81,15 @@ class ReportFigure(Figure):
     def _place_heading(self) -> float:
         """Wrap the heading to the width of the figure, and return its height in inches."""
         width, height = self.get_size_inches()
-        top = 0.1
-        for text, per_inch, line_height in ((self._title, 9.8, 0.25), (self._subtitle, 14, 0.18)):
-            wrapped = wrap_text(text.get_text(), max(10, int(width * per_inch)))
-            place = (0.1 / width, 1 - top / height)
-            text.set(text=wrapped, position=place, ha="left", va="top", in_layout=False)
-            if text.get_visible():
-                top += line_height * len(wrapped.splitlines())
-        return top
+
+        def place(text: Text, top: float, characters_per_inch: float) -> int:
+            wrapped = wrap_text(text.get_text(), max(10, int(width * characters_per_inch)))
+            position = (0.1 / width, 1 - top / height)
+            text.set(text=wrapped, position=position, ha="left", va="top", in_layout=False)
+            return len(wrapped.splitlines()) if text.get_visible() else 0
+
+        under_title = 0.12 + 0.24 * place(self._title, 0.1, 9.8)
+        return under_title + 0.19 * place(self._subtitle, under_title, 14)
 
     def set_size_inches(self, *size: Any, **options: Any) -> None:
         before = tuple(self.get_size_inches())
