@@ -354,7 +354,7 @@ def draw_recommended() -> Figure:
     figure.suptitle("Failover time of a lock, by backend", x=0.01, ha="left", weight="bold", size=12)
     note = "Medians. TTL: 3 s; ZooKeeper 4 s"
     if "kube-scheduler" in names:
-        note += "; Kubernetes at its default of 15 s. Orange: the old leader had not yet exited"
+        note += "; Kubernetes at its default of 15 s. Orange: split brain, in trials that had it"
     figure.supxlabel(f"{note}.", x=0.01, ha="left", size=9, color=GREY)
     return figure
 
