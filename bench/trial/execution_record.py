@@ -43,7 +43,7 @@ class TrialVerdict(StoredWord):
 
     ELECTED = auto()
     NO_LEADER = auto()
-    SPLIT = auto()  # the nodes disagree
+    SPLIT = auto()  # the nodes disagree in the end, which need not be split brain
     UNKNOWN = auto()
 
 

@@ -256,7 +256,7 @@ class KindCount(msgspec.Struct, frozen=True, rename={"kind_class": "class"}):
 # -- how an election ended -----------------------------------------------------------------------
 
 
-class Outcome(msgspec.Struct):
+class FinalState(msgspec.Struct):
     """How an election ended: verdict, leader and term.
 
     It also says when the leader won, and when the last node agreed.
@@ -269,13 +269,13 @@ class Outcome(msgspec.Struct):
     agreed: int = 0
 
 
-def compute_outcome(execution: Execution, ids: Sequence[Id], implicit: bool = False) -> Outcome:
+def compute_outcome(execution: Execution, ids: Sequence[Id], implicit: bool = False) -> FinalState:
     """Compute the outcome from the views of the nodes that are alive at the end.
 
     In an `implicit` election, all but the leader know only that they do not lead.
     """
     if execution.stop not in COMPLETE:
-        return Outcome(TrialVerdict.UNKNOWN)
+        return FinalState(TrialVerdict.UNKNOWN)
     monitor = execution.monitor
     views = {
         position: monitor.leaders.get(position, monitor.no_leader) for position in execution.live
@@ -287,9 +287,9 @@ def compute_outcome(execution: Execution, ids: Sequence[Id], implicit: bool = Fa
         for position, (leader, term, won) in views.items():
             if ids[position] == leader:
                 agreed = max(since for _, _, since in views.values())
-                return Outcome(TrialVerdict.ELECTED, leader, term, won, agreed)
+                return FinalState(TrialVerdict.ELECTED, leader, term, won, agreed)
     alive = {ids[position] for position in views}
-    return Outcome(TrialVerdict.SPLIT if leaders & alive else TrialVerdict.NO_LEADER)
+    return FinalState(TrialVerdict.SPLIT if leaders & alive else TrialVerdict.NO_LEADER)
 
 
 def is_within_model(model: Model, execution: Execution, scenario: Scenario) -> bool:
@@ -374,7 +374,7 @@ def measure_wait(monitor: Monitor, began: int, won: int) -> int:
     return next((time - began for time in timers if time and time >= began), 0)
 
 
-def measure_phases(execution: Execution, outcome: Outcome) -> dict[str, Any]:
+def measure_phases(execution: Execution, outcome: FinalState) -> dict[str, Any]:
     """Return the duration (s) of each election phase that took place, by column."""
     first = execution.monitor.first
     if first is None:

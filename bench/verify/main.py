@@ -50,7 +50,7 @@ WORST_FIRST = (Outcome.FAIL, Outcome.INCONCLUSIVE, Outcome.PASS)
 Write = Callable[[str], None]
 
 
-class Finding(NamedTuple):
+class SizeResult(NamedTuple):
     """The result for one algorithm at one size."""
 
     outcome: Outcome
@@ -67,7 +67,7 @@ def run_verify(
     It is 1 if a property is violated within the algorithm's model, 3 if a search was incomplete or
     never reached some part of the algorithm, and otherwise 0. `write` gets all but the verdict.
     """
-    findings = dict[str, Finding]()
+    findings = dict[str, SizeResult]()
     systems = list[dict[str, object]]()
     for algorithm, n in product(options.algorithms, options.nodes):
         found = examine_size(options, algorithm, n, write)
@@ -78,7 +78,7 @@ def run_verify(
     return conclude(note_failed_reruns(summarize(findings), findings), as_json, systems=systems)
 
 
-def note_failed_reruns(verdict: Verdict, findings: Mapping[str, Finding]) -> Verdict:
+def note_failed_reruns(verdict: Verdict, findings: Mapping[str, SizeResult]) -> Verdict:
     """Add to a verdict which systems were judged without crashes, and why."""
     notes = [
         f"{name} was judged without crashes, since {CANNOT_RERUN}: {found.rerun}"
@@ -88,7 +88,7 @@ def note_failed_reruns(verdict: Verdict, findings: Mapping[str, Finding]) -> Ver
     return Verdict(verdict.outcome, "; ".join([verdict.reason, *notes]))
 
 
-def summarize(findings: Mapping[str, Finding]) -> Verdict:
+def summarize(findings: Mapping[str, SizeResult]) -> Verdict:
     """Return the verdict on all systems, with the reason of the first that is worst."""
     name = min(findings, key=lambda name: WORST_FIRST.index(findings[name].outcome))
     outcome, reason, *_ = findings[name]
@@ -101,7 +101,7 @@ def summarize(findings: Mapping[str, Finding]) -> Verdict:
     return Verdict(outcome, f"{alike} of {len(findings)} systems, first {name}: {reason}")
 
 
-def examine_size(options: VerifyOptions, algorithm: str, n: int, write: Write) -> Finding:
+def examine_size(options: VerifyOptions, algorithm: str, n: int, write: Write) -> SizeResult:
     """Examine every arrangement of `n` nodes."""
     examine = search_arrangements
     if options.schedule is not None:
@@ -120,7 +120,9 @@ def examine_size(options: VerifyOptions, algorithm: str, n: int, write: Write) -
     why = f"with -n {n}, {algorithm} tolerates {pluralize(spares, 'crashed node')}"
     # One crash is the default, which the user may not have asked for
     if not spares and (options.recoveries or options.crashes > 1):
-        return Finding(Outcome.INCONCLUSIVE, f"no node crashed or recovered: {why}; use more nodes")
+        return SizeResult(
+            Outcome.INCONCLUSIVE, f"no node crashed or recovered: {why}; use more nodes"
+        )
     return finding._replace(reason=f"{finding.reason}; {why}, so no more were down")
 
 
@@ -132,7 +134,7 @@ def search_arrangements(
     algorithm: str,
     arrangements: list[tuple[Id, ...]],
     write: Write,
-) -> Finding:
+) -> SizeResult:
     """Search all arrangements of ids and the model's variations.
 
     Nothing is printed until all is known, so that no algorithm is called safe before a violation is
@@ -154,20 +156,20 @@ def search_arrangements(
     system = result.system
     if result.never_elects:
         write(fold(f"{algorithm}  n={system.n}: {NEVER_ELECTS}"))
-        return Finding(Outcome.FAIL, NEVER_ELECTS)
+        return SizeResult(Outcome.FAIL, NEVER_ELECTS)
     gap = describe_search(options, system, result, write)
     gap = gap or report_unreached(options, system, result.reached, write)
     if gap:
-        return Finding(Outcome.INCONCLUSIVE, gap)
-    return Finding(Outcome.PASS, describe_pass(result))
+        return SizeResult(Outcome.INCONCLUSIVE, gap)
+    return SizeResult(Outcome.PASS, describe_pass(result))
 
 
 def judge_without_crashes(
     options: VerifyOptions, failure: Violation | FailedElection, write: Write
-) -> Finding:
+) -> SizeResult:
     """Judge an algorithm by itself after its rerun failed, and then report that failure apart."""
     algorithm = failure.system.scenario.algorithm
-    findings = list[Finding]()
+    findings = list[SizeResult]()
     lines = list[str]()
     for crash_free, n in list_crash_free(options, failure.system.ids):
         said = list[str]()
@@ -188,12 +190,12 @@ def judge_without_crashes(
     return own._replace(replay=failure.again, rerun=failure.what)
 
 
-def report_failed_election(failed: FailedElection, write: Write) -> Finding:
+def report_failed_election(failed: FailedElection, write: Write) -> SizeResult:
     """Print a simulated election that fails, and how to run it again."""
     reason = f"in a simulated election, {failed.what}"
     write(fold(f"{format_heading(failed.system)}: {reason}"))
     write(f"{INDENT}again: {failed.again}")
-    return Finding(Outcome.FAIL, reason, failed.again)
+    return SizeResult(Outcome.FAIL, reason, failed.again)
 
 
 def describe_pass(summary: SearchSummary) -> str:
@@ -367,7 +369,7 @@ def walk_randomly(
     algorithm: str,
     arrangements: list[tuple[Id, ...]],
     write: Write,
-) -> Finding:
+) -> SizeResult:
     """Take random walks in the first arrangement."""
     seed = options.seed
     system = make_system(options, algorithm, arrangements[0])
@@ -377,7 +379,7 @@ def walk_randomly(
         reason = f"no violation in {options.walks:,} random walks (seed {seed})"
         write(fold(f"{head}: {reason}"))
         report_coverage(options, "covered: a sample of", system, write)
-        return Finding(Outcome.PASS, reason)
+        return SizeResult(Outcome.PASS, reason)
     found = f"seed {seed}, execution {number}, shrunk to {pluralize(len(walk.steps), 'step')}"
     violation = Violation(Variation("", options), system, walk)
     if violation.is_in_rerun:
@@ -390,7 +392,7 @@ def replay_schedule(
     algorithm: str,
     arrangements: list[tuple[Id, ...]],
     write: Write,
-) -> Finding:
+) -> SizeResult:
     """Replay a schedule in each arrangement until one fails."""
     assert options.schedule is not None
     for ids in arrangements:
@@ -402,13 +404,13 @@ def replay_schedule(
             return report_counterexample(Violation(Variation("", options), system, walk), write)
         write(f"{head}: {'no violation so far' if walk.open else 'ends without a violation'}")
         write(format_counterexample(walk, system.ids))
-    return Finding(Outcome.PASS, "no violation in the replayed execution")
+    return SizeResult(Outcome.PASS, "no violation in the replayed execution")
 
 
 # -- counterexamples -----------------------------------------------------------------------------
 
 
-def report_counterexample(violation: Violation, write: Write, found: str = "") -> Finding:
+def report_counterexample(violation: Violation, write: Write, found: str = "") -> SizeResult:
     """Print and draw a counterexample, with how it was `found` and how to replay it.
 
     It fails the algorithm, unless the execution is outside its model.
@@ -434,8 +436,8 @@ def report_counterexample(violation: Violation, write: Write, found: str = "") -
     played = command_for(options, system.scenario, walk.schedule, "play")
     write(f"\n{INDENT}".join((trace, *drawn, f"again: {command}", f"play it: {played}")))
     if violation.is_within_model:
-        return Finding(Outcome.FAIL, violation.what, command)
-    return Finding(Outcome.PASS, f"the counterexample is outside the model: {why}", command)
+        return SizeResult(Outcome.FAIL, violation.what, command)
+    return SizeResult(Outcome.PASS, f"the counterexample is outside the model: {why}", command)
 
 
 def name_counterexample(options: VerifyOptions, system: StateSpace) -> str:

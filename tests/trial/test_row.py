@@ -6,7 +6,15 @@ from algorithms.model import Model
 from algorithms.quorum import raft
 from bench.trial.execution_record import FiredFault, StopReason
 from bench.trial.failure_detector import Heartbeat
-from bench.trial.row import CLOCK_SET, KindCount, Outcome, compute_outcome, format_injection, is_within_model, make_row
+from bench.trial.row import (
+    CLOCK_SET,
+    FinalState,
+    KindCount,
+    compute_outcome,
+    format_injection,
+    is_within_model,
+    make_row,
+)
 from tests.helpers.fake_runs import make_trial
 from tests.helpers.fake_system_runs import systems
 from tests.helpers.histories import MS, History
@@ -17,14 +25,14 @@ pytestmark = pytest.mark.quick
 @pytest.mark.parametrize(
     ("algorithm", "leaders", "outcome"),
     [
-        ("bully", [1, 1, 1], Outcome("elected", leader=2, term=0, won=20 * MS, agreed=30 * MS)),
-        ("bully", [1, 1, 2], Outcome("split")),
-        ("bully", [1, 1, None], Outcome("split")),
-        ("bully", [None, None, None], Outcome("no_leader")),
-        ("bully", [3, 3, 3], Outcome("no_leader")),
-        ("sublinear", [None, 1, None], Outcome("elected", leader=2, term=0, won=20 * MS, agreed=30 * MS)),
-        ("sublinear", [0, 1, None], Outcome("split")),
-        ("sublinear", [None, None, None], Outcome("no_leader")),
+        ("bully", [1, 1, 1], FinalState("elected", leader=2, term=0, won=20 * MS, agreed=30 * MS)),
+        ("bully", [1, 1, 2], FinalState("split")),
+        ("bully", [1, 1, None], FinalState("split")),
+        ("bully", [None, None, None], FinalState("no_leader")),
+        ("bully", [3, 3, 3], FinalState("no_leader")),
+        ("sublinear", [None, 1, None], FinalState("elected", leader=2, term=0, won=20 * MS, agreed=30 * MS)),
+        ("sublinear", [0, 1, None], FinalState("split")),
+        ("sublinear", [None, None, None], FinalState("no_leader")),
     ],
 )
 def test_the_outcome_follows_from_the_views_of_the_live_nodes(algorithm, leaders, outcome) -> None:

@@ -27,7 +27,7 @@ from bench.services.probe import (
 )
 from bench.services.probe.at_requests.parallel_runner import PointResult, ProbeSettings
 from bench.services.probe.effects import Effect
-from bench.services.probe.failover_measurements import Evidence, Finding, SkippedFault
+from bench.services.probe.failover_measurements import Evidence, FaultFinding, SkippedFault
 from bench.services.probe.fault_names import BASIC_FAULTS, CRASH, NO_FAULT, REQUEST_FAULTS, RESTART
 from bench.services.probe.fault_sequence import ASSUMED_FAILOVER, FaultRunner, Work
 from bench.services.probe.judge_findings import WORK_HINT, Judged, Limits, format_missed, judge
@@ -56,7 +56,7 @@ def make_limits(timeout: float) -> Limits:
     return Limits(timeout / leader_faults.PATIENCE_FACTOR, math.inf, options.OUTPUT_RESOLUTION)
 
 
-def add_reached(finding: Finding | None) -> Finding | None:
+def add_reached(finding: FaultFinding | None) -> FaultFinding | None:
     """Note in a finding whether its fault reached the victim."""
     if finding is None:
         return None
@@ -87,7 +87,9 @@ class ProbeStage(leader_faults.ProbeControl):
             self.settle_time_after_faults += max_failover
 
 
-def strike(replicas: Replicas, fault: str, timeout: float, max_failover: float) -> Finding | None:
+def strike(
+    replicas: Replicas, fault: str, timeout: float, max_failover: float
+) -> FaultFinding | None:
     """Inject one fault; return None if there was no single leader."""
     ttl = max_failover or ASSUMED_FAILOVER
     return add_reached(fault_sequence.run_steps(replicas, fault, make_limits(timeout), ttl))
@@ -95,7 +97,7 @@ def strike(replicas: Replicas, fault: str, timeout: float, max_failover: float) 
 
 def strike_one(
     replicas: Replicas, fault: str, target: Target, timeout: float, max_failover: float
-) -> Finding | None:
+) -> FaultFinding | None:
     """Inject a fault into one target; return None if there was no single leader."""
     if fault == RESTART:
         return strike(replicas, fault, timeout, max_failover)
@@ -104,7 +106,7 @@ def strike_one(
 
 def explain_calm(
     replicas: Replicas, timeout: float, since: int, after: str | None = None
-) -> Finding:
+) -> FaultFinding:
     """Measure the fault-free period since `since` (ns); raise SetupError if no replica has led."""
     if not replicas.detector.intervals:
         raise SetupError(leader_faults.explain_no_leader(replicas, timeout))

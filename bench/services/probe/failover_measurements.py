@@ -155,7 +155,7 @@ class Leadership(msgspec.Struct, frozen=True):
     term: int | None
 
 
-class Finding(msgspec.Struct, frozen=True, kw_only=True):
+class FaultFinding(msgspec.Struct, frozen=True, kw_only=True):
     """The outcome of one fault. Times are in seconds after the injection."""
 
     fault: str  # a key of `FAULTS`, a `RequestFault`, or `NO_FAULT`
@@ -199,7 +199,9 @@ def mark_fault(fault: str, victim: Position, *times: int) -> list[FiredFault]:
     return [FiredFault(fault, fault, victim, time, confirmed=time) for time in times]
 
 
-def measure_fault(replicas: Replicas, fault: str, fired: list[FiredFault], over: int) -> Finding:
+def measure_fault(
+    replicas: Replicas, fault: str, fired: list[FiredFault], over: int
+) -> FaultFinding:
     """Measure what the replicas did from the first of `fired` until `over` (ns)."""
     began = fired[0].time
     victim = fired[0].position
@@ -227,7 +229,7 @@ def measure_fault(replicas: Replicas, fault: str, fired: list[FiredFault], over:
     stalls = [replicas.cpu.step_down_delay(interval) for interval in intervals]
     stalls.append(replicas.cpu.longest_stall(began, over))
 
-    return Finding(
+    return FaultFinding(
         fault=fault,
         victim=victim,
         overlap=overlap / 1e9,

@@ -21,7 +21,7 @@ from bench.services.probe.at_requests.parallel_runner import ProbeSettings
 from bench.services.probe.effects import Effect
 from bench.services.probe.failover_measurements import (
     Evidence,
-    Finding,
+    FaultFinding,
     Progress,
     SkippedFault,
     collect_evidence,
@@ -103,7 +103,7 @@ def probe(trial: ProbeSettings, attempt: Attempt, pipe: Connection, folder: Path
 
 def inject(
     replicas: Replicas, trial: ProbeSettings, attempt: Attempt, pipe: Connection
-) -> Finding | SkippedFault:
+) -> FaultFinding | SkippedFault:
     """Inject a fault and measure the outcome, or that of the start if it had no single leader."""
     limits = trial.limits
     timeout = PATIENCE_FACTOR * limits.patience
@@ -137,7 +137,7 @@ def inject(
     return add_outdated_token(replicas, found)
 
 
-def add_outdated_token(replicas: Replicas, found: Finding) -> Finding:
+def add_outdated_token(replicas: Replicas, found: FaultFinding) -> FaultFinding:
     """Watch a survivor that gets all the work now, if it still has its old fencing token."""
     operations = replicas.detector.operations
     if operations and operations[-1].token < max(it.token for it in [*operations]):
@@ -146,7 +146,7 @@ def add_outdated_token(replicas: Replicas, found: Finding) -> Finding:
     return msgspec.structs.replace(found, outdated=outdated)
 
 
-def choose_survivor(replicas: Replicas, found: Finding) -> int | None:
+def choose_survivor(replicas: Replicas, found: FaultFinding) -> int | None:
     """Return a replica that outlived the fault and must still be able to lead, if there is one."""
     if found.failover is None or found.missing or replicas.program.needs_addresses:
         return None
@@ -155,7 +155,7 @@ def choose_survivor(replicas: Replicas, found: Finding) -> int | None:
     return found.victim if found.fault in SURVIVABLE_FAULTS else None
 
 
-def run_steps(replicas: Replicas, fault: str, limits: Limits, ttl: float) -> Finding | None:
+def run_steps(replicas: Replicas, fault: str, limits: Limits, ttl: float) -> FaultFinding | None:
     """Inject a fault of any kind; return None if there was no single leader."""
     if fault in SCRIPTS:
         return run_script(replicas, fault, PATIENCE_FACTOR * limits.patience, ttl)
@@ -179,11 +179,11 @@ class FaultRunner:
         self.receive = receive
         self.evidence = Evidence(connections={}, stopped=False, skipped=[])
         self.pace = trial.pace
-        self.failovers: dict[str, Finding] = {}
+        self.failovers: dict[str, FaultFinding] = {}
         self.tried: set[str] = set()
 
     @property
-    def silent_failover(self) -> Finding | None:
+    def silent_failover(self) -> FaultFinding | None:
         """Return the failover after a silent leader, which stands in for the TTL, or None."""
         return self.failovers.get(faults.PAUSE) or self.failovers.get(faults.CUT)
 
@@ -203,7 +203,7 @@ class FaultRunner:
                 yield from added
             yield fault
 
-    def attempt(self, fault: str, lead_in: float) -> Finding:
+    def attempt(self, fault: str, lead_in: float) -> FaultFinding:
         """Inject a fault once, after `lead_in` seconds without one.
 
         Raises:
@@ -222,13 +222,13 @@ class FaultRunner:
         self.evidence = self.evidence.add(evidence)
         if isinstance(found, SkippedFault):
             raise FaultNotInjectedError(found.reason)
-        finding: Finding = found
+        finding: FaultFinding = found
         self.pace = finding.pace
         if finding.fault == fault and finding.failover:
             self.failovers[fault] = finding
         return finding
 
-    def judge_attempt(self, fault: str, lead_in: float) -> tuple[Finding, Judgement]:
+    def judge_attempt(self, fault: str, lead_in: float) -> tuple[FaultFinding, Judgement]:
         """Inject a fault, again if it comes between two jobs or a bystander exits, and judge it."""
         for _ in range(1 + JOB_RERUNS):
             finding = confirm_exits(partial(self.attempt, fault, lead_in))
@@ -237,7 +237,7 @@ class FaultRunner:
                 break
         return finding, verdict
 
-    def run(self, fault: str) -> tuple[Finding, Judgement]:
+    def run(self, fault: str) -> tuple[FaultFinding, Judgement]:
         """Test a fault.
 
         Raises:
@@ -260,8 +260,8 @@ class FaultRunner:
         return finding, verdict
 
     def confirm_no_leader(
-        self, fault: str, lead_in: float, first: tuple[Finding, Judgement]
-    ) -> tuple[Finding, Judgement]:
+        self, fault: str, lead_in: float, first: tuple[FaultFinding, Judgement]
+    ) -> tuple[FaultFinding, Judgement]:
         """Rerun a fault that left no leader, with more time for the standbys to get ready."""
         lead_in += self.trial.limits.patience / 2
         again, verdict = self.judge_attempt(fault, lead_in)
@@ -272,7 +272,9 @@ class FaultRunner:
         how = "if standbys need time to get ready, wait for them with --after-start"
         return finding, Judgement(doubt=f"{verdict.wrong.removesuffix('.')}, but {rerun}; {how}.")
 
-    def confirm_growth(self, lead_in: float, first: Finding) -> tuple[Finding, Judgement] | None:
+    def confirm_growth(
+        self, lead_in: float, first: FaultFinding
+    ) -> tuple[FaultFinding, Judgement] | None:
         """Crash a leader twice as late; return a violation if the failover is slower again."""
         again, verdict = self.judge_attempt(faults.LATE_CRASH, 2 * lead_in)
         if again.gap <= first.gap + lead_in / 2:
@@ -284,7 +286,7 @@ class FaultRunner:
         return again, Judgement(wrong=f"{seen}\n{cause}")
 
 
-def run_all_faults(runner: FaultRunner) -> Iterator[tuple[Finding, Judgement] | SkippedFault]:
+def run_all_faults(runner: FaultRunner) -> Iterator[tuple[FaultFinding, Judgement] | SkippedFault]:
     """Test each planned fault of the leader in turn, and yield its outcome."""
     reason: str | None = None  # for skipping the remaining faults
     for fault in runner.plan_faults():
@@ -304,7 +306,7 @@ def run_all_faults(runner: FaultRunner) -> Iterator[tuple[Finding, Judgement] | 
                 reason = "no replica used the backend"
 
 
-def confirm_exits(run: Callable[[], Finding]) -> Finding:
+def confirm_exits(run: Callable[[], FaultFinding]) -> FaultFinding:
     """Run a fault, and rerun it if a bystander exits; that counts only if it happens again.
 
     On a busy machine, a replica may exit because one of its own timeouts expires.

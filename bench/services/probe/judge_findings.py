@@ -14,7 +14,7 @@ from bench._support.verdict import Outcome
 from bench.services.infra.process_groups import SHUTDOWN_GRACE
 from bench.services.probe.effects import Effect
 from bench.services.probe.failover_measurements import (
-    Finding,
+    FaultFinding,
     OutdatedToken,
     ReusedToken,
     SkippedFault,
@@ -124,17 +124,17 @@ class Judgement(msgspec.Struct, frozen=True):
         return Outcome.INCONCLUSIVE if self.doubt else Outcome.PASS
 
 
-Judged = Sequence[tuple[Finding, Judgement]]
+Judged = Sequence[tuple[FaultFinding, Judgement]]
 
 
-def severity(judged: tuple[Finding, Judgement]) -> tuple[bool, bool, bool, float, float]:
+def severity(judged: tuple[FaultFinding, Judgement]) -> tuple[bool, bool, bool, float, float]:
     """Return a sort key that ranks outcomes by severity."""
     finding, verdict = judged
     kind = verdict.is_split_brain, bool(verdict.wrong), bool(verdict.doubt)
     return *kind, finding.overlap, finding.gap
 
 
-def judge(finding: Finding, program: Program, limits: Limits) -> Judgement:
+def judge(finding: FaultFinding, program: Program, limits: Limits) -> Judgement:
     """Judge a finding, and explain the cause where it is known."""
     verdict = judge_leadership(finding, program, limits)
     if not finding.exits:
@@ -145,7 +145,7 @@ def judge(finding: Finding, program: Program, limits: Limits) -> Judgement:
     return msgspec.structs.replace(verdict, wrong="\n".join(lines), doubt="")
 
 
-def judge_leadership(finding: Finding, program: Program, limits: Limits) -> Judgement:
+def judge_leadership(finding: FaultFinding, program: Program, limits: Limits) -> Judgement:
     """Judge whether at most one replica led, and whether one did soon enough."""
     happened, _ = FAULT_PHRASES[finding.fault]
     what = f"Replica {finding.victim + 1} {happened}"
@@ -161,7 +161,7 @@ def judge_leadership(finding: Finding, program: Program, limits: Limits) -> Judg
     return safety if safety.doubt and not liveness.wrong else liveness
 
 
-def judge_safety(finding: Finding, program: Program, limits: Limits) -> Judgement:
+def judge_safety(finding: FaultFinding, program: Program, limits: Limits) -> Judgement:
     """Judge whether two replicas led at once, and whether their tokens protect a store."""
     if finding.pace.is_ambiguous and finding.pace.takes_turns:
         return Judgement(doubt=AMBIGUOUS_TURNS, advice=(JOB_HINT, OVERLAP_HINT))
@@ -184,7 +184,7 @@ def judge_safety(finding: Finding, program: Program, limits: Limits) -> Judgemen
     return Judgement()
 
 
-def judge_overlap(finding: Finding, program: Program, limits: Limits) -> Judgement | None:
+def judge_overlap(finding: FaultFinding, program: Program, limits: Limits) -> Judgement | None:
     """Judge two leaders at once; return None if there were none, or only too briefly."""
     split_brain = finding.split_brain
     if split_brain is None or finding.overlap < max(limits.resolution, limits.overlap or 0):
@@ -204,7 +204,7 @@ def judge_overlap(finding: Finding, program: Program, limits: Limits) -> Judgeme
     return Judgement(doubt=explain_doubt(finding, program, split_brain), advice=advice)
 
 
-def find_fencing_violation(finding: Finding, limits: Limits) -> str | None:
+def find_fencing_violation(finding: FaultFinding, limits: Limits) -> str | None:
     """Describe what is wrong with the leaders' terms or tokens; return None if nothing is."""
     stale = finding.stale_leader
     if stale is not None and is_too_stale(stale, limits):
@@ -217,7 +217,7 @@ def find_fencing_violation(finding: Finding, limits: Limits) -> str | None:
     return None
 
 
-def has_unended_overlap(finding: Finding, least: float) -> bool:
+def has_unended_overlap(finding: FaultFinding, least: float) -> bool:
     """Return whether two leaders overlapped for `least` seconds, and were not seen to end it."""
     stale = finding.stale_leader
     if stale is not None and stale.duration >= least and not stale.stepped_down:
@@ -225,7 +225,7 @@ def has_unended_overlap(finding: Finding, least: float) -> bool:
     return finding.overlap >= least and is_cut_short(finding)
 
 
-def is_cut_short(finding: Finding) -> bool:
+def is_cut_short(finding: FaultFinding) -> bool:
     """Return whether only the end of the observation or of a partition ended a split brain."""
     if finding.split_brain is None:
         return False
@@ -234,7 +234,7 @@ def is_cut_short(finding: Finding) -> bool:
     return until >= (healed or finding.observed) - ROUNDING
 
 
-def resumes_stale_job(finding: Finding) -> bool:
+def resumes_stale_job(finding: FaultFinding) -> bool:
     """Return whether the victim was paused within its job until another replica had begun one."""
     is_pause = finding.fault in (faults.PAUSE, faults.LONG_PAUSE)
     return is_pause and finding.missing is None and finding.failover is not None
@@ -249,12 +249,12 @@ def is_too_stale(stale: StaleLeader, limits: Limits) -> bool:
     return stale.duration > limits.overlap
 
 
-def stays_leaderless(finding: Finding, limits: Limits) -> bool:
+def stays_leaderless(finding: FaultFinding, limits: Limits) -> bool:
     """Return whether the wait for a leader was in vain."""
     return finding.final_gap > limits.patience / 2 or not finding.returned
 
 
-def judge_liveness(finding: Finding, program: Program, limits: Limits, what: str) -> Judgement:
+def judge_liveness(finding: FaultFinding, program: Program, limits: Limits, what: str) -> Judgement:
     """Judge whether a leader emerged soon enough after the fault that `what` describes."""
     if not finding.returned:
         return Judgement(wrong=f"{what}, and never led again, even as the only running replica.")
@@ -274,7 +274,7 @@ def judge_liveness(finding: Finding, program: Program, limits: Limits, what: str
     return Judgement()
 
 
-def format_missed(finding: Finding) -> str:
+def format_missed(finding: FaultFinding) -> str:
     """Explain that a fault proves nothing because an effect is missing, and what would help."""
     assert finding.missing is not None
     route = "does the program also reach the backend at another address?"
@@ -309,7 +309,9 @@ def format_success(program: Program, has_service: bool) -> str:
     return "\n".join(lines)
 
 
-def effective_resolution(findings: Sequence[Finding], program: Program, resolution: float) -> float:
+def effective_resolution(
+    findings: Sequence[FaultFinding], program: Program, resolution: float
+) -> float:
     """Return the shortest split brain that these findings would show, in seconds.
 
     On a busy machine, log lines and HTTP answers are read late. Datagrams have kernel timestamps.
@@ -320,7 +322,7 @@ def effective_resolution(findings: Sequence[Finding], program: Program, resoluti
     return max([resolution, *(finding.pace.period_ns / 1e9 for finding in findings)])
 
 
-def format_split_brain(finding: Finding, split_brain: SplitBrain) -> str:
+def format_split_brain(finding: FaultFinding, split_brain: SplitBrain) -> str:
     """Describe which replicas led at the same time, and when."""
     old = f"replica {split_brain.old + 1}"
     new = f"replica {split_brain.new + 1}"
@@ -363,7 +365,7 @@ def format_outdated_token(outdated: OutdatedToken) -> str:
     return f"{old} {how} after {new}.\nIt did not notice that it had lost the lock."
 
 
-def explain_overlap(finding: Finding, program: Program, split_brain: SplitBrain) -> str:
+def explain_overlap(finding: FaultFinding, program: Program, split_brain: SplitBrain) -> str:
     """Describe a split brain, and its cause where that is known."""
     seen = format_split_brain(finding, split_brain)
     unless = ""
@@ -380,7 +382,7 @@ def explain_overlap(finding: Finding, program: Program, split_brain: SplitBrain)
     return "\n".join(filter(None, reasons))
 
 
-def explain_cause(finding: Finding, program: Program, split_brain: SplitBrain) -> str | None:
+def explain_cause(finding: FaultFinding, program: Program, split_brain: SplitBrain) -> str | None:
     """Return why the old leader kept leading, or None if that is not visible from outside."""
     if not split_brain.victim_kept_leading:
         return None
@@ -404,7 +406,7 @@ def explain_cause(finding: Finding, program: Program, split_brain: SplitBrain) -
     return None
 
 
-def explain_doubt(finding: Finding, program: Program, split_brain: SplitBrain) -> str:
+def explain_doubt(finding: FaultFinding, program: Program, split_brain: SplitBrain) -> str:
     """Explain what was seen of a possible split brain, and how to settle it."""
     old = f"replica {split_brain.old + 1}"
     seen = f"{old} used CPU time only in short bursts, so it may have been retrying a request"
@@ -426,7 +428,7 @@ def list_term_hints(program: Program) -> tuple[str, ...]:
     return (TERM_HINT,) if fits else ()
 
 
-def format_length(finding: Finding) -> str:
+def format_length(finding: FaultFinding) -> str:
     """Format the duration of split brain for a sentence, as `format_overlap` does for the table."""
     return format_overlap(finding, 0).replace(">", "at least")
 
@@ -436,7 +438,7 @@ def format_time(time: float, least: float) -> str:
     return f"{time:.1f} s" if time >= least else "—"
 
 
-def format_timeline(finding: Finding) -> list[str]:
+def format_timeline(finding: FaultFinding) -> list[str]:
     """Format a timeline of the fault and of the replicas' output around it."""
     happened, back = FAULT_PHRASES[finding.fault]
     victim = f"replica {finding.victim + 1}"
@@ -454,7 +456,7 @@ def format_timeline(finding: Finding) -> list[str]:
     return lines
 
 
-def format_overlap(finding: Finding, least: float) -> str:
+def format_overlap(finding: FaultFinding, least: float) -> str:
     """Format the duration of split brain, with `>` if only the trial ended it."""
     text = format_time(finding.overlap, least)
     return f"> {text}" if finding.overlap >= least and is_cut_short(finding) else text

@@ -18,7 +18,7 @@ from bench.services.infra.supervisor import TRIAL_VARIABLE
 from bench.services.model import wait_until
 from bench.services.probe.effects import Effect, EffectObserver
 from bench.services.probe.failover_measurements import (
-    Finding,
+    FaultFinding,
     find_reused_token,
     mark_fault,
     measure_fault,
@@ -205,11 +205,11 @@ class ProbeControl(GroupControl):
         return self.clock > end
 
 
-def run_fault(replicas: Replicas, fault: str, limits: Limits) -> Finding | None:
+def run_fault(replicas: Replicas, fault: str, limits: Limits) -> FaultFinding | None:
     """Inject one fault and measure the outcome; return None if there was no single leader."""
     timeout = PATIENCE_FACTOR * limits.patience
     began = time.monotonic_ns()
-    turns: list[Finding] = []
+    turns: list[FaultFinding] = []
     targets: list[Target] = [Leader()]
     if fault == faults.UPDATE:
         # The leader goes last: a standby may be queued behind another standby, and wrongly take
@@ -241,7 +241,9 @@ def leads_again(replicas: Replicas, who: int, timeout: float) -> bool:
     return wait_until(lambda: who in replicas.poll_leaders(), timeout)
 
 
-def run_fault_on(replicas: Replicas, fault: str, target: Target, timeout: float) -> Finding | None:
+def run_fault_on(
+    replicas: Replicas, fault: str, target: Target, timeout: float
+) -> FaultFinding | None:
     """Inject a fault into one target; return None if there was no single leader."""
     action = FAULT_ACTIONS[fault](target)
     end = Injection(fault, end_of(action), waits=True)
@@ -307,7 +309,7 @@ def start_backends(  # noqa: PLR0913 (what to start, for whom, and how)
     return msgspec.structs.replace(program, environment=environment, hidden=hidden)
 
 
-def measure_without_fault(replicas: Replicas, until: int | None = None) -> Finding:
+def measure_without_fault(replicas: Replicas, until: int | None = None) -> FaultFinding:
     """Measure what the replicas did from when the first of them led until now, or `until` (ns)."""
     leaders = sorted(replicas.poll_leaders()) or [replicas.detector.intervals[-1].position]
     fired = mark_fault(faults.NO_FAULT, leaders[0], replicas.detector.intervals[0].begin)

@@ -43,7 +43,7 @@ from bench.services.probe.at_requests.summary import (
 )
 from bench.services.probe.failover_measurements import (
     Evidence,
-    Finding,
+    FaultFinding,
     Progress,
     SkippedFault,
     missing_evidence,
@@ -250,7 +250,7 @@ class ProbeReport(msgspec.Struct, frozen=True):
         """Return the exit code of the command."""
         return EXIT_CODES[self.verdict.outcome]
 
-    def list_named_findings(self) -> list[tuple[str, Finding]]:
+    def list_named_findings(self) -> list[tuple[str, FaultFinding]]:
         """Return each fault and tested injection point with its name, and its worst outcome."""
         named = [(name_fault(finding.fault), finding) for finding, _ in self.faults]
         return named + [(it.point.describe(), it.worst()[0]) for it in self.points if it.judged]
@@ -331,7 +331,7 @@ def run_probe(trial: ProbeSettings) -> ProbeReport:
     print_cells(outputs.list_columns(trial.program.reports_terms))
     began = time.monotonic()
     runner = FaultRunner(trial, receive)
-    judged: list[tuple[Finding, Judgement]] = []
+    judged: list[tuple[FaultFinding, Judgement]] = []
     skipped: list[SkippedFault] = []
     results: Sequence[PointResult] = []
     before = 0.0
@@ -413,7 +413,7 @@ def print_report(report: ProbeReport) -> None:
     click.echo(f"\n{escape_controls(report.verdict.format_line())}")
 
 
-def print_row(finding: Finding, program: Program, limits: Limits) -> None:
+def print_row(finding: FaultFinding, program: Program, limits: Limits) -> None:
     """Print the table row of one fault."""
     print_cells(outputs.list_cells(finding, limits.resolution, program.reports_terms))
 

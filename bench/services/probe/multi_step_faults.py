@@ -13,7 +13,7 @@ from bench.services.infra.proxy import BLACKHOLED
 from bench.services.model import wait_until
 from bench.services.probe.effects import Effect, EffectObserver
 from bench.services.probe.failover_measurements import (
-    Finding,
+    FaultFinding,
     find_reused_token,
     mark_fault,
     measure_fault,
@@ -224,7 +224,7 @@ SCRIPTS: dict[str, Callable[[FaultScript], None]] = {
 }
 
 
-def run_script(replicas: Replicas, fault: str, timeout: float, ttl: float) -> Finding | None:
+def run_script(replicas: Replicas, fault: str, timeout: float, ttl: float) -> FaultFinding | None:
     """Inject a fault of `SCRIPTS` and measure the outcome; return None if there was no leader.
 
     Raises:

@@ -13,7 +13,7 @@ import msgspec
 import bench._support.ci_output as ci
 from bench._support.text_tables import as_markdown, make_table
 from bench._support.verdict import Outcome, Verdict
-from bench.services.probe.failover_measurements import Finding
+from bench.services.probe.failover_measurements import FaultFinding
 from bench.services.probe.fault_names import name_fault
 from bench.services.probe.judge_findings import Judgement, format_overlap, format_time
 
@@ -26,7 +26,7 @@ class Entry(msgspec.Struct, frozen=True):
     name: str
     outcome: Outcome | None  # None if it was not tested, and a pass does not need it
     reason: str  # in sentences; empty on a pass
-    finding: Finding | None = None  # None if it was not tested
+    finding: FaultFinding | None = None  # None if it was not tested
     advice: Sequence[str] = ()
 
     def format_headline(self) -> str:
@@ -50,7 +50,7 @@ class Entry(msgspec.Struct, frozen=True):
         }
 
 
-def make_entry(finding: Finding, verdict: Judgement) -> Entry:
+def make_entry(finding: FaultFinding, verdict: Judgement) -> Entry:
     """Return the entry of a fault that was tested."""
     reason = verdict.wrong or verdict.doubt
     return Entry(name_fault(finding.fault), verdict.outcome, reason, finding, verdict.advice)
@@ -78,7 +78,7 @@ def list_columns(has_terms: bool) -> list[str]:
     return [*columns, "stale leader"] if has_terms else columns
 
 
-def list_cells(finding: Finding, resolution: float, has_terms: bool) -> list[str]:
+def list_cells(finding: FaultFinding, resolution: float, has_terms: bool) -> list[str]:
     """Return the row of a fault in that table."""
     cells = [
         name_fault(finding.fault),
@@ -91,7 +91,7 @@ def list_cells(finding: Finding, resolution: float, has_terms: bool) -> list[str
     return cells
 
 
-def write_timeline(path: Path, named: Sequence[tuple[str, Finding]]) -> None:
+def write_timeline(path: Path, named: Sequence[tuple[str, FaultFinding]]) -> None:
     """Write as CSV when each of the named faults began and ended, and who led around it."""
     with path.open("w", newline="", encoding="utf-8") as file:
         writer = csv.writer(file)

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 import msgspec
 
-from bench.services.probe.failover_measurements import Finding
+from bench.services.probe.failover_measurements import FaultFinding
 from bench.services.probe.judge_findings import Judgement
 from bench.services.probe.main import ProbeReport
 
@@ -48,7 +48,7 @@ def make_result(report: ProbeReport) -> Tried:
     return Tried(report.exit_code == 0, found, skipped, report.resolution, outcome.value, reason)
 
 
-def describe_outcome(name: str, finding: Finding, verdict: Judgement) -> TriedFault:
+def describe_outcome(name: str, finding: FaultFinding, verdict: Judgement) -> TriedFault:
     """Convert the outcome of a single attempt."""
     return TriedFault(
         name=name,

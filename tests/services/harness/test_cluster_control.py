@@ -11,7 +11,7 @@ from bench.engines.base.fault_injector import FaultInjector
 from bench.services.harness.cluster_control import GroupControl
 from bench.services.harness.trial_worker import DetectorlessScenario
 from bench.services.probe import leader_faults as probe
-from bench.services.probe.failover_measurements import Finding
+from bench.services.probe.failover_measurements import FaultFinding
 from bench.services.probe.fault_names import UPDATE
 from bench.services.probe.judge_findings import Limits
 from bench.services.probe.leader_faults import ProbeControl
@@ -147,7 +147,7 @@ def test_an_old_leader_is_watched_until_it_can_know_its_loss(last_sent: int, ter
 def test_an_update_replaces_the_leader_last(monkeypatch: pytest.MonkeyPatch) -> None:
     struck = []
 
-    def strike_one(_copies: object, _fault: str, whom: NodeAt, *_: float) -> Finding:
+    def strike_one(_copies: object, _fault: str, whom: NodeAt, *_: float) -> FaultFinding:
         struck.append(whom.position)
         return SOUND
 

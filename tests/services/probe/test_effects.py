@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from bench.services.probe import main
 from bench.services.probe.at_requests.parallel_runner import ProbeSettings
 from bench.services.probe.effects import REQUIRED_EFFECTS, Effect
-from bench.services.probe.failover_measurements import Finding, Progress
+from bench.services.probe.failover_measurements import FaultFinding, Progress
 from bench.services.probe.fault_names import (
     BACKEND_OUTAGE,
     CRASH,
@@ -43,7 +43,7 @@ HABITS = ("--", sys.executable, str(PROGRAMS / "habits.py"))
 NO_LEADER = replace(SOUND, failover=None, gap=60, final_gap=60)
 
 
-def make_runner(*findings: Finding, faults: tuple[str, ...] = ()) -> tuple[FaultRunner, list[Attempt]]:
+def make_runner(*findings: FaultFinding, faults: tuple[str, ...] = ()) -> tuple[FaultRunner, list[Attempt]]:
     """Return a runner whose attempts have these outcomes, and the list of its attempts."""
     attempts = []
 
@@ -80,7 +80,7 @@ def test_the_length_of_a_fault_does_not_depend_on_the_others(chosen: tuple) -> N
         (replace(NO_LEADER, missing=Effect.SUCCESSOR), [None, "PASS"]),  # its lock has no TTL
     ],
 )
-def test_whatever_is_seen_while_the_ttl_is_measured_is_reported(pause: Finding, outcomes: list[str]) -> None:
+def test_whatever_is_seen_while_the_ttl_is_measured_is_reported(pause: FaultFinding, outcomes: list[str]) -> None:
     runner, attempts = make_runner(pause, SOUND, faults=(BACKEND_OUTAGE,))
     assert (runner.ttl, attempts) == (3, [])
     assert [it[1].outcome if isinstance(it, tuple) else None for it in run_all_faults(runner)] == outcomes

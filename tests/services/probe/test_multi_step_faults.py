@@ -12,7 +12,7 @@ import pytest
 from msgspec.structs import replace
 
 from bench.errors import BadInputError
-from bench.services.probe.failover_measurements import Finding
+from bench.services.probe.failover_measurements import FaultFinding
 from bench.services.probe.fault_free_start import observe_start
 from bench.services.probe.fault_names import (
     BASIC_FAULTS,
@@ -75,7 +75,7 @@ def test_options_override_the_keys_of_a_file(tmp_path: Path) -> None:
 
 @pytest.mark.quick
 def test_the_exit_of_a_bystander_counts_only_if_it_happens_again() -> None:
-    def seen(*exits: Exit, overlap: float = 0) -> Finding:
+    def seen(*exits: Exit, overlap: float = 0) -> FaultFinding:
         return replace(SOUND, exits=[*exits], overlap=overlap)
 
     end = Exit(1, 0, "with exit code 1", "timed out")

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from bench.services.probe import main
 from bench.services.probe.at_requests.parallel_runner import OUT_OF_TIME, PointResult, ProbeSettings
-from bench.services.probe.failover_measurements import Finding, SkippedFault, SplitBrain
+from bench.services.probe.failover_measurements import FaultFinding, SkippedFault, SplitBrain
 from bench.services.probe.fault_names import CLOCK_BACK, CRASH, CUT, PAUSE, SHUTDOWN
 from bench.services.probe.injection_points import InjectionPoint, RequestFault, Role
 from bench.services.probe.judge_findings import OVERLAP_HINT, judge
@@ -32,8 +32,8 @@ CONFIRMED = PointResult(POINT, [(AT_POINT, judge(AT_POINT, PROGRAM, LIMITS))] * 
 JUNIT_TAGS = {"PASS": [], "FAIL": ["failure"], "INCONCLUSIVE": ["failure"], None: ["skipped"]}
 
 
-def make_report(found: list[Finding | SkippedFault | PointResult]) -> main.ProbeReport:
-    judged = [(it, judge(it, PROGRAM, LIMITS)) for it in found if isinstance(it, Finding)]
+def make_report(found: list[FaultFinding | SkippedFault | PointResult]) -> main.ProbeReport:
+    judged = [(it, judge(it, PROGRAM, LIMITS)) for it in found if isinstance(it, FaultFinding)]
     points = [it for it in found if isinstance(it, PointResult)]
     evidence = replace(main.NO_EVIDENCE, skipped=[it for it in found if isinstance(it, SkippedFault)])
     return main.ProbeReport(ProbeSettings(PROGRAM, 3, {}, LIMITS, end=0), judged, points, evidence)

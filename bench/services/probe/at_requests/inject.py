@@ -11,7 +11,7 @@ import msgspec
 from bench.services.infra.process_groups import Servers, SetupError
 from bench.services.infra.proxy import BLACKHOLED, REPLY_DROP_DELAY, Connection, TapProxy
 from bench.services.probe.at_requests.protocol_parsers import RequestParser
-from bench.services.probe.failover_measurements import Finding, mark_fault, measure_fault
+from bench.services.probe.failover_measurements import FaultFinding, mark_fault, measure_fault
 from bench.services.probe.fault_free_start import learn_pace
 from bench.services.probe.injection_points import InjectionPoint, RequestFault, Role
 from bench.services.probe.leader_faults import (
@@ -229,7 +229,7 @@ def run_injection_point(
     timeout: float,
     max_failover: float,
     pause_fails_over: bool | None = None,
-) -> Finding | None:
+) -> FaultFinding | None:
     """Inject the armed faults and measure the outcome; return None if a point is not reached.
 
     Parameters:

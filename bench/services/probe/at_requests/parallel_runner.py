@@ -28,7 +28,7 @@ from bench.services.probe.at_requests.inject import (
     record_requests,
     run_injection_point,
 )
-from bench.services.probe.failover_measurements import Finding, SkippedFault
+from bench.services.probe.failover_measurements import FaultFinding, SkippedFault
 from bench.services.probe.fault_names import BASIC_FAULTS
 from bench.services.probe.injection_points import InjectionPoint, Role
 from bench.services.probe.judge_findings import Judgement, Limits, judge
@@ -86,7 +86,7 @@ class PointResult(msgspec.Struct):
     """An injection point, and the outcome of each attempt."""
 
     point: InjectionPoint
-    judged: list[tuple[Finding, Judgement]] = []
+    judged: list[tuple[FaultFinding, Judgement]] = []
     attempts: int = 0
     skip_reason: str | None = None  # why there is no outcome
     is_essential: bool = False  # whether it is tested even if the time has run out
@@ -109,7 +109,7 @@ class PointResult(msgspec.Struct):
             return False
         return self.count_suspect() > 0
 
-    def worst(self) -> tuple[Finding, Judgement]:
+    def worst(self) -> tuple[FaultFinding, Judgement]:
         """Return the most severe outcome."""
         return max(self.judged, key=severity)
 
@@ -340,9 +340,9 @@ class InjectionScheduler:
         self.free.append(pool)
         return deaths
 
-    def store(self, result: PointResult, found: Finding | str | None) -> None:
+    def store(self, result: PointResult, found: FaultFinding | str | None) -> None:
         """Store the outcome of an attempt, or the reason why there is none."""
-        if isinstance(found, Finding):
+        if isinstance(found, FaultFinding):
             verdict = judge(found, self.trial.program, self.trial.limits)
             result.judged.append((found, verdict))
             result.skip_reason = None
