@@ -70,8 +70,15 @@ class Ends(NamedTuple):
         return len(self.good) - len(self.tested)
 
     def typical(self, column: str) -> float | None:
-        values = self.collect(column, self.tested if column == "overlap_s" else self.good)
+        values = self.collect(column, self.good)
         return median(values) if values and not self.fails else None
+
+    @property
+    def overlaps(self) -> list[float]:
+        return [time for time in self.collect("overlap_s", self.rows) if time > 0]
+
+    def share(self, count: int) -> str:
+        return f" in {count} of {len(self.rows)}" if count < len(self.rows) else ""
 
     def total(self, column: str) -> float:
         return sum(self.collect(column, self.rows))
@@ -166,17 +173,24 @@ def find_verdict(row: Row) -> str:
     return row["verdict"] if is_told else "no_leader"
 
 
-def collect_times(fault: str, rows: list[Row]) -> list[float]:
+def collect_times(fault: str, ends: Ends) -> list[float]:
     """The failover times after a fault of the leader, as far as they were recorded; else the leaderless times."""
+    leaderless = ends.collect("leaderless_s", ends.good)
     if cut_length(fault)[0] not in OF_THE_LEADER and not fault.startswith("delay"):
-        return [float(row["leaderless_s"]) for row in rows]
+        return leaderless
+    was_held = 0 < 0.98 * find_length(fault) <= median(leaderless)
+    return collect_failovers(fault, ends.tested) or (leaderless if was_held else [])
+
+
+def collect_failovers(fault: str, rows: list[Row]) -> list[float]:
+    hits_leader = cut_length(fault)[0] in OF_THE_LEADER or "leader-crash" in fault
     times = []
     for row in rows:
         leaderless = float(row["leaderless_s"])
         led_on = fault.startswith("partition") or (fault.startswith("pause") and leaderless < NO_TIME)
         if row.get("failover_s"):
             times.append(max(leaderless, float(row["failover_s"])))
-        elif not led_on:
+        elif hits_leader and not led_on:
             times.append(leaderless)
     return times
 
@@ -193,9 +207,13 @@ def expect_cell(who: str, fault: str, ends: Ends) -> list[str]:
         return ["no result", "", ""]
     verdicts = Counter(find_verdict(row) for row in ends.rows)
     failed = len(ends.rows) - len(ends.good)
+    two = ""
+    if ends.overlaps:
+        two = f"{name_harm(who)} {write_time(median(ends.overlaps))}{ends.share(len(ends.overlaps))}"
     if ends.fails:
-        return expect_failure(ends, verdicts, failed)
-    times = collect_times(fault, ends.good)
+        text, note = expect_failure(ends, verdicts, failed)
+        return [text, note, "" if note == "split brain" else two]
+    times = collect_times(fault, ends)
     notes = []
     if times and 0 < 0.98 * find_length(fault) <= ends.typical("leaderless_s"):
         notes.append("as long as the fault")
@@ -206,23 +224,21 @@ def expect_cell(who: str, fault: str, ends: Ends) -> list[str]:
     if verdicts["no_leader"]:
         notes.append(f"{failed} of {len(ends.rows)}: {write_bound(ends, 'no_leader', 'leaderless_s')}")
     elif failed:
-        notes.append(f"{failed} of {len(ends.rows)}: {'split brain' if verdicts['split'] else 'unstable'}")
-    two = ends.typical("overlap_s") or 0
-    harm = "stale leader" if who in WITH_QUORUM else "split brain"
-    return [
-        write_time(median(times)) if times else "?",
-        "; ".join(notes),
-        f"{harm} {write_time(two)}" if two >= NO_TIME else "",
-    ]
+        notes.append(f"{failed} of {len(ends.rows)}: {'two leaders at the end' if verdicts['split'] else 'unstable'}")
+    return [write_time(median(times)) if times else "?", "; ".join(notes), two]
+
+
+def name_harm(who: str) -> str:
+    return "stale leader" if who in WITH_QUORUM else "split brain"
 
 
 def expect_failure(ends: Ends, verdicts: Counter[str], failed: int) -> list[str]:
     """The same if most trials did not end with one leader: what happened in most of these."""
     if 2 * verdicts["split"] > failed:
-        return [write_bound(ends, "split", "overlap_s"), "split brain", ""]
+        return [write_bound(ends, "split", "overlap_s"), "split brain"]
     if 2 * verdicts["no_leader"] > failed:
-        return [write_bound(ends, "no_leader", "leaderless_s"), "no leader", ""]
-    return ["unstable", "", ""]
+        return [write_bound(ends, "no_leader", "leaderless_s"), "no leader"]
+    return ["unstable", ""]
 
 
 # -- the sentence above a sheet -----------------------------------------------
@@ -339,29 +355,40 @@ def expect_row(at: Sheet, who: str, fault: str, ends: Ends) -> dict[str, str]:
         "Election": "first election" if fault == "none" else fault,
         "Nodes": size,
         "Elected": f"{len(ends.good)}/{len(ends.rows)}",
-        **expect_times(ends),
-        "Outcome": ("stale leader" if who in WITH_QUORUM else "split brain") if ends.typical("overlap_s") else "",
-        **expect_harm(ends),
+        "Outcome": expect_outcome(who, ends),
+        "Two leaders, ms": write_ms(median(ends.overlaps)) if ends.overlaps else "",
+        "Two leaders, longest": write_ms(max(ends.overlaps)) if ends.overlaps else "",
+        **expect_times(fault, ends),
         "Requests/s, idle": expect_requests(ends),
+        **expect_harm(ends),
         "What went wrong": f"{failed} had no single leader when the trial ended" if failed else untested,
     }
     return {head: text for head, text in row.items() if text}
 
 
-def expect_times(ends: Ends) -> dict[str, str]:
-    """How long nobody led, two did, and clients could not write."""
+def expect_outcome(who: str, ends: Ends) -> str:
+    """The worst thing that happened in any trial."""
+    counts = {
+        name_harm(who): len(ends.overlaps),
+        "no leader": len(ends.rows) - len(ends.good),
+        "not tested": ends.untested,
+        "one leader": len(ends.rows),
+    }
+    return next((word + ends.share(count) for word, count in counts.items() if count), "not tested")
+
+
+def expect_times(fault: str, ends: Ends) -> dict[str, str]:
+    """How long nobody led, and clients could not write."""
     if ends.fails:
         return {"Leaderless, ms": "fails"}
-    nobody, two, writes = (ends.typical(column) for column in ("leaderless_s", "overlap_s", "outage_s"))
+    nobody, writes = (ends.typical(column) for column in ("leaderless_s", "outage_s"))
     times = ends.collect("leaderless_s", ends.good) or [0]
     least, most = write_ms(min(times)), write_ms(max(times))
-    outages = [[float(row[it]) for it in ("leaderless_s", "failover_s") if row.get(it)] for row in ends.tested]
-    failovers = [max(both) for both in outages if both]
+    failovers = collect_failovers(fault, ends.tested)
     return {
         "Failover, ms": write_ms(median(failovers)) if failovers else "",
         "Leaderless, ms": "" if nobody is None else write_ms(nobody),
         "Leaderless range": "" if least == most else f"{least}–{most}",
-        "Two leaders, ms": write_ms(two) if two else "",
         "Writes fail, ms": "" if writes is None else write_ms(writes),
     }
 

@@ -18,7 +18,7 @@ READ = """() => {
     best: rows.filter(row => row.cells[0].className === "best").map(name),
     cells: rows.flatMap(row => [...row.querySelectorAll("td:not(.none)")].map(cell => [
       name(row), row.closest("table").tHead.rows[0].cells[cell.cellIndex].innerText,
-      [cell.firstChild.textContent, text(cell, "small:not(.both)"), text(cell, ".both")]])) }; }"""
+      [cell.firstChild.textContent.trim(), text(cell, "small:not(.both)"), text(cell, ".both")]])) }; }"""
 
 
 def click_through(page: Any) -> dict[Sheet, dict[str, Any]]:

@@ -23,6 +23,7 @@ from bench.report.diff.paired_cells import overlay_runs
 from bench.report.html_report import build_report
 from bench.report.markdown_summary import list_markdown_parts
 from bench.report.plots.latex import describe_run, list_algorithm_tables, list_axis_tables
+from bench.report.plots.paper import choose_systems
 from bench.report.systems.failover_matrix import list_matrices
 from bench.report.systems.text_table import SYSTEM_COLUMNS, list_systems
 from bench.report.table.measures import FAILOVER, LEADERLESS
@@ -253,6 +254,9 @@ def test_every_output_gives_a_real_system_the_outcome_of_an_algorithm(tmp_path, 
     (matrix,) = list_matrices(real.systems)
     shown = {cell.two_leaders for cell in matrix.cells if cell.two}
     printed = [line[SYSTEM_COLUMNS.index("split brain, s")] for line in list_systems(real)]
+    (paper,) = choose_systems(real.systems).values()
+    typeset = {0: ["0", "0"], 2: ["3.00 (stale, 2/12)", "3.00 (2/12)"], 12: ["3.00 (stale)", "3.00"]}
+    assert list(paper["two_leaders"]) == typeset[affected]
     if affected:
         assert shown == {f"stale leader 3.00 s{share}", f"split brain 3.00 s{share}"}
         assert printed == [f"3.00{share} (stale leader)", f"3.00{share}"]

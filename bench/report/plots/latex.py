@@ -9,7 +9,8 @@ import pandas as pd
 from bench._support.escaping import escape_latex
 from bench.report.all_cells import EMPTY_CELL, TableLine
 from bench.report.data.aggregates import MIN_INTERVAL_TRIALS, MIN_ROUNDS
-from bench.report.data.grouping import needs_quorum, read_cells
+from bench.report.data.classification import Outcome
+from bench.report.data.grouping import read_cells
 from bench.report.data.results import Results
 from bench.report.narrative.hosts_network import describe_network
 from bench.report.table.by_axis import AxisTable
@@ -20,6 +21,7 @@ from bench.report.table.measures import FAILOVER, LATENCY, MESSAGES, Measure
 from bench.report.table.outcomes import Ending
 from bench.report.table.sections import Section
 from bench.report.table.sheets import Sheet, describe_conditions, list_sheets
+from bench.report.table.system_cells import SystemCell
 from bench.report.table.warnings import list_warnings
 from bench.trial.format_names_and_units import (
     FAILS,
@@ -36,7 +38,10 @@ MAX_CHARACTERS = 50  # of a row, so that it fits a column
 INTERVAL = ", interval"
 BEST = ", best"
 SUBJECTS = {MESSAGES: "Messages per election", LATENCY: "Election latency"}
-STALE_NOTE = "Two leaders are split brain, unless the old one is stale: it has no quorum."
+STALE_NOTE = (
+    "Two leaders are split brain, unless the old one is stale: it has no quorum. "
+    "Their time is the median of the trials that had them."
+)
 ELECTED_NOTE = "Elected: trials that ended with one leader, of all valid ones."
 
 
@@ -271,7 +276,7 @@ def make_systems_table(chosen: Mapping[str, pd.DataFrame], labels: Mapping[str, 
                 "Elected": f"{cell['elected']:,}/{cell['valid']:,}",
                 "Leaderless, s": FAILS if cell["fails"] else format_value(cell["leaderless"]),
                 "Range": format_span(cell["least"], cell["most"], format_value),
-                "Two leaders, s": _format_overlap(name, cell["overlap"]),
+                "Two leaders, s": cell["two_leaders"],
             }
             lines.append(line)
     caption = f"Median leaderless time [minimum–maximum] and time with two leaders. {STALE_NOTE}"
@@ -279,9 +284,18 @@ def make_systems_table(chosen: Mapping[str, pd.DataFrame], labels: Mapping[str, 
     return LatexTable("table-systems", _format_tabular(lines, SYSTEM_COLUMNS), caption)
 
 
-def _format_overlap(name: str, seconds: float) -> str:
-    is_stale = seconds > 0 and needs_quorum(name)
-    return f"{format_value(seconds)} (stale)" if is_stale else format_value(seconds)
+def describe_two_leaders(cell: SystemCell) -> str:
+    """Say in few characters for how many seconds two led, and in how many trials."""
+    ending = cell.ending
+    if ending.outcome is Outcome.NOT_TESTED:
+        return _format_ending(ending)
+    if not ending.duration:
+        return "0"
+    notes = ["stale"] if cell.has_quorum else []
+    if ending.share:
+        notes.append(f"{ending.affected}/{ending.trials}")
+    time = format_value(ending.overlap_s)
+    return f"{time} ({', '.join(notes)})" if notes else time
 
 
 def _format_tabular(lines: Iterable[TableLine], columns: Sequence[Column]) -> str:

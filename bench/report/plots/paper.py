@@ -32,6 +32,7 @@ from bench.report.plots.latex import (
     caption_figure,
     caption_systems,
     describe_run,
+    describe_two_leaders,
     format_figure,
     list_algorithm_tables,
     list_axis_tables,
@@ -40,6 +41,7 @@ from bench.report.plots.latex import (
 from bench.report.table.by_axis import AxisTable
 from bench.report.table.measures import LATENCY, MESSAGES
 from bench.report.table.questions import list_size_tables, list_sweep_tables, tabulate_by_size
+from bench.report.table.system_cells import list_system_cells
 from bench.trace.figure_style_and_save import FIGURE_STYLE, save_figure
 from bench.trial.fault_spec import read_fault
 
@@ -177,12 +179,17 @@ def _plot_panel(table: AxisTable) -> Figure:
 def choose_systems(systems: Results) -> dict[str, pd.DataFrame]:
     """Return the real systems under each default fault, best first.
 
-    Column `nobody` is the leaderless time and `two` the split brain (s). Only default settings are
-    included, at the size that most systems have.
+    Column `nobody` is the leaderless time and `two` the time with two leaders (s), in the trials
+    that had them, which `share` counts. Only default settings are included, at the size that most
+    systems have.
     """
     if systems.finished.empty:
         return {}
     cells = systems.system_summary.reset_index()
+    judged = list_system_cells(systems)  # in the same order
+    cells["two"] = [cell.ending.overlap_s for cell in judged]
+    cells["share"] = [cell.ending.frequency for cell in judged]
+    cells["two_leaders"] = [describe_two_leaders(cell) for cell in judged]
     cells = cells[cells["valid"] > 0]
     cells = cells[cells["parameters"] == ""]
     usual_n = cells["n"].mode().min()
@@ -196,7 +203,7 @@ def choose_systems(systems: Results) -> dict[str, pd.DataFrame]:
         if mine.empty:
             continue
         nobody = mine["leaderless"].mask(mine["fails"]).fillna(0)
-        two = mine["overlap"].mask(mine["fails"]).fillna(0)
+        two = mine["two"].mask(mine["fails"]).fillna(0)
         mine = mine.assign(nobody=nobody, two=two, both=nobody + two)
         found[fault] = mine.sort_values(["fails", "both"])
     return found
@@ -216,7 +223,10 @@ def plot_systems(mine: pd.DataFrame) -> Figure:
             "hatch": "//////",
             "linewidth": 0.6,
         }
-        axis.barh(double.index, double["two"], left=double["nobody"], label="two leaders", **look)
+        bars = axis.barh(
+            double.index, double["two"], left=double["nobody"], label="two leaders", **look
+        )
+        axis.bar_label(bars, list(double["share"]), padding=2, size=7.5)
     for name in mine.index[mine["fails"]]:
         axis.text(0, name, " no single leader at the end", va="center", size=7.5)
     axis.invert_yaxis()
