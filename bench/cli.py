@@ -107,6 +107,7 @@ def list_(what: str, markdown: bool, as_json: bool) -> None:
 SEED_HELP = "Seed of all randomness.  [default: 1]"
 IDS_HELP = (
     "ascending, descending, best (fewest messages), worst, or 3,1,2. "
+    "Best and worst are searched, unless the algorithm declares them. "
     "A run also takes several, such as best,worst.  [default: random]"
 )
 TOPOLOGY_HELP = (

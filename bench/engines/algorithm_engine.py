@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 
 from algorithms.model import Node
+from bench.engines.base.extreme_ids import needs_search
 from bench.engines.base.grid_scenario import make_grid_scenario
 from bench.engines.base.interface import Engine, Finished, Job, Planned, Session, Settings
 from bench.engines.base.parse_run_options import (
@@ -24,6 +25,7 @@ from bench.engines.base.parse_run_options import (
 )
 from bench.engines.base.validate_grid import check_settings, exclusion_reason
 from bench.engines.message_delays import count_message_delays
+from bench.engines.searched_ids import make_searched_scenario
 from bench.engines.trial_cost_estimate import estimate_cost
 from bench.errors import BadInputError, reading
 from bench.trial.events import MAX_EVENTS, Event, Log, make_log
@@ -156,6 +158,8 @@ class AlgorithmEngine(Engine):
             # A timeout in real units keeps its length, so δ gives way, and slower hops are late
             limit = max_delta(find_algorithm(algorithm).parameters, grid.parameters[algorithm])
             delta = min(delta, limit)
+        if needs_search(grid, algorithm, n, fault):
+            return make_searched_scenario(grid, algorithm, n, fault, rep, delta)
         return make_grid_scenario(grid, algorithm, n, fault, rep, delta)
 
     def exclusion_reason(self, grid: Settings, algorithm: str, fault: str) -> str | None:

@@ -13,6 +13,7 @@ import click
 import msgspec
 
 from bench._support.atomic_write import replace_file
+from bench.engines.searched_ids import arrange_ids
 from bench.errors import BadInputError, reading
 from bench.live.main import open_page
 from bench.live.private_http_server import PageResponse, PageServer, RequestRefusedError
@@ -20,7 +21,7 @@ from bench.play.game import MAX_SEARCHED, Game, explain_messages
 from bench.play.levels import LEVELS, Level
 from bench.trace.player import fill_template
 from bench.trial.format_names_and_units import algorithm_label
-from bench.trial.scenario import choose_ids, find_algorithm, trial_seed
+from bench.trial.scenario import trial_seed
 from bench.verify.describe_search_limits import describe_varied
 from bench.verify.options import VerifyOptions, make_system
 
@@ -45,7 +46,7 @@ class GamePage:
         (n,) = options.nodes
         with reading("--ids"):
             seed = trial_seed(options.seed, n, 0)
-            ids, _ = choose_ids(options.ids, find_algorithm(algorithm), n, seed)
+            ids = arrange_ids(options.ids, algorithm, n, seed)
         self.game = Game(make_system(options, algorithm, ids))
         self.steps = (options.schedule or "").split()
         with reading("--replay"):

@@ -127,6 +127,8 @@ def join_manifests(parts: Sequence[Part]) -> Manifest:
         joined.labels |= manifest.labels
         joined.needs |= manifest.needs
         joined.random_timers |= manifest.random_timers
+        for case, algorithms in manifest.searched.items():
+            joined.searched[case] = sorted({*joined.searched.get(case, ()), *algorithms})
         joined.measurements |= manifest.measurements
         # Use the timeouts of the slowest machine, as on a cluster
         for n, found in manifest.calibration.items():

@@ -4,7 +4,8 @@ import random
 from array import array
 from functools import lru_cache
 
-from algorithms.model import Id, Node, Position
+from algorithms.model import Claims, Id, Node, Position
+from algorithms.theorem import Extreme
 
 EXTREMES = ("best", "worst")  # the ids with the fewest and the most messages
 SPREAD = "spread"  # one initiator, whose rank moves evenly through the trials of a cell
@@ -62,6 +63,12 @@ def shuffle_ids(n: int, seed: int) -> tuple[Id, ...]:
     return tuple(ids)
 
 
+def declared_extreme(case: str, node_class: type[Node]) -> Extreme | None:
+    """Return the `best` or `worst` case that an algorithm declares, if any."""
+    claims: Claims = getattr(node_class, "claims", Claims())
+    return claims.best_case if case == "best" else claims.worst_case
+
+
 def choose_ids(
     policy: str,
     node_class: type[Node],
@@ -76,8 +83,7 @@ def choose_ids(
     """
     match policy:
         case "best" | "worst":
-            claims = node_class.claims
-            witness = claims.best_case if policy == "best" else claims.worst_case
+            witness = declared_extreme(policy, node_class)
             if witness is None:
                 choice = "choose random, ascending or descending ids"
                 raise ValueError(f"{node_class.__name__} has no {policy} case; {choice}")

@@ -16,8 +16,10 @@ import msgspec
 from algorithms.model import Id
 from bench._support.plural import pluralize
 from bench._support.verdict import Outcome, Verdict
+from bench.engines.searched_ids import arrange_ids
 from bench.errors import BadInputError, reading
 from bench.regress.verdict_output import conclude
+from bench.trial.ids_initiators_seed import EXTREMES
 from bench.trial.scenario import find_algorithm
 from bench.verify.counterexample import format_counterexample, make_counterexample_log
 from bench.verify.describe_search_limits import (
@@ -111,7 +113,10 @@ def examine_size(options: VerifyOptions, algorithm: str, n: int, write: Write) -
 
     node_class = find_algorithm(algorithm)
     with reading("--ids"):
-        found = choose_arrangements(node_class, n, options.ids, options.seed, options.initiators)
+        policy = options.ids
+        if policy in EXTREMES:
+            policy = ",".join(map(str, arrange_ids(policy, algorithm, n, options.seed)))
+        found = choose_arrangements(node_class, n, policy, options.seed, options.initiators)
         arrangements = list(found)
     finding = examine(options, algorithm, arrangements, write)
     spares = node_class.model.spares(n)

@@ -264,7 +264,7 @@ BAD = [
     (("-n", "3", "--ids", "1,2,2"), "--ids: ids 1,2,2 are not distinct"),
     (("-n", "3", "--ids", "1,2"), "--ids: 2 ids for 3 nodes"),
     (("-n", "3", "--ids", "wurst"), "--ids: ids cannot be 'wurst'"),
-    (("-a", "randomized", "-n", "3", "--ids", "worst"), "--ids: Randomized has no worst case"),
+    (("-a", "randomized", "-n", "3", "--ids", "worst", "-f", "loss:0.1"), "--ids: there is no single worst case"),
     (("-n", "2", "--dead", "0,1"), "--dead: all 2 nodes would be down"),
     (("-n", "2", "--dead", "5"), "--dead: there is no position 5 among 2 nodes"),
     (("-n", "3", "--initiators", "0,7"), "--initiators: initiator 7 is not a live position"),

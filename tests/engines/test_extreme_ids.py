@@ -1,4 +1,4 @@
-"""`--ids best` and `worst` give the fewest and most messages of all arrangements, or are refused."""
+"""`--ids best` and `worst` give the fewest and most messages of all arrangements."""
 
 from collections.abc import Iterator
 from itertools import permutations, product
@@ -9,9 +9,11 @@ import pytest
 
 from algorithms import ALGORITHMS
 from bench import api
+from bench.engines.base.extreme_ids import needs_search
 from bench.engines.simulate_engine import SimulateEngine
 from bench.errors import BadInputError
 from bench.regress.oracle.theorem_check import variants
+from bench.report.table.warnings import describe_searches
 from bench.report.text_blocks import Grid, list_blocks
 from bench.runs.settings import make_settings, options_of
 from bench.runs.single_trial import single_trial_settings
@@ -22,9 +24,13 @@ DECLARING = [name for name, it in ALGORITHMS.items() if it.claims.best_case or i
 ELECTIONS = list(product(("one", "all"), ("none", "leader-crash")))
 
 
-def plan(algorithm: str, n: int, ids: str, fault: str, **options: str) -> Scenario:
+def settings_of(algorithm, n, ids, fault, **options):
     given = {"algorithms": algorithm, "nodes": n, "ids": ids, "faults": fault, "engine": "simulate", **options}
-    return ENGINE.make_only_scenario(single_trial_settings(given), {})
+    return single_trial_settings(given)
+
+
+def plan(*cell, **options) -> Scenario:
+    return ENGINE.make_only_scenario(settings_of(*cell, **options), {})
 
 
 def count(scenario: Scenario) -> int:
@@ -34,16 +40,16 @@ def count(scenario: Scenario) -> int:
 
 
 def list_wrong(algorithm: str, n: int, parameters: dict[str, str]) -> Iterator[str]:
-    """Yield the accepted cases that some arrangement beats in the simulator."""
+    """Yield the declared cases that some arrangement beats in the simulator."""
     param = ",".join(f"{algorithm}.{name}={text}" for name, text in parameters.items())
     for initiators, fault in ELECTIONS:
         options = {"initiators": initiators, "param": param}
         counts = list[int]()
         for case, extreme in (("best", min), ("worst", max)):
-            try:
-                chosen = count(plan(algorithm, n, case, fault, **options))
-            except BadInputError:
+            settings = settings_of(algorithm, n, case, fault, **options)
+            if needs_search(settings, algorithm, n, fault):
                 continue
+            chosen = count(ENGINE.make_only_scenario(settings, {}))
             base = plan(algorithm, n, "ascending", fault, **options)
             counts = counts or [count(msgspec.structs.replace(base, ids=ids)) for ids in permutations(base.ids)]
             if chosen != extreme(counts):
@@ -86,18 +92,34 @@ def test_both_cases_are_grids_of_one_run_that_can_be_resumed(given: dict[str, st
 @pytest.mark.parametrize(
     ("algorithm", "fault", "options"),
     [
-        ("bully", "loss:0.1", {}),
         ("bully", "leader-crash", {"detector": "heartbeat"}),
         ("bully", "none", {"dead": "0"}),
-        ("bully", "none", {"initiators": "spread"}),
         ("lamport", "leader-crash", {"param": "lamport.clock=random:9"}),
         ("raft", "leader-crash", {}),
         ("afek_gafni", "none", {"initiators": "all"}),
     ],
 )
-def test_an_unknown_case_is_refused(algorithm: str, fault: str, options: dict[str, str]) -> None:
-    with pytest.raises(BadInputError, match=r"^--ids: the best case of \w+ is not known"):
-        plan(algorithm, 5, "best", fault, **options)
+@pytest.mark.costly
+def test_an_undeclared_case_is_searched(algorithm: str, fault: str, options: dict[str, str]) -> None:
+    best, usual, worst = (count(plan(algorithm, 4, ids, fault, **options)) for ids in ("best", "random", "worst"))
+    assert best <= usual <= worst
+
+
+@pytest.mark.parametrize(("fault", "options"), [("loss:0.1", {}), ("none", {"initiators": "spread"})])
+def test_trials_that_differ_by_design_have_no_single_case(fault: str, options: dict[str, str]) -> None:
+    with pytest.raises(BadInputError, match=r"^--ids: there is no single best case"):
+        plan("bully", 5, "best", fault, **options)
+
+
+@pytest.mark.costly
+def test_a_run_says_whose_worst_case_was_searched(tmp_path: Path) -> None:
+    options = {"nodes": 4, "faults": "none", "ids": "worst", "engine": "simulate", "trials": 3}
+    results = api.run(algorithms="chang_roberts,hirschberg_sinclair,raft", out=tmp_path / "run", **options)
+    (note,) = describe_searches(results)
+    assert note.startswith("Hirschberg–Sinclair, Raft: the worst found")
+    by_algorithm = results.trials.groupby("algorithm")
+    assert set(by_algorithm["messages"].nunique()) == {1}
+    assert dict(by_algorithm["seed"].nunique()) == {"chang_roberts": 3, "hirschberg_sinclair": 3, "raft": 1}
 
 
 @pytest.mark.costly

@@ -1,40 +1,53 @@
 """Arrange the ids of `--ids best` and `worst` for the initiators and the fault of a trial.
 
 A declared case holds for a first election with its own initiators. For any other election, ids are
-accepted only if the theorem says that they reach the declared bound.
+accepted only if the theorem says that they reach the declared bound. Otherwise they are searched.
 """
 
 from algorithms.model import Arrangement, Id, Node, ascending
 from bench.engines.base.interface import Settings
 from bench.trial.failure_detector import Detector
 from bench.trial.faults import parse_joined
-from bench.trial.ids_initiators_seed import choose_ids, choose_initiators
+from bench.trial.ids_initiators_seed import EXTREMES, SPREAD, choose_initiators, declared_extreme
 from bench.trial.scenario import find_algorithm, parse_parameters
 
 
-def choose_extreme(
+def needs_search(grid: Settings, algorithm: str, n: int, fault: str) -> bool:
+    """Return whether a grid asks for a best or worst case that no theorem gives."""
+    return grid.ids in EXTREMES and proven_extreme(grid, algorithm, n, fault) is None
+
+
+def check_extreme(grid: Settings) -> None:
+    """Raise ValueError unless the trials of a grid have one best and one worst case."""
+    unknown = f"there is no single {grid.ids} case"
+    if grid.initiators == SPREAD:
+        raise ValueError(f"{unknown} with --initiators {SPREAD}; write one or all")
+    for fault in grid.faults:
+        if _list_failures(fault) not in ([], ["leader-crash"]):
+            raise ValueError(f"{unknown} under {fault}; write -f none or -f leader-crash")
+
+
+def _list_failures(fault: str) -> list[str]:
+    """List the names of the faults that do more than delay messages."""
+    return [part.name for part in parse_joined(fault) if part.name not in ("none", "delay")]
+
+
+def proven_extreme(
     grid: Settings, algorithm: str, n: int, fault: str
-) -> tuple[tuple[Id, ...], str]:
+) -> tuple[tuple[Id, ...], str] | None:
     """Return the ids with the fewest or most messages, and the policy of their initiators.
 
-    Raises:
-        ValueError: if no such ids are known for this election.
+    Return None if the algorithm's claims do not give them for this election.
     """
     node_class = find_algorithm(algorithm)
-    faults = [it.name for it in parse_joined(fault) if it.name not in ("none", "delay")]
-    crashes = faults == ["leader-crash"]
-    declared, starts = choose_ids(grid.ids, node_class, n - 1 if crashes else n, 0)
-    assert starts is not None
-    unknown = f"the {grid.ids} case of {node_class.__name__} is not known"
-    if faults and not crashes:
-        raise ValueError(f"{unknown} under {fault}; write -f none or -f leader-crash")
+    witness = declared_extreme(grid.ids, node_class)
+    if witness is None or grid.dead or grid.initiators not in ("one", "all"):
+        return None
+    crashes = _list_failures(fault) == ["leader-crash"]
     if crashes and (node_class.model.pulse or grid.detector != Detector.PERFECT):
-        raise ValueError(f"{unknown} if heartbeats detect the crash; write --ids random")
-    if grid.dead:
-        raise ValueError(f"{unknown} with --dead; leave that out, or use -f leader-crash")
-    if grid.initiators not in ("one", "all"):
-        raise ValueError(f"{unknown} with --initiators {grid.initiators}; write one or all")
+        return None
 
+    declared, starts = witness(n - 1 if crashes else n)
     own = {1: "one", len(declared): "all"}.get(len(starts), "some")
     asked = grid.initiators if grid.initiators == "one" or grid.all_start else own
     if not crashes and (asked == own or n == 1):
@@ -43,15 +56,14 @@ def choose_extreme(
         parameter = node_class.parameters[name]
         # The theorem covers the declared variants, and timeouts, which have a minimum
         if not parameter.least and text not in (parameter.default, *parameter.variants):
-            raise ValueError(f"{unknown} with {name}={text}; leave that parameter out")
+            return None
     # In each of these, the first node is the one that starts or notices
     rotated = declared[starts[0] :] + declared[: starts[0]]
     for ring in (rotated, ascending(len(declared)), ascending(len(declared))[::-1]):
         ids = (max(ring) + 1, *ring) if crashes else ring
         if asked != "some" and _reaches_bound(node_class, grid.ids, ids, asked, crashes):
             return ids, asked
-    advice = "choose random, ascending or descending ids"
-    raise ValueError(f"{unknown} with -f {fault} --initiators {asked}; {advice}")
+    return None
 
 
 def _reaches_bound(

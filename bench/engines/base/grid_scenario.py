@@ -4,7 +4,7 @@ from random import Random
 
 import msgspec
 
-from bench.engines.base.extreme_ids import choose_extreme
+from bench.engines.base.extreme_ids import proven_extreme
 from bench.engines.base.interface import Settings
 from bench.trial.failure_detector import Detector, parse_detector
 from bench.trial.fault_plan import Crash
@@ -31,7 +31,10 @@ def make_grid_scenario(  # noqa: PLR0913
     """
     seed = trial_seed(settings.seed, n, rep)
     if settings.ids in EXTREMES:
-        ids, initiators = choose_extreme(settings, algorithm, n, fault)
+        proven = proven_extreme(settings, algorithm, n, fault)
+        if proven is None:
+            raise ValueError(f"the {settings.ids} case of {algorithm} needs a search")
+        ids, initiators = proven
     else:
         ids, _ = choose_ids(settings.ids, find_algorithm(algorithm), n, seed)
         initiators = name_initiators(settings, algorithm, n, seed)

@@ -6,10 +6,12 @@ names the option to change.
 
 import math
 from collections.abc import Collection, Sequence
-from itertools import product
 from types import FunctionType
 
+from msgspec.structs import replace
+
 from algorithms.model import Node
+from bench.engines.base.extreme_ids import check_extreme
 from bench.engines.base.grid_scenario import make_grid_scenario
 from bench.engines.base.interface import Settings
 from bench.errors import BadInputError, reading
@@ -117,13 +119,16 @@ def check_survivors(settings: Settings, n: int) -> None:
 
 def check_scenarios(settings: Settings, n: int) -> None:
     """Check that `--ids` and `--initiators` are valid for each algorithm."""
-    # Only the best and the worst ids depend on the fault
-    faults = settings.faults if settings.ids in EXTREMES else ("none",)
-    for algorithm, fault in product(settings.algorithms, faults):
+    if settings.ids in EXTREMES:
+        with reading("--ids"):
+            check_extreme(settings)
+        # The initiators are checked with any ids, since these may take a search
+        settings = replace(settings, ids="ascending")
+    for algorithm in settings.algorithms:
         given = settings.parameters.get(algorithm, {})
         limit = max_delta(find_algorithm(algorithm).parameters, given)
         try:
-            make_grid_scenario(settings, algorithm, n, fault, 0, min(1.0, limit))
+            make_grid_scenario(settings, algorithm, n, "none", 0, min(1.0, limit))
         except ValueError as error:
             option = "initiators" if str(error).startswith("initiator") else "ids"
             raise BadInputError(f"--{option}: {error}") from None

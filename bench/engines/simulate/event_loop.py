@@ -40,7 +40,6 @@ from bench.engines.simulate.state import (
     TIME,
     QueuedEvent,
     SimulationState,
-    encode,
 )
 
 Put = Callable[[list[QueuedEvent], QueuedEvent], object]
@@ -106,6 +105,7 @@ class EventLoop(SimulationState):
         sent_by = self.sent_by
         arrivals = self.arrivals
         tallies = self.tallies
+        encode = self.encode
         drawn = self.drawn
         n = self.scenario.n
         delay = self.delay

@@ -32,7 +32,6 @@ from bench.engines.simulate.state import (
     TARGET,
     QueuedEvent,
     SimulationState,
-    encode,
 )
 from bench.trial.execution_record import name_kinds
 from bench.trial.failure_detector import Heartbeat, HeartbeatDetector, Reaction, Suspicion
@@ -217,7 +216,7 @@ class FaultModel:
                 self.trigger_crash_point(now, source)
                 return False
             is_fatal = True
-        size = len(encode(msg))
+        size = len(self.state.encode(msg))
         if self.cpu is not None:
             self.send_time = self.cpu.send(size)
 

@@ -2,6 +2,7 @@
 
 import random
 from collections import defaultdict
+from collections.abc import Callable
 from heapq import heappush
 from typing import Any, Final
 
@@ -82,6 +83,7 @@ class SimulationState:
     def __init__(self, scenario: Scenario, fast_class: type[Node] | None = None) -> None:
         watch_handlers()
         self.scenario = scenario
+        self.encode: Callable[[Message], bytes] = encode  # gives the size of a message
         self.node_class = scenario.node_class
         steady = scenario.steady
         self.plan = Plan() if steady else scenario.plan

@@ -39,6 +39,16 @@ def list_warnings(results: Results) -> Iterator[RunWarning]:
     for text in (format_unfinished(results), format_busy_machine(results)):
         if text:
             yield RunWarning(text)
+    yield from map(RunWarning, describe_searches(results))
+
+
+def describe_searches(results: Results) -> Iterator[str]:
+    """Name the algorithms whose best or worst case was searched, and is not a theorem."""
+    variants = [results.variant(name) for name in results.algorithms]
+    for case, searched in results.metadata.searched.items():
+        labels = ", ".join(variant.label for variant in variants if variant.algorithm in searched)
+        if labels:
+            yield f"{labels}: the {case} found by a search in simulation, not a proved {case} case."
 
 
 def describe_failures(results: Results) -> str | None:

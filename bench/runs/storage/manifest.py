@@ -83,6 +83,8 @@ class Manifest(Struct, UsedAsDict):
     labels: dict[str, str] = {}
     needs: dict[str, list[str]] = {}
     random_timers: dict[str, bool] = {}  # as observed of the users' algorithms whose timers fired
+    # For `--ids best` and `worst`, the algorithms whose case was found by a search
+    searched: dict[str, list[str]] = {}
     measurements: dict[str, Measurement] = {}  # what the latency files held, by name
     cpu_costs: list[FittedCosts] = []
     tune: dict[str, str | bool | list[str] | None] = {}  # the options of that command
