@@ -4,7 +4,7 @@ The file has one line per case, so that branches merge easily.
 """
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Annotated
 
@@ -14,15 +14,28 @@ from bench._support.atomic_write import replace_file
 from bench._support.shell_commands import format_command
 from bench._support.text_files import check_nesting, explain_json, read_text
 from bench.errors import BadInputError
+from bench.regress.exact_cases import WorstFound
 from bench.regress.sampled.cases import parse_case_name
-from bench.regress.sampled.mean_comparison import CountSample
-from bench.trial.loader.labels import pair, unique_labels
+from bench.regress.sampled.mean_comparison import CountSample, Mean, count_messages, is_message_type
+from bench.regress.sampled.payload import PAYLOAD
+from bench.regress.worst_cases import WORST_FOUND
 
 BASELINE = Path("results/baseline.json")  # unless the user names another
-# An exact message count, the means of a sampled case, or the reason why an algorithm's counts rose
-Entry = int | CountSample | str
+
+
+class Identity(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=True):
+    """What recognises an algorithm and its message types after they are renamed."""
+
+    messages: tuple[str, ...]  # in the order of their declaration
+    file: str | None = None  # relative to the baseline's directory; None for a built-in algorithm
+
+
+# An exact message count, the means of a sampled case, a worst case, the identity of an algorithm,
+# or the reason why its counts rose
+Entry = int | CountSample | WorstFound | Identity | str
 ExactCount = Annotated[int, msgspec.Meta(ge=0)]
 REASON_SUFFIX = " rose because"  # ends the key of an entry that holds a reason
+IDENTITY_SUFFIX = " is"
 
 # A case name: an algorithm, its non-default parameters, and the first word of the description
 CASE_NAME = re.compile(
@@ -58,12 +71,10 @@ class Baseline(msgspec.Struct):
         samples = [case for case, entry in self.entries.items() if isinstance(entry, CountSample)]
         return set(self.labels) - set(map(algorithm_label, samples))
 
-    def choose_labels(self, names: Sequence[str]) -> dict[str, str]:
-        """Map each algorithm to its label in this baseline, or to an unused label."""
-        theirs = pair(names, self.labels)
-        others = [label for label in self.labels if label not in theirs.values()]
-        labels = unique_labels((*others, *names)) | theirs
-        return {name: labels[name] for name in names}
+    def identity_of(self, label: str) -> Identity:
+        """Return the identity of an algorithm, which is empty if an earlier version wrote it."""
+        entry = self.entries.get(label + IDENTITY_SUFFIX)
+        return entry if isinstance(entry, Identity) else Identity(messages=())
 
     def check_no_conflict(self, path: Path, labels: Mapping[str, str], update: bool) -> None:
         """Reject a file with merge conflicts, unless `update` rewrites all of them."""
@@ -83,8 +94,9 @@ class Baseline(msgspec.Struct):
 
 def algorithm_label(case: str) -> str:
     """Return the label of the algorithm that a case name belongs to."""
-    if case.endswith(REASON_SUFFIX):
-        case = case.removesuffix(REASON_SUFFIX) + " all "  # so that it ends like a case name
+    for suffix in (REASON_SUFFIX, IDENTITY_SUFFIX):
+        if case.endswith(suffix):
+            return case.removesuffix(suffix)
     found = CASE_NAME.fullmatch(case) or LABEL.match(case)
     return found[1] if found else case
 
@@ -123,15 +135,33 @@ def decode_entry(case: str, data: msgspec.Raw | str) -> Entry:
     try:
         if case.endswith(REASON_SUFFIX):
             return msgspec.json.decode(data, type=str)
+        if case.endswith(IDENTITY_SUFFIX):
+            return msgspec.json.decode(data, type=Identity)
         if not re.search(r" n=\d+$", name):
             raise ValueError("a case name ends with its size, as in 'ring all n=4'")
+        if name.startswith(WORST_FOUND):
+            worst = msgspec.json.decode(data, type=WorstFound, strict=False)
+            worst.election.validate(n=int(name.rpartition("=")[2]))
+            return worst
         if " under " not in name:
             return msgspec.json.decode(data, type=ExactCount, strict=False)
         parse_case_name(label, name)
-        return msgspec.json.decode(data, type=CountSample, strict=False)
+        return migrate_bytes(msgspec.json.decode(data, type=CountSample, strict=False))
     except ValueError as error:
         reason = str(error).replace(" - at `$.", " in `")
         raise EntryError(f"key {case!r}: {reason}") from None
+
+
+def migrate_bytes(sample: CountSample) -> CountSample:
+    """Turn the `bytes` of an earlier version, which include each message's name, into payload."""
+    counts = dict(sample.counts)
+    if PAYLOAD in counts or "bytes" not in counts:
+        return sample
+    total = counts.pop("bytes")
+    kinds = filter(is_message_type, counts)
+    names = sum(counts[kind].mean * len(msgspec.msgpack.encode(kind)) for kind in kinds)
+    counts[PAYLOAD] = Mean(max(0, round(total.mean - names, 4)), total.spread)
+    return msgspec.structs.replace(sample, counts=counts)
 
 
 def normalize_case_name(case: str) -> str:
@@ -165,13 +195,23 @@ def parse_conflicted(lines: list[str], marked: list[int]) -> Baseline:
     return baseline
 
 
+def count_entry(entry: Entry) -> int:
+    """Return the messages of an entry: the mean of a sample, and 0 if it is no case."""
+    match entry:
+        case int():
+            return entry
+        case WorstFound():
+            return entry.messages
+        case CountSample():
+            return count_messages(entry)
+    return 0
+
+
 def entry_size(entry: Entry) -> float:
     """Return how much traffic an entry allows, to order two entries of the same case."""
-    if isinstance(entry, int):
-        return entry
-    if isinstance(entry, CountSample) and "bytes" in entry.counts:
-        return entry.counts["bytes"].mean
-    return 0
+    if isinstance(entry, CountSample) and PAYLOAD in entry.counts:
+        return entry.counts[PAYLOAD].mean
+    return count_entry(entry)
 
 
 # -- writing -------------------------------------------------------------------------------------

@@ -7,10 +7,19 @@ import click
 
 from bench._support.plural import pluralize
 from bench._support.verdict import Outcome, Verdict
-from bench.regress.baseline import REASON_SUFFIX, Baseline, Entry, algorithm_label, write_baseline
+from bench.regress.baseline import (
+    IDENTITY_SUFFIX,
+    REASON_SUFFIX,
+    Baseline,
+    Entry,
+    algorithm_label,
+    write_baseline,
+)
+from bench.regress.baseline_identity import identify
 from bench.regress.exact_cases import CaseResult
-from bench.regress.gate import sample_all
+from bench.regress.gate import baseline_samples, sample_all
 from bench.regress.sampled.cases import format_case_parameters, other_values
+from bench.regress.sampled.unreached_lines import list_unreached
 from bench.trial.scenario import find_algorithm
 
 
@@ -40,12 +49,13 @@ def update_baseline(
 
     counts = measure_entries(labels, results)
     entries = retained_entries(stored, labels) | counts
+    entries |= {label + IDENTITY_SUFFIX: identify(name, path) for name, label in labels.items()}
     if because:
         entries |= {labels[result.algorithm] + REASON_SUFFIX: because for result in worse}
     is_new = not path.exists()
     write_baseline(path, entries)
-    for value in unsampled_values(labels, counts):
-        click.echo(f"not gated: {value}, with which not every election ends with a leader")
+    for gap in list_gaps(labels, counts):
+        click.echo(f"not gated: {gap}")
     if is_new:
         return Verdict(Outcome.PASS, f"{path}: written, {pluralize(len(counts), 'case')}")
     moved = sum(stored.entries.get(case) != entry for case, entry in counts.items())
@@ -68,6 +78,16 @@ def find_worse(results: Iterable[CaseResult]) -> list[CaseResult]:
     return [result for result in results if result.has_grown]
 
 
+def list_gaps(labels: Mapping[str, str], entries: Mapping[str, Entry]) -> Iterator[str]:
+    """Describe the parameter values and the lines of code that the entries do not cover."""
+    for value in unsampled_values(labels, entries):
+        yield f"{value}, with which not every election ends with a leader"
+    for name, label in labels.items():
+        cases = list(baseline_samples({name: label}, entries))
+        for lines in list_unreached(name, cases):
+            yield f"{lines}, which no case reaches"
+
+
 def unsampled_values(labels: Mapping[str, str], entries: Mapping[str, Entry]) -> Iterator[str]:
     """Yield each parameter value without a sampled case, such as `raft[timeout=1]`."""
     sampled = {case.partition(" under ")[0] for case in entries}
@@ -83,13 +103,13 @@ def measure_entries(
     labels: Mapping[str, str],
     results: Iterable[CaseResult],
 ) -> dict[str, Entry]:
-    """Return the entries of these algorithms: sampled means, and exact counts."""
+    """Return the entries of these algorithms: sampled means, exact counts and worst cases."""
     entries = dict[str, Entry]()
     for situation, sample in sample_all(list(labels)).items():
         entries[labels[situation.algorithm] + situation.name] = sample
     for result in results:
         if result.messages is not None and not result.varies:
-            entries[result.name] = result.messages
+            entries[result.name] = result.worst or result.messages
     return entries
 
 

@@ -39,10 +39,12 @@ class Series(NamedTuple):
     """Fault-free elections that differ only in size and seed."""
 
     initiators: str  # all or one
-    ids: str  # random, ascending, descending, or the declared worst case
+    ids: str  # random, ascending, descending, the declared worst-case, or worst-found
     graph: str | None = None  # for an algorithm on any graph; None is the default one
 
     def __str__(self) -> str:
+        if self.ids == "worst-found":
+            return "in the worst election found"
         starts = "all nodes start" if self.initiators == "all" else "one node starts"
         return f"when {starts}, with {self.ids} ids{self.on_graph}"
 
@@ -124,9 +126,14 @@ def list_unchecked_classes(algorithm: str) -> list[str]:
 # -- measuring -----------------------------------------------------------------------------------
 
 
+def max_series_messages(algorithm: str) -> int:
+    """Return the count above which a series goes on to no larger size."""
+    return MAX_PROGRAM_SERIES_MESSAGES if is_program(algorithm) else MAX_SERIES_MESSAGES
+
+
 def measure_series(algorithm: str, series: Series) -> Totals:
     """Count the messages of a series at each size, until they become too many."""
-    most = MAX_PROGRAM_SERIES_MESSAGES if is_program(algorithm) else MAX_SERIES_MESSAGES
+    most = max_series_messages(algorithm)
     totals = dict[int, list[int]]()
     for n in SCALING_SIZES:
         if series.graph and series.graph not in graphs_of(n):

@@ -8,10 +8,11 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from enum import StrEnum, auto
 from itertools import product
-from typing import Any
+from typing import Annotated, Any
 
 import msgspec
 
+from bench.engines.extreme_search import Election
 from bench.regress.oracle.theorem_check import (
     arrangement_of,
     claims_of,
@@ -92,6 +93,13 @@ class Status(StrEnum):
     WITHIN_LIMITS = "within limits"  # no baseline holds it: only claims or a budget are checked
 
 
+class WorstFound(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """The election of one size in which the search counted the most messages."""
+
+    messages: Annotated[int, msgspec.Meta(ge=0)]
+    election: Election
+
+
 class CaseResult(msgspec.Struct):
     """The outcome of a case."""
 
@@ -115,6 +123,8 @@ class CaseResult(msgspec.Struct):
     agreement: str | None = None  # what a passing count agrees with, if not theorem or baseline
     because: str | None = None  # the reason with which `--update` accepts a higher count
     invalid: str | None = None  # why real processes could not confirm it
+    worst: WorstFound | None = None  # its entry in the baseline, if it is a worst case
+    rerun: str | None = None  # the `run` command that repeats its election
 
     @property
     def n(self) -> int:

@@ -6,14 +6,15 @@ from functools import partial
 from itertools import chain
 from typing import Any, NamedTuple
 
+from algorithms import ALGORITHMS
 from bench._support.host.platforms import HAS_FORK
 from bench._support.host.worker_pool import map_in_order
 from bench._support.progress_clock import count_progress
 from bench.regress.baseline import Entry, algorithm_label
 from bench.regress.complexity_limits import Budget, check_scaling
-from bench.regress.exact_cases import CaseResult, increase_over_baseline
+from bench.regress.exact_cases import CaseResult, WorstFound, increase_over_baseline
 from bench.regress.exact_checks import check_cases
-from bench.regress.sampled.cases import SampledCase, parse_case_name
+from bench.regress.sampled.cases import SampledCase, crashes_at_unknown_message, parse_case_name
 from bench.regress.sampled.coverage_selection import choose_sampled_cases
 from bench.regress.sampled.mean_comparison import (
     INITIAL_TRIALS,
@@ -28,40 +29,53 @@ from bench.regress.sampled.mean_comparison import (
     simulate_trials,
     z_threshold,
 )
-from bench.trial.scenario import Scenario, find_algorithm, is_program, parse_parameters
+from bench.regress.worst_cases import WorstCaseJob, check_worst_cases
+from bench.trial.scenario import Scenario, find_algorithm, parse_parameters
 
 TRIALS_PER_JOB = 50  # of one sampled case, in one worker
 
 
 def run_gate(
-    labels: Mapping[str, str], known: Mapping[str, Entry], budget: Budget | None = None
+    labels: Mapping[str, str],
+    known: Mapping[str, Entry],
+    budget: Budget | None = None,
+    search: bool = False,
 ) -> Iterator[CaseResult]:
-    """Run every case in simulation, then rerun those that passed on real processes.
+    """Run every case in simulation, then rerun some on real processes to check the engines.
 
-    `labels` maps each algorithm to its label in the baseline, whose entries are `known`.
+    `labels` maps each algorithm to its label in the baseline, whose entries are `known`. With
+    `search`, worst cases are searched again even if the baseline has them.
     """
     passed = list[tuple[Scenario, CaseResult]]()
-    for result, scenario in simulate_cases(labels, known, budget):
-        if result.fails or scenario is None or not HAS_FORK:
+    for result, scenario in simulate_cases(labels, known, budget, search):
+        # Real processes take any schedule. Only the built-in algorithms have counts that are known
+        # to hold in all of them; with any other, the verdict could change from run to run
+        is_proven = result.algorithm in ALGORITHMS
+        if result.fails or scenario is None or not (is_proven and HAS_FORK):
             yield result
         else:
             passed.append((scenario, result))
     if passed:
         from bench.regress.process_parity import run_on_processes  # Windows cannot import it
 
-        yield from run_on_processes(tuple(labels), passed)
+        yield from run_on_processes(tuple(labels.keys() & ALGORITHMS.keys()), passed)
 
 
 def simulate_cases(
     labels: Mapping[str, str],
     known: Mapping[str, Entry],
     budget: Budget | None = None,
+    search: bool = False,
 ) -> Iterator[tuple[CaseResult, Scenario | None]]:
     """Yield each simulated result, with its scenario if real processes must run it too."""
     samples = baseline_samples(labels, known)
     looks = [(situation, range(INITIAL_TRIALS)) for situation in samples]
-    done = map_parallel(partial(run_job, budget=budget), [*labels, *looks])
-    for name, label in labels.items():
+    worst = [
+        WorstCaseJob(name, stored_worst_cases(label, known), search)
+        for name, label in labels.items()
+    ]
+    done = map_parallel(partial(run_job, budget=budget), [*labels, *worst, *looks])
+    for name, label in [*labels.items(), *labels.items()]:  # the exact cases, then the worst ones
         for result, scenario in next(done):
             yield compare_case(result, name, label, known), scenario
     for result in compare_sampled_cases(labels, samples, done):
@@ -77,11 +91,15 @@ def map_parallel(work: Callable[[Any], Any], items: Sequence[Any]) -> Iterator[A
     return count_progress(done, len(items), "simulation jobs")
 
 
-def run_job(job: str | tuple[SampledCase, range], budget: Budget | None = None) -> Any:
-    """Check the exact cases of an algorithm, or run some trials of a sampled case."""
+def run_job(
+    job: str | WorstCaseJob | tuple[SampledCase, range], budget: Budget | None = None
+) -> Any:
+    """Check the exact or the worst cases of an algorithm, or run some trials of a sampled case."""
     if isinstance(job, str):
         scaling = [(result, None) for result in check_scaling(job, budget)]
         return [*check_cases(job), *scaling]
+    if isinstance(job, WorstCaseJob):
+        return [(result, None) for result in check_worst_cases(job, budget)]
     return simulate_trials(job)
 
 
@@ -103,6 +121,15 @@ def compare_case(
     return result
 
 
+def stored_worst_cases(label: str, known: Mapping[str, Entry]) -> dict[str, WorstFound]:
+    """Return the baseline's worst cases of one algorithm, by their names without the label."""
+    return {
+        case.removeprefix(label): entry
+        for case, entry in known.items()
+        if isinstance(entry, WorstFound) and algorithm_label(case) == label
+    }
+
+
 # -- sampled cases -------------------------------------------------------------------------------
 
 
@@ -118,7 +145,7 @@ def baseline_samples(
 ) -> dict[SampledCase, CountSample]:
     """Return the baseline's sampled cases of these algorithms.
 
-    Cases whose parameters no longer exist are left out, and later reported as gone.
+    Cases whose parameters or message types no longer exist are left out, and reported as gone.
     """
     samples = dict[SampledCase, CountSample]()
     for name, label in labels.items():
@@ -128,7 +155,8 @@ def baseline_samples(
             with suppress(ValueError):
                 situation = parse_case_name(name, case.removeprefix(label))
                 parse_parameters(find_algorithm(name), dict(situation.parameters))
-                samples[situation] = entry
+                if not crashes_at_unknown_message(situation):
+                    samples[situation] = entry
     return samples
 
 
@@ -208,6 +236,6 @@ def sample_all(names: Sequence[str]) -> dict[SampledCase, CountSample]:
     looks = map_parallel(simulate_trials, [(case, range(INITIAL_TRIALS)) for case in cases])
     partial_samples = dict[SampledCase, PartialSample]()
     for case, look in zip(cases, looks, strict=True):
-        trials = count_needed_trials(make_sample(look), slow=is_program(case.algorithm))
+        trials = count_needed_trials(make_sample(look), slow=case.is_slow)
         partial_samples[case] = PartialSample(look, trials)
     return complete_samples(partial_samples)

@@ -2,17 +2,24 @@
 
 import math
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 import msgspec
 
-from bench._support.formula_finder import CANNOT_TELL, MIN_SIZES, describe_counts
+from bench._support.formula_finder import (
+    CANNOT_TELL,
+    MIN_SIZES,
+    describe_counts,
+    find_class,
+    find_formula,
+)
 from bench._support.stats import fit_line, student_t_critical
 from bench._support.text_tables import console, make_table
 from bench.regress.exact_cases import CaseResult
 from bench.regress.oracle.theorem_check import claims_of
 from bench.trial.scenario import find_algorithm
 
+Series = dict[int, CaseResult]  # by the number of live nodes
 Point = tuple[float, float]  # logarithms of a size and of its count
 MIN_FIT_NODES = 4  # smaller systems say little about growth
 ONE_DEAD = (" strongest-dead", " leader-crash")  # how the names of such series end
@@ -29,28 +36,60 @@ class Growth(msgspec.Struct):
     description: str = CANNOT_TELL  # the formula that was found, or the nearest class
 
 
-def fit_growth(results: Sequence[CaseResult]) -> list[Growth]:
-    """Describe every series of at least three sizes."""
-    series = defaultdict[tuple[str, str], dict[int, int]](dict)  # by name and algorithm
-    varying = set()
+def group_series(results: Iterable[CaseResult]) -> dict[str, Series]:
+    """Group the cases that are single elections by their names without the size."""
+    series = defaultdict[str, Series](dict)
     for result in results:
         name, _, _ = result.name.partition(" n=")
-        is_fixed = result.when and " under " not in name
-        if result.messages and result.n >= MIN_FIT_NODES and is_fixed:
-            series[name, result.algorithm][result.n] = result.messages
-            if result.varies:
-                varying.add(name)
+        is_single = result.when and " under " not in name
+        if result.messages is not None and result.n >= MIN_FIT_NODES and is_single:
+            dead = 1 if name.endswith(ONE_DEAD) else 0
+            series[name][result.n - dead] = result
+    return {name: series[name] for name in sorted(series) if len(series[name]) >= MIN_SIZES}
+
+
+def fit_growth(results: Sequence[CaseResult]) -> list[Growth]:
+    """Describe every series of at least three sizes."""
     growths = []
-    for (name, algorithm), counts in sorted(series.items()):
-        if len(counts) < MIN_SIZES:
-            continue
-        points = [(math.log(n), math.log(count)) for n, count in counts.items()]
-        growth = fit_series(name, algorithm, points)
-        dead = 1 if name.endswith(ONE_DEAD) else 0
-        by_live_nodes = {n - dead: count for n, count in counts.items()}
-        growth.description = describe_counts(by_live_nodes, are_exact=name not in varying)
+    for name, series in group_series(result for result in results if result.messages).items():
+        cases = list(series.values())
+        points = [(math.log(case.n), math.log(case.messages or 1)) for case in cases]
+        growth = fit_series(name, cases[0].algorithm, points)
+        are_exact = not any(case.varies for case in cases)
+        growth.description = describe_counts(counts_now(series), are_exact=are_exact)
         growths.append(growth)
     return growths
+
+
+def counts_now(series: Series) -> dict[int, int]:
+    return {live: case.messages or 0 for live, case in series.items()}
+
+
+def describe_worst_cases(results: Iterable[CaseResult]) -> Iterator[str]:
+    """Yield the formula or class of each series of worst cases, and its largest count."""
+    for name, series in group_series(result for result in results if result.worst).items():
+        counts = {n: case.worst.messages for n, case in series.items() if case.worst}
+        n = max(counts)
+        text = f"{name}: {counts[n]:,} messages at n={n}"
+        if formula := find_formula(counts):
+            yield f"{text}; {formula} fits every size, but is not proved"
+        elif nearest := find_class(counts):
+            yield f"{text}; no short formula fits, and the nearest class is {nearest}"
+        else:
+            yield f"{text}; these sizes cannot tell its growth"
+
+
+def describe_new_formula(results: Iterable[CaseResult]) -> str | None:
+    """Say how the formula of a series that got worse has changed, if both can be found."""
+    compared = [result for result in results if result.before is not None]
+    for name, series in group_series(compared).items():
+        if not any(case.has_grown for case in series.values()):
+            continue
+        before = find_formula({live: case.before or 0 for live, case in series.items()})
+        now = find_formula(counts_now(series))
+        if before and now and before != now:
+            return f"{name}: was {before}, now {now} (fitted to the counts, not proved)"
+    return None
 
 
 def fit_series(name: str, algorithm: str, points: Sequence[Point]) -> Growth:

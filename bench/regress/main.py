@@ -1,8 +1,7 @@
 """Run `regress`, the gate on message complexity. It compares counts and ignores times.
 
-A count that does not depend on the schedule must equal the closed form, in simulation and on real
-processes. Other counts are compared with the baseline as means of many simulated elections
-(`sampled`).
+A count that does not depend on the schedule must equal the closed form. Other counts are compared
+with the baseline: as means of many simulated elections (`sampled`), and in the worst case.
 """
 
 import os
@@ -13,15 +12,25 @@ from typing import TextIO
 
 import click
 
-from bench._support.text_files import check_writable
+from algorithms import ALGORITHMS
+from bench._support.text_files import check_writable, escape_controls
 from bench._support.verdict import Verdict
 from bench.engines.base.parse_run_options import read_algorithms
 from bench.errors import BadInputError
-from bench.regress.baseline import BASELINE, Baseline, Entry, algorithm_label, read_baseline
+from bench.regress.baseline import (
+    BASELINE,
+    Baseline,
+    Entry,
+    Identity,
+    algorithm_label,
+    count_entry,
+    read_baseline,
+)
+from bench.regress.baseline_identity import match_algorithms
 from bench.regress.baseline_update import accept_growth, update_baseline
 from bench.regress.complexity_limits import Budget, list_unchecked_classes, parse_budget
 from bench.regress.exact_cases import CaseResult
-from bench.regress.gate import run_gate
+from bench.regress.gate import run_gate, stored_worst_cases
 from bench.regress.output import (
     FAILING,
     case_as_json,
@@ -35,7 +44,6 @@ from bench.regress.output import (
     write_gate_summary,
     write_smaller_is_better,
 )
-from bench.regress.sampled.mean_comparison import count_messages
 from bench.regress.show_side_by_side import format_side_by_side
 from bench.regress.verdict_output import conclude, note_missing_parity
 from bench.runs.engine_registry import load_algorithms
@@ -75,27 +83,26 @@ def run_and_judge(  # noqa: PLR0913
         raise BadInputError("--update: the baseline needs every case; leave out --exitfirst")
     if because is not None and not update:
         raise BadInputError("--because: this explains what --update writes; give both")
-    stored = read_stored(path)
-    labels = stored.choose_labels(names)
+    stored, labels, notes = match_algorithms(read_stored(path), path, names, update)
     stored.check_no_conflict(path, labels, update)
     if not update:
         check_baseline(path, stored, labels, must_fit=bool(baseline) or in_ci())
 
-    results = collect_results(labels, stored.entries, budget, exit_first)
+    results = collect_results(labels, stored.entries, budget, exit_first, update)
     if not (exit_first and results[-1].fails):
         results += find_missing_cases(stored, labels, results)
     accept_growth(results, because)
     # Before any output, because its reader may be gone
     write_gate_files(files, results)
     show_outcome(results, () if quiet else names, verbose)
-    for name in names:
-        for text in list_unchecked_classes(name):
-            click.echo(f"not checked: {text} of {name}, which is not a formula in n, m and D")
+    print_notes(notes, names)
     if update:
         verdict = update_baseline(path, stored, labels, results, because)
     else:
         verdict = print_summary(path, stored, labels, results)
-    return conclude(note_missing_parity(verdict), as_json, cases=[*map(case_as_json, results)])
+    if any(name in ALGORITHMS for name in names):
+        verdict = note_missing_parity(verdict)
+    return conclude(verdict, as_json, cases=[*map(case_as_json, results)])
 
 
 # -- options -------------------------------------------------------------------------------------
@@ -176,10 +183,11 @@ def collect_results(
     known: Mapping[str, Entry],
     budget: Budget | None,
     exit_first: bool,
+    search: bool = False,
 ) -> list[CaseResult]:
     """Run the gate to its end, or to the first failure if `exit_first`."""
     results = list[CaseResult]()
-    for result in run_gate(labels, known, budget):
+    for result in run_gate(labels, known, budget, search):
         results.append(result)
         if exit_first and result.fails:
             break
@@ -198,13 +206,21 @@ def find_missing_cases(
     names = {label: name for name, label in labels.items() if label not in old}
     gone = list[CaseResult]()
     for case, entry in stored.entries.items():
-        if case in ran or isinstance(entry, str):
+        if case in ran or isinstance(entry, str | Identity):
             continue
         name = names.get(algorithm_label(case))
         if name is not None:
-            before = entry if isinstance(entry, int) else count_messages(entry)
-            gone.append(CaseResult(case, None, before=before, algorithm=name))
+            gone.append(CaseResult(case, None, before=count_entry(entry), algorithm=name))
     return gone
+
+
+def print_notes(notes: Sequence[str], names: Sequence[str]) -> None:
+    """Print which entries an algorithm was compared with, and the claims that were not checked."""
+    for note in notes:
+        click.echo(escape_controls(note))
+    for name in names:
+        for text in list_unchecked_classes(name):
+            click.echo(f"not checked: {text} of {name}, which is not a formula in n, m and D")
 
 
 def print_summary(
@@ -230,11 +246,12 @@ def print_summary(
 def show_case(case: str, algorithms: str | None, path: Path) -> int:
     """Print an election of a case at the baseline's revision and now."""
     label = algorithm_label(case)
-    stored = read_stored(path)
-    labels = stored.choose_labels(read_names(algorithms or label))
+    names = read_names(algorithms or label)
+    stored, labels, _ = match_algorithms(read_stored(path), path, names, update=False)
+    worst = stored_worst_cases(label, stored.entries)
     algorithm = next((name for name, theirs in labels.items() if theirs == label), "")
     try:
-        for line in format_side_by_side(algorithm, case.removeprefix(label), path):
+        for line in format_side_by_side(algorithm, case.removeprefix(label), path, worst):
             click.echo(line)
     except ValueError:
         unknown = f"there is no case {case!r}; write one as the gate prints it"

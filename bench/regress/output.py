@@ -1,12 +1,13 @@
 """Present the gate's results on the terminal and in files for CI."""
 
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 
 import click
 import msgspec
 
+from algorithms import ALGORITHMS
 from bench._support.ci_output import JUnitCase, append_markdown, write_junit
 from bench._support.escaping import escape_markdown, quote_markdown
 from bench._support.plural import pluralize
@@ -16,7 +17,7 @@ from bench._support.text_tables import as_markdown, make_table
 from bench._support.verdict import Outcome
 from bench.regress.baseline import BASELINE, Baseline, algorithm_label
 from bench.regress.exact_cases import CaseResult, Status
-from bench.regress.growth import fit_growth, show_growth
+from bench.regress.growth import describe_new_formula, describe_worst_cases, fit_growth, show_growth
 from bench.regress.sampled.mean_comparison import format_count
 from bench.regress.show_side_by_side import list_changes
 
@@ -105,12 +106,29 @@ def show_outcome(results: Sequence[CaseResult], names: Iterable[str], verbose: b
     for statuses in (FAILING, [Status.INVALID], [Status.BETTER], [Status.GONE]):
         for result in first_by_algorithm(results, *statuses):
             click.echo(describe_case(result, brief=True))
+    for change in list_formula_changes(results):
+        click.echo(escape_controls(change))
     if verbose:
         for result in results:
             click.echo(describe_case(result))
         show_growth(fit_growth(results))
+    print_totals(results, names)
+
+
+def list_formula_changes(results: Sequence[CaseResult]) -> Iterator[str]:
+    """Yield the old and the new formula of each algorithm whose counts have grown."""
+    for name in dict.fromkeys(result.algorithm for result in results if result.has_grown):
+        if change := describe_new_formula(case for case in results if case.algorithm == name):
+            yield change
+
+
+def print_totals(results: Sequence[CaseResult], names: Iterable[str]) -> None:
+    """Print the worst cases of each algorithm, and its cases by status."""
     for name in names:
         cases = [result for result in results if result.algorithm == name]
+        if name not in ALGORITHMS:  # whose worst cases are in their theorems
+            for line in describe_worst_cases(cases):
+                click.echo(escape_controls(line))
         outcome = judge_cases(cases)
         if outcome != Outcome.PASS:
             click.echo(f"{outcome} {name}: {format_totals(cases)}; -v lists them")
@@ -144,7 +162,9 @@ def print_source_changes(name: str, path: Path, first: CaseResult) -> None:
     changes = list_changes(name, path)
     if changes:
         click.echo(f"{name} has changed since {path} was written: {'; '.join(changes[:3])}")
-    if first.when:
+    if first.rerun:
+        click.echo(f"run this election: {first.rerun}")
+    elif first.when:
         click.echo(f"see such an election before and now: {format_show_command(first, path)}")
 
 
@@ -229,8 +249,11 @@ def format_headline(results: Sequence[CaseResult], baseline: Path) -> str:
     for first in select_cases(results, *FAILING)[:1]:
         reason = f"{first.name}: {format_reason(first, brief=True)}"
         lines.append(f"Start with {escape_markdown(reason)}")
-        if first.when:
+        if first.rerun:
+            lines.append(f"Run it: {quote_markdown(first.rerun)}")
+        elif first.when:
             lines.append(f"See it: {quote_markdown(format_show_command(first, baseline))}")
+    lines += map(escape_markdown, list_formula_changes(results))
     return "\n\n".join(lines)
 
 

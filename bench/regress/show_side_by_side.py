@@ -2,7 +2,7 @@
 
 import inspect
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from functools import partial
 from itertools import chain, takewhile, zip_longest
 from pathlib import Path
@@ -15,11 +15,12 @@ from bench._support.git import git_text, has_uncommitted, is_shallow_boundary
 from bench._support.plural import pluralize
 from bench.engines.simulate.recording import record
 from bench.regress.checkout import CannotRunError, find_tracked, temporary_checkout
-from bench.regress.exact_cases import count_by_kind, make_cases
+from bench.regress.exact_cases import WorstFound, count_by_kind, make_cases
 from bench.regress.exact_checks import check_detection, check_recovery
 from bench.regress.follow_renames import follow_back
 from bench.regress.sampled.cases import parse_case_name
 from bench.regress.sampled.mean_comparison import INITIAL_TRIALS
+from bench.regress.worst_cases import WORST_FOUND, WorstCaseJob, worst_scenario
 from bench.trace.narration import describe_events
 from bench.trial.execution_record import EventKind
 from bench.trial.scenario import Scenario, find_algorithm, is_program
@@ -71,16 +72,22 @@ class Election(NamedTuple):
     sent: Counter[str]  # messages by type
 
 
-def format_side_by_side(algorithm: str, case: str, baseline: Path) -> Iterator[str]:
+def format_side_by_side(
+    algorithm: str, case: str, baseline: Path, worst: Mapping[str, WorstFound] = {}
+) -> Iterator[str]:
     """Yield an election of a case in two columns: at the baseline's revision, and now.
 
     It begins at their first difference. Of a sampled case, the election is shown whose count rose
-    most. If git has no earlier version, only the current election is shown.
+    most. If git has no earlier version, only the current election is shown. `worst` holds the
+    baseline's worst cases.
 
     Raises:
         ValueError: if there is no such case.
     """
-    scenarios = case_scenarios(algorithm, case)
+    if case.startswith(WORST_FOUND):
+        scenarios = [worst_scenario(WorstCaseJob(algorithm, worst, search=False), case)]
+    else:
+        scenarios = case_scenarios(algorithm, case)
     revision = find_baseline_revision(baseline)
     try:
         former = run_baseline_version(scenarios, baseline, revision)

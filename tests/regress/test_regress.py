@@ -48,8 +48,6 @@ from tests import ROOT
 from tests.helpers.commands import run_command
 from tests.helpers.needs import need
 
-NAME = "rollcall.py:RollCall"
-
 
 def gate(*words: str, folder: Path = ROOT, ci: str = "") -> subprocess.CompletedProcess[str]:
     return run_command("election-bench", "regress", *words, cwd=folder, environment={"CI": ci})
@@ -289,17 +287,6 @@ def test_a_merge_conflict_is_named_and_resolved(tmp_path: Path) -> None:
     torn.check_no_conflict(path, {"ring": "ring"}, update=True)
 
 
-def test_two_files_of_one_name_have_baselines_of_their_own() -> None:
-    ann, bob = f"ann/{NAME}", f"bob/{NAME}"
-    labels = Baseline().choose_labels((ann, bob))
-    for same in (NAME, f"./{NAME}", f"/my lab/{NAME}"):  # one alone has the same name in any folder
-        assert Baseline({f"{NAME} all n=4": 12}).choose_labels((same,))[same] == NAME
-    assert labels == {ann: ann, bob: bob}
-    known = Baseline({f"{ann} all n=4": 12, f"{bob} under none n=5": 20})
-    assert known.labels == [ann, bob]
-    assert known.choose_labels((f"/home/x/{bob}",))[f"/home/x/{bob}"] == bob
-
-
 def test_the_algorithm_of_a_case() -> None:
     for label in ("ring", "./my elector", "my lab/rollcall.py:RollCall", "bench.x:Ring"):
         for case in (" all n=4", "[a=b] worst n=16", " on grid one n=5", " under loss:0.1 n=6", " rose because"):
@@ -340,7 +327,7 @@ def test_a_mean_that_moved_shows_and_one_that_did_not_stays_silent() -> None:
         ({"Ask": 30720, "Elected": 64, "Elected after a time-out": 64}, "unchanged"),
         ({"Ask": 30000, "Won": 128, "Won after Ask": 128}, "better"),
         ({"Ask": 30720, "Won": 128, "Won after Ask": 64, "Won after a time-out": 64}, "worse"),
-        ({"Ask": 30720, "Won": 64, "bytes": 1}, "worse"),
+        ({"Ask": 30720, "Won": 64, "payload bytes": 1}, "worse"),
         ({"Ask": 30720, "failed": 1}, "worse"),
     ],
     ids=["other cause", "other type", "fewer in total", "sent twice", "more bytes", "no leader"],

@@ -69,9 +69,10 @@ def test_a_baseline_alone_is_a_gate(
     write_roll_call(tmp_path / "later/mine.py", None, CALL_AGAIN + WAKE)
     code, said = regress("later/mine.py")
     assert code == 1
-    assert said.startswith("WORSE mine.py:RollCall return n=4: ")
-    assert said.endswith("FAIL: 6 cases: 2 worse, 4 within limits\n")
+    assert said.startswith("WORSE mine.py:RollCall worst found")
+    assert said.endswith("FAIL: 22 cases: 18 worse, 4 within limits\n")
     assert said.count("WORSE") == 1
+    (tmp_path / "mine.py").unlink()
     assert regress("later/mine.py", update=True)[0] == 1
 
 
@@ -296,6 +297,10 @@ SAMPLE = {"trials": 100, "counts": {"Ok": [1, 0]}, "same": 1}
         ("ring under none n=5", {**SAMPLE, "counts": {"Ok": [1, -2]}}, ">= 0"),
         ("ring under none n=999999999", SAMPLE, "between 1 and 1023"),
         ("ring under meteor n=5", SAMPLE, "meteor"),
+        ("ring worst found n=3", {"messages": 9, "election": {"ids": [1, 2]}}, "2 ids for 3 nodes"),
+        ("ring worst found n=2", {"messages": 9, "election": {"ids": [1, 2], "initiators": "5"}}, "initiator 5"),
+        ("ring under none with ids=odd n=7", SAMPLE, "ids=odd"),
+        ("ring under none with dead=1 n=1", SAMPLE, "n=7"),
         ("ring rose because", 3, "Expected `str`"),
     ],
 )
@@ -316,10 +321,11 @@ def test_an_accepted_update_passes_in_every_output(tmp_path: Path, monkeypatch: 
     before = write_roll_call(tmp_path / "mine.py", None)
     after = write_roll_call(tmp_path / "changed/mine.py", None, WAKE + CALL_AGAIN)
     assert main.run_and_judge(before, None, True, None, None, None, True, False) == 0
+    Path("mine.py").unlink()
     as_json = io.StringIO()
     code = main.run_and_judge(after, None, True, "j.xml", None, "m.md", True, False, because="twice", as_json=as_json)
     assert code == 0
     assert {case["verdict"] for case in json.loads(as_json.getvalue())["cases"]} == {"PASS"}
     assert "<failure" not in Path("j.xml").read_text()
     assert Path("m.md").read_text().startswith("✅")
-    assert "2 accepted, because twice" in Path("m.md").read_text()
+    assert "18 accepted, because twice" in Path("m.md").read_text()

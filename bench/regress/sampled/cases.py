@@ -1,22 +1,24 @@
 """Define sampled cases: elections whose counts depend on the schedule or on random draws.
 
 Each runs with many seeds and fixed ids. The candidates cover every fault of the catalogue and every
-parameter; `coverage_selection` chooses among them.
+parameter; `coverage_selection` chooses among them. The variations cover the other options of `run`.
 """
 
 import random
 import re
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
+from typing import Any, NamedTuple
 
 import msgspec
 
-from algorithms.model import Id, Node, Parameter, Periodic
+from algorithms.model import Id, Node, Parameter, Periodic, ascending
 from bench.regress.oracle.checked_simulation import RUNAWAY_EVENTS
 from bench.trial.failure_detector import Detector
 from bench.trial.fault_plan import Recover
 from bench.trial.faults import FAULTS, parse_joined
-from bench.trial.scenario import Scenario, find_algorithm, trial_seed
+from bench.trial.network.topology import GRAPHS, get_graph
+from bench.trial.scenario import Scenario, find_algorithm, is_program, trial_seed
 
 SAMPLED_DELTA = 0.001  # seconds
 SAMPLED_HORIZON = 0.5  # seconds
@@ -25,6 +27,30 @@ LARGE_VALUE = "100"  # of a parameter
 MAX_SAMPLED_NODES = 1023
 HEARTBEATS = "heartbeat:period=3ms,timeout=11ms"
 SAMPLED_PARTITIONS = ("halves", "leader-alone", "bridge", "one-way")
+VARIATION_NODES = 7
+SMALL_SIZES = (2, 3)  # nodes
+GRAPH_NODES = 16  # every graph exists at this size
+
+
+class Variation(NamedTuple):
+    """A value of an option of `run` other than its default."""
+
+    fields: Mapping[str, Any]  # of the scenario
+    description: str
+
+
+VARIATIONS = {  # by their words in the name of a case
+    "initiators=one": Variation({"initiators": "one"}, "with one initiator"),
+    "initiators=random:3": Variation({"initiators": "random:3"}, "with three initiators"),
+    "ids=ascending": Variation({"ids": ascending(VARIATION_NODES)}, "with ascending ids"),
+    "ids=descending": Variation({"ids": ascending(VARIATION_NODES)[::-1]}, "with descending ids"),
+    "dead=1": Variation({"dead": (1,)}, "with one node down from the start"),
+    "latency=1ms": Variation({"latency": "1ms"}, "with equal link delays"),
+    **{
+        f"topology={graph}": Variation({"topology": graph}, f"on a {graph} graph")
+        for graph in GRAPHS
+    },
+}
 
 # For each fault that applies to algorithms: its parameters, and a description. KIND stands for each
 # message type, and CUT for each of `SAMPLED_PARTITIONS`. The faults `strike`, `cut`, `observe` and
@@ -60,13 +86,15 @@ class SampledCase(msgspec.Struct, frozen=True):
     detector: str = Detector.PERFECT
     # Non-default parameters of the algorithm, as (name, text)
     parameters: tuple[tuple[str, str], ...] = ()
+    variation: str | None = None  # a key of `VARIATIONS`
 
     @property
     def name(self) -> str:
         """Return a name that is unique for the algorithm; `parse_case_name` parses it."""
         given = format_case_parameters(dict(self.parameters))
         heard = "" if self.detector == Detector.PERFECT else " heartbeats"
-        return f"{given} under {self.fault}{heard} n={self.n}"
+        varied = f" with {self.variation}" if self.variation else ""
+        return f"{given} under {self.fault}{heard}{varied} n={self.n}"
 
     @property
     def ids(self) -> tuple[Id, ...]:
@@ -75,7 +103,7 @@ class SampledCase(msgspec.Struct, frozen=True):
 
     def scenario(self, rep: int) -> Scenario:
         """Build the scenario of trial `rep`; `run -s` takes the same number as its seed."""
-        return Scenario(
+        scenario = Scenario(
             algorithm=self.algorithm,
             ids=self.ids,
             seed=trial_seed(rep, self.n, 0),
@@ -86,6 +114,15 @@ class SampledCase(msgspec.Struct, frozen=True):
             faults=parse_joined(self.fault),
             detector=self.detector,
         )
+        if self.variation is None:
+            return scenario
+        return msgspec.structs.replace(scenario, **VARIATIONS[self.variation].fields)
+
+    @property
+    def is_slow(self) -> bool:
+        """Return whether its trials take so long that a sample has fewer of them."""
+        is_large_variation = self.variation is not None and self.n >= GRAPH_NODES
+        return is_large_variation or is_program(self.algorithm)
 
     def __str__(self) -> str:
         """Describe the case, as a phrase that follows "in"."""
@@ -93,6 +130,8 @@ class SampledCase(msgspec.Struct, frozen=True):
         _, happens = SAMPLED_FAULTS[fault]
         what, _, _ = given.partition(",")
         words = f"an election of {self.n} nodes in which {happens.format(what)}"
+        if self.variation:
+            words += f", {VARIATIONS[self.variation].description}"
         if not self.parameters:
             return words
         chosen = ", ".join(f"{name}={text}" for name, text in self.parameters)
@@ -108,18 +147,37 @@ def parse_case_name(algorithm: str, name: str) -> SampledCase:
     """Parse the name of a sampled case, or raise ValueError."""
     given, under, rest = name.partition(" under ")
     words, _, n = rest.rpartition(" n=")
+    words, _, variation = words.partition(" with ")
     fault, heard, _ = words.partition(" heartbeats")
     if not under or any(one.name not in SAMPLED_FAULTS for one in parse_joined(fault)):
         raise ValueError(f"{name!r} is not a sampled case")
     if not 1 <= int(n) <= MAX_SAMPLED_NODES:
         raise ValueError(f"n must be between 1 and {MAX_SAMPLED_NODES}")
+    if variation:
+        check_variation(variation, int(n))
     parameters = list[tuple[str, str]]()
     for word in given.strip("[]").split("]["):
         if word:
             key, _, text = word.partition("=")
             parameters.append((key, text))
     detector = HEARTBEATS if heard else Detector.PERFECT
-    return SampledCase(algorithm, int(n), fault, detector, tuple(parameters))
+    return SampledCase(algorithm, int(n), fault, detector, tuple(parameters), variation or None)
+
+
+def check_variation(variation: str, n: int) -> None:
+    """Raise ValueError unless there is such a variation of n nodes."""
+    if variation not in VARIATIONS:
+        raise ValueError(f"{variation!r} is not one of {', '.join(VARIATIONS)}")
+    if graph := VARIATIONS[variation].fields.get("topology"):
+        get_graph(graph, n, 0)
+    elif n != VARIATION_NODES:
+        raise ValueError(f"a case with {variation} has n={VARIATION_NODES}")
+
+
+def crashes_at_unknown_message(case: SampledCase) -> bool:
+    """Return whether the case crashes a node at a message type that the algorithm does not have."""
+    faults = list_faults(find_algorithm(case.algorithm))
+    return case.fault.startswith("crash-at:") and case.fault not in faults
 
 
 # -- candidates ----------------------------------------------------------------------------------
@@ -155,6 +213,24 @@ def list_candidates(algorithm: str) -> Iterator[SampledCase]:
                 timing = case.scenario(0).own_heartbeat
                 if timing is None or timing.period < timing.timeout:
                     yield case
+
+
+def list_variations(algorithm: str) -> Iterator[SampledCase]:
+    """Yield a case for the smallest clusters, and for each variation that the model permits."""
+    model = find_algorithm(algorithm).model
+    for n in SMALL_SIZES:
+        yield SampledCase(algorithm, n, "none")
+    for words, variation in VARIATIONS.items():
+        n = VARIATION_NODES
+        if "topology" in variation.fields:
+            if model.topology != "any":
+                continue
+            n = GRAPH_NODES
+        if "initiators" in variation.fields and model.start == "all":
+            continue
+        yield SampledCase(algorithm, n, "none", variation=words)
+    if model.start == "any" and model.pulse is None:
+        yield SampledCase(algorithm, VARIATION_NODES, "leader-crash", variation="initiators=one")
 
 
 def list_faults(node_class: type[Node]) -> Iterator[str]:

@@ -14,8 +14,9 @@ import msgspec
 from algorithms import reelection
 from algorithms.model import Node
 from bench.regress.oracle.checked_simulation import CheckedSimulator
-from bench.regress.sampled.cases import SampledCase, list_candidates
+from bench.regress.sampled.cases import SampledCase, list_candidates, list_variations
 from bench.regress.sampled.message_attribution import observe_trial, select_causes, trace_lines
+from bench.regress.sampled.unreached_lines import list_users_files
 from bench.trial.execution_record import COMPLETE
 from bench.trial.scenario import find_algorithm, is_program
 
@@ -25,6 +26,7 @@ TRIAL_COST = 50  # the fixed cost of a trial, in messages
 # One fault-free election is as large as the message budget allows. An external program takes ten
 # times as long per message.
 LARGEST_SIZES: tuple[int, ...] = (1023, 257, 65, 33, 17)
+HYPERCUBE_SIZES = (256, 128, 64, 32)
 MESSAGE_BUDGET = 6000
 PROGRAM_MESSAGE_BUDGET = 200
 
@@ -51,7 +53,9 @@ def choose_sampled_cases(algorithm: str) -> list[SampledCase]:
     chosen = choose_for_sends(tried)
     chosen += choose_for_coverage(tried, chosen)
     cases = [one.case for one in tried if one in chosen]
-    return [*cases, largest_case(algorithm)]
+    # Today's branches cannot tell which option tomorrow's code depends on, so all of these stay
+    cases += [case for case in list_variations(algorithm) if evaluate_candidate(case, set())]
+    return cases + list_largest_cases(algorithm)
 
 
 # -- evaluating candidates -----------------------------------------------------------------------
@@ -61,7 +65,7 @@ class Pilot(NamedTuple):
     """One trial of a candidate."""
 
     messages: int
-    jumps: Counter[Hashable]  # between lines
+    jumps: Iterable[Hashable]  # between lines
     sends: Counter[Hashable]  # messages by the line that sends them
 
 
@@ -81,7 +85,7 @@ def source_files(algorithm: str) -> set[str]:
     """
     if is_program(algorithm):
         return set()
-    files = {reelection.__file__}
+    files = {reelection.__file__, *list_users_files(algorithm)}
     for part in find_algorithm(algorithm).__mro__:
         if issubclass(part, Node) and part is not Node:
             files.add(inspect.getsourcefile(part) or "")
@@ -111,6 +115,7 @@ def evaluate_candidate(situation: SampledCase, files: set[str]) -> Candidate | N
 def run_pilot(situation: SampledCase, files: set[str], rep: int) -> Pilot | None:
     """Run one pilot trial; return None if it fails to elect a leader that it must elect."""
     scenario = situation.scenario(rep)
+    jumps: Iterable[Hashable]
     if files:
         with trace_lines(files) as (jumps, sends):
             counts, has_ended = observe_trial(scenario)
@@ -171,15 +176,22 @@ def choose_for_coverage(tried: Sequence[Candidate], chosen: Iterable[Candidate])
     return more
 
 
-def largest_case(algorithm: str) -> SampledCase:
-    """Return the largest fault-free case that fits the message budget."""
-    sizes = LARGEST_SIZES
-    if find_algorithm(algorithm).model.topology == "complete":
-        # Each node has n - 1 links, so larger graphs are slow even to build
-        sizes = LARGEST_SIZES[2:]
+def list_largest_cases(algorithm: str) -> list[SampledCase]:
+    """Return the fault-free cases with the most nodes, and with the most links at a node."""
+    topology = find_algorithm(algorithm).model.topology
+    # On a complete graph each node has n - 1 links, so larger ones are slow even to build
+    sizes = LARGEST_SIZES[2:] if topology == "complete" else LARGEST_SIZES
+    cases = [largest_case(algorithm, sizes)]
+    if topology == "any":
+        cases.append(largest_case(algorithm, HYPERCUBE_SIZES, "topology=hypercube"))
+    return cases
+
+
+def largest_case(algorithm: str, sizes: Sequence[int], variation: str | None = None) -> SampledCase:
+    """Return the fault-free case of the first size that fits the message budget."""
     budget = PROGRAM_MESSAGE_BUDGET if is_program(algorithm) else MESSAGE_BUDGET
     for n in sizes:
-        situation = SampledCase(algorithm, n, "none")
+        situation = SampledCase(algorithm, n, "none", variation=variation)
         scenario = msgspec.structs.replace(situation.scenario(0), limit=budget)
         if CheckedSimulator().run(scenario).stop in COMPLETE:
             break

@@ -17,13 +17,14 @@ import msgspec
 
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.message_attribution import observe_trial
+from bench.regress.sampled.payload import PAYLOAD
 
 FALSE_ALARM_RATE = 0.001  # family-wise, for the whole gate
 INITIAL_TRIALS = 20  # trials
 # Standard errors that decide after the initial trials, whose means are not yet normal
 INITIAL_Z_THRESHOLD = 8.0
 TRIALS = (100, 500)  # minimum and maximum in a baseline
-# The same for an external program, which takes ten times as long per message
+# The same for a case whose trials take long, such as those of an external program
 SLOW_TRIALS = (INITIAL_TRIALS, 50)
 DETECTABLE_GROWTH = 0.05  # relative growth of a mean that the trials should detect
 POWER_Z_SCORE = 2.3  # standard errors beyond the threshold, for a power of 99%
@@ -47,8 +48,8 @@ class CountSample(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The baseline entry of a sampled case."""
 
     trials: Annotated[int, msgspec.Meta(ge=1, le=100_000)]
-    # Messages by type, and by type and cause; `bytes`; and `failed`, the fraction of trials without
-    # exactly one leader
+    # Messages by type, and by type and cause; `PAYLOAD`; and `failed`, the fraction of trials
+    # without exactly one leader
     counts: dict[str, Mean]
     same: int  # checksum of the initial trials
 
@@ -79,7 +80,7 @@ class MeanChange(msgspec.Struct, frozen=True):
 
 def is_message_type(kind: str) -> bool:
     """Return whether a count is that of a message type, and not of one of its causes."""
-    return kind not in ("bytes", "failed") and " after " not in kind
+    return kind not in (PAYLOAD, "failed") and " after " not in kind
 
 
 def format_count(count: float | None) -> str:
@@ -140,7 +141,7 @@ def count_needed_trials(look: CountSample, slow: bool) -> int:
         if kind == "failed" or not mean.mean:
             continue
         growth = mean.mean
-        if kind == "bytes":
+        if kind == PAYLOAD:
             growth = DETECTABLE_GROWTH * mean.mean
         errors = (5 + POWER_Z_SCORE) * mean.spread
         needed = max(needed, 2 * (errors / growth) ** 2)
@@ -175,7 +176,7 @@ def select_decisive(changes: Sequence[MeanChange], limit: float) -> list[MeanCha
     """
     total = sum(it.rise for it in changes if is_message_type(it.kind))
     significant = [it for it in changes if abs(it.z_score) > limit]
-    decisive = [it for it in significant if it.kind in ("bytes", "failed")]
+    decisive = [it for it in significant if it.kind in (PAYLOAD, "failed")]
     types = [it for it in significant if is_message_type(it.kind)]
     causes = [it for it in significant if " after " in it.kind]
     for parts, least in ((types, 0), (causes, MIN_EFFECT_ON_TOTAL)):

@@ -1,9 +1,11 @@
 """Attribute the messages of a simulated trial to the events and lines that send them."""
 
+import os
 import sys
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterator
 from contextlib import contextmanager
+from functools import cache
 from types import FrameType
 from typing import Any
 
@@ -11,6 +13,7 @@ from algorithms.effects import Send
 from algorithms.model import Key, Message, Node, Port, Position
 from bench.engines.simulate.state import ON_NEWS, ON_START, ON_SUSPECT, ON_TIMEOUT, ON_TRUST
 from bench.regress.oracle.checked_simulation import CheckedSimulation
+from bench.regress.sampled.payload import PAYLOAD, encode_payload
 from bench.trial.execution_record import COMPLETE, TrialVerdict
 from bench.trial.failure_detector import Heartbeat, Suspicion
 from bench.trial.row import compute_outcome
@@ -22,6 +25,7 @@ EVENT_WORDS = {
     ON_SUSPECT: "a suspicion",
     ON_TRUST: "the return of a node",
 }
+Jump = tuple[str, int, int]  # in a file, from one line to another
 SEND_METHODS = [Node.send.__code__, Node.pass_on.__code__, Node.broadcast.__code__]
 
 # -- events that make nodes send -----------------------------------------------------------------
@@ -36,6 +40,7 @@ class CauseCountingSimulation(CheckedSimulation):
     def __init__(self, scenario: Scenario) -> None:
         self.causes = Counter[tuple[str, str]]()  # by message type and event
         super().__init__(scenario)
+        self.encode = encode_payload
         for position in self.live:
             self.instrument(position)
 
@@ -78,7 +83,7 @@ class CauseCountingSimulation(CheckedSimulation):
 def observe_trial(scenario: Scenario) -> tuple[dict[str, int], bool]:
     """Run a trial, and return its counts and whether it terminated.
 
-    The counts are messages by type, messages by type and cause, `bytes`, and `failed` (1 unless
+    The counts are messages by type, messages by type and cause, `PAYLOAD`, and `failed` (1 unless
     there was exactly one leader).
     """
     simulation = CauseCountingSimulation(scenario)
@@ -90,7 +95,7 @@ def observe_trial(scenario: Scenario) -> tuple[dict[str, int], bool]:
     counts = {kind.__name__: execution.sent[kind] for kind in kinds if execution.sent[kind]}
     for (kind, event), number in simulation.causes.items():
         counts[f"{kind} after {event}"] = number
-    counts["bytes"] = sum(execution.bytes[kind] for kind in kinds)
+    counts[PAYLOAD] = sum(execution.bytes[kind] for kind in kinds)
     counts["failed"] = 0 if verdict == TrialVerdict.ELECTED else 1
     return counts, execution.stop in COMPLETE
 
@@ -104,17 +109,19 @@ def select_causes(counts: dict[str, int]) -> dict[str, int]:
 
 
 @contextmanager
-def trace_lines(files: set[str]) -> Iterator[tuple[Counter[Hashable], Counter[Hashable]]]:
+def trace_lines(files: set[str]) -> Iterator[tuple[Counter[Jump], Counter[Hashable]]]:
     """Count which jumps between lines of `files` happen, and how many messages each line sends."""
-    jumps = Counter[Hashable]()
+    jumps = Counter[Jump]()
     sends = Counter[Hashable]()
+    resolve = cache(os.path.realpath)  # code knows its file as the user has typed it
+    files = set(map(resolve, files))
 
     def enter(frame: FrameType, what: str, _: object) -> Callable[..., Any] | None:
         """Trace a function call; Python then calls `step` for each of its lines."""
         if frame.f_code in SEND_METHODS:
             place, messages = send_site(frame)
             sends[place] += messages
-        file = frame.f_code.co_filename
+        file = resolve(frame.f_code.co_filename)
         if file not in files:
             return None
         last = 0

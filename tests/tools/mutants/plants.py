@@ -26,6 +26,7 @@ from bench.regress.exact_checks import check_cases
 from bench.regress.gate import baseline_samples, compare_case, compare_sampled_cases
 from bench.regress.output import describe_case
 from bench.regress.sampled.mean_comparison import INITIAL_TRIALS, simulate_trials
+from bench.regress.worst_cases import WorstCaseJob, check_worst_cases
 from tests import ROOT
 
 SENDS = ("send", "broadcast", "pass_on")
@@ -210,6 +211,9 @@ def judge(plant):
         samples = baseline_samples(labels := {name: plant.algorithm}, known)
         looks = (simulate_trials((situation, range(INITIAL_TRIALS))) for situation in samples)
         for result in compare_sampled_cases(labels, samples, looks):
+            if result.fails:
+                return describe_case(result)
+        for result in check_worst_cases(WorstCaseJob(name, gate.stored_worst_cases(plant.algorithm, known), False)):
             if result.fails:
                 return describe_case(result)
     return ""

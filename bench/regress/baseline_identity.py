@@ -1,0 +1,215 @@
+"""Find an algorithm's entries in a baseline, also after a file, class or message was renamed."""
+
+import os
+import re
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from itertools import product
+from pathlib import Path, PurePath
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from algorithms import ALGORITHMS
+from bench.regress.baseline import Baseline, Entry, Identity, algorithm_label
+from bench.regress.sampled.mean_comparison import CountSample
+from bench.trial.loader.infer_class_name import split_name
+from bench.trial.loader.labels import pair, unique_labels
+from bench.trial.loader.origin import find_origin, is_path, read_content
+from bench.trial.scenario import find_algorithm
+
+
+class Matched(NamedTuple):
+    """A baseline whose entries have today's names."""
+
+    baseline: Baseline
+    labels: dict[str, str]  # by algorithm
+    notes: list[str]  # on each match that is not obvious
+
+
+def identify(algorithm: str, path: Path) -> Identity:
+    """Return the identity of an algorithm in the baseline at `path`."""
+    messages = tuple(kind.__name__ for kind in find_algorithm(algorithm).messages)
+    origin = find_origin(algorithm)
+    if origin is None or algorithm in ALGORITHMS:
+        return Identity(messages)
+    file = origin.file
+    with suppress(ValueError):  # on Windows, no path leads to another drive
+        file = os.path.relpath(file, path.resolve().parent)
+    return Identity(messages, PurePath(file).as_posix())
+
+
+def match_algorithms(stored: Baseline, path: Path, names: Sequence[str], update: bool) -> Matched:
+    """Give each algorithm a label, and its entries under that label.
+
+    A copy in another directory is compared with the original, but an `update` gives it entries of
+    its own.
+    """
+    matcher = Matcher(stored, path, names)
+    matcher.match_same_files()
+    matcher.match_moved_files()
+    renamed = matcher.match_renamed()
+    matcher.match_copies(update)
+
+    kept = {name: label for name, label in matcher.found.items() if name not in renamed}
+    taken = set(stored.labels) - set(renamed.values())
+    labels = kept | choose_new_labels([name for name in names if name not in kept], taken)
+    for name, former in matcher.found.items():
+        stored = rename_entries(
+            stored, former, labels[name], renamed_messages(stored, former, name)
+        )
+    return Matched(stored, {name: labels[name] for name in names}, matcher.notes)
+
+
+def choose_new_labels(names: Sequence[str], taken: set[str]) -> dict[str, str]:
+    """Return labels with as many directories as tell them from each other, and from those taken."""
+    # A name may equal the label of a file in another directory
+    clashing = [name for name in names if unique_labels([name])[name] in taken or name in taken]
+    paths = {name: os.path.abspath(name) if name in clashing else name for name in names}
+    labels = unique_labels([*taken, *paths.values()])
+    return {name: labels[path] for name, path in paths.items()}
+
+
+class Matcher:
+    """Pairs algorithms with the labels of a baseline, the most certain pairs first."""
+
+    def __init__(self, stored: Baseline, path: Path, names: Sequence[str]) -> None:
+        self.folder = path.resolve().parent
+        self.ours = {name: identify(name, path) for name in names}
+        self.theirs = {label: stored.identity_of(label) for label in stored.labels}
+        self.found = dict[str, str]()  # the label of each algorithm
+        self.notes = list[str]()
+
+    @property
+    def free_names(self) -> list[str]:
+        return [name for name in self.ours if name not in self.found]
+
+    @property
+    def free_labels(self) -> list[str]:
+        return [label for label in self.theirs if label not in self.found.values()]
+
+    def match_same_files(self) -> None:
+        """Pair those with the same file and class, however the user has typed them."""
+        for name, ours in self.ours.items():
+            for label in self.free_labels:
+                is_same_file = ours.file is not None and ours.file == self.theirs[label].file
+                if is_same_file and class_of(name) == class_of(label):
+                    self.found[name] = label
+
+    def match_moved_files(self) -> None:
+        """Pair by name, unless the entries are known to belong to a file that still exists."""
+        unclaimed = [
+            label
+            for label in self.free_labels
+            if not (self.theirs[label].file and self.exists(label))
+        ]
+        self.found |= pair(self.free_names, unclaimed)
+
+    def match_renamed(self) -> dict[str, str]:
+        """Pair new algorithms with those that no longer exist, and return these pairs."""
+        names = [name for name in self.free_names if name not in ALGORITHMS]
+        if not names:
+            return {}
+        orphans = [label for label in self.free_labels if not self.exists(label)]
+        likeness = {both: self.count_likeness(*both) for both in product(names, orphans)}
+        renamed = dict[str, str]()
+        for (name, label), score in likeness.items():
+            rivals = [likeness[name, other] for other in orphans if other != label]
+            rivals += [likeness[other, label] for other in names if other != name]
+            if score > max(rivals, default=-1):
+                renamed[name] = label
+                self.notes.append(f"{name} is compared with {label}, which no longer exists")
+        left = ", ".join(label for label in orphans if label not in renamed.values())
+        if left and len(renamed) < len(names):
+            hint = "if you renamed an algorithm, rename its entries in the baseline, too"
+            self.notes.append(f"not compared, and no longer in the code: {left}; {hint}")
+        self.found |= renamed
+        return renamed
+
+    def match_copies(self, update: bool) -> None:
+        """Pair by name with files in other directories, whose entries no update may replace."""
+        for name, label in pair(self.free_names, self.free_labels).items():
+            original = self.theirs[label].file or label
+            if update:
+                self.notes.append(f"{name} gets entries of its own, beside those of {original}")
+            else:
+                self.notes.append(f"{name} has no entries, and is compared with {original}")
+                self.found[name] = label
+
+    def count_likeness(self, name: str, label: str) -> int:
+        """Count what an algorithm shares with a stored one: file, directory, class and messages."""
+        ours, theirs = self.ours[name], self.theirs[label]
+        file, former = PurePath(ours.file or name), PurePath(theirs.file or label)
+        shared = [file == former, file.parent == former.parent, class_of(name) == class_of(label)]
+        return sum(shared) + (ours.messages == theirs.messages)
+
+    def exists(self, label: str) -> bool:
+        """Return whether the code that a label stands for is still there. This runs none of it."""
+        if label in ALGORITHMS:
+            return True
+        place, class_name = split_name(label)
+        if file := self.theirs[label].file:
+            return defines(self.folder / file, class_name)
+        # Earlier versions stored no directory
+        if not is_path(place):
+            return find_origin(label) is not None
+        folders = {self.folder, Path.cwd()}
+        files = (file for folder in folders for file in folder.rglob(PurePath(place).name))
+        return any(defines(file, class_name) for file in files)
+
+
+def class_of(name: str) -> str:
+    """Return the class in the name of an algorithm, or an empty string for a program."""
+    return split_name(name)[1]
+
+
+def defines(file: Path, class_name: str) -> bool:
+    """Return whether a file defines, imports or assigns a class, or exists if none is named."""
+    if not class_name:
+        return file.is_file()
+    name = re.escape(class_name)
+    source = read_content(file).decode("utf-8-sig", errors="replace")
+    return bool(
+        re.search(rf"^\s*(class {name}\b|from .* import .*\b{name}\b|{name} =)", source, re.M)
+    )
+
+
+# -- renaming ------------------------------------------------------------------------------------
+
+
+def renamed_messages(stored: Baseline, label: str, algorithm: str) -> dict[str, str]:
+    """Map former message types to their new names, if as many have come as have gone."""
+    node_class = find_algorithm(algorithm)
+    before = stored.identity_of(label).messages
+    now = [kind.__name__ for kind in node_class.messages]
+    gone = [name for name in before if name not in now]
+    new = [name for name in now if name not in before]
+    return dict(zip(gone, new, strict=True)) if len(gone) == len(new) else {}
+
+
+def rename_entries(stored: Baseline, former: str, label: str, kinds: Mapping[str, str]) -> Baseline:
+    """Return a baseline in which one algorithm has another label, and other message types."""
+    if former == label and not kinds:
+        return stored
+    entries = dict[str, Entry]()
+    for case, entry in stored.entries.items():
+        if algorithm_label(case) != former:
+            entries[case] = entry
+            continue
+        name = case.removeprefix(former)
+        for old, new in kinds.items():
+            name = name.replace(f"crash-at:{old},", f"crash-at:{new},")
+        entries[label + name] = (
+            rename_counts(entry, kinds) if isinstance(entry, CountSample) else entry
+        )
+    conflicted = [label if other == former else other for other in stored.conflicted]
+    return Baseline(entries, conflicted)
+
+
+def rename_counts(sample: CountSample, kinds: Mapping[str, str]) -> CountSample:
+    """Rename the message types in counts such as `Ok` and `Ok after Election`."""
+    counts = {}
+    for count, mean in sample.counts.items():
+        parts = [kinds.get(part, part) for part in count.split(" after ")]
+        counts[" after ".join(parts)] = mean
+    return replace(sample, counts=counts)

@@ -1,0 +1,91 @@
+"""Find the lines of a user's algorithm that no sampled case runs, and that the gate cannot see."""
+
+import ast
+import os
+from collections.abc import Collection, Iterator, Sequence
+from pathlib import Path
+
+from bench.regress.sampled.cases import GRAPH_NODES, SampledCase
+from bench.regress.sampled.mean_comparison import INITIAL_TRIALS, simulate_trials
+from bench.regress.sampled.message_attribution import trace_lines
+from bench.trial.loader.origin import find_origin, is_built_in
+from bench.trial.scenario import find_algorithm, is_program
+
+# These statements cannot send, or have no line of their own in a trace
+INERT = (ast.Pass, ast.Raise, ast.Global, ast.Nonlocal)
+
+
+def list_users_files(algorithm: str) -> list[str]:
+    """List the user's Python files that an algorithm loads."""
+    origin = find_origin(algorithm)
+    if origin is None or is_built_in(algorithm) or is_program(algorithm):
+        return []
+    return [str(file.resolve()) for file in origin.files]
+
+
+def list_unreached(algorithm: str, cases: Sequence[SampledCase]) -> list[str]:
+    """List the unreached lines of each file, as in `elect.py:12-14, 31`."""
+    trees = {file: ast.parse(Path(file).read_bytes()) for file in list_users_files(algorithm)}
+    classes = {base.__name__ for base in find_algorithm(algorithm).__mro__}
+    reached = {file: set[int]() for file in trees}
+    unreached = list[str]()
+    # Tracing a large case takes seconds, and the small ones often reach every line
+    for case in sorted(cases if trees else (), key=lambda case: case.n):
+        trials = INITIAL_TRIALS if case.n <= GRAPH_NODES else 1
+        with trace_lines(set(trees)) as (jumps, _):
+            simulate_trials((case, range(trials)))
+        for file, _, line in jumps:
+            reached[file].add(line)
+
+        unreached = []
+        for file, tree in trees.items():
+            if lines := sorted(set(find_unreached(tree, classes, reached[file]))):
+                unreached.append(f"{shorten_path(file)}:{format_ranges(lines)}")
+        if not unreached:
+            break
+    return unreached
+
+
+def find_unreached(tree: ast.Module, classes: Collection[str], reached: set[int]) -> Iterator[int]:
+    """Yield the unreached lines in the methods of `classes`, and in each function that ran.
+
+    Other functions may serve the claims, or the rest of the user's project.
+    """
+    methods = list[ast.stmt]()
+    for node in ast.walk(tree):
+        if isinstance(node, ast.ClassDef) and node.name in classes:
+            methods += node.body
+    for function in ast.walk(tree):
+        if not isinstance(function, ast.FunctionDef):
+            continue
+        if function not in methods and reached.isdisjoint(lines_of(function)):
+            continue
+        _, *statements = (node for node in ast.walk(function) if isinstance(node, ast.stmt))
+        for statement in statements:
+            if not is_inert(statement) and reached.isdisjoint(lines_of(statement)):
+                yield from lines_of(statement)
+
+
+def is_inert(statement: ast.stmt) -> bool:
+    """Return whether a statement does nothing that the gate could count, like a docstring."""
+    match statement:
+        case ast.Expr(ast.Constant()) | ast.AnnAssign(value=None):
+            return True
+    return isinstance(statement, INERT)
+
+
+def lines_of(statement: ast.stmt) -> range:
+    return range(statement.lineno, (statement.end_lineno or statement.lineno) + 1)
+
+
+def shorten_path(file: str) -> str:
+    """Return a path relative to the working directory, if it lies below that."""
+    return file.removeprefix(os.getcwd() + os.sep)
+
+
+def format_ranges(lines: Sequence[int]) -> str:
+    """Format sorted line numbers, as in `12-14, 31`."""
+    firsts = [line for line in lines if line - 1 not in lines]
+    lasts = [line for line in lines if line + 1 not in lines]
+    ranges = zip(firsts, lasts, strict=True)
+    return ", ".join(str(first) if first == last else f"{first}-{last}" for first, last in ranges)

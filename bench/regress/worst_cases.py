@@ -1,0 +1,208 @@
+"""Hold an algorithm's worst fault-free elections against the baseline, its claims and the budget.
+
+`--update` searches for them, and stores them. The gate then only repeats them, and tries the
+patterns of ids, since a change may have moved the worst case.
+"""
+
+from collections.abc import Iterator, Mapping
+from itertools import product
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from algorithms.model import Bounds
+from bench.engines.extreme_search import Election, ExtremeSearch, count_messages
+from bench.regress.complexity_limits import (
+    SCALING_SIZES,
+    Budget,
+    Series,
+    check_budget,
+    check_class,
+    declared_class,
+    max_series_messages,
+)
+from bench.regress.exact_cases import CaseResult, WorstFound, make_case_scenario
+from bench.regress.exact_checks import compare_with_bounds
+from bench.regress.oracle.checked_simulation import replay_command
+from bench.regress.oracle.theorem_check import claims_of, measure_graph
+from bench.trial.scenario import Scenario, find_algorithm, is_program
+
+WORST_FOUND = " worst found"  # begins the name of each case
+WORST_SIZES = (3, 4, 5, 6, 8, 11, 16, 32)  # not only powers of two, so that a formula can be told
+PROGRAM_WORST_SIZES = WORST_SIZES[:5]
+# Besides uniform delays up to δ: equal ones, and some that differ by orders of magnitude
+LATENCIES = ("1ms", "lognormal:0.1us:1.5")
+OTHER_SEEDS = range(2, 7)
+
+WorstBySize = dict[int, WorstFound]
+
+
+class WorstCaseJob(NamedTuple):
+    """The worst cases of one algorithm, to be checked."""
+
+    algorithm: str
+    stored: Mapping[str, WorstFound]  # in the baseline, by the name of the case
+    search: bool  # whether to search even where the baseline has a case
+
+
+def check_worst_cases(job: WorstCaseJob, budget: Budget | None = None) -> Iterator[CaseResult]:
+    """Yield the worst case of each size, and then what the class and the budget say of them."""
+    for initiators in list_initiators(job.algorithm):
+        worst = WorstBySize()
+        for n in PROGRAM_WORST_SIZES if is_program(job.algorithm) else WORST_SIZES:
+            result = check_worst_case(job, initiators, n)
+            yield result
+            if result.wrong:  # larger elections would only take longer to fail
+                return
+            assert result.worst is not None
+            worst[n] = result.worst
+        yield from check_limits(job.algorithm, initiators, worst, budget)
+
+
+def list_initiators(algorithm: str) -> tuple[str, ...]:
+    """List the series of worst cases. That of `all` also tries fewer initiators."""
+    return ("all", "one") if find_algorithm(algorithm).model.start == "any" else ("all",)
+
+
+def name_case(initiators: str, n: int) -> str:
+    """Return the name of a case, such as ` worst found n=8` or ` worst found one n=8`."""
+    return f"{WORST_FOUND} one n={n}" if initiators == "one" else f"{WORST_FOUND} n={n}"
+
+
+def make_search(algorithm: str, initiators: str, n: int) -> ExtremeSearch:
+    """Prepare the search for one case."""
+    scenario = make_case_scenario(algorithm, n, initiators=initiators)
+    scenario = replace(scenario, limit=0)  # the search has a limit of its own
+    return ExtremeSearch(scenario, any_initiators=initiators == "all", latencies=LATENCIES)
+
+
+def worst_scenario(job: WorstCaseJob, case: str) -> Scenario:
+    """Return the election of the case with this name, or raise ValueError."""
+    for initiators, n in product(list_initiators(job.algorithm), WORST_SIZES):
+        if name_case(initiators, n) == case:
+            worst = check_worst_case(job, initiators, n).worst
+            assert worst is not None
+            return worst.election.apply_to(make_case_scenario(job.algorithm, n))
+    raise ValueError(case)
+
+
+# -- one size ------------------------------------------------------------------------------------
+
+
+def check_worst_case(job: WorstCaseJob, initiators: str, n: int) -> CaseResult:
+    """Find the worst case of one size, and compare it with the baseline and the claimed bound."""
+    name = name_case(initiators, n)
+    stored = job.stored.get(name)
+    search = make_search(job.algorithm, initiators, n)
+    result = CaseResult(name, None, proven=False)
+    if stored is not None and search.permits(stored.election):
+        search.score(stored.election)
+        search.try_patterns()
+        result.before = stored.messages
+        result.messages = count_beyond_chance(search, stored.messages)
+    if result.before is None or job.search:
+        # A new search, as one that went on from the baseline would find more in unchanged code
+        again = make_search(job.algorithm, initiators, n)
+        again.run()
+        search.score(again.found)
+    if result.before is None:
+        result.messages = search.messages
+
+    scenario = search.found.apply_to(search.scenario)
+    result.worst = WorstFound(search.messages, search.found)
+    result.wrong = list(find_violations(scenario))
+    result.when = f"an election of {n} nodes with {describe_election(search.found)}"
+    if result.wrong:
+        result.rerun = replay_command(scenario, "simulate")
+    return result
+
+
+def count_beyond_chance(search: ExtremeSearch, before: int) -> int:
+    """Return the count of the worst election, or `before` if the schedule explains the difference.
+
+    A harmless change, such as sending in another order, draws other link delays.
+    """
+    if search.messages == before:
+        return before
+    others = [replace(search.found, seed=seed, latency="") for seed in OTHER_SEEDS]
+    counts = {count_messages(other.apply_to(search.scenario)).messages for other in others}
+    is_certain = counts == {search.messages} or min(search.messages, *counts) > before
+    return search.messages if is_certain else before
+
+
+def find_violations(scenario: Scenario) -> Iterator[str]:
+    """Describe how a worst case fails to elect a leader, or exceeds the declared bound."""
+    count = count_messages(scenario)
+    if count.error:
+        yield count.error
+        return
+    if not count.is_elected and scenario.node_class.model.election == "explicit":
+        yield f"no single leader after {count.messages:,} messages, though nothing fails"
+        return
+    # Bounds are declared only for one initiator and for all
+    if scenario.initiators not in ("one", "all"):
+        scenario = replace(scenario, initiators="all")
+        count = count_messages(scenario)
+    declared = declared_bounds(scenario.algorithm, scenario.initiators).worst
+    bounds = Bounds(declared.on_graph(*measure_graph(scenario)))
+    yield from compare_with_bounds(bounds, scenario.n, [count.messages], check_least=False)
+
+
+def declared_bounds(algorithm: str, initiators: str) -> Bounds:
+    claims = claims_of(find_algorithm(algorithm))
+    return claims.one if initiators == "one" else claims.all
+
+
+def describe_election(election: Election) -> str:
+    """Describe the ids and the initiators, as a phrase that follows "with"."""
+    ids = f"ids {','.join(map(str, election.ids))}"
+    if election.initiators == "all":
+        return ids
+    if election.initiators == "one":
+        return f"{ids}, of which the first starts"
+    return f"{ids}, of which positions {election.initiators} start"
+
+
+# -- all sizes -----------------------------------------------------------------------------------
+
+
+def check_limits(
+    algorithm: str, initiators: str, worst: WorstBySize, budget: Budget | None
+) -> Iterator[CaseResult]:
+    """Hold a series of worst cases against the declared complexity class and the budget."""
+    series = Series(initiators, "worst-found")
+    declared = declared_class(declared_bounds(algorithm, initiators), series)
+    if declared is None and budget is None:
+        return
+    worst = extend_series(algorithm, initiators, worst)
+    totals = {n: [found.messages] for n, found in worst.items()}
+    results = list[CaseResult]()
+    if declared is not None:
+        graphs = {n: measure_graph(make_case_scenario(algorithm, n)) for n in totals}
+        results.append(check_class(series, totals, declared, graphs))
+    if budget is not None:
+        results.append(check_budget(series, totals, budget))
+    for result in results:
+        election = worst[result.n].election
+        scenario = election.apply_to(make_case_scenario(algorithm, result.n))
+        result.rerun = replay_command(scenario, "simulate")
+        if result.n in WORST_SIZES:  # more ids would fill the screen
+            result.wrong = [
+                f"{wrong}, with {describe_election(election)}" for wrong in result.wrong
+            ]
+        yield result
+
+
+def extend_series(algorithm: str, initiators: str, searched: WorstBySize) -> WorstBySize:
+    """Return the worst cases at doubling sizes. Above those searched, only patterns are tried."""
+    worst = WorstBySize()
+    for n in SCALING_SIZES:
+        if n in searched:
+            worst[n] = searched[n]
+        else:
+            search = make_search(algorithm, initiators, n)
+            search.try_patterns()
+            worst[n] = WorstFound(search.messages, search.found)
+        if worst[n].messages > max_series_messages(algorithm):
+            break
+    return worst

@@ -1,0 +1,55 @@
+"""The worst election found is stored, and held against the baseline, the claims and the budget."""
+
+import re
+
+import pytest
+
+from bench.regress import worst_cases
+from bench.regress.complexity_limits import parse_budget
+from bench.regress.growth import describe_new_formula, describe_worst_cases
+from bench.regress.worst_cases import WorstCaseJob, check_worst_case, check_worst_cases
+from tests import ROOT
+
+pytestmark = pytest.mark.costly
+FRANKLIN = (ROOT / "algorithms/ring/franklin.py").read_text()
+LCR = (ROOT / "bench/docs/programs/lcr.py").read_text()
+
+
+@pytest.fixture(autouse=True)
+def few_sizes(monkeypatch):
+    monkeypatch.setattr(worst_cases, "WORST_SIZES", (4, 5, 6, 8, 11))
+    monkeypatch.setattr(worst_cases, "SCALING_SIZES", (4, 8, 16))
+    monkeypatch.setattr(worst_cases, "list_initiators", lambda _: ("all",))
+
+
+def check(algorithm, before=(), budget=None, search=False):
+    stored = {result.name: result.worst for result in before}
+    return list(check_worst_cases(WorstCaseJob(algorithm, stored, search), budget))
+
+
+def test_a_budget_fails_on_ids_that_are_neither_sorted_nor_random():
+    *_, result = check("franklin", budget=parse_budget("1.25 n log n + 6n - 1"))
+    assert (result.n, result.messages, result.fails) == (16, 176, True)
+    assert re.search(r"--ids (\d+,){15}\d+ ", result.rerun)
+
+
+def test_a_claim_is_held_against_the_worst_case(tmp_path):
+    (tmp_path / "bold.py").write_text(FRANKLIN.replace('"2n⌊lg n⌋ + 3n"', '"≤ 9n"'))
+    result = check_worst_case(WorstCaseJob(f"{tmp_path}/bold.py:Franklin", {}, True), "all", 16)
+    assert result.wrong == ["176 messages, at most 144 are declared (≤ 9n)"]
+
+
+def test_a_regression_is_told_as_two_formulas(tmp_path):
+    (tmp_path / "lcr.py").write_text(LCR)
+    (tmp_path / "loud.py").write_text(re.sub(r"( +self.send\(NEXT, Token\(self.id\)\)\n)", r"\1\1", LCR))
+    before = check(f"{tmp_path}/lcr.py:LCR")
+    assert "(n² + 3n)/2 fits every size" in next(describe_worst_cases(before))
+    assert "was (n² + 3n)/2, now n² + 3n" in describe_new_formula(check(f"{tmp_path}/loud.py:LCR", before))
+
+
+def test_another_search_or_another_schedule_changes_nothing():
+    before = check("echo_extinction")
+    again = check("echo_extinction", before, search=True)
+    assert [result.worst for result in again] == [result.worst for result in before]
+    reordered = check("tests.tools.mutants.orders:Reversed_echo_extinction", before)
+    assert {result.status for result in again + reordered} == {"unchanged"}
