@@ -7,6 +7,7 @@ import click
 
 from bench._support.progress_clock import progress_by_clock
 from bench.commands.click_option_types import json_option, list_option, one_option
+from bench.errors import BadInputError
 
 
 @click.command(short_help="Gate message complexity on a baseline, a budget or claims.")
@@ -30,6 +31,14 @@ from bench.commands.click_option_types import json_option, list_option, one_opti
     metavar="CASE",
     help="Print one election of CASE, from the baseline's commit and from the current code.",
 )
+@one_option(
+    "--history",
+    metavar="RANGE",
+    help="Measure a range of commits, such as v1.0..HEAD, and name the first that is worse.",
+)
+@one_option(
+    "--plot", metavar="FILE", help="With --history, plot messages by commit: .svg, .png or .pdf."
+)
 @one_option("--junit", help="Also write JUnit XML to this file.")
 @one_option("--bench-json", metavar="FILE", help="Also write JSON for github-action-benchmark.")
 @one_option("--markdown", empty=True, help="Also append a table of changed cases to this file.")
@@ -40,7 +49,7 @@ from bench.commands.click_option_types import json_option, list_option, one_opti
     "-x", "--exitfirst", "exit_first", is_flag=True, help="Stop at the first case that fails."
 )
 @progress_by_clock()
-def regress(**given: Any) -> None:
+def regress(history: str | None = None, plot: str | None = None, **given: Any) -> None:
     """Fail if an algorithm sends more messages than its baseline, budget or claims allow.
 
     A case is one kind of election at one size. The last line is PASS (exit code 0), FAIL (1), or
@@ -48,6 +57,12 @@ def regress(**given: Any) -> None:
 
     Example: election-bench regress -a mine.py --update
     """
+    if history is not None:
+        from bench.regress.history.main import run_history
+
+        sys.exit(run_history(history, plot=plot, **given))
+    if plot is not None:
+        raise BadInputError("--plot: this draws the commits of --history; give both")
     from bench.regress.main import run_and_judge
 
     sys.exit(run_and_judge(**given))

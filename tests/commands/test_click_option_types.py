@@ -56,6 +56,7 @@ VALUES = {
     "--replay": ("a", "b"),
     "--because": ("each node answers", "two more answers"),
     "--show": ("ring all n=4", "ring all n=5"),
+    "--history": ("v1..HEAD", "v2..HEAD"),
     "--leads": ("leads", "I lead"),
     "--stops": ("stops", "I do not"),
     "--through": ("A=redis", "B=redis"),
@@ -74,6 +75,7 @@ VALUES = {
 }
 CHOICES = {("verify", "--engine"), ("try", "--as")}  # one of a few words
 PATHS = ("--out", "--against", "--baseline", "--junit", "--bench-json", "--markdown", "--profile", "--conformance")
+PATHS += ("--plot",)
 VALUES |= {name: ("there/x.svg", "other/x.svg") for name in PATHS if name not in VALUES}
 OTHER_UNITS = {"90s": ("1m30s", "1.5min", " 90 S", "90000ms"), "90ms": (".09s", "90MS", "90000us")}
 NEEDS = {  # what else a command needs
@@ -98,7 +100,7 @@ DOES = (
     *("bench.report.diff.compare.compare_runs", "bench.regress.main.run_and_judge", "bench.verify.main.run_verify"),
     *("bench.verify.conformance.main.run_conformance", "bench.services.probe.main.try_service"),
     *("bench.runs.merge.store_joined", "bench.live.main.show_live", "bench.play.main.show_game"),
-    "bench.tune.main.Experiment",
+    *("bench.tune.main.Experiment", "bench.regress.history.main.run_history"),
 )
 
 
@@ -166,6 +168,8 @@ def understand(monkeypatch, tmp_path):
             needs += ["-a", "bully,ring"]  # others need all nodes
         if (command, words[0].partition("=")[0]) == ("report", "--out"):
             needs += ["there"]
+        if words[0].startswith("--plot"):
+            needs += ["--history", "HEAD"]
         if words[0].startswith("--cores"):
             needs += ["-e", "simulate"]
         if words[0].startswith("--costs"):

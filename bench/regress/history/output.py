@@ -1,0 +1,88 @@
+"""Present the commits of a history: as a table, as notes, as JSON, and in one verdict."""
+
+from collections.abc import Iterator, Sequence
+from itertools import pairwise, takewhile
+
+from rich.table import Column, Table
+
+from bench._support.plural import pluralize
+from bench._support.text_files import escape_controls
+from bench._support.text_tables import make_table
+from bench._support.verdict import Outcome, Verdict
+from bench.regress.history.measure import COLUMNS, SHOWN_NODES, Change, Step
+from bench.regress.output import case_as_json, format_reason
+from bench.regress.sampled.mean_comparison import format_count
+
+CAPTION = f"messages per election of {SHOWN_NODES} nodes"
+
+
+def tabulate(steps: Sequence[Step]) -> Table:
+    rows = []
+    for step in steps:
+        commit = step.commit
+        counts = [format_count(step.messages.get(column)) for column in COLUMNS]
+        change = step.change.upper() if step.fails else step.change
+        rows.append([commit.short, commit.date, *counts, change, escape_controls(commit.subject)])
+    numbers = [Column(column, justify="right") for column in COLUMNS]
+    return make_table(["commit", "date", *numbers, "status", "subject"], rows)
+
+
+def list_notes(steps: Sequence[Step], verbose: bool) -> Iterator[str]:
+    """Yield the renames, and why a commit fails or was not run."""
+    for before, step in pairwise(step for step in steps if step.location):
+        if before.location != step.location:
+            yield f"{step.commit.short} renames {before.location} to {step.location}"
+    for step in steps:
+        if step.error:
+            yield f"{step.commit.short} was not run: {step.error}"
+        failing = [case for case in step.cases if case.fails]
+        failing.sort(key=lambda case: (not case.wrong, case.n))
+        for case in failing if verbose else failing[:1]:
+            reason = format_reason(case, brief=not verbose)
+            yield f"{step.commit.short} is {case.status}: {case.name}: {reason}"
+
+
+def step_as_json(step: Step) -> dict[str, object]:
+    return {
+        "commit": step.commit.revision,
+        "date": step.commit.date,
+        "subject": step.commit.subject,
+        "algorithm": str(step.location) if step.location else None,
+        "status": step.change,
+        "messages": step.messages,
+        "error": step.error,
+        "cases": list(map(case_as_json, step.cases)),
+    }
+
+
+def find_first_worse(steps: Sequence[Step]) -> Step | None:
+    """Return the first commit that fails after a sound one; early drafts are no regression."""
+    has_baseline = False
+    for step in steps:
+        if step.fails and has_baseline:
+            return step
+        has_baseline |= step.change == Change.FIRST
+    return None
+
+
+def judge_history(steps: Sequence[Step]) -> Verdict:
+    """Name the first worse commit, or say how far it is known that there is none."""
+    ran = [step for step in steps if step.change != Change.NOT_RUN]
+    totals = pluralize(len(steps), "commit")
+    if len(ran) < len(steps):
+        totals += f", {len(steps) - len(ran)} not run"
+    if first := find_first_worse(steps):
+        earlier = reversed(steps[: steps.index(first)])
+        suspects = [step.commit.short for step in takewhile(lambda it: it.error, earlier)]
+        reason = f"the first {first.change} commit is {first.commit}"
+        if suspects:
+            reason += f", unless it is {' or '.join(suspects)}, which could not be run"
+        return Verdict(Outcome.FAIL, f"{totals}: {reason}")
+    drafts = list(takewhile(lambda step: step.change != Change.FIRST, ran))
+    if ran and len(drafts) == len(ran):
+        return Verdict(Outcome.FAIL, f"{totals}: broken from the start, {ran[0].commit}")
+    if steps[-1].error:
+        return Verdict(Outcome.INCONCLUSIVE, f"{totals}: the newest could not be run")
+    if len(ran) - len(drafts) < 2:
+        return Verdict(Outcome.INCONCLUSIVE, f"{totals}: a comparison needs two that work")
+    return Verdict(Outcome.PASS, f"{totals}: none is worse after {ran[len(drafts)].commit.short}")
