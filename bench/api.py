@@ -167,6 +167,7 @@ def benchmark_election(benchmark: Any, algorithm: str | type, **options: object)
         BadInputError: if an option is wrong.
         AssertionError: if a trial elects no leader, or no new one, or violates a safety property.
     """
+    refresh()
     words = format_options({"trials": 20, **options, "algorithms": algorithm})
     return benchmark_trials(benchmark, words)
 

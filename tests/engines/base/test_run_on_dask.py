@@ -25,6 +25,7 @@ from bench.services.infra.netns import OUTSIDE, VirtualNetwork
 from tests import ROOT
 from tests.helpers.commands import COMMAND, bench
 from tests.helpers.dask_cluster import Machines, start
+from tests.helpers.projects import CALLER, write_files
 from tests.helpers.run_rows import rows
 
 distributed = pytest.importorskip("distributed", reason="pip install 'election-bench[cluster]'")
@@ -145,6 +146,19 @@ def test_a_file_of_the_user_reaches_the_workers_and_so_does_its_next_version(
     while not warned[-1]:  # until the scheduler knows it
         count(f"run-{len(warned)}")
     assert not any(warned[:2])
+
+
+@pytest.mark.slow
+def test_a_package_and_another_checkout_of_it_reach_the_workers(machines: Machines, tmp_path: Path) -> None:
+    machines.add_worker("worker")
+    caller = CALLER.format("from proj.common import copies")
+    words = ("run", "-a", "../old/proj/call.py,proj.call:Caller", "-n", "2", "-f", "none", "-t", "1", "-e", "simulate")
+    for now in (2, 30):
+        for checkout, copies in (("old", 1), ("new", now)):
+            common = f"def copies(): return {copies}"
+            write_files(tmp_path / checkout, {"proj/call.py": caller, "proj/common.py": common})
+        done = bench(*words, "--json", "--no-report", "--cluster", machines.address, cwd=tmp_path / "new")
+        assert [json.loads(line)["messages"] for line in done.stdout.splitlines()] == [2, 2 * now]
 
 
 @pytest.mark.slow
