@@ -25,7 +25,7 @@ from bench.report.html_report import list_figures
 from bench.report.notebook_html import format_notebook_html
 from bench.report.plots.drawing.panel import Look
 from bench.report.plots.drawing.plain_figure import (
-    count_rows_and_columns,
+    choose_size,
     fill_axes,
     fill_figure,
     recolour,
@@ -271,12 +271,8 @@ def plot(  # noqa: PLR0913 (those of `table`, and where and how to draw)
     # Importing pyplot chooses a backend, which nothing else needs
     from matplotlib import pyplot as plt
 
-    rows, columns = count_rows_and_columns(len(found.panels))
-    width, height = plt.rcParams["figure.figsize"]
-    size = (width * max(1, 0.75 * columns), height * max(1, 0.75 * rows))
-    return fill_figure(plt.figure(figsize=size, layout="constrained"), found.panels, Look(styles))[
-        0
-    ]
+    figure = plt.figure(figsize=choose_size(found.panels), layout="constrained")
+    return fill_figure(figure, found.panels, Look(styles))[0]
 
 
 def _format_selection(where: Mapping[str, object]) -> dict[str, list[str]]:

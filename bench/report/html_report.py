@@ -79,6 +79,7 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
     if projections and book.projections:
         projection_notes = describe_projections(book.projections)
     sheets = list_sheets(book.primary)
+    sweep = summarise_sweep(results)
     simulated = list_sheets(book.simulation)
     matrices = list_matrices(results.systems)
     return {
@@ -88,8 +89,12 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
         "against": older and (older.metadata.run or older.folder.name),
         "warnings": list(list_warnings(results)),
         "network": describe_network(results),
-        "sweep": summarise_sweep(results),
-        "size_grids": list_size_grids(default_sheet(sheets)) if sheets else [],
+        "sweep": sweep,
+        # The tables of a sweep replace them, but do not show an older run
+        "scorecards": [] if sweep.is_complete and older is None else sheets,
+        "size_grids": list_size_grids(default_sheet(sheets))
+        if sheets and not sweep.is_complete
+        else [],
         "sheets": sheets,
         "has_patterns": any(sheet.patterns for sheet in sheets),
         "chosen": default_sheet(sheets).n if sheets else None,

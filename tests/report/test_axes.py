@@ -21,7 +21,8 @@ from bench.report.plots.latex import list_axis_tables
 from bench.report.plots.render import list_figures
 from bench.report.table.questions import list_sweep_tables
 from bench.report.terminal_summary import summary_table
-from tests.helpers.fake_runs import lossy, make_trial, read
+from tests import ROOT
+from tests.helpers.fake_runs import lossy, make_trial, noticed, read
 from tests.helpers.sampling import slow_except
 
 pytestmark = pytest.mark.costly
@@ -128,7 +129,7 @@ def test_a_sweep_of_the_loss_asks_how_many_trials_elect(results):
         interval = stats.binomtest(row.elected, row.trials).proportion_ci(method="wilson")
         assert (row.low, row.high) == pytest.approx(100 * np.array(interval))
     assert "Ring 10 of 20 (loss 10% and 30%)" in frame.attrs["caption"]
-    assert api.draw(results, api.figures(results)[0]).axes[0].get_ylabel() == "trials that end with one leader (%)"
+    assert api.draw(results, api.figures(results)[0]).axes[0].get_ylabel() == "elected (% of trials)"
 
 
 def test_a_mean_has_the_interval_of_students_t(results):
@@ -190,6 +191,25 @@ def test_each_case_of_the_ids_has_its_theorem(tmp_path):
     assert re.findall(r"theorem ([\d.]+) \|$", "\n".join(list_markdown_parts(run)), re.M) == ["23", "29.7", "44"]
     for axes in api.draw(run, "bounds_by_n").axes:
         assert {23, 44} <= {line.get_ydata()[-1] for line in axes.lines if len(line.get_xdata()) > 2}
+
+
+def test_a_sweep_with_split_brain_opens_with_its_fraction(tmp_path):
+    faults = ["pause:leader,for=1s", "pause:leader,for=2s"]
+    rows = [noticed(k, fault=faults[k // 4], overlap_s=0.3 * (k > 4)) for k in range(8)]
+    frame = api.table(read(tmp_path / "run", rows))
+    assert frame[["pause.for_ms", "measure", "value"]].to_numpy().tolist() == [
+        [1000, "split_brain", 0],
+        [2000, "split_brain", 75],
+    ]
+
+
+def test_a_setting_of_real_systems_is_an_axis_in_its_own_unit():
+    frame = api.table(
+        api.read(ROOT / "results" / "ttl"), "failover", "ttl", fault="leader-crash", algorithm="etcd-lease"
+    )
+    assert list(frame["ttl_ms"]) == [2000, 3000, 5000, 10000, 30000]
+    assert list(frame["value"]) == pytest.approx(list(frame["ttl_ms"]), rel=0.25)
+    assert "perfect detector" not in frame.attrs["caption"]
 
 
 def test_ticks_do_not_run_together(tmp_path):

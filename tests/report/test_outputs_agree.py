@@ -136,17 +136,15 @@ def check_notebook(results, said):
 
 def check_page(results, said):
     page = build_report(results).read_text()
-    card = re.search(r'<section class="scorecard" data-n="\d+">.*?</section>', page, re.S)[0]
+    card = "".join(re.findall(r'<section class="scorecard" data-n="\d+">.*?</section>', page, re.S))
     matrix = re.search(r'<div data-n="\d+">.*?</table>', page, re.S)
     assert said.warnings in plain(page.partition("<section")[0])
     opening = page.partition("<section")[0]
-    tiles = re.findall(
-        r"<strong>(.*?)</strong> (.*?)</small>\s<b>(.*?)</b>\s<span>(.*?)</span>", opening + (card if said.n else "")
-    )
+    tiles = re.findall(r"<strong>(.*?)</strong> (.*?)</small>\s<b>(.*?)</b>\s<span>(.*?)</span>", opening + card)
     assert [html.unescape("{} ({}): {}. {}.".format(*tile)) for tile in tiles] == said.findings
 
     by_axis = re.findall(r'<div class="wide by-axis".*?</div>', page, re.S)
-    rows = read_html("".join([card if said.n else "", *by_axis]))
+    rows = read_html("".join([card, *by_axis]))
     label = r'(?:</i>|"row">)([^<\n]+)'
     bold = [(row[0], cell) for row in rows for cell in row[1:] if re.match(r'<td class="(\w+ )?best', cell)]
     assert Counter((html.unescape(re.search(label, th)[1]), number(plain(td))) for th, td in bold) == said.bold

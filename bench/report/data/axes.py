@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
+from bench import services
 from bench.report.data.aggregates import SUMMARY_COLUMNS
 from bench.report.data.grouping import (
     distinguishing_conditions,
@@ -23,9 +24,10 @@ from bench.report.data.results import Results
 from bench.trial.failure_detector import Detector
 from bench.trial.fault_spec import FaultSpec, read_fault
 from bench.trial.faults import FAULTS, format_joined, read_fraction
+from bench.trial.format_names_and_units import fault_title
 from bench.trial.network.latency import seconds
 from bench.trial.network.topology import GRAPHS
-from bench.trial.parameter_units import split_parameters
+from bench.trial.parameter_units import normalize_value, split_parameters
 
 Value = float | str
 CellKey = tuple[str, str, int]  # the values of `SUMMARY_COLUMNS`
@@ -73,6 +75,8 @@ class Axis(NamedTuple):
 
     def describe(self, value: Value) -> str:
         """Format a value with the name of the option, as in `loss 5%`."""
+        if self.name == "fault":
+            return fault_title(str(value))
         words = "n =" if self.name == "n" else self.words
         return f"{words} {self.format(value)}"
 
@@ -165,7 +169,7 @@ def find_axes(results: Results, asked: Collection[str] = ()) -> Coordinates:
 
 
 def _read_cells(typed: pd.DataFrame, conditions: pd.DataFrame) -> list[TypedCell]:
-    columns = typed[["algorithm", "n", "fault", "parameters", "delta_s"]]
+    columns = typed[["algorithm", "n", "fault", "parameters", "delta_s", "real"]]
     rows = read_records(columns.assign(beats=has_heartbeats(typed)))
     return list(map(_read_cell, rows, read_records(conditions)))
 
@@ -184,10 +188,22 @@ def _read_cell(row: Mapping[str, Any], conditions: Mapping[str, str]) -> TypedCe
 
     parameters = {}
     for name, text in split_parameters(row["parameters"]).items():
+        if row["real"]:
+            text = _add_unit(row["algorithm"], name, text)
         is_taken = name in texts or name in FAULTS
         parameters[f"param.{name}" if is_taken else name] = text
     given = {name: text for name, text in (texts | parameters).items() if text not in ("", "auto")}
     return TypedCell(given, list(parameters), fault, 1e3 * row["delta_s"])
+
+
+def _add_unit(system: str, name: str, text: str) -> str:
+    """Write a real system's setting as a duration if it is one, since each has its own unit."""
+    adapter = services.get_adapter(system)
+    declared = adapter.parameters.get(name) if adapter else None
+    if declared and declared.unit_s:
+        with suppress(ValueError):
+            return normalize_value(f"{float(text) * declared.unit_s:f}s")
+    return text
 
 
 def _make_axis(name: str, cells: Iterable[TypedCell], is_asked: bool) -> Axis | None:

@@ -33,10 +33,12 @@ from bench.trial.format_names_and_units import (
 DIRECTORY = r"\benchdir"  # the macro by which a document says where the files are
 PREAMBLE = rf"\providecommand{{{DIRECTORY}}}{{.}}"
 MAX_ROWS = 36  # of a table, so that it fits on a page with its caption
-MAX_CHARACTERS = 50  # of a row, so that it fits a column
+MAX_CHARACTERS = 56  # of a row, so that it fits a column
+SMALL = 0.8  # the width of a letter of a note, in digits of a value
 # Suffixes of the keys of a line
 INTERVAL = ", interval"
 BEST = ", best"
+BELOW = "below"  # the key of a note in a row of its own
 SUBJECTS = {MESSAGES: "Messages per election", LATENCY: "Election latency"}
 STALE_NOTE = (
     "Two leaders are split brain, unless the old one is stale: it has no quorum. "
@@ -169,7 +171,10 @@ def _make_tables(
     sheet: Sheet, sections: Sequence[Section], stem: str, measures: Sequence[Measure]
 ) -> Iterator[LatexTable]:
     """Yield as many tables as it takes for each to fit on a page."""
-    step = max(1, MAX_ROWS // (1 + len(sheet.list_algorithms(sections))))
+    rows = len(sheet.list_algorithms(sections))
+    if any(section.setup.is_first and not section.is_uneventful for section in sections):
+        rows *= 2  # for the outcomes
+    step = max(1, MAX_ROWS // (1 + rows))
     for number, first in enumerate(range(0, len(sections), step), 1):
         own_stem = f"{stem}-{number}" if first else stem
         yield _make_table(sheet, sections[first : first + step], own_stem, measures)
@@ -184,7 +189,7 @@ def _make_table(
     has_outcomes = FAILOVER in measures or any(
         it.setup.is_first and not it.is_uneventful for it in sections
     )
-    if has_outcomes:
+    if FAILOVER in measures:
         columns.append(Column("Outcome"))
     lines = []
     for section in sections:
@@ -213,6 +218,9 @@ def _make_line(sheet: Sheet, section: Section, name: str, measures: Sequence[Mea
         "Elected": f"{ending.elected:,}/{ending.trials:,}",
         "Outcome": _format_ending(ending),
     }
+    # Beside two measures, a column of a paper has no room for the outcome
+    if section.setup.is_first and not ending.is_uneventful:
+        line[BELOW] = line["Outcome"]
     for measure in measures:
         cell = section.columns[measure][name]
         line[measure.head] = cell.text
@@ -243,9 +251,10 @@ def list_axis_tables(table: AxisTable, stem: str) -> list[LatexTable]:
 
 def _format_grid(grid: Grid) -> str:
     entries = [entry for column in grid.columns for entry in column.entries]
-    texts = [line for entry in entries for line in (entry.text, *entry.second.splitlines())]
-    widest = 1 + max(map(len, [*texts, *(column.head for column in grid.columns)]))
-    step = max(1, (MAX_CHARACTERS - max(map(len, grid.labels))) // widest)
+    widths: list[float] = [len(column.head) for column in grid.columns]
+    for entry in entries:
+        widths += [len(entry.text), *(SMALL * len(line) for line in entry.second.splitlines())]
+    step = max(1, int((MAX_CHARACTERS - max(map(len, grid.labels))) / (1 + max(widths))))
     rows = []
     for first in range(0, len(grid.columns), step):
         columns = grid.columns[first : first + step]
@@ -256,7 +265,7 @@ def _format_grid(grid: Grid) -> str:
         for place, label in enumerate(grid.labels):
             cells = [_list_lines(column.entries[place]) for column in columns]
             rows += map(_format_row, zip_longest([escape_latex(label)], *cells, fillvalue=""))
-    return _enclose_rows(rows, "l" + r"@{\quad}r" * min(step, len(grid.columns)))
+    return _enclose_rows(rows, "l" + r"@{\enspace}r" * min(step, len(grid.columns)))
 
 
 def _list_lines(entry: Entry) -> list[str]:
@@ -342,6 +351,9 @@ def _format_line(line: TableLine, columns: Sequence[Column]) -> str:
         if column.interval:
             span = line.get(column.interval) or EMPTY_CELL
             cells.append("" if span == EMPTY_CELL else rf"{{\scriptsize[{escape_latex(span)}]}}")
+    if BELOW in line:
+        note = rf"\multicolumn{{{len(cells) - 1}}}{{r@{{}}}}{{\scriptsize {line[BELOW]}}}"
+        return "\n".join([_format_row(cells), _format_row(["", note])])
     return _format_row(cells)
 
 

@@ -9,8 +9,8 @@ from bench.report.data.axes import Value
 from bench.report.data.results import Results
 from bench.report.table.by_axis import AxisTable, Panel
 from bench.report.table.captions import describe_marks, describe_trials, name_measure
-from bench.report.table.estimators import ELECTED
-from bench.report.table.findings import MAX_FINDINGS, MAX_NAMED, Finding, capitalize
+from bench.report.table.estimators import FRACTIONS
+from bench.report.table.findings import MAX_FINDINGS, Finding, capitalize
 from bench.report.table.grids import Grid, make_axis_grid
 from bench.report.table.questions import list_size_tables, list_sweep_tables
 from bench.report.table.sections import rank
@@ -18,6 +18,7 @@ from bench.report.table.sheets import Sheet
 from bench.trial.format_names_and_units import format_range, join_names
 
 MAX_GRIDS = 6
+MAX_NAMED = 6  # curves; of more, a finding gives the number
 
 
 class AxisSummary(NamedTuple):
@@ -39,7 +40,8 @@ def summarise_sweep(results: Results, has_intervals: bool = True) -> AxisSummary
     notes = [" ".join([describe_trials(shown), *describe_marks(shown)])]
     if len(panels) > MAX_GRIDS:
         notes.append(f"Shown: {MAX_GRIDS} of {len(panels)} tables; report --export writes any.")
-    findings = [finding for panel in shown.panels if (finding := _find(panel))]
+    # Both fractions give the same finding
+    findings = list(dict.fromkeys(filter(None, map(_find, shown.panels))))
     cells = {point.key for panel in shown.panels for point in panel.points}
     is_complete = cells == shown.coordinates.places.keys() and not results.trials["real"].any()
     if not is_complete:
@@ -68,7 +70,7 @@ def _make_grids(table: AxisTable, has_intervals: bool) -> list[Grid]:
 
 
 def _find(panel: Panel) -> Finding | None:
-    if panel.measure is ELECTED:
+    if panel.measure in FRACTIONS:
         return _find_survivors(panel)
     if sum(not curve.is_level for curve in panel.curves) == 1:
         return _find_best_value(panel)
@@ -89,13 +91,20 @@ def _find_survivors(panel: Panel) -> Finding:
 def _find_best_curves(panel: Panel) -> Finding | None:
     """Say at which values each curve is in the first place, if the ranking tells any apart."""
     leads = defaultdict[str, list[Value]](list)
+    unranked = dict[str, None]()
     for x in panel.x_values:
         column = {curve.label: point.cell for curve in panel.curves if (point := curve.at(x))}
         ranking = rank(column)
         if ranking.best != ranking.rivals:
             for label in ranking.best:
                 leads[label].append(x)
-    return _compare_curves(panel, _name_best(panel), leads) if leads else None
+                unranked |= dict.fromkeys(name for name in column if name not in ranking.rivals)
+    if not leads:
+        return None
+    finding = _compare_curves(panel, _name_best(panel), leads)
+    if not unranked:
+        return finding
+    return finding._replace(detail=f"{finding.detail}; not always ranked: {_join([*unranked])}")
 
 
 def _find_best_value(panel: Panel) -> Finding | None:
@@ -120,6 +129,10 @@ def _find_best_value(panel: Panel) -> Finding | None:
     return Finding(_name_best(panel), panel.title, answer, detail)
 
 
+def _join(labels: Sequence[str]) -> str:
+    return join_names(labels) if len(labels) <= MAX_NAMED else f"{len(labels)} algorithms"
+
+
 def _name_best(panel: Panel) -> str:
     return panel.measure.least or f"Fewest {name_measure(panel.measure)}"
 
@@ -129,11 +142,7 @@ def _compare_curves(panel: Panel, topic: str, values: dict[str, list[Value]]) ->
     labels = defaultdict[str, list[str]](list)
     for label in sorted(values, key=lambda label: -len(values[label])):
         labels[_describe_values(panel, values[label])].append(label)
-    parts = []
-    for where, names in labels.items():
-        who = join_names(names) if len(names) <= 2 * MAX_NAMED else f"{len(names)} algorithms"
-        parts.append(f"{who} at {where}")
-    answer, *others = parts
+    answer, *others = (f"{_join(names)} at {where}" for where, names in labels.items())
     tried = f"tried: {_describe_values(panel, panel.x_values)}"
     return Finding(topic, panel.title, answer, capitalize("; ".join(others) or tried))
 

@@ -249,14 +249,16 @@ class PanelMaker:
         setups = [section.setup for _, section in members]
         first = setups[0]
         place = self.place(members[0])
-        if len(set(setups)) == 1:
-            words = [first.title]
+        # No option chooses which nodes of a real system start
+        is_real = self.results.trials["real"].all()
+        if len(set(setups)) == 1 and not is_real:
+            words = first.title.split(", ")
             if first.has_random_ids and any(axis.name == "ids" for axis in self.panel_axes):
                 words.append("random ids")
             unnamed = [axis for axis in self.panel_axes if axis.name == "n"]
         else:
             words = [] if self.x.name == "fault" else [fault_title(str(place["fault"]))]
-            if self.x.name != "initiators" and not first.election.beats:
+            if self.x.name != "initiators" and not first.election.beats and not is_real:
                 words.append(describe_initiators(first.initiators, first.stage))
             unnamed = [axis for axis in self.panel_axes if axis.name not in ("fault", "initiators")]
         words += [axis.describe(place[axis.name]) for axis in unnamed if axis.name in place]

@@ -7,7 +7,7 @@ from dataclasses import replace
 from bench.report.data.axes import Axis, CellKey
 from bench.report.data.grouping import Variant
 from bench.report.table.by_axis import AxisTable, Point
-from bench.report.table.estimators import ELECTED, SPURIOUS
+from bench.report.table.estimators import ELECTED, FRACTIONS, SPURIOUS, count_split_brain
 from bench.report.table.findings import capitalize, list_caveats
 from bench.report.table.measures import Measure
 from bench.report.table.outcomes import Ending, Outcome
@@ -20,13 +20,15 @@ MAX_LISTED = 3  # values of an axis; of more, a caption gives the range
 def name_measure(measure: Measure) -> str:
     """Return the name of a measure within a sentence."""
     if measure is ELECTED:
-        return "trials that end with one leader"
+        return "successful elections"
     is_abbreviation = measure.name[:2].isupper()
     return measure.name if is_abbreviation else measure.name.lower()
 
 
 def label_measure(measure: Measure) -> str:
     """Return the name of a measure with its unit."""
+    if measure in FRACTIONS:
+        return f"{measure.name.lower()} (% of trials)"
     name = name_measure(measure)
     return name if name == measure.unit else f"{name} ({measure.unit})"
 
@@ -52,7 +54,7 @@ def format_caption(table: AxisTable) -> str:
 def describe_trials(table: AxisTable) -> str:
     """Say which statistic of how many trials a table has, and under which conditions."""
     sections = [section for panel in table.panels for section in panel.sections]
-    averaged = [panel for panel in table.panels if panel.measure not in (ELECTED, SPURIOUS)]
+    averaged = [panel for panel in table.panels if panel.measure not in (*FRACTIONS, SPURIOUS)]
     statistic = f"{table.statistic.capitalize()}s" if averaged else "Cells"
     counts = [point.cell.trials for panel in averaged or table.panels for point in panel.points]
     sentences = [describe_conditions(table.results, sections, statistic, counts)]
@@ -67,14 +69,16 @@ def describe_marks(table: AxisTable) -> list[str]:
     curves = [curve for panel in table.panels for curve in panel.curves]
     columns = [{curve.name: point.cell} for curve in curves for point in curve.points]
     variants = {curve.name: Variant(curve.name, own_label=curve.label) for curve in curves}
-    return [f"{note}." for note in list_caveats(replace(table.results, variants=variants), columns)]
+    # A legend has no marks, so every curve is named
+    notes = list_caveats(replace(table.results, variants=variants), columns, len(curves))
+    return [f"{note}." for note in notes]
 
 
 def describe_failures(table: AxisTable) -> Iterator[str]:
     """Yield for each kind of failure which algorithms had it, how often and where."""
     if failed := _list_failures(table, lambda ending: ending.trials - ending.elected):
         yield f"Trials that failed to end with one leader: {failed}."
-    if split := _list_failures(table, _count_split_brain):
+    if split := _list_failures(table, count_split_brain):
         yield f"Trials with split brain: {split}."
     if unstable := _list_failures(table, count_livelocks):
         yield f"Trials with a livelock, in which no leader was stable: {unstable}."
@@ -89,10 +93,6 @@ def count_livelocks(ending: Ending) -> int:
     if ending.outcome is not Outcome.NO_LEADER:
         return 0
     return ending.affected - (ending.trials - ending.elected)
-
-
-def _count_split_brain(ending: Ending) -> int:
-    return ending.affected if ending.outcome is Outcome.SPLIT_BRAIN else 0
 
 
 def _list_failures(table: AxisTable, count: Callable[[Ending], int]) -> str:

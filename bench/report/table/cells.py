@@ -13,7 +13,7 @@ from bench.report.data.aggregates import (
     sends_periodically,
 )
 from bench.report.data.classification import mark_late_successors
-from bench.report.data.grouping import has_heartbeats
+from bench.report.data.grouping import has_heartbeats, mark_faults
 from bench.report.data.results import Results
 from bench.report.table.measures import FAILOVER, MEASURES, Caveat, Measure
 from bench.report.table.outcomes import NO_VALID_TRIAL, Ending, list_endings
@@ -184,6 +184,7 @@ def _list_settings(results: Results) -> pd.DataFrame:
 def _mark_trials(trials: pd.DataFrame) -> pd.DataFrame:
     """Return the fields of `Behaviour` in which the trials of a cell may differ."""
     has_elected = trials["failover_time_s"].notna() | (trials["faults_planned"] == 0)
+    has_elected |= mark_faults(trials, lambda fault: not fault.node_faults)
     reaches_all = trials["messages"] >= trials["n"] - 1
     return pd.DataFrame(
         {

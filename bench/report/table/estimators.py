@@ -15,7 +15,8 @@ from bench.report.data.aggregates import MIN_INTERVAL_TRIALS, SUMMARY_COLUMNS
 from bench.report.data.results import Results
 from bench.report.table.cells import estimate_measure
 from bench.report.table.measures import MEASURES, SYSTEM_MEASURES, Measure
-from bench.report.table.outcomes import list_endings
+from bench.report.table.outcomes import Ending, Outcome, list_endings
+from bench.trial.format_names_and_units import format_value
 
 Estimate = tuple[float, float, float, int]  # a value, its 95% interval, and the number of trials
 
@@ -27,18 +28,27 @@ class Statistic(StrEnum):
     MEAN = "mean"
 
 
+class Continuous(Measure):
+    """A measure that is no count, and so is written with three significant digits."""
+
+    def format(self, value: float) -> str:
+        return format_value(self.scale * value)
+
+
 ELECTED = Measure("Elected", "elected", "%", "The valid trials that ended with one leader.")
-SPURIOUS = Measure(
+SPLIT_BRAIN = Measure("Split brain", "split", "%", "The valid trials with that outcome.")
+FRACTIONS = (ELECTED, SPLIT_BRAIN)
+SPURIOUS = Continuous(
     "Spurious elections", "spurious_elections", "per hour", "Elections while the leader was alive."
 )
 TIME = Measure("Time", "", "ms", "The latency of a first election, or else the failover time.")
 # The column of a cost may be an expression for `DataFrame.eval`
 BYTES = Measure("Bytes", "bytes", "bytes", "payload of an election")
 MESSAGE_SIZE = Measure("Message size", "bytes / messages", "bytes", "mean size of a message")
-IDLE_MESSAGES = Measure("Idle messages", "idle_messages_s", "per second", "heartbeats when idle")
-IDLE_BYTES = Measure("Idle bytes", "idle_bytes_s", "per second", "payload of these heartbeats")
+IDLE_MESSAGES = Continuous("Idle messages", "idle_messages_s", "per second", "heartbeats when idle")
+IDLE_BYTES = Continuous("Idle bytes", "idle_bytes_s", "per second", "payload of these heartbeats")
 CPU_TIME = Measure("CPU time", "cpu_s / n", "ms", "CPU time of a node")
-MEMORY = Measure("Memory", "uss_kb / 1024", "MiB", "memory of a node (USS)")
+MEMORY = Continuous("Memory", "uss_kb / 1024", "MiB", "memory of a node (USS)")
 BUSIEST = Measure("Busiest node", "max_sent_by_node", "messages", "sent by the busiest node")
 SWITCHES = Measure("Switches", "ctx_switches / n", "switches", "context switches of a node")
 COSTS = [BYTES, MESSAGE_SIZE, IDLE_MESSAGES, IDLE_BYTES, CPU_TIME, MEMORY, BUSIEST, SWITCHES]
@@ -55,7 +65,7 @@ def find_measure(results: Results, name: str) -> Measure:
     Raises:
         BadInputError: if there is none.
     """
-    measures = (*MEASURES, TIME, ELECTED, SPURIOUS, *COSTS, *SYSTEM_MEASURES)
+    measures = (*MEASURES, TIME, *FRACTIONS, SPURIOUS, *COSTS, *SYSTEM_MEASURES)
     known = {key_of(measure): measure for measure in measures}
     for key, measure in known.items():
         if name.lower() in (key, measure.column):
@@ -64,7 +74,7 @@ def find_measure(results: Results, name: str) -> Measure:
     if name in columns:
         words = " ".join(name.removesuffix("_s").split("_"))
         unit = "ms" if name.endswith("_s") else words
-        return Measure(words.capitalize(), name, unit, "")
+        return Continuous(words.capitalize(), name, unit, "")
     hint = f"choose from {', '.join(known)}, or a numeric column of trials.csv"
     if near := get_close_matches(name, [*known, *columns], 1, cutoff=0.75):
         hint = f"did you mean {near[0]!r}?"
@@ -73,8 +83,8 @@ def find_measure(results: Results, name: str) -> Measure:
 
 def estimate(results: Results, measure: Measure, statistic: Statistic) -> dict[Any, Estimate]:
     """Estimate a measure in each cell that has it, by the values of `SUMMARY_COLUMNS`."""
-    if measure is ELECTED:
-        return _estimate_elected(results)
+    if measure in FRACTIONS:
+        return _estimate_fractions(results, measure)
     if measure is SPURIOUS:
         return _estimate_rates(results)
     trials = results.trials
@@ -101,11 +111,17 @@ def _estimate_mean(sample: "pd.Series[float]") -> Estimate:
     return mean, max(0.0, mean - margin), mean + margin, count
 
 
-def _estimate_elected(results: Results) -> dict[Any, Estimate]:
+def count_split_brain(ending: Ending) -> int:
+    """Count the trials with split brain. It is the worst outcome, so no other hides it."""
+    return ending.affected if ending.outcome is Outcome.SPLIT_BRAIN else 0
+
+
+def _estimate_fractions(results: Results, measure: Measure) -> dict[Any, Estimate]:
     found = {}
     for key, ending in list_endings(results, SUMMARY_COLUMNS).items():
-        low, high = wilson_interval(ending.elected, ending.trials)
-        found[key] = (100 * ending.elected / ending.trials, 100 * low, 100 * high, ending.trials)
+        count = ending.elected if measure is ELECTED else count_split_brain(ending)
+        low, high = wilson_interval(count, ending.trials)
+        found[key] = (100 * count / ending.trials, 100 * low, 100 * high, ending.trials)
     return found
 
 

@@ -111,7 +111,9 @@ def _find_outcome(results: Results, section: Section) -> Finding:
     return Finding("Outcome", section.setup.title, answer, capitalize(detail))
 
 
-def list_caveats(results: Results, columns: Sequence[Column]) -> list[str]:
+def list_caveats(
+    results: Results, columns: Sequence[Column], max_named: int = MAX_NAMED
+) -> list[str]:
     """Explain the marks in some columns, as in `† Raft: includes a timeout`."""
     # The inner dict keeps each algorithm once, in the order of the table
     names = defaultdict[tuple[Caveat, str], dict[str, None]](dict)
@@ -124,7 +126,7 @@ def list_caveats(results: Results, columns: Sequence[Column]) -> list[str]:
     notes = []
     for caveat, text in sorted(names, key=lambda key: list(Caveat).index(key[0])):
         labels = [results.variant(name).label for name in names[caveat, text]]
-        who = f"{join_names(labels)}: " if len(labels) <= MAX_NAMED else ""
+        who = f"{join_names(labels)}: " if len(labels) <= max_named else ""
         notes.append(f"{caveat.mark} {who}{text}")
     return notes
 

@@ -7,7 +7,7 @@ from typing import NamedTuple
 from bench.report.data.axes import Value
 from bench.report.table.by_axis import AxisTable, Curve, Panel, Point
 from bench.report.table.captions import count_livelocks, label_measure
-from bench.report.table.estimators import ELECTED, SPURIOUS, Statistic
+from bench.report.table.estimators import FRACTIONS, SPURIOUS, Statistic
 from bench.report.table.findings import capitalize
 from bench.report.table.outcomes import Outcome
 
@@ -59,8 +59,8 @@ class Grid(NamedTuple):
 
 def make_axis_grid(table: AxisTable, panel: Panel, has_intervals: bool = True) -> Grid:
     """Return a row for each curve of a panel, and a column for each value of its axis."""
-    is_mean = table.statistic is Statistic.MEAN and panel.measure not in (ELECTED, SPURIOUS)
-    name = "elected (%)" if panel.measure is ELECTED else label_measure(panel.measure)
+    is_mean = table.statistic is Statistic.MEAN and panel.measure not in (*FRACTIONS, SPURIOUS)
+    name = label_measure(panel.measure)
     name = capitalize(f"mean {name}" if is_mean else name)
 
     def make_entry(curve: Curve, x: Value | None) -> Entry:
@@ -89,7 +89,7 @@ def _format_point(point: Point, has_interval: bool, has_theorem: bool) -> Entry:
     cell = point.cell
     ending = cell.ending
     notes = []
-    if ending.elected < ending.trials and cell.measure is not ELECTED:
+    if ending.elected < ending.trials and cell.measure not in FRACTIONS:
         notes.append(f"{ending.trials - ending.elected:,}/{ending.trials:,} failed")
     if count_livelocks(ending):
         notes.append("livelock")

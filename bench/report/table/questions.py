@@ -6,7 +6,7 @@ from bench.report.data.axes import Axis, find_axes
 from bench.report.data.figure_subsets import name_settings, select_leases
 from bench.report.data.results import Results
 from bench.report.table.by_axis import AxisTable, tabulate
-from bench.report.table.estimators import ELECTED, TIME, Statistic
+from bench.report.table.estimators import ELECTED, FRACTIONS, SPLIT_BRAIN, TIME, Statistic
 from bench.report.table.measures import MESSAGES, Measure
 from bench.trial.ids_initiators_seed import EXTREMES
 
@@ -51,16 +51,19 @@ def list_size_tables(results: Results) -> list[AxisTable]:
 
 def tabulate_sweep(results: Results, x: Axis) -> list[AxisTable]:
     """Return a table for each measure that says something about a sweep, the main one first."""
-    table = tabulate(results, [ELECTED, TIME, MESSAGES], x.name)
+    table = tabulate(results, [*FRACTIONS, TIME, MESSAGES], x.name)
     panels = [panel for panel in drop_single_values(table).panels if panel.has_values]
     elected = [panel for panel in panels if panel.measure is ELECTED]
+    split = [panel for panel in panels if panel.measure is SPLIT_BRAIN]
     messages = [panel for panel in panels if panel.measure is MESSAGES]
-    times = [panel for panel in panels if panel.measure not in (ELECTED, MESSAGES)]
+    times = [panel for panel in panels if panel.measure not in (*FRACTIONS, MESSAGES)]
     # A sweep of a probability asks what an algorithm survives, even if that is everything
     has_failures = any(point.cell.value < 100 for panel in elected for point in panel.points)
     if x.unit != "%" and not has_failures:
         elected = []
-    return [table.keep(own) for own in (elected, times, messages) if own]
+    if not any(point.cell.value > 0 for panel in split for point in panel.points):
+        split = []
+    return [table.keep(own) for own in (elected, split, times, messages) if own]
 
 
 def drop_single_values(table: AxisTable) -> AxisTable:

@@ -170,6 +170,8 @@ def describe_conditions(
     conditions = trial_conditions(trials, results.metadata)
     cells = [cell for section in sections for cell in section.columns[MESSAGES].values()]
     counts = [*filter(None, counts or (cell.trials for cell in cells))] or [0]
+    if trials["real"].all():  # they have their own ids, links and failure detectors
+        return f"{statistic} of {format_trial_counts(counts)} of real systems."
     engines = join_names(ENGINE_LABELS[engine] for engine in sorted(set(trials["engine"])))
     parts = [f"{statistic} of {format_trial_counts(counts)} {engines}"]
     parts += _describe_shared(conditions, results)

@@ -108,10 +108,11 @@ class ReportFigure(Figure):
             self.end_labels.pop().remove()
         for axis in self.boxes:
             axis.set_in_layout(True)
-            room = int(8 * width / min(2, len(self.boxes)))
+            room = POINTS * (width / min(2, len(self.boxes)) - MARGINS.left)
             for text in axis.get_children():
                 if isinstance(text, Text) and text not in axis.texts:  # a title
-                    text.set_text(wrap_text(text.get_text(), max(10, room)))
+                    characters = int(room / (0.65 * text.get_fontproperties().get_size()))
+                    text.set_text(wrap_text(text.get_text(), max(10, characters)))
         self.legends.clear()
         if self.handles:
             columns = fit_legend(list(self.handles), width, self._legend_font.get_size())

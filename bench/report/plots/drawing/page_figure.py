@@ -32,7 +32,7 @@ from bench.report.plots.drawing.panel import (
 from bench.report.plots.drawing.style import distinct_styles
 from bench.report.table.by_axis import AxisTable, Curve, Panel
 from bench.report.table.captions import format_caption, format_title
-from bench.report.table.estimators import ELECTED, Statistic, estimate
+from bench.report.table.estimators import FRACTIONS, Statistic, estimate
 from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY
 
 # Two panels fill a page, and on a phone one still has letters of 10 px
@@ -70,7 +70,7 @@ def label_with_value(panel: Panel, curve: Curve) -> str:
     if is_crossed(last):
         return f"{curve.label} fails"
     cells = [point.cell for point in curve.points if point.cell.has_value] or [last.cell]
-    unit = "%" if panel.measure is ELECTED else ""
+    unit = "%" if panel.measure in FRACTIONS else ""
     return f"{curve.label} {cells[-1].text}{unit}"
 
 
@@ -133,6 +133,12 @@ def _split_by_topology(table: AxisTable, panel: Panel) -> list[Panel]:
     for curve in panel.curves:
         algorithm, _, _ = curve.points[0].key
         groups[topologies[algorithm]].append(curve)
+    # The rarest topologies share a panel, as long as they fit
+    rarest = sorted(groups, key=lambda topology: len(groups[topology]))
+    while sum(len(groups[topology]) for topology in rarest) > MAX_LINES:
+        rarest.pop()
+    if len(rarest) > 1:
+        groups["other topologies"] = [curve for name in rarest for curve in groups.pop(name)]
     parts = [
         panel._replace(words=(*panel.words, topology), curves=curves)
         for topology, curves in groups.items()
@@ -149,11 +155,7 @@ def _list_ends(
     for curve in panel.curves:
         values = [point.cell.value for point in curve.points if point.cell.has_value] or [0.0]
         height = math.inf if is_crossed(curve.points[-1]) else values[-1] * panel.measure.scale
-        ends.append(
-            LineEnd(
-                curve.name, label(panel, curve), height, curve.label + curve.points[-1].cell.mark
-            )
-        )
+        ends.append(LineEnd(curve.name, label(panel, curve), height, curve.label))
     return ends
 
 

@@ -20,7 +20,7 @@ from bench.report.plots.drawing.scales import (
 from bench.report.plots.drawing.style import Style, line_weight
 from bench.report.table.by_axis import Curve, Panel, Point
 from bench.report.table.captions import label_measure
-from bench.report.table.estimators import ELECTED
+from bench.report.table.estimators import ELECTED, FRACTIONS
 from bench.report.table.measures import Caveat
 from bench.trace.figure_style_and_save import GREY
 
@@ -56,7 +56,7 @@ def draw_panel(axes: Axes, panel: Panel, look: Look, further: Sequence[float] = 
         which = "x"
         _draw_dots(axes, panel, look)
         headroom = 0.3  # for the value beside the last dot
-    if panel.measure is ELECTED:
+    if panel.measure in FRACTIONS:
         set_percent_scale(axes, which, headroom)
     else:
         ratio = LOG_BESIDE_LINEAR if axes.get_xscale() == "linear" else LOG_BESIDE_LOG
@@ -107,7 +107,7 @@ def _draw_lines(axes: Axes, panel: Panel, look: Look) -> None:
     count = len(panel.curves)
     step = min(mpl.rcParams["lines.markersize"] / 2, MAX_SHIFT / count) / POINTS
     # Fractions mostly coincide, at 0 and 100%
-    is_shifted = look.is_shifted or panel.measure is ELECTED
+    is_shifted = look.is_shifted or panel.measure in FRACTIONS
     for place, curve in enumerate(panel.curves):
         style = look.styles[curve.name]
         if look.is_on_page:

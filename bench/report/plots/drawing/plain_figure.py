@@ -9,6 +9,7 @@ import matplotlib as mpl
 from matplotlib.artist import Artist
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
+from matplotlib.transforms import offset_copy
 
 from bench.errors import BadInputError
 from bench.report.plots.drawing.layout import POINTS, fit_legend, wrap_text
@@ -17,6 +18,7 @@ from bench.report.plots.drawing.style import Style
 from bench.report.table.by_axis import AxisTable, Panel
 
 OVERLAID_LINES = ("solid", "dashed", "dotted", "dashdot")  # one for each panel
+MAX_INSIDE = 4  # entries of a legend within the axes
 
 
 def recolour(
@@ -34,13 +36,22 @@ def recolour(
     return recoloured
 
 
-def count_rows_and_columns(panels: int) -> tuple[int, int]:
+def _count_rows_and_columns(panels: int) -> tuple[int, int]:
     return math.ceil(panels / 2), min(panels, 2)
+
+
+def choose_size(panels: Sequence[Panel]) -> tuple[float, float]:
+    """Return the `figure.figsize`, enlarged for several panels and for long dot plots."""
+    rows, columns = _count_rows_and_columns(len(panels))
+    width, height = mpl.rcParams["figure.figsize"]
+    dots = max(0 if panel.has_lines else len(panel.points) for panel in panels)
+    needed = 1 + dots * 1.5 * mpl.rcParams["font.size"] / POINTS
+    return width * columns, max(height, rows * max(0.75 * height, needed))
 
 
 def fill_figure(figure: Figure, panels: Sequence[Panel], look: Look) -> list[Axes]:
     """Draw panels into an empty figure with constrained layout, and one legend below them."""
-    rows, columns = count_rows_and_columns(len(panels))
+    rows, columns = _count_rows_and_columns(len(panels))
     # A character is about 0.6 times as wide as the font is large, and the ticks take some room
     room = int(figure.get_figwidth() * POINTS / columns / mpl.rcParams["font.size"] / 0.85)
     handles = dict[object, Artist]()
@@ -72,9 +83,22 @@ def fill_axes(axes: Axes, table: AxisTable, styles: Mapping[str, Style]) -> None
     for mark in marks:
         axes.add_line(mark)
     if panel.has_lines:
-        axes.legend()
+        _add_legend(axes)
     elif marks:
         axes.legend(handles=marks)
+
+
+def _add_legend(axes: Axes) -> None:
+    """Add a legend. A long one would hide data, so it goes below if the figure makes room."""
+    _, labels = axes.get_legend_handles_labels()
+    figure = axes.get_figure(root=True)
+    if len(labels) <= MAX_INSIDE or figure is None or figure.get_layout_engine() is None:
+        axes.legend()
+        return
+    below = offset_copy(axes.transAxes, figure, y=-3 * mpl.rcParams["font.size"], units="points")
+    ncols = fit_legend(labels, axes.get_position().width * figure.get_figwidth())
+    place: Any = {"loc": "upper center", "bbox_to_anchor": (0.5, 0), "bbox_transform": below}
+    axes.legend(ncols=ncols, frameon=False, **place)
 
 
 def _overlay(table: AxisTable, styles: Mapping[str, Style]) -> tuple[Panel, dict[str, Style]]:

@@ -54,7 +54,9 @@ def set_measure_scale(
         ruler.set_major_locator(MaxNLocator(5 if which == "y" else 4, steps=[1, 2, 5, 10]))
         axes.set(**{f"{which}lim": (0, most * (1 + headroom))})
     elif 0 in known:
-        _set_log_scale(axes, which, 10 ** round(math.log10(least)), has_zero=True)
+        powers = range(round(math.log10(least)), math.ceil(math.log10(most)) + 1)
+        _set_log_scale(axes, which, 10.0 ** powers[0], has_zero=True)
+        set_ticks(ruler, [0, *(10.0**power for power in powers)])
         _set_limits(axes, which, (0, most), headroom)
     else:
         _set_log_scale(axes, which, least, has_zero=False)
