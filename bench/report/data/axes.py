@@ -182,7 +182,9 @@ def _read_cell(row: Mapping[str, Any], conditions: Mapping[str, str]) -> TypedCe
     texts |= conditions
     if texts["topology"] not in GRAPHS:
         texts["topology"] = ""
-    texts["detector"] = str(Detector.HEARTBEAT if row["beats"] else Detector.PERFECT)
+    # Under such a fault, a grid has no detector if all its algorithms have their own heartbeats
+    beats = row["beats"] or any(FAULTS[name].needs_heartbeats for name in fault.names)
+    texts["detector"] = str(Detector.HEARTBEAT if beats and not row["real"] else Detector.PERFECT)
     for name, text in split_parameters(conditions["detector"]).items():
         texts[f"heartbeat.{name}"] = text
 
