@@ -70,7 +70,8 @@ pattern_option = partial(one_option, raw=True, empty=True, default="", metavar="
     "--timeout",
     "patience",
     default="30s",
-    help="Time to wait for an old leader to step down. A new leader gets twice as long to appear.",
+    help="Time to wait for an old leader to step down, or for a client to time out. "
+    "A new leader gets twice as long to appear.",
 )
 @time_option(
     "--for",

@@ -1,13 +1,13 @@
 """Measure what a program's replicas did between the injection of a fault and its end."""
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from itertools import combinations
 
 import msgspec
 
 from algorithms.model import Position
-from bench.services.probe.effects import Effect
-from bench.services.probe.fault_names import CUT, DEPOSING, NO_FAULT
+from bench.services.probe.effects import IN_TRANSIT_NS, Effect
+from bench.services.probe.fault_names import BACKEND_OUTAGE, CUT, DEPOSING, ISOLATING, NO_FAULT
 from bench.services.workload.cpu_activity import Interval, find_gaps
 from bench.services.workload.leader_observer import Pace
 from bench.services.workload.leader_operations import Operation
@@ -146,6 +146,14 @@ class LateOperations(msgspec.Struct, frozen=True):
     duration: float  # seconds from the first of them until one of the two stopped working
 
 
+class IsolatedWork(msgspec.Struct, frozen=True):
+    """Work that a replica began while it could not reach the lock, which another had taken."""
+
+    who: Position
+    other: Position
+    after: float  # seconds after the fault
+
+
 class Leadership(msgspec.Struct, frozen=True):
     """An interval in which a replica led, in seconds after the fault."""
 
@@ -187,11 +195,19 @@ class FaultFinding(msgspec.Struct, frozen=True, kw_only=True):
     stale_leader: StaleLeader | None = None  # the one that lasted longest; `overlap` omits them
     outdated: OutdatedToken | None = None  # the longest run of such operations
     late: LateOperations | None = None
+    isolated_work: IsolatedWork | None = None  # the first such work
+    crashed_all: bool = False  # whether the others were killed and restarted with the victim
     leaderships: list[Leadership] = []
     unconfirmed_exits: list[Exit] = []  # those that did not recur when the fault was rerun
+    routine_exits: list[Exit] = []  # those of standbys that also exit without a fault
     # Only the steps in `_compat/retired/try_steps.py` set these two
     reached: bool = True
     after: str | None = None
+
+    @property
+    def duration(self) -> float:
+        """Return for how many seconds the fault lasted."""
+        return self.observed if self.ended is None else self.ended
 
 
 def mark_fault(fault: str, victim: Position, *times: int) -> list[FiredFault]:
@@ -212,10 +228,13 @@ def measure_fault(
     intervals = [turn for turn in replicas.detector.list_turns() if turn.end > began]
     others = [it for it in intervals if it.position != victim and it.begin > began]
     ended = seconds(fired[1].time) if len(fired) > 1 else None
-    if late := find_late_operations(replicas, fired[-2].time if ended else began):
+    healed = fired[1].time if ended else over
+    last_injected = fired[-2] if ended else fired[0]
+    if late := find_late_operations(replicas, last_injected.time, last_injected.position):
         intervals = join_successor(intervals, late)
     if fault == CUT and replicas.detector.pace.has_sole_worker:
-        intervals = join_jobs(intervals, victim, fired[1].time if ended else over)
+        intervals = join_jobs(intervals, victim, healed)
+    isolated = list_isolated(replicas, fault, victim)
 
     waits = blocked_intervals(replicas, intervals, over)
     split_brain = find_split_brain(replicas, intervals, waits, fired, over)
@@ -252,8 +271,44 @@ def measure_fault(
         stale_leader=find_stale_leader(intervals, began, over),
         outdated=find_outdated_token(sorted([*replicas.detector.operations]), began),
         late=late,
+        isolated_work=find_isolated_work(replicas, isolated, began, healed),
         leaderships=[describe_leadership(interval, began, over) for interval in intervals],
     )
+
+
+def list_isolated(replicas: Replicas, fault: str, victim: Position) -> list[Position]:
+    """Return the replicas whose packets a fault drops."""
+    if fault == BACKEND_OUTAGE:
+        return [*range(len(replicas.outputs))]
+    return [victim] if fault in ISOLATING else []
+
+
+def find_isolated_work(
+    replicas: Replicas, isolated: Collection[Position], began: int, until: int
+) -> IsolatedWork | None:
+    """Return the first work of an isolated replica after another's, from `began` to `until` (ns).
+
+    It cannot have taken the lock back, so this needs no overlap, which short jobs rarely have.
+    Work with a fencing token is left to the rules for tokens.
+    """
+    detector = replicas.detector
+    if detector.operations:
+        work = [(it.time, it.who) for it in [*detector.operations] if not it.token]
+    elif detector.pace.takes_turns:
+        work = [(it.begin, it.position) for it in detector.list_turns() if not get_term(it)]
+    else:
+        return None
+    since = began + IN_TRANSIT_NS  # earlier work may rest on a lock from before the fault
+    margin = max(2 * READ_ORDER_NS, replicas.tolerated_overlap * 1e9)
+    firsts: dict[Position, int] = {}
+    for when, who in sorted(work):
+        if not since < when < until:
+            continue
+        firsts.setdefault(who, when)
+        for other, first in firsts.items():
+            if who in isolated and other != who and when > first + margin:
+                return IsolatedWork(who, other, (when - began) / 1e9)
+    return None
 
 
 def join_jobs(
@@ -364,8 +419,10 @@ def find_outdated_token(operations: Sequence[Operation], began: int) -> Outdated
     return max(found, key=lambda it: it.duration, default=None)
 
 
-def find_late_operations(replicas: Replicas, began: int) -> LateOperations | None:
-    """Return what the leader at `began` (ns) did after its successor's first operation.
+def find_late_operations(
+    replicas: Replicas, began: int, victim: Position | None = None
+) -> LateOperations | None:
+    """Return what a stale leader did after its successor's first operation since `began` (ns).
 
     Return None if it did nothing, if the replicas take turns anyway, or if tokens decide.
     """
@@ -374,6 +431,18 @@ def find_late_operations(replicas: Replicas, began: int) -> LateOperations | Non
     if detector.pace.takes_turns or not operations:
         return None
     old = max((it for it in operations if it.time <= began), default=operations[0]).who
+    late = count_late_operations(replicas, operations, old, began)
+    if late and late.new == victim and replicas.starts[late.new] < began:
+        # The fault held the victim up before its first operation, so it only seems to be the newer
+        return count_late_operations(replicas, operations, late.new, began) or late
+    return late
+
+
+def count_late_operations(
+    replicas: Replicas, operations: Sequence[Operation], old: Position, began: int
+) -> LateOperations | None:
+    """Count the operations of `old` after another replica's first since `began` (ns), if any."""
+    detector = replicas.detector
     first = next((it for it in operations if it.time > began and it.who != old), None)
     if first is None:
         return None
@@ -474,8 +543,9 @@ def find_split_brain(
             return is_victim and not began < replicas.starts[interval.position] <= interval.begin
         return is_victim and interval.begin <= fired[-1].confirmed
 
-    # The old leader is the victim, or else the one that stepped down first
-    old, new = sorted(pair, key=lambda interval: (not goes_on(interval), interval.end))
+    # The old leader is the victim, unless it leads anew and the other one stepped down first
+    victim = fired[0].position
+    old, new = sorted(pair, key=lambda it: (not goes_on(it), it.end, it.position != victim))
     _, claimed = measure_both(pair)
     since = max(began, old.begin, new.begin)
     worked, tells = classify_activity(replicas, old, began, (since, since + claimed), over)

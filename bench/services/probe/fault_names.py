@@ -54,6 +54,9 @@ FAULTS = {
 }
 BASIC_FAULTS = (CRASH, PAUSE, CUT, SHUTDOWN, RESTART, UPDATE, LATE_CRASH)
 CLOCK_FAULTS = (CLOCK_FORWARD, CLOCK_BACK)
+ISOLATING = (CUT, FOLLOWER_PARTITION, BACKEND_OUTAGE)
+# Faults in which the holder of a lock may leave it behind, so that others wait for it
+ABANDONING = (CRASH, PAUSE, SHUTDOWN, LATE_CRASH)
 # Faults that depose a leader, which then returns with its state
 DEPOSING = (PAUSE, LONG_PAUSE, CUT, RequestFault.PAUSE_BEFORE, RequestFault.PAUSE_AFTER)
 # The rows of the faults at injection points

@@ -6,7 +6,9 @@ others were chosen.
 
 import signal
 from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
 from functools import partial
+from math import inf
 from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import Any
@@ -17,6 +19,7 @@ import bench.services.probe.fault_names as faults
 from bench.errors import BadInputError
 from bench.services.harness.trial_worker import scrub_environment
 from bench.services.infra.process_groups import Servers, SetupError
+from bench.services.infra.proxy import KEEPALIVE_TIMEOUT
 from bench.services.probe.at_requests.parallel_runner import ProbeSettings
 from bench.services.probe.effects import Effect
 from bench.services.probe.failover_measurements import (
@@ -43,16 +46,24 @@ from bench.services.probe.leader_faults import (
     leads_again,
     measure_without_fault,
     run_fault,
+    run_fault_on,
     start_backends,
 )
-from bench.services.probe.multi_step_faults import SCRIPTS, FaultNotInjectedError, run_script
+from bench.services.probe.multi_step_faults import (
+    SCRIPTS,
+    FaultNotInjectedError,
+    crash_all,
+    run_script,
+)
 from bench.services.workload.leader_observer import Pace
-from bench.services.workload.program_replicas import Replicas
+from bench.services.workload.program_replicas import Exit, Replicas
 from bench.services.workload.program_spec import Program
+from bench.trial.fault_plan import Leader
 
 NO_BACKEND = "--through names no backend"
 ASSUMED_FAILOVER = 3.0  # seconds, if none has been measured
 EXIT_RERUNS = 2
+CONTROL_FACTOR = 1.5  # a run without faults lasts this many times as long as a standby did
 JOB_RERUNS = 2  # of a fault that came between two jobs
 LEAD_IN = 1.0  # seconds for which the replicas run before a fault
 MIN_LONG_LEAD_IN = 15.0  # the same before a late crash
@@ -108,15 +119,17 @@ def inject(
     limits = trial.limits
     timeout = PATIENCE_FACTOR * limits.patience
     name = faults.name_fault(attempt.fault)
-    pipe.send(Progress(f"{name}: watching the replicas before the fault"))
+    pipe.send(Progress(f"{name}: watching the replicas without a fault"))
     observe_start(replicas, limits.patience, attempt.lead_in)
     start = measure_without_fault(replicas)
+    if attempt.fault == faults.NO_FAULT:
+        return msgspec.structs.replace(start, exits=[*replicas.exits])
     if start.pace.is_ambiguous and start.pace.takes_turns:
         return msgspec.structs.replace(start, overlap=0, split_brain=None)
     if judge_safety(start, trial.program, limits) != Judgement():
         return start
 
-    pipe.send(Progress(f"{name}: waiting for a single leader, up to {timeout:g} s for each step"))
+    pipe.send(Progress(f"{name}: watching the replicas react, up to {timeout:g} s for each step"))
     try:
         found = run_steps(replicas, attempt.fault, limits, attempt.ttl)
     except FaultNotInjectedError as error:
@@ -157,9 +170,30 @@ def choose_survivor(replicas: Replicas, found: FaultFinding) -> int | None:
 
 def run_steps(replicas: Replicas, fault: str, limits: Limits, ttl: float) -> FaultFinding | None:
     """Inject a fault of any kind; return None if there was no single leader."""
+    timeout = PATIENCE_FACTOR * limits.patience
     if fault in SCRIPTS:
-        return run_script(replicas, fault, PATIENCE_FACTOR * limits.patience, ttl)
-    return run_fault(replicas, fault, limits)
+        return run_script(replicas, fault, timeout, ttl)
+    found = run_fault(replicas, fault, limits)
+    if found is None or found.missing or judge_safety(found, replicas.program, limits).wrong:
+        return found
+    again = run_second_step(replicas, found, timeout)
+    if again is None or judge_safety(again, replicas.program, limits) == Judgement():
+        return found
+    worst, _ = max(
+        ((it, judge(it, replicas.program, limits)) for it in (found, again)), key=severity
+    )
+    return worst
+
+
+def run_second_step(replicas: Replicas, first: FaultFinding, timeout: float) -> FaultFinding | None:
+    """Inject the variant of a fault that shows what `first` could not; None if it has none."""
+    if first.fault == faults.CRASH and first.pace.takes_turns:
+        return crash_all(replicas, timeout)
+    # A long partition closes the connection. After a brief one, a held release still arrives
+    lost_requests = (first.failover or inf) < KEEPALIVE_TIMEOUT < first.duration
+    if first.fault == faults.CUT and replicas.endpoints and lost_requests:
+        return run_fault_on(replicas, faults.CUT, Leader(), timeout, is_brief=True)
+    return None
 
 
 class FaultRunner:
@@ -172,6 +206,8 @@ class FaultRunner:
         evidence: of all attempts so far.
         pace: of the replicas, as the first attempt measured it.
         failovers: by fault, the last finding in which another replica took over.
+        routine_statuses: the statuses with which standbys exit even without a fault.
+        control_time: for how many seconds replicas were watched to find these.
     """
 
     def __init__(self, trial: ProbeSettings, receive: Callable[[Work], Iterator[Any]]) -> None:
@@ -181,6 +217,8 @@ class FaultRunner:
         self.pace = trial.pace
         self.failovers: dict[str, FaultFinding] = {}
         self.tried: set[str] = set()
+        self.routine_statuses: set[str] = set()
+        self.control_time = 0.0
 
     @property
     def silent_failover(self) -> FaultFinding | None:
@@ -228,10 +266,27 @@ class FaultRunner:
             self.failovers[fault] = finding
         return finding
 
+    def separate_exits(self, finding: FaultFinding) -> FaultFinding:
+        """Set apart the exits of standbys that also exit in a control run, which has no fault."""
+        unexplained = [end for end in finding.exits if not self.is_routine(end)]
+        waited = max((end.waited or 0 for end in unexplained), default=0)
+        if waited > self.control_time:
+            self.control_time = CONTROL_FACTOR * waited + LEAD_IN
+            with suppress(FaultNotInjectedError):  # then the exits stay with the fault
+                control = self.attempt(faults.NO_FAULT, self.control_time)
+                self.routine_statuses |= {end.how for end in control.exits if end.waited}
+        routine = [*filter(self.is_routine, finding.exits)]
+        exits = [end for end in finding.exits if end not in routine]
+        return msgspec.structs.replace(finding, exits=exits, routine_exits=routine)
+
+    def is_routine(self, end: Exit) -> bool:
+        """Return whether standbys are known to exit like this without a fault."""
+        return end.waited is not None and end.how in self.routine_statuses
+
     def judge_attempt(self, fault: str, lead_in: float) -> tuple[FaultFinding, Judgement]:
         """Inject a fault, again if it comes between two jobs or a bystander exits, and judge it."""
         for _ in range(1 + JOB_RERUNS):
-            finding = confirm_exits(partial(self.attempt, fault, lead_in))
+            finding = confirm_exits(lambda: self.separate_exits(self.attempt(fault, lead_in)))
             verdict = judge(finding, self.trial.program, self.trial.limits)
             if verdict != Judgement() or finding.missing != Effect.IN_JOB:
                 break

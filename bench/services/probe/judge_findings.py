@@ -15,6 +15,8 @@ from bench.services.infra.process_groups import SHUTDOWN_GRACE
 from bench.services.probe.effects import Effect
 from bench.services.probe.failover_measurements import (
     FaultFinding,
+    IsolatedWork,
+    LogLine,
     OutdatedToken,
     ReusedToken,
     SkippedFault,
@@ -94,7 +96,7 @@ UNENDED_OVERLAP = (
 )
 LATE_JOB = (
     "Replica {victim} resumed a job after another had begun one, so its result may be stale; "
-    "if a fencing token or a transaction protects it, accept that with --max-overlap {limit:.1f}s."
+    "only a fencing token or a transaction can protect it."
 )
 
 
@@ -164,23 +166,25 @@ def judge_leadership(finding: FaultFinding, program: Program, limits: Limits) ->
 def judge_safety(finding: FaultFinding, program: Program, limits: Limits) -> Judgement:
     """Judge whether two replicas led at once, and whether their tokens protect a store."""
     if finding.pace.is_ambiguous and finding.pace.takes_turns:
-        return Judgement(doubt=AMBIGUOUS_TURNS, advice=(JOB_HINT, OVERLAP_HINT))
-    if judgement := judge_overlap(finding, program, limits):
-        return judgement
+        return Judgement(doubt=AMBIGUOUS_TURNS, advice=(JOB_HINT,))
+    overlap = judge_overlap(finding, program, limits)
+    was_isolated = finding.missing != Effect.ISOLATED
+    if finding.isolated_work and was_isolated and not (overlap and overlap.wrong):
+        return judge_isolated_work(finding.isolated_work, finding.bypasses)
+    if overlap:
+        return overlap
     if violation := find_fencing_violation(finding, limits):
         return Judgement(wrong=violation)
     if limits.overlap and has_unended_overlap(finding, limits.resolution):
         return Judgement(doubt=UNENDED_OVERLAP)
     if program.logs_jobs and limits.overlap is None and resumes_stale_job(finding):
-        ran_on = finding.stale_leader.duration if finding.stale_leader else finding.overlap
-        limit = 1.2 * ran_on + limits.resolution  # a larger one would hide other overlaps
-        return Judgement(doubt=LATE_JOB.format(victim=finding.victim + 1, limit=limit))
+        return Judgement(doubt=LATE_JOB.format(victim=finding.victim + 1))
     late = finding.late
     if late is not None and (limits.overlap is None or late.duration > limits.overlap):
         seen = f"Replica {late.old + 1} performed {pluralize(late.count, 'operation')}"
         unless = "which is split brain unless it had taken the lock anew"
         doubt = f"{seen} after the first of replica {late.new + 1}, {unless}."
-        return Judgement(doubt=doubt, advice=(JOB_HINT, OVERLAP_HINT))
+        return Judgement(doubt=doubt, advice=(JOB_HINT,))
     return Judgement()
 
 
@@ -200,8 +204,26 @@ def judge_overlap(finding: FaultFinding, program: Program, limits: Limits) -> Ju
     # A busy machine alone can cause a shorter overlap
     if finding.overlap < effective_resolution([finding], program, limits.resolution):
         return None
-    advice = (*list_term_hints(program), OVERLAP_HINT, WORK_HINT)
+    # A limit would also accept short jobs that run without the lock
+    how = JOB_HINT if finding.pace.takes_turns else OVERLAP_HINT
+    advice = (*list_term_hints(program), how, WORK_HINT)
     return Judgement(doubt=explain_doubt(finding, program, split_brain), advice=advice)
+
+
+def judge_isolated_work(work: IsolatedWork, bypasses: Sequence[str]) -> Judgement:
+    """Judge the work of an isolated replica, which may have connections beside the proxy."""
+    seen = format_isolated_work(work)
+    if bypasses:
+        unless = f"It had no lock, unless it took one at {', '.join(bypasses)}"
+        return Judgement(doubt=f"{seen}\n{unless}; add that address to --through.")
+    cause = "Does it go on after a timeout or an error?"
+    return Judgement(wrong=f"{seen}\nIt could not take the lock back. {cause}")
+
+
+def format_isolated_work(work: IsolatedWork) -> str:
+    """Describe when an isolated replica began to work."""
+    began = f"Replica {work.who + 1} began work after {work.after:.1f} s of isolation"
+    return f"{began}, although replica {work.other + 1} had worked meanwhile."
 
 
 def find_fencing_violation(finding: FaultFinding, limits: Limits) -> str | None:
@@ -384,6 +406,10 @@ def explain_overlap(finding: FaultFinding, program: Program, split_brain: SplitB
 
 def explain_cause(finding: FaultFinding, program: Program, split_brain: SplitBrain) -> str | None:
     """Return why the old leader kept leading, or None if that is not visible from outside."""
+    if finding.crashed_all:
+        return "All replicas were restarted with it. Do they go on without the lock after a wait?"
+    if finding.isolated_work and finding.pace.takes_turns:
+        return format_isolated_work(finding.isolated_work)
     if not split_brain.victim_kept_leading:
         return None
     if finding.never_logged_stop and split_brain.until is None:
@@ -438,6 +464,18 @@ def format_time(time: float, least: float) -> str:
     return f"{time:.1f} s" if time >= least else "—"
 
 
+def choose_log_lines(finding: FaultFinding) -> list[LogLine]:
+    """Return the first lines after the fault, or those around a violation that came later."""
+    when = 0.0
+    if finding.isolated_work:
+        when = finding.isolated_work.after
+    elif finding.split_brain and finding.overlap:
+        when = finding.split_brain.since
+    earlier = sum(line.after < when for line in finding.log_lines)
+    first = max(0, earlier - 2 * SHOWN_LINES // 3)
+    return finding.log_lines[first : first + SHOWN_LINES]
+
+
 def format_timeline(finding: FaultFinding) -> list[str]:
     """Format a timeline of the fault and of the replicas' output around it."""
     happened, back = FAULT_PHRASES[finding.fault]
@@ -447,7 +485,7 @@ def format_timeline(finding: FaultFinding) -> list[str]:
         events.append((0.0, f"{victim} {happened}"))
     if finding.ended is not None:
         events.append((finding.ended, f"{victim} {back}"))
-    for line in finding.log_lines[:SHOWN_LINES]:
+    for line in choose_log_lines(finding):
         text = escape_controls(line.text)[:SHOWN_WIDTH]
         events.append((line.after, f"replica {line.who + 1}: {text}"))
     lines = [f"{when:8.1f} s  {what}" for when, what in sorted(events, key=lambda it: it[0])]

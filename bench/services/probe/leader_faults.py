@@ -16,6 +16,7 @@ from bench.services.infra.netns import VirtualNetwork
 from bench.services.infra.process_groups import SHUTDOWN_GRACE, Servers, SetupError
 from bench.services.infra.supervisor import TRIAL_VARIABLE
 from bench.services.model import wait_until
+from bench.services.probe.client_timeouts import CHECK_INTERVAL, have_overlapped, have_reacted
 from bench.services.probe.effects import Effect, EffectObserver
 from bench.services.probe.failover_measurements import (
     FaultFinding,
@@ -79,16 +80,22 @@ class ProbeControl(GroupControl):
     """Control replicas under a fault whose duration depends on their reaction.
 
     The fault lasts until another replica leads, and then until the victim has stepped down or
-    `step_down_timeout` has passed.
+    `step_down_timeout` has passed. `may_time_out` prolongs a partition, or the final watch.
 
     Parameters:
         timeout: how long to wait for a leader after the fault, in seconds.
         target: the target.
         fault: the fault whose effects to observe, if any.
+        is_brief: whether to end it without waiting for a client's timeout.
     """
 
     def __init__(
-        self, replicas: Replicas, timeout: float, target: Target, fault: str | None = None
+        self,
+        replicas: Replicas,
+        timeout: float,
+        target: Target,
+        fault: str | None = None,
+        is_brief: bool = False,
     ) -> None:
         period = replicas.detector.pace.period_ns / 1e9  # rare operations take longer to show
         timeout += 2 * period
@@ -106,6 +113,7 @@ class ProbeControl(GroupControl):
         self.ready = max(replicas.starts.values()) + self.warmup
         self.victim = NO_NODE
         self.fault = fault
+        self.is_brief = is_brief
         self.is_shutdown = fault in (faults.SHUTDOWN, faults.UPDATE)
         self.target = target
         self.fault_active = False
@@ -113,6 +121,7 @@ class ProbeControl(GroupControl):
         [self.injected] = mark_fault(faults.NO_FAULT, NO_NODE, 0)  # the fault itself, not its end
         self.failover_ns = 0
         self.watch_until = 0  # no leader counts as stable before this
+        self.next_check_ns = 0  # of `may_time_out`
         self.effects: EffectObserver | None = None
         self.missing: Effect | None = None  # what the fault has not caused
 
@@ -172,6 +181,9 @@ class ProbeControl(GroupControl):
         now = self.clock
         if not self.fault_active:
             self.since = self.since or now
+            # The first new job may be that of a replica that only stopped waiting for the lock
+            if self.takes_turns and self.fault in faults.ABANDONING and self.may_time_out():
+                return False
             # An old leader that has sent no request cannot have the lock anew: keep watching it
             last_sent = self.replicas.proxy.last_sent_ns
             if self.watch_until and 0 < last_sent[self.victim] < self.injected.time:
@@ -195,8 +207,32 @@ class ProbeControl(GroupControl):
         self.failover_ns = self.since - self.injected.time
         if self.is_shutdown and self.victim in self.replicas.pids:  # it may be finishing its work
             return False
-        is_stable = self.takes_turns or now > since + STABLE_LEADER_TIME * 1e9
-        return (not leads_on or self.is_window_over()) and is_stable
+        if leads_on and not self.is_window_over():
+            return False
+        if self.fault == faults.CUT and self.may_time_out():
+            return False
+        return self.takes_turns or now > since + STABLE_LEADER_TIME * 1e9
+
+    def may_time_out(self) -> bool:
+        """Return whether a waiting replica has yet to show what it does when its client times out.
+
+        It gets `--timeout` from the failover on, past any deadline.
+        """
+        began = self.injected.time
+        patience_ns = round(self.timeout / PATIENCE_FACTOR * 1e9)
+        end = began + self.failover_ns + patience_ns
+        if self.is_brief or self.missing or not self.failover_ns or self.clock > end:
+            return False
+        self.deadline_ns = max(self.deadline_ns, end + patience_ns)
+        if self.clock < self.next_check_ns:
+            return True
+        if self.fault_active:
+            is_decided = have_reacted(self.replicas, [self.victim], began)
+        else:
+            is_decided = have_overlapped(self.replicas, began)
+        if not is_decided:
+            self.next_check_ns = self.clock + round(CHECK_INTERVAL * 1e9)
+        return not is_decided
 
     def is_window_over(self) -> bool:
         """Return whether the old leader has had its time to step down, past any deadline."""
@@ -242,7 +278,7 @@ def leads_again(replicas: Replicas, who: int, timeout: float) -> bool:
 
 
 def run_fault_on(
-    replicas: Replicas, fault: str, target: Target, timeout: float
+    replicas: Replicas, fault: str, target: Target, timeout: float, is_brief: bool = False
 ) -> FaultFinding | None:
     """Inject a fault into one target; return None if there was no single leader."""
     action = FAULT_ACTIONS[fault](target)
@@ -250,7 +286,7 @@ def run_fault_on(
     scenario = make_detectorless(replicas.program.command[0], len(replicas.outputs), timeout)
     plan = Plan((Injection(fault, action), end), settled=True)
     for _ in range(MAX_INJECTION_ATTEMPTS):
-        control = ProbeControl(replicas, timeout, target, fault)
+        control = ProbeControl(replicas, timeout, target, fault, is_brief)
         injector = FaultInjector(scenario, plan, control)
         stop = injector.run()
         has_leader = stop != StopReason.HORIZON and control.agreed_leader() is not None

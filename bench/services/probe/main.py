@@ -238,7 +238,18 @@ class ProbeReport(msgspec.Struct, frozen=True):
         if self.resolution >= 1.5 * self.trial.limits.resolution:
             missed = f"a split brain shorter than {self.resolution:.1f} s may have been missed"
             caveats.append(f"This machine was busy, or operations were rare: {missed}.")
-        return caveats
+        lasted = [f"{name_fault(it.fault)} {it.duration:.1f} s" for it, _ in self.judged]
+        unseen = "What a client does after a longer timeout was not tested."
+        return [*caveats, f"The faults lasted: {', '.join(lasted)}. {unseen}"]
+
+    def list_notes(self) -> list[str]:
+        """List what was seen apart from the faults, and does not affect the verdict."""
+        exits = {end.how: end for finding, _ in self.faults for end in finding.routine_exits}
+        advice = "Standbys also do that without a fault, so something must restart them."
+        return [
+            f"A standby exited {how} after {end.waited:.1f} s. {advice}"
+            for how, end in exits.items()
+        ]
 
     @property
     def is_interrupted(self) -> bool:
@@ -276,6 +287,7 @@ class ProbeReport(msgspec.Struct, frozen=True):
         return {
             **self.verdict.as_json(),
             "caveats": self.list_caveats(),
+            "notes": self.list_notes(),
             "findings": [{"fault": it.name, **it.as_json()} for it in self.entries],
             "coverage": self.coverage,
             "faults": faults,
@@ -300,7 +312,8 @@ def try_service(
             check_writable(option, Path(file))
     report = run_probe(trial)
     verdict = escape_controls(report.verdict.format_line())
-    notes = [verdict, *outputs.list_advice(report.entries), *report.list_caveats()]
+    advice = outputs.list_advice(report.entries)
+    notes = [verdict, *advice, *report.list_notes(), *report.list_caveats()]
     if junit:
         outputs.write_junit(Path(junit), report.entries, notes)
     if markdown:
@@ -373,7 +386,8 @@ def format_estimate(trial: ProbeSettings, left: Sequence[str], failover: float) 
         faults = [fault for fault in faults if fault not in CLOCK_FAULTS]
     parts = []
     if faults:
-        duration = format_duration(fault_names.estimate_seconds(faults, failover))
+        waiting = trial.limits.patience * sum(awaits_timeout(trial.program, it) for it in faults)
+        duration = format_duration(fault_names.estimate_seconds(faults, failover) + waiting)
         parts.append(f"{duration} for {pluralize(len(faults), 'fault')}")
     if trial.at is not None:
         parts.append(f"{format_duration(10 * failover + 10)} for one injection point")
@@ -385,6 +399,15 @@ def format_estimate(trial: ProbeSettings, left: Sequence[str], failover: float) 
         duration = format_duration(search_time + 10 * failover)
         parts.append(f"{duration} for injection points")
     return f"about {' and '.join(parts)} if a failover takes {failover:.1f} s"
+
+
+def awaits_timeout(program: Program, fault: str) -> bool:
+    """Return whether a fault typically takes all of `--timeout` with a correct program."""
+    if fault == fault_names.CUT:
+        return not (program.leads or program.ask)
+    if fault in fault_names.ABANDONING:
+        return program.logs_jobs
+    return fault in fault_names.ISOLATING
 
 
 def format_duration(seconds: float) -> str:
@@ -404,6 +427,7 @@ def print_report(report: ProbeReport) -> None:
         *format_coverage(report.points),
         *format_longer_search(report.trial, report.points, report.points_s),
         *format_skipped(report.evidence.skipped),
+        *report.list_notes(),
     ]
     stops = report.trial.program.stops
     if stops and report.faults and not report.evidence.stopped:

@@ -1,7 +1,7 @@
 """Inject the faults of `try` that take several steps, or that hit others than the leader."""
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from math import inf
 
 from msgspec.structs import replace
@@ -11,6 +11,7 @@ from bench.errors import ElectionBenchError
 from bench.services.infra.process_groups import SHUTDOWN_GRACE
 from bench.services.infra.proxy import BLACKHOLED
 from bench.services.model import wait_until
+from bench.services.probe.client_timeouts import CHECK_INTERVAL, have_reacted
 from bench.services.probe.effects import Effect, EffectObserver
 from bench.services.probe.failover_measurements import (
     FaultFinding,
@@ -18,7 +19,7 @@ from bench.services.probe.failover_measurements import (
     mark_fault,
     measure_fault,
 )
-from bench.services.probe.leader_faults import SETTLE_TIME, ProbeControl
+from bench.services.probe.leader_faults import PATIENCE_FACTOR, SETTLE_TIME, ProbeControl
 from bench.services.workload.program_replicas import BACKEND_DOWN, Replicas
 from bench.services.workload.replica_setup import prepare_libfaketime
 from bench.trial.execution_record import StopReason, count_leaders
@@ -26,6 +27,7 @@ from bench.trial.fault_plan import Leader
 
 CLOCK_JUMP = 600.0  # seconds
 BACKEND_DOWNTIME = 1.0  # seconds that a backend restart takes
+START_SPREAD = 3.0  # seconds by which replicas that were started together may differ
 EFFECT_POLL_INTERVAL = 0.2  # seconds
 NO_LIBFAKETIME = (
     "they need libfaketime, and cc with its release 0.9.10: apt install libfaketime gcc"
@@ -44,6 +46,26 @@ def await_leader(replicas: Replicas, timeout: float, settle_time: float) -> int 
     if control.wait(None, for_quiet=True) != StopReason.SETTLED:
         return None
     return control.agreed_leader()
+
+
+def crash_all(replicas: Replicas, timeout: float) -> FaultFinding | None:
+    """Kill all replicas during a job, and start them together; return None if there was no job.
+
+    Replicas that take turns begin to wait one after the other, so they also time out in turn, and
+    their jobs may never overlap even without the lock. After this fault they time out together.
+    """
+    holder = await_leader(replicas, timeout, SETTLE_TIME / 2)
+    if holder is None:
+        return None
+    everyone = range(len(replicas.outputs))
+    replicas.keep_down([holder, *everyone])
+    began = time.monotonic_ns()
+    replicas.restore()
+    fired = mark_fault(faults.CRASH, holder, began, time.monotonic_ns())
+    replicas.supervise_until(lambda: replicas.detector.intervals[-1].begin > began, timeout)
+    replicas.supervise_until(None, replicas.tolerated_overlap + START_SPREAD)
+    finding = measure_fault(replicas, faults.CRASH, fired, time.monotonic_ns())
+    return replace(finding, exits=[], crashed_all=True)
 
 
 class FaultScript:
@@ -91,6 +113,13 @@ class FaultScript:
         end = time.monotonic() + self.timeout
         while self.find_missing_effect() and time.monotonic() < end:
             self.watch(EFFECT_POLL_INTERVAL)
+
+    def hold_partition(self, isolated: Collection[int]) -> None:
+        """Keep replicas isolated for over a TTL, and then up to `--timeout` until they react."""
+        end = time.monotonic() + self.expiry + self.timeout / PATIENCE_FACTOR
+        self.hold(self.expiry)
+        while time.monotonic() < end and not have_reacted(self.replicas, isolated, self.began):
+            self.watch(CHECK_INTERVAL)
 
     def target_follower(self) -> None:
         """Make a running follower the victim; the leader should stay in place throughout."""
@@ -153,13 +182,13 @@ class FaultScript:
         """Isolate a follower for longer than the TTL."""
         self.target_follower()
         self.replicas.cut(self.victim, "")
-        self.hold(self.expiry)
+        self.hold_partition([self.victim])
 
     def backend_outage(self) -> None:
         """Let the backend answer no replica for longer than the TTL, as if it had no quorum."""
         for who in self.everyone:
             self.replicas.proxy.cut[who] = BLACKHOLED
-        self.hold(self.expiry)
+        self.hold_partition(self.everyone)
 
     def majority_loss(self) -> None:
         """Kill so many followers that the leader has no quorum, for longer than a failover."""

@@ -44,6 +44,7 @@ class Entry(msgspec.Struct, frozen=True):
         stale = self.finding.stale_leader
         return keys | {
             "replica": self.finding.victim + 1,
+            "duration_s": round(self.finding.duration, 3),
             "leaderless_s": round(self.finding.gap, 3),
             "split_brain_s": round(self.finding.overlap, 3),
             "stale_leader_s": round(stale.duration, 3) if stale else None,

@@ -19,6 +19,7 @@ class TriedFault(msgspec.Struct, frozen=True, kw_only=True):
     doubt: str = ""  # why the outcome is inconclusive; empty if it is not
     times: int = 1  # number of attempts
     seen: int = 0  # how many of them failed or were inconclusive
+    duration: float = 0  # how long the fault lasted, in seconds
 
 
 class Tried(msgspec.Struct, frozen=True):
@@ -54,6 +55,7 @@ def describe_outcome(name: str, finding: FaultFinding, verdict: Judgement) -> Tr
         name=name,
         leaderless=finding.gap,
         overlap=finding.overlap,
+        duration=finding.duration,
         wrong=verdict.wrong,
         doubt=verdict.doubt,
         seen=int(bool(verdict.wrong or verdict.doubt)),

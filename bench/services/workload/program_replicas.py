@@ -77,6 +77,7 @@ class Exit(msgspec.Struct, frozen=True):
     time: int
     how: str
     last: str
+    waited: float | None = None  # seconds for which it had run as a standby; None if it was none
 
 
 def format_last_output(text: str, lines: int = 1) -> str:
@@ -380,7 +381,12 @@ class Replicas(ProcessGroup):
                 raise SetupError(f"the program went to the background; {how}")
         self.crash(who)
         self.readers[who].join(1)  # until its last output is read
-        end = Exit(who, self.signalled_ns, format_status(status), self.outputs[who].last_error())
+        error = self.outputs[who].last_error()
+        started = self.starts[who]
+        has_led = any(it.position == who and it.end > started for it in self.detector.intervals)
+        was_standby = not has_led and not PORT_TAKEN.search(error)
+        waited = (self.signalled_ns - started) / 1e9 if was_standby else None
+        end = Exit(who, self.signalled_ns, format_status(status), error, waited)
         self.exits.append(end)
         times = sum(it.who == who for it in self.exits)
         if times < MAX_STARTUP_EXITS or self.detector.intervals or self.has_ever_led:

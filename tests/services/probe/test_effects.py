@@ -30,6 +30,7 @@ from bench.services.probe.fault_sequence import Attempt, FaultRunner, run_all_fa
 from bench.services.probe.main import NO_EVIDENCE
 from bench.services.probe.multi_step_faults import FaultNotInjectedError
 from bench.services.workload.leader_observer import Pace
+from bench.services.workload.program_replicas import Exit
 from bench.services.workload.program_spec import Program
 from tests import ROOT
 from tests.helpers.commands import bench
@@ -117,6 +118,29 @@ def test_a_late_crash_fails_if_the_failover_time_keeps_growing(gaps: tuple, fail
     assert bool(runner.run(LATE_CRASH)[1].wrong) == fails
 
 
+STANDBY_EXIT = Exit(1, 0, "with exit code 1", "no lock", waited=15)
+
+
+@pytest.mark.quick
+@pytest.mark.parametrize(
+    ("without_fault", "outcome"),
+    [
+        ([STANDBY_EXIT], "PASS"),
+        ([], "FAIL"),
+        ([replace(STANDBY_EXIT, how="with exit code 0")], "FAIL"),
+        ([replace(STANDBY_EXIT, waited=None)], "FAIL"),
+    ],
+)
+def test_a_standby_that_also_exits_without_a_fault_is_reported_apart(without_fault: list, outcome: str) -> None:
+    exits = replace(SOUND, exits=[STANDBY_EXIT])
+    runner, attempts = make_runner(exits, replace(SOUND, exits=without_fault), *[exits] * 3)
+    for fault in (CRASH, PAUSE):
+        finding, verdict = runner.run(fault)
+        assert (verdict.outcome, bool(finding.routine_exits)) == (outcome, outcome == "PASS")
+    [control] = [it for it in attempts if it.fault == NO_FAULT]
+    assert control.lead_in > STANDBY_EXIT.waited
+
+
 def test_a_long_step_is_named_while_it_lasts(monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture) -> None:
     def send() -> Iterator[Progress | None]:
         yield Progress("pause: waiting")
@@ -150,6 +174,7 @@ def test_a_pattern_that_matches_followers_is_named() -> None:
         ),
         ("scans", "-f basic", 3, "turns with a lock for each"),
         ("jobs", "-f crash,partition,rolling-update --stops done", 0, "in 3 of 3 faults"),
+        ("standby-exits", "-f crash,shutdown", 0, "in 2 of 2 faults"),
         ("unlocked-jobs", "-f crash --stops done", 1, "no fault: split brain"),
         ("rare", "-f partition", 1, "partition: split brain"),
         ("rare", "-f partition --stops done", 1, "partition: split brain"),

@@ -8,7 +8,9 @@ import pytest
 
 from bench.services.probe.effects import Effect
 from bench.services.probe.failover_measurements import (
+    IsolatedWork,
     LateOperations,
+    LogLine,
     OutdatedToken,
     ReusedToken,
     SplitBrain,
@@ -65,6 +67,7 @@ def two(**changes: Any) -> dict[str, Any]:
         ({"gap": 30.0, "final_gap": 30.0}, "no leader for 30.0 s, until"),
         ({"failover": None, "gap": 0.0}, ""),  # it keeps its lock, and nothing is wrong with that
         ({"fault": "SIGTERM", "force_killed": True}, "still ran 10 s later"),
+        ({"isolated_work": IsolatedWork(0, 1, 8)}, "began work after 8.0 s of isolation"),
         ({"returned": False}, "never led again"),
         ({"reused": ReusedToken(1, 3, 0, 5)}, "would reject the operations of replica 2"),
         ({"reused": ReusedToken(1, 5, 0, 5)}, "could not tell them apart"),
@@ -149,13 +152,27 @@ def test_an_overlap_that_did_not_end_by_itself_is_not_known_to_be_tolerable(chan
     assert "still led" in judge(msgspec.structs.replace(SOUND, **changes), PROGRAM, limits).doubt
 
 
-@pytest.mark.parametrize(("stale", "limit"), [(None, "0.2s"), (STALE, "2.6s")])
-def test_the_limit_that_accepts_a_resumed_job_is_little_more_than_it_needs(
-    stale: StaleLeader | None, limit: str
-) -> None:
-    found = msgspec.structs.replace(SOUND, fault="hang", overlap=0, stale_leader=stale)
+@pytest.mark.parametrize(
+    "changes",
+    [
+        {"fault": "hang"},
+        {"pace": Pace(takes_turns=True, is_ambiguous=True)},
+        {"late": LateOperations(0, 1, count=1, duration=0)},
+        two(worked=False) | {"pace": Pace(takes_turns=True)},
+        {"isolated_work": IsolatedWork(0, 1, 8), "bypasses": ["db:1"]},
+    ],
+)
+def test_no_limit_is_suggested_that_would_accept_a_job_without_its_lock(changes: dict[str, Any]) -> None:
     jobs = Program(command=["worker"], operation="started", stops="done")
-    assert judge(found, jobs, LIMITS).doubt.endswith(f"--max-overlap {limit}.")
+    verdict = judge(msgspec.structs.replace(SOUND, **changes), jobs, LIMITS)
+    assert verdict.outcome == "INCONCLUSIVE"
+    assert "--max-overlap" not in repr(verdict)
+
+
+def test_the_timeline_shows_a_late_violation() -> None:
+    lines = [LogLine(second, 1, f"job {second}") for second in range(40)]
+    found = msgspec.structs.replace(SOUND, log_lines=lines, isolated_work=IsolatedWork(0, 1, 30))
+    assert any(line.endswith("job 30") for line in format_timeline(found))
 
 
 @pytest.mark.parametrize(

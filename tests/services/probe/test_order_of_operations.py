@@ -56,6 +56,12 @@ def test_operations_after_the_successors_first_are_counted(events: str, count: i
     assert (late.count if late else 0) == count
 
 
+@pytest.mark.parametrize(("events", "blamed"), [("111011", (0, 1)), ("111000", None), ("11r011", (1, 2))])
+def test_a_victim_that_had_not_worked_yet_is_the_stale_one(events: str, blamed: tuple | None) -> None:
+    late = find_late_operations(play(events), BEGAN, victim=0)
+    assert (late and (late.old, late.count)) == blamed
+
+
 def test_replicas_that_take_turns_have_no_late_operations() -> None:
     replicas = play("0101")
     replicas.detector.pace = Pace(takes_turns=True)

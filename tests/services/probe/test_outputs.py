@@ -85,11 +85,15 @@ def test_all_outputs_agree(found: list, expected: dict, code: int, tmp_path: Pat
 
 @pytest.mark.parametrize("stall", [0, 0.5])
 def test_all_outputs_have_the_caveats_of_a_pass(stall: float, tmp_path: Path, monkeypatch, capsys) -> None:
-    monkeypatch.setattr(main, "run_probe", lambda _: make_report([replace(SOUND, max_stall=stall)]))
+    found = replace(SOUND, max_stall=stall, routine_exits=[Exit(2, 0, "with exit code 1", "secret", 15)])
+    monkeypatch.setattr(main, "run_probe", lambda _: make_report([found]))
     junit, markdown, printed = tmp_path / "junit.xml", tmp_path / "summary.md", io.StringIO()
     assert main.try_service(str(junit), str(markdown), as_json=printed, command=["true"], leads="x") == 0
     for text in (capsys.readouterr().out, junit.read_text(), markdown.read_text(), printed.getvalue()):
         assert "watched for only 5.7 s" in text
+        assert "lasted: partition 3.3 s" in text
+        assert "A standby exited with exit code 1 after 15.0 s" in text
+        assert "secret" not in text
         assert "after stepping down" in text
         assert ("may have been missed" in text) == (stall > 0)
 

@@ -35,8 +35,30 @@ while habit in ("scans", "jobs", "unlocked-jobs"):
             lock.release()
     time.sleep(0.2)
 
+
+def may_work() -> bool:
+    """Take the lock for a job, or wrongly go on without it after a timeout."""
+    try:
+        return lock.acquire(blocking_timeout=4) or habit == "stops-waiting"
+    except redis.TimeoutError:
+        return habit == "fails-open"
+
+
+if habit in ("fails-open", "fails-closed", "stops-waiting", "deletes-any"):
+    client = redis.Redis.from_url(os.environ["REDIS_URL"], socket_timeout=5, retry=None)
+    lock = client.lock("job", timeout=10 if habit == "stops-waiting" else 2, sleep=0.05)
+    while True:
+        if may_work():
+            print("operation")
+            time.sleep(0.5)
+            print("done")
+            with suppress(redis.RedisError):
+                client.delete("job") if habit == "deletes-any" else lock.release()
+        time.sleep(0.9)
+
 try:
-    lock.acquire()
+    if not lock.acquire(blocking_timeout=2 if habit == "standby-exits" else None):
+        sys.exit("another replica leads")
 except redis.RedisError:
     if habit != "numb":
         raise
