@@ -46,11 +46,11 @@ def may_work() -> bool:
 
 if habit in ("fails-open", "fails-closed", "stops-waiting", "deletes-any"):
     client = redis.Redis.from_url(os.environ["REDIS_URL"], socket_timeout=5, retry=None)
-    lock = client.lock("job", timeout=10 if habit == "stops-waiting" else 2, sleep=0.05)
+    lock = client.lock("job", timeout=10 if habit == "stops-waiting" else 4, sleep=0.05)
     while True:
         if may_work():
             print("operation")
-            time.sleep(0.5)
+            time.sleep(2.5 if habit == "deletes-any" else 0.5)
             print("done")
             with suppress(redis.RedisError):
                 client.delete("job") if habit == "deletes-any" else lock.release()
