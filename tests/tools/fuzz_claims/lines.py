@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from scipy.stats import t as student
 
+from bench.report.data.grouping import needs_quorum
 from tests.tools.fuzz_claims.places import (
     FAILS,
     LATENCY,
@@ -45,7 +46,7 @@ def doubt_line(line: Line, rows: list[Row]) -> Doubts:
 def doubt_one(line: Line, trials: Trials) -> Doubts:
     """Doubts about what is said of one algorithm or system."""
     mine = trials.get(name_algorithm(line.name), [])
-    mine = [row if had_effect(row) else row | {"overlap_s": "", "failover_time_s": ""} for row in mine]
+    mine = [row if had_effect(row) else row | {"failover_time_s": ""} for row in mine]
     for head, text in line.cells.items():
         # Rows do not say for how long a fault of the backend has to last
         if re.search("service-(crash|pause|cut)", line.label) and re.search(
@@ -76,7 +77,6 @@ def is_share(text: str, rows: Iterable[Row]) -> bool:
 
 def is_median(*columns: str, scale: float = 1e3) -> Check:
     def check(text: str, rows: list[Row]) -> bool:
-        text = text.removesuffix(" (stale leader)")
         if text == FAILS:
             elected = sum(row["verdict"] == "elected" for row in rows)
             return 2 * elected < len(rows)
@@ -86,6 +86,32 @@ def is_median(*columns: str, scale: float = 1e3) -> Check:
         return stands_for(text, value)
 
     return check
+
+
+def list_overlaps(rows: list[Row]) -> list[float]:
+    """For how many seconds two led in the trials that had the cell's outcome."""
+    failed = [row for row in rows if row["verdict"] != "elected"]
+    # To end without one leader is worse than to have a stale one
+    if failed and needs_quorum(failed[0]["algorithm"].split()[0]):
+        return list_values(failed, "two_s")
+    had_two = [row for row in rows if float(row["two_s"] or 0) or row["verdict"] == "split"]
+    return list_values(had_two, "two_s")
+
+
+def is_overlap(text: str, rows: list[Row]) -> bool:
+    time = median(list_overlaps(rows) or [0])
+    return stands_for(text, 1e3 * time) if time else text == "—"
+
+
+def is_split_brain(text: str, rows: list[Row]) -> bool:
+    """Whether two led for so many seconds, in so many trials."""
+    overlaps = list_overlaps(rows)
+    time = median(overlaps or [0])
+    said, _, share = text.removesuffix(" (stale leader)").partition(" in ")
+    if not time:
+        return said in ("0.00", "not tested")
+    is_counted = share == ("" if len(overlaps) == len(rows) else f"{len(overlaps)} of {len(rows)}")
+    return is_counted and (time < 0.01 if said == "<0.01" else stands_for(said, time))
 
 
 def is_interval(text: str, rows: list[Row]) -> bool:
@@ -178,11 +204,11 @@ CHECKS: dict[str, Check] = {
     "Latency, interval": lambda text, rows: any(map(is_real, rows)) or is_interval(text, rows),
     "Failover, ms": lambda text, rows: text == "—" or is_median("failover_time_s")(text, rows),
     "Leaderless, ms": is_median("leaderless_s"),
-    "Two leaders, ms": lambda text, rows: not any(map(is_real, rows)) or is_median("overlap_s")(text, rows),
+    "Two leaders, ms": lambda text, rows: not any(map(is_real, rows)) or is_overlap(text, rows),
     "Leaderless range": lambda text, rows: text == "—" or is_spread("leaderless_s")(text, rows),  # only of real systems
     "What went wrong": is_reason,
     "elected": is_share,
     "failover, s": is_median("failover_time_s", scale=1),
     "leaderless, s": is_with_range,
-    "split brain, s": is_median("overlap_s", scale=1),
+    "split brain, s": is_split_brain,
 }

@@ -74,8 +74,12 @@ def had_effect(row: Row) -> bool:
 
 def has_failover(row: Row) -> bool:
     """Return whether a leader was replaced. Rows without the availability columns tell that only of a crash."""
+    if is_real(row) and not row.get("failover_s"):  # the leaderless time tells it only of a leader that stopped
+        if row["fault"].startswith("pause:leader"):
+            return float(row["leaderless_s"] or 0) >= 0.0005
+        return bool(re.search("leader-crash|leader-leave|power-loss", row["fault"]))
     has_crashed = row["fault"] == "leader-crash" or re.search(r"crash \d+ \(leader", row["fault_log"])
-    return bool(row.get("failover_s") or is_real(row) or (has_crashed and not row.get("observed_s")))
+    return bool(row.get("failover_s") or (has_crashed and not row.get("observed_s")))
 
 
 def count_planned(grid: dict[str, Any], not_applicable: list[dict[str, str]]) -> int:
