@@ -206,10 +206,10 @@ def print_verdict_of_error(code: int, reason: str, arguments: list[str]) -> None
 
     import click
 
-    from bench._support.verdict import Outcome, Verdict
+    from bench._support.verdict import Decision, Verdict
     from bench.cli import VERDICT_COMMANDS
 
-    outcome = {1: Outcome.FAIL, 3: Outcome.ERROR}.get(code)
+    outcome = {1: Decision.FAIL, 3: Decision.ERROR}.get(code)
     command = VERDICT_COMMANDS.get(arguments[0]) if arguments else None
     if outcome is None or command is None:
         return

@@ -4,7 +4,7 @@ from enum import StrEnum
 from typing import NamedTuple
 
 
-class Outcome(StrEnum):
+class Decision(StrEnum):
     """What a check found.
 
     INCONCLUSIVE and ERROR share exit code 3. ERROR means that the suite itself failed.
@@ -19,7 +19,7 @@ class Outcome(StrEnum):
 class Verdict(NamedTuple):
     """An outcome, and its reason in one line."""
 
-    outcome: Outcome
+    outcome: Decision
     reason: str
 
     def format_line(self) -> str:

@@ -6,7 +6,7 @@ from pathlib import Path
 import click
 
 from bench._support.plural import pluralize
-from bench._support.verdict import Outcome, Verdict
+from bench._support.verdict import Decision, Verdict
 from bench.regress.baseline import (
     IDENTITY_SUFFIX,
     REASON_SUFFIX,
@@ -39,13 +39,13 @@ def update_baseline(
     if broken:
         hint = "correct the algorithm or its claims first"
         reason = f"{path}: not rewritten, because of {pluralize(broken, 'broken case')}; {hint}"
-        return Verdict(Outcome.FAIL, reason)
+        return Verdict(Decision.FAIL, reason)
     worse = find_worse(results)
     if worse and not because:
         hint = "if that is right, say why: --update --because 'each node now ...'"
         grown = pluralize(len(worse), "count")
         reason = f"{path}: not rewritten, because {grown} got worse; {hint}"
-        return Verdict(Outcome.FAIL, reason)
+        return Verdict(Decision.FAIL, reason)
 
     counts = measure_entries(labels, results)
     entries = retained_entries(stored, labels) | counts
@@ -57,13 +57,13 @@ def update_baseline(
     for gap in list_gaps(labels, counts):
         click.echo(f"not gated: {gap}")
     if is_new:
-        return Verdict(Outcome.PASS, f"{path}: written, {pluralize(len(counts), 'case')}")
+        return Verdict(Decision.PASS, f"{path}: written, {pluralize(len(counts), 'case')}")
     moved = sum(stored.entries.get(case) != entry for case, entry in counts.items())
     summary = f"{path}: rewritten, {pluralize(moved, 'case')} moved, {len(worse)} worse"
     dropped = sorted(stored.entries.keys() - entries.keys())
     if dropped:
         summary += f", {len(dropped)} dropped, such as {dropped[0]!r}"
-    return Verdict(Outcome.PASS, summary)
+    return Verdict(Decision.PASS, summary)
 
 
 def accept_growth(results: Sequence[CaseResult], because: str | None) -> None:

@@ -14,7 +14,7 @@ from bench._support.plural import pluralize
 from bench._support.shell_commands import format_command
 from bench._support.text_files import escape_controls
 from bench._support.text_tables import as_markdown, make_table
-from bench._support.verdict import Outcome
+from bench._support.verdict import Decision
 from bench.regress.baseline import BASELINE, Baseline, algorithm_label
 from bench.regress.exact_cases import CaseResult, Status
 from bench.regress.growth import describe_new_formula, describe_worst_cases, fit_growth, show_growth
@@ -29,7 +29,7 @@ MARKS = {  # that begin the line of a case
     Status.BETTER: "moved",
     Status.GONE: "gone",
 }
-SIGNS = {Outcome.PASS: "✅", Outcome.FAIL: "❌", Outcome.INCONCLUSIVE: "⚠️"}
+SIGNS = {Decision.PASS: "✅", Decision.FAIL: "❌", Decision.INCONCLUSIVE: "⚠️"}
 MAX_LISTED_CASES = 5  # of one status in Markdown
 
 # -- one case ------------------------------------------------------------------------------------
@@ -130,7 +130,7 @@ def print_totals(results: Sequence[CaseResult], names: Iterable[str]) -> None:
             for line in describe_worst_cases(cases):
                 click.echo(escape_controls(line))
         outcome = judge_cases(cases)
-        if outcome != Outcome.PASS:
+        if outcome != Decision.PASS:
             click.echo(f"{outcome} {name}: {format_totals(cases)}; -v lists them")
         elif cases:
             click.echo(f"ok   {name}: {format_totals(cases)}")
@@ -198,7 +198,7 @@ def write_gate_junit(path: Path, results: Sequence[CaseResult]) -> None:
     for result in results:
         name = escape_controls(result.name)
         reasons = []
-        if judge_cases([result]) != Outcome.PASS:
+        if judge_cases([result]) != Decision.PASS:
             reasons = result.wrong or [format_reason(result)]
         cases.append(JUnitCase(algorithm_label(name), name, [*map(escape_controls, reasons)]))
     write_junit(path, "election-bench regress", cases)
@@ -237,10 +237,10 @@ def write_gate_summary(
     append_markdown(path, parts)
 
 
-def judge_cases(results: Sequence[CaseResult]) -> Outcome:
+def judge_cases(results: Sequence[CaseResult]) -> Decision:
     if any(result.fails for result in results):
-        return Outcome.FAIL
-    return Outcome.INCONCLUSIVE if select_cases(results, Status.INVALID) else Outcome.PASS
+        return Decision.FAIL
+    return Decision.INCONCLUSIVE if select_cases(results, Status.INVALID) else Decision.PASS
 
 
 def format_headline(results: Sequence[CaseResult], baseline: Path) -> str:

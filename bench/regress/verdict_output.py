@@ -7,9 +7,9 @@ import click
 
 from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
 from bench._support.text_files import escape_controls
-from bench._support.verdict import Outcome, Verdict
+from bench._support.verdict import Decision, Verdict
 
-EXIT_CODES = {Outcome.PASS: 0, Outcome.FAIL: 1, Outcome.INCONCLUSIVE: 3, Outcome.ERROR: 3}
+EXIT_CODES = {Decision.PASS: 0, Decision.FAIL: 1, Decision.INCONCLUSIVE: 3, Decision.ERROR: 3}
 
 
 def note_missing_parity(verdict: Verdict) -> Verdict:

@@ -15,7 +15,7 @@ import msgspec
 
 from algorithms.model import Id
 from bench._support.plural import pluralize
-from bench._support.verdict import Outcome, Verdict
+from bench._support.verdict import Decision, Verdict
 from bench.engines.searched_ids import arrange_ids
 from bench.errors import BadInputError, reading
 from bench.regress.verdict_output import conclude
@@ -48,14 +48,14 @@ from bench.verify.simulation_checks import FailedElection
 
 LINE_WIDTH = 80  # of the output; commands to copy are never folded
 INDENT = "      "  # of all lines about a system but the first
-WORST_FIRST = (Outcome.FAIL, Outcome.INCONCLUSIVE, Outcome.PASS)
+WORST_FIRST = (Decision.FAIL, Decision.INCONCLUSIVE, Decision.PASS)
 Write = Callable[[str], None]
 
 
 class SizeResult(NamedTuple):
     """The result for one algorithm at one size."""
 
-    outcome: Outcome
+    outcome: Decision
     reason: str
     replay: str | None = None  # the command that reproduces a violation
     rerun: str | None = None  # what goes wrong when the suite reruns it after a crash
@@ -96,7 +96,7 @@ def summarize(findings: Mapping[str, SizeResult]) -> Verdict:
     outcome, reason, *_ = findings[name]
     if len(findings) == 1:
         return Verdict(outcome, reason)
-    if outcome == Outcome.PASS:
+    if outcome == Decision.PASS:
         systems = f"{len(findings)} systems, each with the faults listed for it"
         return Verdict(outcome, f"no violation within the model in {systems}")
     alike = sum(found.outcome == outcome for found in findings.values())
@@ -120,13 +120,13 @@ def examine_size(options: VerifyOptions, algorithm: str, n: int, write: Write) -
         arrangements = list(found)
     finding = examine(options, algorithm, arrangements, write)
     spares = node_class.model.spares(n)
-    if finding.outcome != Outcome.PASS or options.crashes <= spares:
+    if finding.outcome != Decision.PASS or options.crashes <= spares:
         return finding
     why = f"with -n {n}, {algorithm} tolerates {pluralize(spares, 'crashed node')}"
     # One crash is the default, which the user may not have asked for
     if not spares and (options.recoveries or options.crashes > 1):
         return SizeResult(
-            Outcome.INCONCLUSIVE, f"no node crashed or recovered: {why}; use more nodes"
+            Decision.INCONCLUSIVE, f"no node crashed or recovered: {why}; use more nodes"
         )
     return finding._replace(reason=f"{finding.reason}; {why}, so no more were down")
 
@@ -155,18 +155,18 @@ def search_arrangements(
         # That counterexample ended the search, and says nothing about the algorithm's own model
         on_time = msgspec.structs.replace(options, late=False, epochs=0)
         within = search_arrangements(on_time, algorithm, arrangements, write)
-        return finding if within.outcome == Outcome.PASS else within
+        return finding if within.outcome == Decision.PASS else within
     if isinstance(result, FailedElection):
         return report_failed_election(result, write)
     system = result.system
     if result.never_elects:
         write(fold(f"{algorithm}  n={system.n}: {NEVER_ELECTS}"))
-        return SizeResult(Outcome.FAIL, NEVER_ELECTS)
+        return SizeResult(Decision.FAIL, NEVER_ELECTS)
     gap = describe_search(options, system, result, write)
     gap = gap or report_unreached(options, system, result.reached, write)
     if gap:
-        return SizeResult(Outcome.INCONCLUSIVE, gap)
-    return SizeResult(Outcome.PASS, describe_pass(result))
+        return SizeResult(Decision.INCONCLUSIVE, gap)
+    return SizeResult(Decision.PASS, describe_pass(result))
 
 
 def judge_without_crashes(
@@ -179,7 +179,7 @@ def judge_without_crashes(
     for crash_free, n in list_crash_free(options, failure.system.ids):
         said = list[str]()
         finding = examine_size(crash_free, algorithm, n, said.append)
-        if finding.outcome == Outcome.FAIL:
+        if finding.outcome == Decision.FAIL:
             write("\n".join(said))
             return finding
         findings.append(finding)
@@ -200,7 +200,7 @@ def report_failed_election(failed: FailedElection, write: Write) -> SizeResult:
     reason = f"in a simulated election, {failed.what}"
     write(fold(f"{format_heading(failed.system)}: {reason}"))
     write(f"{INDENT}again: {failed.again}")
-    return SizeResult(Outcome.FAIL, reason, failed.again)
+    return SizeResult(Decision.FAIL, reason, failed.again)
 
 
 def describe_pass(summary: SearchSummary) -> str:
@@ -384,7 +384,7 @@ def walk_randomly(
         reason = f"no violation in {options.walks:,} random walks (seed {seed})"
         write(fold(f"{head}: {reason}"))
         report_coverage(options, "covered: a sample of", system, write)
-        return SizeResult(Outcome.PASS, reason)
+        return SizeResult(Decision.PASS, reason)
     found = f"seed {seed}, execution {number}, shrunk to {pluralize(len(walk.steps), 'step')}"
     violation = Violation(Variation("", options), system, walk)
     if violation.is_in_rerun:
@@ -409,7 +409,7 @@ def replay_schedule(
             return report_counterexample(Violation(Variation("", options), system, walk), write)
         write(f"{head}: {'no violation so far' if walk.open else 'ends without a violation'}")
         write(format_counterexample(walk, system.ids))
-    return SizeResult(Outcome.PASS, "no violation in the replayed execution")
+    return SizeResult(Decision.PASS, "no violation in the replayed execution")
 
 
 # -- counterexamples -----------------------------------------------------------------------------
@@ -441,8 +441,8 @@ def report_counterexample(violation: Violation, write: Write, found: str = "") -
     played = command_for(options, system.scenario, walk.schedule, "play")
     write(f"\n{INDENT}".join((trace, *drawn, f"again: {command}", f"play it: {played}")))
     if violation.is_within_model:
-        return SizeResult(Outcome.FAIL, violation.what, command)
-    return SizeResult(Outcome.PASS, f"the counterexample is outside the model: {why}", command)
+        return SizeResult(Decision.FAIL, violation.what, command)
+    return SizeResult(Decision.PASS, f"the counterexample is outside the model: {why}", command)
 
 
 def name_counterexample(options: VerifyOptions, system: StateSpace) -> str:

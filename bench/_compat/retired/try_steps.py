@@ -14,7 +14,7 @@ import click
 from msgspec.structs import replace
 
 from bench._support.ci_output import append_markdown
-from bench._support.verdict import Outcome
+from bench._support.verdict import Decision
 from bench.errors import BadInputError
 from bench.services.infra.process_groups import SetupError
 from bench.services.probe import (
@@ -248,7 +248,7 @@ def write_try_junit(path: Path, judged: Judged, unsettled: str | None = None) ->
     """Write JUnit XML; `unsettled` says what else keeps the run from passing."""
     entries = [outputs.make_entry(*it) for it in judged]
     if unsettled:
-        entries.append(outputs.Entry("coverage", Outcome.INCONCLUSIVE, unsettled))
+        entries.append(outputs.Entry("coverage", Decision.INCONCLUSIVE, unsettled))
     outputs.write_junit(path, entries)
 
 

@@ -8,7 +8,7 @@ from rich.table import Column, Table
 from bench._support.plural import pluralize
 from bench._support.text_files import escape_controls
 from bench._support.text_tables import make_table
-from bench._support.verdict import Outcome, Verdict
+from bench._support.verdict import Decision, Verdict
 from bench.regress.history.measure import COLUMNS, SHOWN_NODES, Change, Step
 from bench.regress.output import case_as_json, format_reason
 from bench.regress.sampled.mean_comparison import format_count
@@ -77,12 +77,12 @@ def judge_history(steps: Sequence[Step]) -> Verdict:
         reason = f"the first {first.change} commit is {first.commit}"
         if suspects:
             reason += f", unless it is {' or '.join(suspects)}, which could not be run"
-        return Verdict(Outcome.FAIL, f"{totals}: {reason}")
+        return Verdict(Decision.FAIL, f"{totals}: {reason}")
     drafts = list(takewhile(lambda step: step.change != Change.FIRST, ran))
     if ran and len(drafts) == len(ran):
-        return Verdict(Outcome.FAIL, f"{totals}: broken from the start, {ran[0].commit}")
+        return Verdict(Decision.FAIL, f"{totals}: broken from the start, {ran[0].commit}")
     if steps[-1].error:
-        return Verdict(Outcome.INCONCLUSIVE, f"{totals}: the newest could not be run")
+        return Verdict(Decision.INCONCLUSIVE, f"{totals}: the newest could not be run")
     if len(ran) - len(drafts) < 2:
-        return Verdict(Outcome.INCONCLUSIVE, f"{totals}: a comparison needs two that work")
-    return Verdict(Outcome.PASS, f"{totals}: none is worse after {ran[len(drafts)].commit.short}")
+        return Verdict(Decision.INCONCLUSIVE, f"{totals}: a comparison needs two that work")
+    return Verdict(Decision.PASS, f"{totals}: none is worse after {ran[len(drafts)].commit.short}")

@@ -18,7 +18,7 @@ from bench._support.escaping import escape_markdown, quote_markdown
 from bench._support.plural import pluralize
 from bench._support.shell_commands import format_command
 from bench._support.text_tables import as_markdown
-from bench._support.verdict import Outcome, Verdict
+from bench._support.verdict import Decision, Verdict
 from bench.report.data.classification import WORST_FIRST
 from bench.report.data.grouping import Variant
 from bench.report.diff.compare import (
@@ -133,9 +133,9 @@ def judge_comparison(comparison: Comparison) -> Verdict:
         reason = f"{_name_value(comparison, worst)}: {_format_growth(worst)}"
         if verdicts[Difference.WORSE] > 1:
             reason += f" ({verdicts[Difference.WORSE]} regressions in all)"
-        return Verdict(Outcome.FAIL, reason)
+        return Verdict(Decision.FAIL, reason)
     if comparison.gaps:
-        return Verdict(Outcome.INCONCLUSIVE, comparison.gaps[0])
+        return Verdict(Decision.INCONCLUSIVE, comparison.gaps[0])
     reason = f"no regression in {len(comparison.changes):,} compared values"
     if verdicts[Difference.SLOWER]:
         reason += f"; {verdicts[Difference.SLOWER]} slower, which does not fail"
@@ -147,7 +147,7 @@ def judge_comparison(comparison: Comparison) -> Verdict:
         reason += f"; too few trials for the times of {pluralize(comparison.untimed, 'cell')}"
     if comparison.missing:
         reason += f"; {comparison.after} lacks {pluralize(comparison.missing, 'cell')}"
-    return Verdict(Outcome.PASS, reason)
+    return Verdict(Decision.PASS, reason)
 
 
 def make_json(comparison: Comparison) -> dict[str, Any]:

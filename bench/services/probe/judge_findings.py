@@ -10,7 +10,7 @@ import msgspec
 import bench.services.probe.fault_names as faults
 from bench._support.plural import pluralize
 from bench._support.text_files import escape_controls
-from bench._support.verdict import Outcome
+from bench._support.verdict import Decision
 from bench.services.infra.process_groups import SHUTDOWN_GRACE
 from bench.services.probe.effects import Effect
 from bench.services.probe.failover_measurements import (
@@ -119,11 +119,11 @@ class Judgement(msgspec.Struct, frozen=True):
     advice: tuple[str, ...] = ()  # on how to get a clearer verdict; a report gives each once
 
     @property
-    def outcome(self) -> Outcome:
+    def outcome(self) -> Decision:
         """Return the verdict."""
         if self.wrong:
-            return Outcome.FAIL
-        return Outcome.INCONCLUSIVE if self.doubt else Outcome.PASS
+            return Decision.FAIL
+        return Decision.INCONCLUSIVE if self.doubt else Decision.PASS
 
 
 Judged = Sequence[tuple[FaultFinding, Judgement]]

@@ -21,7 +21,7 @@ from bench._support.ci_output import append_markdown
 from bench._support.plural import pluralize
 from bench._support.progress_clock import note_progress, progress_by_clock
 from bench._support.text_files import check_writable, escape_controls
-from bench._support.verdict import Outcome, Verdict
+from bench._support.verdict import Decision, Verdict
 from bench.errors import BadInputError, HarnessError
 from bench.services.infra import pid_namespace
 from bench.services.infra.netns import namespace_hint
@@ -95,7 +95,7 @@ def report_disk_full(work: Work, pipe: Connection, folder: Path) -> None:
 
 
 SHOWN_COMMAND_LENGTH = 200  # characters
-EXIT_CODES = {Outcome.PASS: 0, Outcome.FAIL: 1, Outcome.INCONCLUSIVE: 3}
+EXIT_CODES = {Decision.PASS: 0, Decision.FAIL: 1, Decision.INCONCLUSIVE: 3}
 NO_EVIDENCE = Evidence(connections={}, stopped=False, skipped=[])
 INTERRUPTED = "the run was interrupted"
 TYPICAL_SEARCH_FAILOVERS = 40  # how many failover times the injection points take
@@ -142,13 +142,13 @@ class ProbeReport(msgspec.Struct, frozen=True):
         entries = [make_entry(*it) for it in ordered]
         entries += map(self.judge_skipped, self.evidence.skipped)
         if reason := self.find_open_question():
-            entries.append(Entry(name_fault(REQUEST_FAULTS), Outcome.INCONCLUSIVE, reason))
+            entries.append(Entry(name_fault(REQUEST_FAULTS), Decision.INCONCLUSIVE, reason))
         return entries
 
     @property
     def verdict(self) -> Verdict:
         """Return the outcome of the run, and its reason."""
-        return outputs.find_verdict(self.entries) or Verdict(Outcome.PASS, self.format_pass())
+        return outputs.find_verdict(self.entries) or Verdict(Decision.PASS, self.format_pass())
 
     def judge_skipped(self, skipped: SkippedFault) -> Entry:
         """Return the entry of a fault that was not tested."""
@@ -156,7 +156,7 @@ class ProbeReport(msgspec.Struct, frozen=True):
         # It does not apply or only measures the TTL, or it depends on libfaketime
         is_optional = skipped.fault not in self.trial.faults or skipped.fault in CLOCK_FAULTS
         is_excused = is_optional and skipped.fault not in self.trial.named and self.judged
-        outcome = None if is_excused and skipped.reason != INTERRUPTED else Outcome.INCONCLUSIVE
+        outcome = None if is_excused and skipped.reason != INTERRUPTED else Decision.INCONCLUSIVE
         return Entry(name, outcome, f"{name} was not tested: {omit_output(skipped.reason)}")
 
     def find_open_question(self) -> str | None:

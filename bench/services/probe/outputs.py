@@ -12,7 +12,7 @@ import msgspec
 
 import bench._support.ci_output as ci
 from bench._support.text_tables import as_markdown, make_table
-from bench._support.verdict import Outcome, Verdict
+from bench._support.verdict import Decision, Verdict
 from bench.services.probe.failover_measurements import FaultFinding
 from bench.services.probe.fault_names import name_fault
 from bench.services.probe.judge_findings import Judgement, format_overlap, format_time
@@ -24,7 +24,7 @@ class Entry(msgspec.Struct, frozen=True):
     """What a run found out about one fault. Every output renders a list of these."""
 
     name: str
-    outcome: Outcome | None  # None if it was not tested, and a pass does not need it
+    outcome: Decision | None  # None if it was not tested, and a pass does not need it
     reason: str  # in sentences; empty on a pass
     finding: FaultFinding | None = None  # None if it was not tested
     advice: Sequence[str] = ()
@@ -59,7 +59,7 @@ def make_entry(finding: FaultFinding, verdict: Judgement) -> Entry:
 
 def find_verdict(entries: Sequence[Entry]) -> Verdict | None:
     """Return the worst outcome with the reason of its first entry, or None if all allow a pass."""
-    for outcome in (Outcome.FAIL, Outcome.INCONCLUSIVE):
+    for outcome in (Decision.FAIL, Decision.INCONCLUSIVE):
         if found := [it for it in entries if it.outcome == outcome]:
             first, *rest = found
             others = ", ".join(it.name for it in rest if it.finding or not first.finding)

@@ -18,7 +18,7 @@ from algorithms.model import Node
 from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
 from bench._support.plural import pluralize
 from bench._support.progress_clock import note_progress
-from bench._support.verdict import Outcome, Verdict
+from bench._support.verdict import Decision, Verdict
 from bench.engines.processes import open_processes
 from bench.errors import BadInputError
 from bench.regress.oracle.checked_simulation import CheckedSimulator, NonconformingError
@@ -161,13 +161,13 @@ def report_failures(
     """
     failed = [name for name, failure in failures.items() if failure]
     total = pluralize(len(failures), noun)
-    verdict = Verdict(Outcome.PASS, f"{total} passed")
+    verdict = Verdict(Decision.PASS, f"{total} passed")
     if failed:
-        verdict = Verdict(Outcome.FAIL, f"{len(failed)} of {total} failed: {', '.join(failed)}")
+        verdict = Verdict(Decision.FAIL, f"{len(failed)} of {total} failed: {', '.join(failed)}")
     elif rerun:
-        verdict = Verdict(Outcome.PASS, f"{total} passed, but {CANNOT_RERUN}: {rerun}")
+        verdict = Verdict(Decision.PASS, f"{total} passed, but {CANNOT_RERUN}: {rerun}")
     entries = [
-        {noun: name, "verdict": Outcome.FAIL if failure else Outcome.PASS, "reason": failure}
+        {noun: name, "verdict": Decision.FAIL if failure else Decision.PASS, "reason": failure}
         for name, failure in failures.items()
     ]
     return conclude(note_missing_parity(verdict), as_json, rerun=rerun, **{f"{noun}s": entries})
