@@ -28,9 +28,9 @@ def point_latest(run: Path) -> None:
         if latest.exists() and not latest.is_symlink() and follow_pointer(latest) is None:
             raise FileExistsError(None, "it is no link to a run; move it away")
         new.unlink(missing_ok=True)
-        try:
+        with suppress(OSError):
             new.symlink_to(run.name, target_is_directory=True)
-        except OSError:
+        if not new.is_symlink():  # Wine reports success without creating one
             new.write_text(run.name, encoding="utf-8")
         replace_link(new, latest)
     except OSError as error:
