@@ -4,7 +4,6 @@ import os
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from multiprocessing.connection import Connection
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, NamedTuple, TypeVar, cast
@@ -12,7 +11,7 @@ from typing import Any, NamedTuple, TypeVar, cast
 from bench._support import import_path
 from bench._support.git import call_git, find_repository, git_text
 from bench._support.host.fork import die_with_parent
-from bench._support.host.fresh_interpreter import SpawnedProcess
+from bench._support.host.fresh_interpreter import Connection, SpawnedProcess
 from bench.errors import ElectionBenchError
 from bench.regress.follow_renames import Location
 from bench.trial.loader.import_graph import is_users_folder
