@@ -187,7 +187,7 @@ PLANTED = {
         Run(BOTH),
     ),
     "raised": (
-        "bench.report.data.load:_add_outcomes",
+        "bench.report.data.load:_add_validity",
         'trials["invalid_reason"] != ""',
         '(trials["invalid_reason"] != "") | (trials["stop"] == "error")',
         Run((Group(raised=2),)),
@@ -221,7 +221,7 @@ def test_each_history_of_a_run_shows_a_fault_that_others_hide(name: str, monkeyp
 def test_a_wrong_claim_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
     """Two faults are planted: moments with two leaders are overlooked, and a mean stands for a median."""
     two = Run((Group(fault=HANG, trials=30, two=11),))
-    plant(monkeypatch, "bench.report.table.outcomes:classify_trials", 'anywhere"] > 0', 'anywhere"] > 1')
+    plant(monkeypatch, "bench.report.data.load:classify_trials", 'anywhere"] > 0', 'anywhere"] > 1')
     assert "it was tested" in [finding.reason for finding in examine(two)]
     monkeypatch.undo()
     monkeypatch.setattr(SeriesGroupBy, "median", SeriesGroupBy.mean)
