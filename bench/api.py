@@ -31,7 +31,7 @@ from bench.report.plots.drawing.plain_figure import (
     recolour,
 )
 from bench.report.plots.drawing.style import distinct_styles, obeying_rc_params
-from bench.report.table.query import make_frame, query
+from bench.report.table.query import Question, make_frame, query
 from bench.report.table.questions import drop_single_values
 from bench.runs.plan.time_budget import parse_time_budget
 from bench.runs.project_cluster_latency import store_projections
@@ -235,7 +235,8 @@ def table(
     Raises:
         BadInputError: if the run has no such measure, axis or value.
     """
-    return make_frame(query(results, measure, x, statistic, _format_selection(where)))
+    question = Question(measure, x, statistic, _format_selection(where))
+    return make_frame(query(results, question))
 
 
 def plot(  # noqa: PLR0913 (those of `table`, and where and how to draw)
@@ -262,7 +263,8 @@ def plot(  # noqa: PLR0913 (those of `table`, and where and how to draw)
     Raises:
         BadInputError: as `table` does, or if more than four panels would share `ax`.
     """
-    found = drop_single_values(query(results, measure, x, statistic, _format_selection(where)))
+    question = Question(measure, x, statistic, _format_selection(where))
+    found = drop_single_values(query(results, question))
     with obeying_rc_params():
         styles = recolour(distinct_styles(found.names), found, palette)
     if ax is not None:

@@ -9,7 +9,7 @@ import msgspec
 
 from bench._support.progress_clock import progress_by_clock
 from bench._support.shell_commands import typed_command
-from bench.commands.click_option_types import json_option, one_option
+from bench.commands.click_option_types import json_option, list_option, one_option
 from bench.errors import BadInputError
 
 
@@ -31,21 +31,19 @@ from bench.errors import BadInputError
     help="Also write single-column figures for a paper, with captions and tables in LaTeX.",
 )
 @click.option("--advice", is_flag=True, help="Also recommend one of the run's locks or leases.")
-@click.option(
+@list_option(
     "--export",
     "exports",
     metavar="FILE",
-    multiple=True,
     help="Only write one plot (.pdf, .svg, .png) or table (.csv, .md, .tex). May be repeated.",
 )
 @one_option(
     "--measure", metavar="NAME", help="What to export: messages, latency, failover, elected, ..."
 )
 @one_option("--by", metavar="AXIS", help="Export against this option: n, loss, timeout, ...")
-@click.option(
+@list_option(
     "--where",
     metavar="AXIS=VALUE",
-    multiple=True,
     help="Export only these trials, such as n=16. May be repeated.",
 )
 @click.option("--mean", is_flag=True, help="Export means instead of medians, beside the theorems.")
@@ -60,7 +58,7 @@ def report(  # noqa: PLR0913 (the options of the command)
     figures: bool,
     paper: bool,
     advice: bool,
-    exports: tuple[str, ...],
+    exports: str | None,
     **choice: Any,
 ) -> None:
     """Rebuild the figures and the report from the stored rows of RUN (default: results/latest).
@@ -79,7 +77,7 @@ def report(  # noqa: PLR0913 (the options of the command)
     from bench.runs.storage.writer import Run
 
     runs = [find_run(folder) for folder in folders or ["results/latest"]]
-    if exports:
+    if exports is not None:
         whole = {
             "out": out,
             "against": against,
@@ -110,25 +108,20 @@ def _refuse_given(options: dict[str, Any], reason: str) -> None:
             raise BadInputError(f"--{name}: {reason}")
 
 
-def _export(runs: list[Path], files: tuple[str, ...], choice: dict[str, Any]) -> None:
+def _export(runs: list[Path], files: str, choice: dict[str, Any]) -> None:
     """Write the chosen measure into each file, and print its caption."""
     from bench._support.text_files import escape_controls, expand_home
-    from bench.report.data.load import load_results
     from bench.report.export import check_export, export, parse_size, parse_where
-    from bench.report.table.captions import format_whole_caption
-    from bench.report.table.query import query
+    from bench.report.table.query import Question
 
-    paths = [Path(expand_home(file)) for file in files]
+    paths = [Path(expand_home(file)) for file in files.split(",")]
     for path in paths:
         check_export(path)
     size = parse_size(choice["size"]) if choice["size"] else None
-    where = parse_where(choice["where"])
-    results = load_results(*runs)
+    where = {} if choice["where"] is None else parse_where(choice["where"])
     statistic = "mean" if choice["mean"] else "median"
-    table = query(results, choice["measure"], choice["by"], statistic, where)
-    for path in paths:
-        export(table, path, size)
-    click.echo(escape_controls(format_whole_caption(table)))
+    question = Question(choice["measure"], choice["by"], statistic, where)
+    click.echo(escape_controls(export(runs, question, paths, size)))
 
 
 @click.command(short_help="Compare two runs, and fail on a regression.")

@@ -1,7 +1,7 @@
 """Write a table by axis to a file: as a plot or as a table, depending on the suffix."""
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 import matplotlib as mpl
@@ -11,6 +11,7 @@ from bench._support.atomic_write import replace_file
 from bench._support.escaping import escape_csv, escape_markdown
 from bench._support.text_files import check_writable
 from bench.errors import BadInputError
+from bench.report.data.load import load_results
 from bench.report.markdown_summary import format_grid
 from bench.report.plots.drawing.layout import Size
 from bench.report.plots.drawing.page_figure import plot_table
@@ -20,11 +21,12 @@ from bench.report.plots.drawing.style import distinct_styles, in_report_style, o
 from bench.report.plots.latex import list_axis_tables
 from bench.report.plots.paper import COLUMN_STYLE
 from bench.report.table.by_axis import AxisTable
-from bench.report.table.captions import format_caption
+from bench.report.table.captions import format_caption, format_whole_caption
 from bench.report.table.grids import make_axis_grid
-from bench.report.table.query import make_frame
+from bench.report.table.query import Question, make_frame, query
 from bench.report.table.questions import drop_single_values
 from bench.trace.figure_style_and_save import save_figure
+from bench.trial.fault_spec import read_fault
 
 PLOT_SUFFIXES = (".pdf", ".svg", ".png")
 TABLE_SUFFIXES = (".csv", ".md", ".tex")
@@ -51,24 +53,35 @@ def parse_size(text: str) -> Size:
     return float(found[1]), float(found[2])
 
 
-def parse_where(words: Iterable[str]) -> dict[str, list[str]]:
-    """Parse selections such as `n=8,16` into the values of each axis."""
+def parse_where(text: str) -> dict[str, list[str]]:
+    """Parse a selection such as `n=8,16,algorithm=ring` into the values of each axis."""
     where = dict[str, list[str]]()
-    for word in words:
-        name, equals, values = word.partition("=")
-        if not equals:
+    values = list[str]()  # of the axis that was named last
+    for word in text.split(","):
+        name, equals, value = word.partition("=")
+        if not where and (not equals or ":" in name):
             raise BadInputError(f"--where: {word!r} is not of the form AXIS=VALUE, such as n=16")
-        # A comma before `name=` belongs to a fault
-        where.setdefault(name, []).extend(re.split(r",(?!\w+=)", values))
+        if values and read_fault(f"{values[-1]},{word}").parts:
+            values[-1] += f",{word}"  # a further parameter of a fault
+        elif equals and ":" not in name:
+            values = where.setdefault(name, [])
+            values.append(value)
+        else:
+            values.append(word)
     return where
 
 
-def export(table: AxisTable, path: Path, size: Size | None) -> None:
-    """Write a file that `check_export` has accepted."""
-    if path.suffix in PLOT_SUFFIXES:
-        save_figure(_plot(drop_single_values(table), size), path)
-    else:
-        replace_file(path, _format_table(table, path).encode())
+def export(
+    runs: Sequence[Path], question: Question, paths: Iterable[Path], size: Size | None
+) -> str:
+    """Answer a question in files that `check_export` has accepted, and return the caption."""
+    table = query(load_results(*runs), question)
+    for path in paths:
+        if path.suffix in PLOT_SUFFIXES:
+            save_figure(_plot(drop_single_values(table), size), path)
+        else:
+            replace_file(path, _format_table(table, path).encode())
+    return format_whole_caption(table)
 
 
 def _plot(table: AxisTable, size: Size | None) -> Figure:

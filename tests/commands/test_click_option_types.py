@@ -71,11 +71,13 @@ VALUES = {
     "--timeouts": ("90ms", "20ms"),
     "--heartbeats": ("3", "4"),
     "--observe": ("90s", "20s"),
+    "--where": ("K=1", "K=2"),
+    "--size": ("3x2", "4x3"),
     "--disk": ("90ms", "20ms"),
 }
 CHOICES = {("verify", "--engine"), ("try", "--as")}  # one of a few words
 PATHS = ("--out", "--against", "--baseline", "--junit", "--bench-json", "--markdown", "--profile", "--conformance")
-PATHS += ("--plot",)
+PATHS += ("--plot", "--export")
 VALUES |= {name: ("there/x.svg", "other/x.svg") for name in PATHS if name not in VALUES}
 OTHER_UNITS = {"90s": ("1m30s", "1.5min", " 90 S", "90000ms"), "90ms": (".09s", "90MS", "90000us")}
 NEEDS = {  # what else a command needs
@@ -100,7 +102,7 @@ DOES = (
     *("bench.report.diff.compare.compare_runs", "bench.regress.main.run_and_judge", "bench.verify.main.run_verify"),
     *("bench.verify.conformance.main.run_conformance", "bench.services.probe.main.try_service"),
     *("bench.runs.merge.store_joined", "bench.live.main.show_live", "bench.play.main.show_game"),
-    *("bench.tune.main.Experiment", "bench.regress.history.main.run_history"),
+    *("bench.tune.main.Experiment", "bench.regress.history.main.run_history", "bench.report.export.export"),
 )
 
 
@@ -134,6 +136,7 @@ OPTIONS = {
     if (name, option.opts[-1]) != ("tune", "--param")  # which is merged later, by the code of `run`
 }
 LISTS = ("--algorithms", "--nodes", "--faults", "--ids", "--initiators", "--dead", "--timeouts", "--pauses")
+LISTS += ("--export", "--where")
 
 
 @pytest.fixture
@@ -168,6 +171,8 @@ def understand(monkeypatch, tmp_path):
             needs += ["-a", "bully,ring"]  # others need all nodes
         if (command, words[0].partition("=")[0]) == ("report", "--out"):
             needs += ["there"]
+        if command == "report" and words[0].startswith(("--measure", "--by", "--where", "--size")):
+            needs += ["--export", "x.svg"]
         if words[0].startswith("--plot"):
             needs += ["--history", "HEAD"]
         if words[0].startswith("--cores"):

@@ -7,6 +7,7 @@ import pandas as pd
 import pytest
 
 from bench import api
+from bench.report.export import parse_where
 from bench.report.plots.paper import write_paper
 from tests.helpers.commands import bench
 from tests.helpers.fake_runs import lossy, write_run
@@ -44,6 +45,11 @@ def test_each_format_has_the_chosen_measure(folder):
 def test_bad_input_gets_one_line_and_writes_nothing(folder, words):
     assert bench("report", "run", *words.split(), cwd=folder, code=2).stderr.count("\n") == 1
     assert [path.name for path in folder.iterdir()] == ["run"]
+
+
+def test_a_selection_keeps_the_parameters_of_a_fault_together():
+    found = parse_where("n=4,8,fault=pause:leader,for=1s,crash:rank=1,loss=5%")
+    assert found == {"n": ["4", "8"], "fault": ["pause:leader,for=1s", "crash:rank=1"], "loss": ["5%"]}
 
 
 def test_a_paper_opens_with_the_sweep_and_blames_those_that_failed(folder):

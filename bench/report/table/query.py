@@ -1,7 +1,7 @@
 """Turn a user's choice of measure, axis and values into a table by axis, and that into a frame."""
 
 from collections.abc import Mapping, Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 import pandas as pd
 
@@ -20,20 +20,22 @@ from bench.report.table.questions import tabulate_sweep
 ALIASES = {"nodes": "n", "algorithms": "algorithm", "faults": "fault", "latency": "delay"}
 
 
-def query(
-    results: Results,
-    measure: str | None,
-    x: str | None,
-    statistic: str,
-    where: Mapping[str, Sequence[str]],
-) -> AxisTable:
-    """Tabulate a measure against `x`, over the cells that have one of the values in `where`.
+class Question(NamedTuple):
+    """What a user asks for. Without a measure or an axis, it is what the report opens with."""
 
-    Without a measure or an axis, take those with which the report opens.
+    measure: str | None
+    x: str | None
+    statistic: str
+    where: Mapping[str, Sequence[str]]  # the values to keep, by option
+
+
+def query(results: Results, question: Question) -> AxisTable:
+    """Tabulate what a question asks for.
 
     Raises:
         BadInputError: if the run has no such measure, option or value.
     """
+    measure, x, statistic, where = question
     if statistic not in list(Statistic):
         raise BadInputError(f"no statistic {statistic!r}; choose median or mean")
     part = _choose_part(results, where)
