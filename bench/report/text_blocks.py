@@ -5,6 +5,7 @@ The terminal, Markdown and the notebook format these blocks, and add nothing to 
 
 from collections.abc import Iterator, Sequence
 
+from bench._support.formula_finder import CANNOT_TELL
 from bench._support.plural import pluralize
 from bench.report.data.results import Results
 from bench.report.narrative.hosts_network import describe_network
@@ -83,7 +84,9 @@ def _list_columns(
         column = section.columns[measure]
         yield measure.head, {name: _format_cell(it, has_interval) for name, it in column.items()}
         growth = sheet.list_growth(section)
-        if measure is MESSAGES and growth and not is_brief:
+        # A column that tells nothing would only push the intervals out of a terminal
+        tells_growth = set(growth.values()) - {CANNOT_TELL}
+        if measure is MESSAGES and tells_growth and not is_brief:
             yield "Growth", {name: Entry(order) for name, order in growth.items()}
     if not section.is_uneventful:
         endings = section.endings.items()
