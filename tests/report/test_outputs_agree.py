@@ -77,7 +77,7 @@ def read_html(tables):
 
 def number(text):
     """Return the number that a cell begins with, and its mark."""
-    found = re.match(r"([\d,.]+)(?: ms)?([*†‡§¶#°]?)", text)
+    found = re.match(r"([\d,.]*\d)(?: ms)?([*†‡§¶#°]?)", text)
     return found[1] + found[2] if found else None
 
 
@@ -138,7 +138,8 @@ def check_page(results, said):
     page = build_report(results).read_text()
     card = "".join(re.findall(r'<section class="scorecard" data-n="\d+">.*?</section>', page, re.S))
     matrix = re.search(r'<div data-n="\d+">.*?</table>', page, re.S)
-    assert said.warnings in plain(page.partition("<section")[0])
+    # The page puts the tallies of failed trials after the other warnings
+    assert all(sentence in plain(page.partition("<section")[0]) for sentence in said.warnings.split(". "))
     opening = page.partition("<section")[0]
     tiles = re.findall(r"<strong>(.*?)</strong> (.*?)</small>\s<b>(.*?)</b>\s<span>(.*?)</span>", opening + card)
     assert [html.unescape("{} ({}): {}. {}.".format(*tile)) for tile in tiles] == said.findings
