@@ -27,9 +27,9 @@ def test_the_default_profile_crosses_sizes_and_patterns_on_both_engines() -> Non
     assert {it.engine for it in Schedule(settings, {}).list_exclusions()} <= {"simulate"}
 
 
-def test_a_run_with_its_own_sizes_has_thirty_trials_of_the_classics() -> None:
+def test_a_run_with_its_own_sizes_has_thirty_trials_of_all_six_algorithms() -> None:
     settings = choose_settings({"nodes": "8"}, "")
-    assert (len(settings.algorithms), settings.trials) == (5, 30)
+    assert (len(settings.algorithms), settings.trials) == (6, 30)
 
 
 @pytest.mark.parametrize("options", [{"nodes": "200"}, {"engine": "simulate"}, {"latency": "90ms"}])
