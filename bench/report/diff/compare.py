@@ -373,19 +373,19 @@ def _slowdown_margin(before: Results, after: Results) -> float:
 
 
 def _describe_delta(before: Results, after: Results) -> list[str]:
-    """Return a note if δ, the bound on one hop, differs between the runs.
+    """Return a note if δ, the bound on one hop, differs in a cell that both runs have.
 
     Engines calibrate it for each run, and nodes wait for multiples of it.
     """
-    old = before.trials.groupby("n")["delta_s"].median()
-    new = after.trials.groupby("n")["delta_s"].median()
+    old = before.trials.groupby(PAIRED_COLUMNS)["delta_s"].median()
+    new = after.trials.groupby(PAIRED_COLUMNS)["delta_s"].median()
     distances = (new / old).dropna().transform("log").abs()  # real systems have no delta
     if not (distances > np.log(1.05)).any():
         return []
-    n: Any = distances.idxmax()
-    now = format_ms(new[n])
-    then = format_ms(old[n])
-    what = f"delta is {now} ms instead of {then} ms at n = {n}"
+    key: Any = distances.idxmax()
+    now = format_ms(new[key])
+    then = format_ms(old[key])
+    what = f"delta is {now} ms instead of {then} ms at n = {ComparedCell(*key).n}"
     return [f"{what}: times of nodes that wait for it count as other ones only beyond that"]
 
 

@@ -176,6 +176,10 @@ def explain_no_common_cell(
             return f"{both} cannot be compared, because {reason}; {hint}"
     if before & after:
         return f"{both} cannot be compared, because their elections ran on other engines"
+    for old, new in product(sorted(before), sorted(after)):
+        if old._replace(fault=new.fault) == new:
+            unlike = "; ".join(describe_election(elections, cell) for cell in (old, new))
+            return f"{both} cannot be compared, because their faults differ: {unlike}"
     return f"{both} have no algorithm, size and fault in common"
 
 

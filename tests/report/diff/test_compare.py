@@ -328,6 +328,7 @@ def test_the_notes_name_all_else_that_differs(tmp_path) -> None:
     ("columns", "reason"),
     [
         ({"n": 4}, "have no algorithm, size and fault in common"),
+        ({"fault": "loss:0.1"}, "cannot be compared, because their faults differ: first election; loss:0.1"),
         ({"dead": "0"}, "cannot be compared, because their conditions differ: first election; first election, dead 0"),
         (
             {"parameters": "victory=wait"},
@@ -350,3 +351,10 @@ def test_an_older_run_is_laid_under_the_same_elections_on_the_same_engine(tmp_pa
         BadInputError, match=r"^old and new cannot be compared, because their elections ran on other engines$"
     ):
         overlay_runs(newer, older.select(older.trials["algorithm"] == "bully"))
+
+
+def test_the_delta_of_a_cell_that_is_not_compared_gets_no_note(tmp_path) -> None:
+    shared = trials("bully", delta_s=0.001)
+    before = run_of(tmp_path / "old", shared)
+    after = run_of(tmp_path / "new", shared, trials("ring", 3, delta_s=0.05))
+    assert not [note for note in compare_results(before, after).notes if "delta" in note]
