@@ -1,5 +1,6 @@
 """State the few findings of a size, each about one measure and with its condition."""
 
+import math
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
@@ -88,6 +89,12 @@ def _find_best(results: Results, section: Section, measure: Measure) -> Finding:
         answer = f"{len(best)} of {len(rivals)} tie"
         details.append(f"behind: {name_some(results, behind)}")
 
+    # A wide interval ties for the first place even if its median is above that of a loser
+    beaten = min((column[name].value for name in behind), default=math.inf)
+    if uncertain := [name for name in best if column[name].value > beaten]:
+        who = name_some(results, uncertain)
+        details.append(f"tied only by a wide interval: {who} ({format_values(uncertain)})")
+
     # A reader would otherwise wonder why a lower value in the table did not win
     excluded = [name for name in column if name not in rivals]
     if excluded:
@@ -115,13 +122,17 @@ def list_caveats(
     results: Results, columns: Sequence[Column], max_named: int = MAX_NAMED
 ) -> list[str]:
     """Explain the marks in some columns, as in `† Raft: includes a timeout`."""
-    # The inner dict keeps each algorithm once, in the order of the table
-    names = defaultdict[tuple[Caveat, str], dict[str, None]](dict)
+    detectors = defaultdict[tuple[Caveat, str], set[str]](set)
     for column in columns:
         for name, cell in column.items():
             if cell.caveat:
-                text = cell.caveat.text.format(detector=cell.detector)
-                names[cell.caveat, text][name] = None
+                detectors[cell.caveat, name].add(cell.detector)
+
+    # An algorithm gets one note for a mark, also if a sweep changes its timing at every value
+    names = defaultdict[tuple[Caveat, str], list[str]](list)
+    for (caveat, name), timings in detectors.items():
+        detector = f"{len(timings)} timings" if len(timings) > 1 else min(timings)
+        names[caveat, caveat.text.format(detector=detector)].append(name)
 
     notes = []
     for caveat, text in sorted(names, key=lambda key: list(Caveat).index(key[0])):

@@ -202,7 +202,9 @@ def _describe_shared(conditions: pd.DataFrame, results: Results) -> Iterator[str
     if shared.get("latency"):
         yield f"link delay {shared['latency']}"
     elif results.simulated and "latency" in shared:
-        yield "link delay up to δ"
+        # With simulated cores, a hop takes only its CPU time
+        delays = {"0" if cores else "up to δ" for cores in conditions["cores"].unique()}
+        yield f"link delay {' or '.join(sorted(delays))}"
     elif not results.simulated and not results.spans_hosts:
         yield "links are pipes"
     if shared.get("dead"):

@@ -200,3 +200,24 @@ def test_the_findings_of_the_reference_run():
     assert (one.answer, every.answer) == ("Ring", "Chang–Roberts")
     assert (isolated.answer, isolated.detail.rpartition("; ")[2]) == ("Split brain: 5 algorithms", "stale leader: Raft")
     assert (folder / "report.html").stat().st_size <= 1_500_000
+
+
+@pytest.mark.quick
+def test_a_winner_with_a_higher_median_than_a_loser_is_explained(tmp_path):
+    steady = trials("ring", 5, messages=7), trials("lamport", 5, messages=8)
+    sheet = sheet_of(tmp_path, trials("bully", messages=[1, 2, 99, 99, 99]), *steady)
+    assert sheet.findings[0].detail == "7 to 99 messages; tied only by a wide interval: Bully (99 messages)"
+
+
+@pytest.mark.costly
+def test_a_sweep_explains_each_mark_of_an_algorithm_once(tmp_path):
+    sheet = simulate(tmp_path, algorithms="bully,ring,raft", faults="leader-crash", delta="5ms,10ms", trials=1)
+    notes = [note for note in sheet.list_caveats(sheet.sections) if note.startswith("¶")]
+    assert notes == ["¶ Raft: detects faults differently (2 timings)"]
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize(("options", "delay"), [({}, "up to δ"), ({"cores": "2"}, "0")])
+def test_links_have_no_delay_by_default_if_cores_are_simulated(tmp_path, options, delay):
+    run = api.run(algorithms="ring", engine="simulate", nodes=3, faults="none", trials=1, out=tmp_path / "a", **options)
+    assert f"; link delay {delay};" in api.table(run, "messages").attrs["caption"]
