@@ -53,6 +53,7 @@ from bench.services.probe.multi_step_faults import (
     SCRIPTS,
     FaultNotInjectedError,
     crash_all,
+    restart_slowly,
     run_script,
 )
 from bench.services.workload.leader_observer import Pace
@@ -172,11 +173,12 @@ def run_steps(replicas: Replicas, fault: str, limits: Limits, ttl: float) -> Fau
     """Inject a fault of any kind; return None if there was no single leader."""
     timeout = PATIENCE_FACTOR * limits.patience
     if fault in SCRIPTS:
-        return run_script(replicas, fault, timeout, ttl)
-    found = run_fault(replicas, fault, limits)
+        found = run_script(replicas, fault, timeout, ttl)
+    else:
+        found = run_fault(replicas, fault, limits)
     if found is None or found.missing or judge_safety(found, replicas.program, limits).wrong:
         return found
-    again = run_second_step(replicas, found, timeout)
+    again = run_second_step(replicas, found, timeout, ttl)
     if again is None or judge_safety(again, replicas.program, limits) == Judgement():
         return found
     worst, _ = max(
@@ -185,10 +187,14 @@ def run_steps(replicas: Replicas, fault: str, limits: Limits, ttl: float) -> Fau
     return worst
 
 
-def run_second_step(replicas: Replicas, first: FaultFinding, timeout: float) -> FaultFinding | None:
+def run_second_step(
+    replicas: Replicas, first: FaultFinding, timeout: float, ttl: float
+) -> FaultFinding | None:
     """Inject the variant of a fault that shows what `first` could not; None if it has none."""
     if first.fault == faults.CRASH and first.pace.takes_turns:
         return crash_all(replicas, timeout)
+    if first.fault == faults.RESTART and first.pace.takes_turns:
+        return restart_slowly(replicas, first.victim, timeout, ttl)
     # A long partition closes the connection. After a brief one, a held release still arrives
     lost_requests = (first.failover or inf) < KEEPALIVE_TIMEOUT < first.duration
     if first.fault == faults.CUT and replicas.endpoints and lost_requests:
@@ -235,6 +241,8 @@ class FaultRunner:
         """Yield the chosen faults, and before one that needs the TTL, those that measure it."""
         # A lock that lasts as long as its connection survives a pause, but not a partition
         silencing = [faults.PAUSE, faults.CUT] if self.trial.through else [faults.PAUSE]
+        if self.trial.program.logs_jobs:  # a pause within a job is inconclusive
+            silencing.reverse()
         added = (it for it in silencing if it not in self.trial.faults and not self.silent_failover)
         for fault in self.trial.faults:
             if fault in NEED_TTL and self.trial.at is None:

@@ -40,7 +40,7 @@ FAULT_PHRASES = {
     faults.PAUSE: PAUSED,
     CUT: ISOLATED,
     faults.SHUTDOWN: TERMINATED,
-    RESTART: ("lost the backend briefly", "reached the backend again"),
+    RESTART: ("lost the backend", "reached the backend again"),
     UPDATE: TERMINATED,
     faults.LONG_PAUSE: ("was paused for its successor's whole turn", "had its peers back"),
     faults.FOLLOWER_CRASH: KILLED,

@@ -405,7 +405,7 @@ def awaits_timeout(program: Program, fault: str) -> bool:
     """Return whether a fault typically takes all of `--timeout` with a correct program."""
     if fault == fault_names.CUT:
         return not (program.leads or program.ask)
-    if fault in fault_names.ABANDONING:
+    if fault in (*fault_names.ABANDONING, fault_names.RESTART):
         return program.logs_jobs
     return fault in fault_names.ISOLATING
 

@@ -15,6 +15,7 @@ from bench.services.probe.client_timeouts import CHECK_INTERVAL, have_reacted
 from bench.services.probe.effects import Effect, EffectObserver
 from bench.services.probe.failover_measurements import (
     FaultFinding,
+    find_isolated_work,
     find_reused_token,
     mark_fault,
     measure_fault,
@@ -251,6 +252,28 @@ SCRIPTS: dict[str, Callable[[FaultScript], None]] = {
     faults.CLOCK_FORWARD: FaultScript.clock_forward,
     faults.CLOCK_BACK: FaultScript.clock_back,
 }
+
+
+def restart_slowly(replicas: Replicas, victim: int, timeout: float, ttl: float) -> FaultFinding:
+    """Refuse all connections to the backend until the clients have used up their retries.
+
+    A refused connection raises another error than a timeout, so a partition does not test this.
+    """
+    script = FaultScript(replicas, faults.RESTART, victim, timeout, ttl)
+    replicas.cut(victim, BACKEND_DOWN)
+    script.hold_partition(script.everyone)
+    ended = time.monotonic_ns()
+    replicas.restore()
+    fired = mark_fault(faults.RESTART, victim, script.began, ended)
+    return replace(
+        measure_fault(replicas, faults.RESTART, fired, ended),
+        isolated_work=find_isolated_work(replicas, script.everyone, script.began, ended),
+        bypasses=script.effects.bypasses,
+        gap=0,  # no leader is due without a backend
+        final_gap=0,
+        pause=0,
+        exits=[],
+    )
 
 
 def run_script(replicas: Replicas, fault: str, timeout: float, ttl: float) -> FaultFinding | None:

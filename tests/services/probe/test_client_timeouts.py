@@ -105,7 +105,8 @@ def test_a_new_job_does_not_end_the_wait(fault: str, workers: str, leaders: set,
         ("fails-open", "partition,follower-partition,backend-outage", "FAIL"),
         ("deletes-any", "partition", "FAIL"),  # its release arrives only after a brief partition
         ("stops-waiting", "crash", "FAIL"),
-        ("fails-closed", "crash,partition,follower-partition,backend-outage", "PASS"),
+        ("stops-retrying", "backend-restart", "FAIL"),  # its retries outlast a brief restart
+        ("fails-closed", "crash,partition,backend-restart,follower-partition,backend-outage", "PASS"),
     ],
 )
 def test_a_job_must_not_run_without_its_lock(habit: str, faults: str, verdict: str) -> None:
@@ -114,4 +115,5 @@ def test_a_job_must_not_run_without_its_lock(habit: str, faults: str, verdict: s
     program = (sys.executable, str(PROGRAMS / "habits.py"), habit)
     done = bench("try", "--json", *signs, "-f", faults, "--", *program, code=int(verdict == "FAIL"))
     found = {it["fault"]: it["verdict"] for it in json.loads(done.stdout)["faults"]}
-    assert found == dict.fromkeys(faults.split(","), verdict)
+    added = {"partition": "PASS"} if faults == "backend-restart" else {}  # to measure the TTL
+    assert found == added | dict.fromkeys(faults.split(","), verdict)

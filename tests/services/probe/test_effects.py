@@ -74,6 +74,15 @@ def test_the_length_of_a_fault_does_not_depend_on_the_others(chosen: tuple) -> N
 
 
 @pytest.mark.quick
+def test_no_job_is_paused_only_to_measure_the_ttl() -> None:
+    runner, _ = make_runner(SOUND, SOUND, faults=(BACKEND_OUTAGE,))
+    jobs = Program(command=["x"], operation="started", stops="done")
+    runner.trial = replace(runner.trial, program=jobs, through={"REDIS_URL": "redis"})
+    planned = [runner.run(fault)[0].fault for fault in runner.plan_faults()]
+    assert planned == [CUT, BACKEND_OUTAGE]
+
+
+@pytest.mark.quick
 @pytest.mark.parametrize(
     ("pause", "outcomes"),
     [

@@ -36,15 +36,18 @@ while habit in ("scans", "jobs", "unlocked-jobs"):
     time.sleep(0.2)
 
 
-def may_work() -> bool:
-    """Take the lock for a job, or wrongly go on without it after a timeout."""
+def may_work(retries: int = 2) -> bool:
+    """Take the lock for a job, or wrongly go on without it after a timeout or an error."""
     try:
         return lock.acquire(blocking_timeout=4) or habit == "stops-waiting"
     except redis.TimeoutError:
         return habit == "fails-open"
+    except redis.ConnectionError:
+        time.sleep(1)
+        return may_work(retries - 1) if retries else habit == "stops-retrying"
 
 
-if habit in ("fails-open", "fails-closed", "stops-waiting", "deletes-any"):
+if habit in ("fails-open", "fails-closed", "stops-waiting", "stops-retrying", "deletes-any"):
     client = redis.Redis.from_url(os.environ["REDIS_URL"], socket_timeout=5, retry=None)
     lock = client.lock("job", timeout=10 if habit == "stops-waiting" else 4, sleep=0.05)
     while True:
