@@ -16,7 +16,7 @@ from msgspec.structs import replace
 
 from algorithms.model import Position, ascending
 from bench.engines.base.handler_errors import name_error
-from bench.engines.id_patterns import Ids, list_patterns
+from bench.engines.id_patterns import Ids, list_patterns, list_zigzags
 from bench.engines.simulate.simulation import Simulation
 from bench.errors import BadInputError, ElectionBenchError
 from bench.trial.execution_record import COMPLETE, TrialVerdict, classify
@@ -139,7 +139,7 @@ class ExtremeSearch:
 
     def run(self) -> Election:
         """Search, and return the most extreme election found."""
-        self.try_patterns()
+        self.try_all(self.list_pattern_elections())
         self.try_all(self.list_random_elections())
         has_varied = len(set(self.scores.values())) > 1
         self.try_all(self.list_lone_initiators())
@@ -147,6 +147,7 @@ class ExtremeSearch:
         # A climb needs a slope, and many algorithms send the same whatever the ids
         if has_varied or self.found != self.plain:
             self.climb()
+        self.try_zigzags()  # last, so that they take no work from the climb
         return self.found
 
     def permits(self, election: Election) -> bool:
@@ -155,7 +156,13 @@ class ExtremeSearch:
 
     def try_patterns(self) -> None:
         """Try only the patterns of ids, which is the quick part of a search."""
-        self.try_all(replace(self.plain, ids=ids) for ids in list_patterns(self.scenario.n))
+        self.try_all(self.list_pattern_elections())
+        self.try_zigzags()
+
+    def try_zigzags(self) -> None:
+        """Try alternating high and low ids, even if the work is used up."""
+        for ids in list_zigzags(self.scenario.n):
+            self.score(replace(self.plain, ids=ids))
 
     def try_all(self, elections: Iterable[Election]) -> None:
         """Simulate elections until the work is used up."""
@@ -181,6 +188,11 @@ class ExtremeSearch:
         return score
 
     # -- starting points ---------------------------------------------------------------------------
+
+    def list_pattern_elections(self) -> Iterator[Election]:
+        """Yield sorted ids, then grown rings."""
+        for ids in list_patterns(self.scenario.n):
+            yield replace(self.plain, ids=ids)
 
     def list_random_elections(self) -> Iterator[Election]:
         """Yield sorted ids under each latency model, then random ids with random link delays."""

@@ -1,7 +1,7 @@
 """Arrange the ids 1 to n in the orders that tend to make elections cheap or expensive."""
 
 from collections.abc import Callable, Iterator
-from itertools import product
+from itertools import chain, product
 from operator import gt, lt, ne
 
 from algorithms.model import Id, ascending
@@ -23,6 +23,17 @@ def list_patterns(n: int) -> Iterator[Ids]:
             padded = pad_ring(core, n)
             yield padded
             yield padded[::-1]
+
+
+def list_zigzags(n: int) -> tuple[Ids, Ids]:
+    """Return the ids n, 1, n − 1, 2 and so on, in both directions.
+
+    If only local maxima become candidates, sorted ids leave one. These leave n/2, in sorted order.
+    """
+    ids = ascending(n)
+    pairs = zip(reversed(ids), ids, strict=True)
+    zigzag = tuple(chain.from_iterable(pairs))[:n]
+    return zigzag, zigzag[::-1]
 
 
 def grow_ring(n: int, selects: GapFilter, turns: bool) -> Ids:

@@ -9,7 +9,7 @@ from algorithms import ALGORITHMS
 from algorithms.model import Claims, ascending
 from bench.engines import extreme_search
 from bench.engines.extreme_search import ExtremeSearch, count_messages
-from bench.engines.id_patterns import list_patterns
+from bench.engines.id_patterns import list_patterns, list_zigzags
 from bench.engines.searched_ids import arrange_ids
 from bench.trial.scenario import Scenario
 
@@ -28,7 +28,7 @@ def search(algorithm, n, **options):
 
 def test_every_pattern_holds_each_id_once():
     for n in range(1, 70):
-        assert {tuple(sorted(ids)) for ids in list_patterns(n)} == {ascending(n)}
+        assert {tuple(sorted(ids)) for ids in (*list_patterns(n), *list_zigzags(n))} == {ascending(n)}
 
 
 @pytest.mark.parametrize(

@@ -13,6 +13,23 @@ from tests import ROOT
 pytestmark = pytest.mark.costly
 FRANKLIN = (ROOT / "algorithms/ring/franklin.py").read_text()
 LCR = (ROOT / "bench/docs/programs/lcr.py").read_text()
+LOCAL_MAXIMA = """
+class Hello(Message, frozen=True):
+    id: int
+
+class LocalMaxima(LCR):
+    messages = (Hello, Token, Leader)
+
+    def on_start(self):
+        if not self.started:
+            self.started = True
+            self.send(NEXT, Hello(self.id))
+
+    def on_hello(self, port, msg):
+        self.on_start()
+        if msg.id <= self.id:
+            self.send(NEXT, Token(self.id))
+"""
 
 
 @pytest.fixture(autouse=True)
@@ -31,6 +48,17 @@ def test_a_budget_fails_on_ids_that_are_neither_sorted_nor_random():
     *_, result = check("franklin", budget=parse_budget("1.25 n log n + 6n - 1"))
     assert (result.n, result.messages, result.fails) == (16, 176, True)
     assert re.search(r"--ids (\d+,){15}\d+ ", result.rerun)
+
+
+def test_the_quadratic_case_is_found_if_only_local_maxima_are_candidates(tmp_path, monkeypatch):
+    monkeypatch.setattr("bench.engines.extreme_search.MAX_WORK", 6000)
+    (tmp_path / "maxima.py").write_text(LCR + LOCAL_MAXIMA)
+    n = 32
+    searched, patterned = (worst_cases.make_search(f"{tmp_path}/maxima.py:LocalMaxima", "all", n) for _ in range(2))
+    searched.run()
+    patterned.try_patterns()
+    tokens = sum(range(2, n + 1, 2))
+    assert searched.messages == patterned.messages == tokens + 2 * n
 
 
 def test_a_claim_is_held_against_the_worst_case(tmp_path):
