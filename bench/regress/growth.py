@@ -71,9 +71,13 @@ def describe_worst_cases(results: Iterable[CaseResult]) -> Iterator[str]:
         counts = {n: case.worst.messages for n, case in series.items() if case.worst}
         n = max(counts)
         text = f"{name}: {counts[n]:,} messages at n={n}"
+        # The links of a small grid grow faster than n, so a linear count would look like n log n
+        on_grid = find_algorithm(series[n].algorithm).model.topology == "any"
+        if on_grid:
+            text += " on a grid"
         if formula := find_formula(counts):
             yield f"{text}; {formula} fits every size, but is not proved"
-        elif nearest := find_class(counts):
+        elif not on_grid and (nearest := find_class(counts)):
             yield f"{text}; no short formula fits, and the nearest class is {nearest}"
         else:
             yield f"{text}; these sizes cannot tell its growth"
