@@ -337,7 +337,7 @@ def test_what_cannot_fit_is_refused_before_anything_grows_with_it(
     monkeypatch.setattr(system_limits, "read_limits", lambda: limits)
     if limits != SystemLimits():
         monkeypatch.setattr(system_limits, "MAX_NODES", HUGE)
-    for name in ("find_graph", "check_targets", "make_grid_scenario"):
+    for name in ("get_graph", "check_targets", "make_grid_scenario"):
         monkeypatch.setattr(validate_grid, name, partial(refuse, getattr(validate_grid, name)))
     sizes = {"nodes": str(HUGE)} if grid == "first" else {"nodes": "4", "also": [{"nodes": f"5,{HUGE}"}]}
     with pytest.raises(BadInputError) as refused:

@@ -42,7 +42,7 @@ def test_the_default_profile_gives_all_six_the_same_cells_and_heartbeats():
 
 def test_a_run_with_its_own_grid_keeps_the_defaults_of_the_algorithms():
     own = choose_settings({"nodes": "5"}, "")
-    assert (own.algorithms, own.faults, own.parameters) == (tuple(SIX[:5]), ("none", "leader-crash"), {})
+    assert (own.algorithms, own.faults, own.parameters) == (tuple(SIX), ("none", "leader-crash"), {})
     assert choose_settings({"algorithms": "raft", "nodes": "5"}, "").parameters == {}
     assert [grid.parameters for grid in choose_settings({"algorithms": "ring"}, "").grids if grid.parameters] == []
 

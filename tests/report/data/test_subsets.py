@@ -102,7 +102,7 @@ def test_variants_and_namesakes_get_names_of_their_own(tmp_path) -> None:
     systems = name_settings(run.systems)
     assert [systems.variant(name).label for name in systems.algorithms] == ["one", "etcd", "etcd [ttl=1]"]
     both = replace(only(run, 0, 8), before=run)
-    assert (both.systems.before.algorithms, both.textbook.before.algorithms) == (["one", "etcd"], book.algorithms)
+    assert (both.systems.before.algorithms, both.textbook.before.algorithms) == (["one", "etcd"], ["bully"])
 
 
 GRID = {"algorithms": ["bully"], "nodes": [8], "faults": ["none"], "trials": 1}
