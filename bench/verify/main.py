@@ -49,6 +49,7 @@ from bench.verify.simulation_checks import FailedElection
 LINE_WIDTH = 80  # of the output; commands to copy are never folded
 INDENT = "      "  # of all lines about a system but the first
 WORST_FIRST = (Decision.FAIL, Decision.INCONCLUSIVE, Decision.PASS)
+ONLY_SAMPLED = "only sampled"  # in a PASS, before what the search did not exhaust
 Write = Callable[[str], None]
 
 
@@ -98,6 +99,8 @@ def summarize(findings: Mapping[str, SizeResult]) -> Verdict:
         return Verdict(outcome, reason)
     if outcome == Decision.PASS:
         systems = f"{len(findings)} systems, each with the faults listed for it"
+        if sampled := [name for name, found in findings.items() if ONLY_SAMPLED in found.reason]:
+            systems += f"; in part {ONLY_SAMPLED}: {', '.join(sampled)}"
         return Verdict(outcome, f"no violation within the model in {systems}")
     alike = sum(found.outcome == outcome for found in findings.values())
     return Verdict(outcome, f"{alike} of {len(findings)} systems, first {name}: {reason}")
@@ -210,7 +213,7 @@ def describe_pass(summary: SearchSummary) -> str:
     if summary.further:
         reason += ", nor with further faults, added one kind at a time"
     if summary.sampled:
-        reason += f"; only sampled: {', '.join(summary.sampled)}"
+        reason += f"; {ONLY_SAMPLED}: {', '.join(summary.sampled)}"
     return reason
 
 

@@ -6,6 +6,8 @@ from typing import Any
 
 import pytest
 
+from bench._support.verdict import Decision
+from bench.verify.main import SizeResult, summarize
 from tests.helpers.commands import bench
 
 
@@ -46,3 +48,11 @@ def test_regress_lists_its_cases() -> None:
     (case,) = found["cases"]
     assert (found["verdict"], case["verdict"], case["messages"]) == ("FAIL", "FAIL", 10)
     assert bench("regress", "--show", "ring all n=2", "--json", code=2).stdout == ""
+
+
+def test_a_pass_of_several_systems_names_those_that_were_only_sampled():
+    findings = {
+        "mine n=2": SizeResult(Decision.PASS, "no violation"),
+        "mine n=3": SizeResult(Decision.PASS, "no violation; only sampled: ids"),
+    }
+    assert summarize(findings).reason.endswith("; in part only sampled: mine n=3")
