@@ -80,7 +80,7 @@ def test_an_older_run_without_checksums_goes_on(own: str, tmp_path: Path) -> Non
 def test_a_comparison_names_the_code_that_differs(tmp_path: Path) -> None:
     for name, checksum in (("base", "1"), ("pr", "2")):
         sources = {f"{name}/mine.py:Mine": {"mine.py": checksum, "rules.py": "0"}, "bully": {"bully.py": "0"}}
-        write_run(tmp_path / name, grid(), sources=sources)
+        write_run(tmp_path / name, grid(tuple(sources)), sources=sources)
     assert "other code: mine.py" in compare_runs(tmp_path / "base", tmp_path / "pr").notes
     assert "other code" not in str(compare_runs(tmp_path / "base", tmp_path / "base").notes)
 
