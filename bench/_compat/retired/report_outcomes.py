@@ -3,6 +3,7 @@
 import pandas as pd
 
 from bench.report.data.aggregates import count_trials
+from bench.report.data.classification import mark_shared_terms
 from bench.report.data.results import Results, trials_at_largest_n
 from bench.trial.execution_record import TrialVerdict
 
@@ -29,7 +30,7 @@ def outcomes_by_fault(results: Results) -> pd.DataFrame:
     trials = results.trials
     valid = ~trials["invalid"]
     is_split = trials["verdict"] == TrialVerdict.SPLIT
-    had_two = trials["violations"] > 0
+    had_two = mark_shared_terms(trials)
     is_promised = trials["within_model"].eq(True)
     marks = {
         "split": valid & is_split,

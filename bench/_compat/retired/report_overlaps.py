@@ -12,8 +12,9 @@ from bench._compat.retired.report_claims import (
     SplitBrain,
     StaleLeaders,
 )
+from bench.report.data.classification import Outcome, mark_outcome, mark_shared_terms
 from bench.report.data.figure_subsets import name_settings
-from bench.report.data.grouping import Variant, needs_quorum
+from bench.report.data.grouping import Variant
 from bench.report.data.results import Results
 from bench.report.systems.claims import Claim
 from bench.trial.format_names_and_units import MIN_DISPLAYED_TIME_S
@@ -47,8 +48,8 @@ def split_brain_claims(results: Results) -> list[Claim]:
     for hangs, rows in measured.groupby(has_hung, sort=False):
         if had_two[rows.index].any():
             spans.append(_measure_overlap(affected, rows, bool(hangs)))
-    stale = [affected.variant(str(name)) for name in two["algorithm"].unique()]
-    stale = [variant for variant in stale if needs_quorum(variant.algorithm)]
+    names = two.loc[mark_outcome(two, Outcome.STALE_LEADER), "algorithm"].unique()
+    stale = [affected.variant(str(name)) for name in names]
     if stale:
         return [*spans, StaleLeaders(tuple(stale)), _judge_tokens(affected, two)]
     return [*spans, _judge_tokens(affected, two)]
@@ -106,7 +107,7 @@ def _judge_tokens(results: Results, two: pd.DataFrame) -> FencingVerdict:
         names = two.loc[those, "algorithm"].unique()
         return tuple(results.variant(str(it)) for it in names)
 
-    same_election = two["violations"] > 0
+    same_election = mark_shared_terms(two)
     was_accepted = accepted > 0
     return FencingVerdict(
         same=name(same_election),

@@ -1,5 +1,6 @@
 """Classify how each trial ended, by one rule for algorithms and real systems."""
 
+from collections.abc import Callable
 from enum import Enum
 
 import numpy as np
@@ -41,14 +42,14 @@ def classify_trials(trials: pd.DataFrame) -> "pd.Series[str]":
     ends_with_two = is_real & (trials["verdict"] == TrialVerdict.SPLIT)
     has_two = (trials["overlap_anywhere"] > 0) | ends_with_two
     # The violations of a real system are reused fencing tokens, also by one leader after another
-    shares_term = ~is_real & (trials["violations"] > 0)
+    shares_term = ~is_real & mark_shared_terms(trials)
     # The harness of real systems has judged the effect, since it knows their leases and backends
     had_no_effect = trials["untested"] | (~is_real & _mark_too_short(trials))
 
     # The first rule that holds decides
     rules = {
         Outcome.SPLIT_BRAIN: shares_term | (has_two & ~trials["has_quorum"]),
-        Outcome.NO_LEADER: ~trials["elected"] | trials["livelock"].isin([True]),
+        Outcome.NO_LEADER: _mark_no_leader(trials),
         Outcome.STALE_LEADER: has_two,
         Outcome.NOT_TESTED: trials["overlap_anywhere"].isna() | had_no_effect,
     }
@@ -62,6 +63,28 @@ def classify_trials(trials: pd.DataFrame) -> "pd.Series[str]":
 def mark_outcome(trials: pd.DataFrame, *outcomes: Outcome) -> "pd.Series[bool]":
     """Mark the trials that have one of some outcomes."""
     return trials["outcome"].isin([outcome.value for outcome in outcomes])
+
+
+def mark_shared_terms(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the trials in which two leaders had the same term or fencing token."""
+    return trials["violations"] > 0
+
+
+def _mark_no_leader(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the trials that ended without a stable leader."""
+    return ~trials["elected"] | trials["livelock"].isin([True])
+
+
+MarkFailed = Callable[[pd.DataFrame], "pd.Series[bool]"]
+BROKEN = "broken promises"
+# What a comparison counts. A trial has only its worst outcome, which must not hide that another
+# failure is new. So a trial with split brain also counts for each other rule that holds
+FAILURES: dict[str, MarkFailed] = {
+    BROKEN: lambda trials: trials["broken"],
+    "split brain": lambda trials: mark_outcome(trials, Outcome.SPLIT_BRAIN),
+    "failed elections": _mark_no_leader,
+    "two leaders": mark_shared_terms,
+}
 
 
 def mark_quorums(trials: pd.DataFrame, manifest: Manifest) -> "pd.Series[bool]":

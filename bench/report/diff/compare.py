@@ -11,7 +11,7 @@ There are three kinds of comparison:
 `paired_cells` pairs the cells, `significance` has the tests, and `output` formats the result.
 """
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from enum import StrEnum, auto
 from pathlib import Path
@@ -22,7 +22,7 @@ import pandas as pd
 
 from bench._support.plural import pluralize
 from bench.errors import BadInputError
-from bench.report.data.classification import Outcome, mark_outcome
+from bench.report.data.classification import BROKEN, FAILURES, MarkFailed, Outcome, mark_outcome
 from bench.report.data.grouping import (
     ElectionKinds,
     has_heartbeats,
@@ -68,17 +68,6 @@ COMPARED = {
 }
 GATED = (MESSAGES.column, RATE)  # more of these fails a comparison; other measures are reported
 TIME_COLUMNS = [column for column, measure in COMPARED.items() if measure.is_time]
-
-MarkFailed = Callable[[pd.DataFrame], "pd.Series[bool]"]
-BROKEN = "broken promises"
-# A trial has only its worst outcome, which must not hide that another failure is new. So a trial
-# with split brain also counts if it elected nobody, or if both leaders are of one election
-FAILURES: dict[str, MarkFailed] = {
-    BROKEN: lambda trials: trials["broken"],
-    "split brain": lambda trials: mark_outcome(trials, Outcome.SPLIT_BRAIN),
-    "failed elections": lambda trials: mark_outcome(trials, Outcome.NO_LEADER) | ~trials["elected"],
-    "two leaders": lambda trials: trials["violations"] > 0,
-}
 
 # How many times as long real processes must take to count as slower, by what else the machine did
 MARGIN_IF_QUIET = 1.1

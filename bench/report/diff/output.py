@@ -19,12 +19,10 @@ from bench._support.plural import pluralize
 from bench._support.shell_commands import format_command
 from bench._support.text_tables import as_markdown
 from bench._support.verdict import Decision, Verdict
-from bench.report.data.classification import WORST_FIRST
+from bench.report.data.classification import BROKEN, FAILURES, WORST_FIRST
 from bench.report.data.grouping import Variant
 from bench.report.diff.compare import (
-    BROKEN,
     COMPARED,
-    FAILURES,
     TIME_COLUMNS,
     ComparedValue,
     Comparison,
