@@ -47,6 +47,16 @@ def test_a_quick_end_of_a_crash_does_not_hide_a_long_hang(tmp_path: Path) -> Non
     assert say(results_of(tmp_path / "b", etcd, postgres, woken)).startswith("etcd-lease: failover")
 
 
+def test_the_advice_names_the_split_brain_that_it_tolerates(tmp_path: Path) -> None:
+    rows = recipe("postgres-lock", 0.01, 2.5)
+    for row in rows:
+        row.overlap_s = 0.0
+    assert "split brain" not in say(results_of(tmp_path / "a", rows))
+    rows[-1].overlap_s = 0.0036
+    rows[-2].overlap_s = 0.001
+    assert say(results_of(tmp_path / "b", rows)).endswith("; it had split brain in 2 of 6 trials, for up to 3.60 ms")
+
+
 def test_a_recipe_is_judged_at_its_usual_settings(tmp_path: Path) -> None:
     etcd, redis = recipe("etcd-lease", 2.5, 2.6), recipe("redis-lock", 3.5, 3.6)
     own = recipe("etcd-lease", 30, 30, parameters="defaults=yes"), recipe("redis-lock", 1, 1, parameters="deadline=no")

@@ -87,4 +87,7 @@ def _advise(name: str, source: str, recipe: dict[Any, Any]) -> Advice:
         requests=recipe["requests"],
         late=None if pd.isna(recipe["late"]) else int(recipe["late"]),
         faults=recipe["faults"],
+        split_brains=recipe["split_brains"],
+        trials=recipe["trials"],
+        overlap=recipe["overlap"],
     )

@@ -37,9 +37,20 @@ class Advice(Claim, frozen=True):
     requests: float  # per second while idle; NaN if unknown
     late: int | None  # operations of stale leaders; None if they were not counted
     faults: int  # others that were tried
+    split_brains: int = 0  # trials with split brain that did not rule it out
+    trials: int = 0  # under all faults
+    overlap: float = math.nan  # seconds of the longest split brain
 
     @property
     def words(self) -> str:
+        merits = self._describe_merits()
+        if not self.split_brains:
+            return merits
+        frequency = f"in {self.split_brains:,} of {self.trials:,} trials"
+        duration = f", for up to {format_time(self.overlap)}" if self.overlap > 0 else ""
+        return f"{merits}; it had split brain {frequency}{duration}"
+
+    def _describe_merits(self) -> str:
         crash = f"{format_ms(self.crash)} ms after a crash"
         hang = f"{format_ms(self.hang)} ms after a pause of {self.pause:g} s"
         trials = f"{self.crashes} and {self.hangs} trials, n = {self.n}"

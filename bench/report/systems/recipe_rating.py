@@ -8,6 +8,7 @@ import pandas as pd
 
 import bench.services as services
 from bench.report.data.aggregates import median_interval
+from bench.report.data.classification import Outcome, mark_outcome
 from bench.report.data.grouping import map_faults
 from bench.report.data.load import load_results
 from bench.report.data.ranking import tied_for_best
@@ -75,6 +76,8 @@ def rate_recipes(results: Results) -> pd.DataFrame:
         requests: per second while idle.
         n: as in `ComparisonConditions`.
         pause: seconds for which the leader was paused.
+        split_brains, trials: how many trials had split brain, of how many, under all faults.
+        overlap: the longest split brain (s); NaN without one.
     """
     trials = _select_recipe_trials(results)
     if trials.empty:
@@ -147,6 +150,7 @@ def _rate_recipe(mine: pd.DataFrame, conditions: ComparisonConditions) -> dict[s
     late = None
     if mine["stale_acts"].notna().all():
         late = int(mine["stale_acts"].sum())
+    overlaps = mine.loc[mark_outcome(mine, Outcome.SPLIT_BRAIN), "overlap_anywhere"]
     return {
         "against": _objection(mine, crash, hang, conditions.ttl, due),
         "crash": crash.median(),
@@ -161,6 +165,9 @@ def _rate_recipe(mine: pd.DataFrame, conditions: ComparisonConditions) -> dict[s
         "requests": cell.loc[cell["crashed"], "idle_requests_s"].median(),
         "n": conditions.n,
         "pause": mine["pause"].max(),
+        "split_brains": len(overlaps),
+        "trials": len(mine),
+        "overlap": overlaps.max(),
     }
 
 
