@@ -1,7 +1,10 @@
 // What the player and the live page share: nodes in a circle, the links between them, and messages.
 // A page declares `ids` and `largest` (the radius of a node, in letters) before, and afterwards `rearranged()`, which draws what it shows again.
-const $ = selector => document.querySelector(selector), n = ids.length, crowd = n > 10;  // then few texts stand beside the nodes
-const colours = ["#0067a5", "#c04a00", "#007a5a", "#9c3f78", "#7a5c00", "#4b6478", "#7a4b3a"], colour = kind => colours[kind % colours.length];
+const $ = selector => document.querySelector(selector),
+  n = ids.length,
+  crowd = n > 10; // then few texts stand beside the nodes
+const colours = ["#0067a5", "#c04a00", "#007a5a", "#9c3f78", "#7a5c00", "#4b6478", "#7a4b3a"],
+  colour = kind => colours[kind % colours.length];
 
 function draw(parent, name, attributes = {}, text = "") {
   const element = document.createElementNS("http://www.w3.org/2000/svg", name);
@@ -10,33 +13,74 @@ function draw(parent, name, attributes = {}, text = "") {
   return parent.appendChild(element);
 }
 
-function set(element, attributes) { for (const [key, value] of Object.entries(attributes)) element.setAttribute(key, value); }
+function set(element, attributes) {
+  for (const [key, value] of Object.entries(attributes)) element.setAttribute(key, value);
+}
 
 // -- the nodes ---------------------------------------------------------------------------------------------------------
 
-const stage = $("#stage"), links = draw(stage, "g"), halo = draw(stage, "circle", { id: "halo", visibility: "hidden" }), place = new Map(ids.map((id, position) => [id, position]));
+const stage = $("#stage"),
+  links = draw(stage, "g"),
+  halo = draw(stage, "circle", { id: "halo", visibility: "hidden" }),
+  place = new Map(ids.map((id, position) => [id, position]));
 const nodes = ids.map(id => {
-  const group = draw(stage, "g"), disc = draw(group, "circle", { "stroke-width": 1.5 }), ring = draw(group, "circle", { class: "ring", visibility: "hidden" });
-  const needle = draw(group, "path", { class: "needle" }), crown = draw(group, "path", { class: "crown", d: "M-10 0L-12 -11L-5 -6L0 -14L5 -6L12 -11L10 0z" });
-  return { id, group, disc, ring, needle, crown, name: draw(group, "text", { class: "id mid", dy: "0.35em" }, id), facts: draw(stage, "g", { class: "facts" }) };
+  const group = draw(stage, "g"),
+    disc = draw(group, "circle", { "stroke-width": 1.5 }),
+    ring = draw(group, "circle", { class: "ring", visibility: "hidden" });
+  const needle = draw(group, "path", { class: "needle" }),
+    crown = draw(group, "path", {
+      class: "crown",
+      d: "M-10 0L-12 -11L-5 -6L0 -14L5 -6L12 -11L10 0z",
+    });
+  return {
+    id,
+    group,
+    disc,
+    ring,
+    needle,
+    crown,
+    name: draw(group, "text", { class: "id mid", dy: "0.35em" }, id),
+    facts: draw(stage, "g", { class: "facts" }),
+  };
 });
 const above = draw(stage, "g");
-let radius = 20, lines = 0, width = 0, height = 0, letter = 12;
+let radius = 20,
+  lines = 0,
+  width = 0,
+  height = 0,
+  letter = 12;
 
-function arrange() {  // in pixels, so that letters are never too small
+function arrange() {
+  // in pixels, so that letters are never too small
   ({ clientWidth: width, clientHeight: height } = stage);
-  letter = Math.max(12, Math.min(height / 38, width / 52));  // people in the last row can read a fiftieth of the screen
+  letter = Math.max(12, Math.min(height / 38, width / 52)); // people in the last row can read a fiftieth of the screen
   stage.style.setProperty("--letter", `${letter}px`);
   set(stage, { viewBox: `0 0 ${width} ${height}` });
-  const beside = crowd ? 22 : Math.min(12.5 * letter, width * 0.25), most = Math.min(largest * letter, height / 8, width / 17);
-  const down = Math.max(30, height / 2 - 1.55 * most - 2), across = Math.max(30, Math.min(width / 2 - most - beside, down * 1.6));
+  const beside = crowd ? 22 : Math.min(12.5 * letter, width * 0.25),
+    most = Math.min(largest * letter, height / 8, width / 17);
+  const down = Math.max(30, height / 2 - 1.55 * most - 2),
+    across = Math.max(30, Math.min(width / 2 - most - beside, down * 1.6));
   ids.forEach((_, position) => {
-    const angle = 2 * Math.PI * position / n;
-    Object.assign(nodes[position], { x: width / 2 + across * Math.sin(angle), y: height / 2 + 5 - down * Math.cos(angle), side: Math.sin(angle) > 0.01 || position === 0 ? 1 : -1 });
+    const angle = (2 * Math.PI * position) / n;
+    Object.assign(nodes[position], {
+      x: width / 2 + across * Math.sin(angle),
+      y: height / 2 + 5 - down * Math.cos(angle),
+      side: Math.sin(angle) > 0.01 || position === 0 ? 1 : -1,
+    });
   });
-  const apart = Math.min(...nodes.map(({ x, y }, position) => n < 2 ? 99 : Math.hypot(x - nodes[(position + 1) % n].x, y - nodes[(position + 1) % n].y)));
+  const apart = Math.min(
+    ...nodes.map(({ x, y }, position) =>
+      n < 2 ? 99 : Math.hypot(x - nodes[(position + 1) % n].x, y - nodes[(position + 1) % n].y),
+    ),
+  );
   radius = Math.min(most, 0.36 * apart);
-  const gaps = [1, -1].flatMap(side => nodes.filter(node => node.side === side).map(({ y }) => y).sort((a, b) => a - b).map((y, place, all) => place ? y - all[place - 1] : height));
+  const gaps = [1, -1].flatMap(side =>
+    nodes
+      .filter(node => node.side === side)
+      .map(({ y }) => y)
+      .sort((a, b) => a - b)
+      .map((y, place, all) => (place ? y - all[place - 1] : height)),
+  );
   lines = crowd ? 0 : Math.max(1, Math.floor((Math.min(...gaps) - 6) / (1.125 * letter)));
   for (const { x, y, group, disc, ring, crown, name, id } of nodes) {
     set(group, { transform: `translate(${x} ${y})` });
@@ -50,31 +94,63 @@ function arrange() {  // in pixels, so that letters are never too small
 }
 
 function way(source, target) {
-  const a = nodes[source], b = nodes[target], length = Math.hypot(b.x - a.x, b.y - a.y) || 1, u = (b.x - a.x) / length, v = (b.y - a.y) / length;
-  const rim = radius * 1.35, side = radius * 0.24;  // who goes the other way passes on the other side
-  const from = [a.x + u * rim - v * side, a.y + v * rim + u * side], to = [b.x - u * rim - v * side, b.y - v * rim + u * side];
+  const a = nodes[source],
+    b = nodes[target],
+    length = Math.hypot(b.x - a.x, b.y - a.y) || 1,
+    u = (b.x - a.x) / length,
+    v = (b.y - a.y) / length;
+  const rim = radius * 1.35,
+    side = radius * 0.24; // who goes the other way passes on the other side
+  const from = [a.x + u * rim - v * side, a.y + v * rim + u * side],
+    to = [b.x - u * rim - v * side, b.y - v * rim + u * side];
   return part => [from[0] + part * (to[0] - from[0]), from[1] + part * (to[1] - from[1])];
 }
 
 function role({ leader, state }, id) {
   if (state === "down") return "is down";
-  return leader === id ? "leads" : leader ? `follows ${leader}` : leader === 0 ? "does not lead" : "";
+  return leader === id
+    ? "leads"
+    : leader
+      ? `follows ${leader}`
+      : leader === 0
+        ? "does not lead"
+        : "";
 }
 
-function pose(position, { leader, state }) {  // the look of a node: whom it follows, and whether it runs
-  const node = nodes[position], leads = leader === node.id && state !== "down", follows = place.has(leader) && !leads && state !== "down";
+function pose(position, { leader, state }) {
+  // the look of a node: whom it follows, and whether it runs
+  const node = nodes[position],
+    leads = leader === node.id && state !== "down",
+    follows = place.has(leader) && !leads && state !== "down";
   set(node.group, { class: `node ${state} ${leads ? "leads" : ""} ${follows ? "follows" : ""}` });
   if (!follows) return;
-  const its = nodes[place.get(leader)], r = radius;
-  set(node.needle, { d: `M${r + 1} ${-r / 5}L${r * 1.3 + 1} 0L${r + 1} ${r / 5}z`, transform: `rotate(${Math.atan2(its.y - node.y, its.x - node.x) * 180 / Math.PI})` });
+  const its = nodes[place.get(leader)],
+    r = radius;
+  set(node.needle, {
+    d: `M${r + 1} ${-r / 5}L${r * 1.3 + 1} 0L${r + 1} ${r / 5}z`,
+    transform: `rotate(${(Math.atan2(its.y - node.y, its.x - node.x) * 180) / Math.PI})`,
+  });
 }
 
-function describe(position, told, central = false) {  // the lines beside a node, or in the middle: [class, text, name]
-  const node = nodes[position], some = told.slice(0, lines || 12), high = 1.125 * letter, x = central ? width / 2 - 5 * letter : node.x + node.side * (radius + 13);
-  const y = central ? height / 2 - some.length * high / 2 : Math.max(2, Math.min(height - some.length * high - 3, node.y - some.length * high / 2));
+function describe(position, told, central = false) {
+  // the lines beside a node, or in the middle: [class, text, name]
+  const node = nodes[position],
+    some = told.slice(0, lines || 12),
+    high = 1.125 * letter,
+    x = central ? width / 2 - 5 * letter : node.x + node.side * (radius + 13);
+  const y = central
+    ? height / 2 - (some.length * high) / 2
+    : Math.max(2, Math.min(height - some.length * high - 3, node.y - (some.length * high) / 2));
   some.forEach(([kind, value, name], place) => {
-    const room = Math.floor((central ? 14 * letter : (node.side > 0 ? width - x : x)) / (0.57 * letter)) - (name ? name.length + 1 : 0);
-    const text = draw(node.facts, "text", { class: kind, x, y: y + (place + 0.8) * high, "text-anchor": central || node.side > 0 ? "start" : "end" });
+    const room =
+      Math.floor((central ? 14 * letter : node.side > 0 ? width - x : x) / (0.57 * letter)) -
+      (name ? name.length + 1 : 0);
+    const text = draw(node.facts, "text", {
+      class: kind,
+      x,
+      y: y + (place + 0.8) * high,
+      "text-anchor": central || node.side > 0 ? "start" : "end",
+    });
     if (name) draw(text, "tspan", { class: "name" }, `${name} `);
     text.append(value.length > room ? `${value.slice(0, Math.max(1, room - 1))}…` : value);
     if (kind === "timer") node.clock = text;
@@ -82,8 +158,16 @@ function describe(position, told, central = false) {  // the lines beside a node
 }
 
 function capsule(parent, kind, text, high) {
-  const size = high * 0.72, wide = Math.max(high, text.length * size * 0.6 + high * 0.5);
-  draw(parent, "rect", { x: -wide / 2, y: -high / 2, width: wide, height: high, rx: high / 2, fill: colour(kind) });
+  const size = high * 0.72,
+    wide = Math.max(high, text.length * size * 0.6 + high * 0.5);
+  draw(parent, "rect", {
+    x: -wide / 2,
+    y: -high / 2,
+    width: wide,
+    height: high,
+    rx: high / 2,
+    fill: colour(kind),
+  });
   draw(parent, "text", { dy: "0.35em" }, text).style.fontSize = `${size}px`;
   return wide;
 }
