@@ -28,6 +28,7 @@ from bench.trial.loader.labels import pair
 
 # Two runs may differ in these. They set cells apart only where one run has several values
 LOOSE_CONDITIONS = ("delta", "engine")
+ADVICE = "repeat one with the options of the other, or give both to report to see them side by side"
 
 
 class ComparedCell(NamedTuple):
@@ -167,7 +168,8 @@ def explain_no_common_cell(
             same_fault = elections[old.fault].fault == elections[new.fault].fault
             if same_fault and old[:3] == new[:3] and old != new:
                 unlike = "; ".join(describe_election(elections, cell) for cell in (old, new))
-                return f"{both} cannot be compared, because their conditions differ: {unlike}"
+                reason = f"their conditions differ: {unlike}"
+                return f"{both} cannot be compared, because {reason}; {ADVICE}"
     for old, new in product(sorted(before), sorted(after)):
         if old != new and old._replace(parameters=new.parameters) == new:
             unlike = f"{old.parameters or 'the defaults'}; {new.parameters or 'the defaults'}"
@@ -175,12 +177,12 @@ def explain_no_common_cell(
             reason = f"{old.algorithm} has other parameters: {unlike}"
             return f"{both} cannot be compared, because {reason}; {hint}"
     if before & after:
-        return f"{both} cannot be compared, because their elections ran on other engines"
+        return f"{both} cannot be compared, because their elections ran on other engines; {ADVICE}"
     for old, new in product(sorted(before), sorted(after)):
         if old._replace(fault=new.fault) == new:
             unlike = "; ".join(describe_election(elections, cell) for cell in (old, new))
-            return f"{both} cannot be compared, because their faults differ: {unlike}"
-    return f"{both} have no algorithm, size and fault in common"
+            return f"{both} cannot be compared, because their faults differ: {unlike}; {ADVICE}"
+    return f"{both} have no algorithm, size and fault in common; {ADVICE}"
 
 
 def describe_election(elections: ElectionKinds, cell: ComparedCell) -> str:

@@ -34,7 +34,9 @@ from bench.report.plots.drawing.layout import Heading, ReportFigure, panel_box
 from bench.report.plots.drawing.style import FIGURES, FOLDED, ON_REQUEST, SIMULATION, FigureSpec
 from bench.report.plots.drawing.svg_panels import FigurePanel, cut_panels
 from bench.report.plots.timeline import plot_leaders_by_time
+from bench.report.table.effects import changes_only_time
 from bench.report.table.questions import select_sweep
+from bench.report.table.sections import list_sections
 from bench.runs.storage.reader import read_events, stored_events
 from bench.trace.figure_style_and_save import format_svg, save_figure
 from bench.trial.events import Log
@@ -69,7 +71,18 @@ def list_figures(results: Results) -> list[tuple[FigureSpec, Results]]:
             continue
         is_sparse = spec.min_trials > 1 and part.summary["finished"].max() < spec.min_trials
         found.append((spec._replace(rank=ON_REQUEST) if is_sparse else spec, part))
-    return _add_sweeps(found)
+    return _add_sweeps(_lead_with_change(found))
+
+
+def _lead_with_change(found: list[tuple[FigureSpec, Results]]) -> list[tuple[FigureSpec, Results]]:
+    """Swap the two main plots, of messages and of time, if the conditions change only the time."""
+    main = [(spec, part) for spec, part in found if spec.part == "main"]
+    if len(main) < 2 or not changes_only_time(list_sections(main[0][1])):
+        return found
+    messages, time = (spec for spec, _ in main[:2])
+    ranks = {messages.stem: time.rank, time.stem: messages.rank}
+    swapped = [(spec._replace(rank=ranks.get(spec.stem, spec.rank)), part) for spec, part in found]
+    return sorted(swapped, key=lambda figure: figure[0].rank)
 
 
 def _add_sweeps(found: list[tuple[FigureSpec, Results]]) -> list[tuple[FigureSpec, Results]]:

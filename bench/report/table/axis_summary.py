@@ -41,7 +41,7 @@ def summarise_sweep(results: Results, has_intervals: bool = True) -> AxisSummary
     if len(panels) > MAX_GRIDS:
         notes.append(f"Shown: {MAX_GRIDS} of {len(panels)} tables; report --export writes any.")
     # Both fractions give the same finding
-    findings = list(dict.fromkeys(filter(None, map(_find, shown.panels))))
+    findings = list(dict.fromkeys(filter(None, map(_find, _drop_constant(shown.panels)))))
     cells = {point.key for panel in shown.panels for point in panel.points}
     is_complete = cells == shown.coordinates.places.keys() and not results.trials["real"].any()
     if not is_complete:
@@ -69,6 +69,12 @@ def _make_grids(table: AxisTable, has_intervals: bool) -> list[Grid]:
 # -- findings ------------------------------------------------------------------------------------
 
 
+def _drop_constant(panels: Sequence[Panel]) -> list[Panel]:
+    """Leave out the costs that the axis does not change, if it changes another."""
+    changed = {panel.measure for panel in panels if not panel.is_flat}.difference(FRACTIONS)
+    return [panel for panel in panels if not changed or panel.measure in (*FRACTIONS, *changed)]
+
+
 def _find(panel: Panel) -> Finding | None:
     if panel.measure in FRACTIONS:
         return _find_survivors(panel)
@@ -91,20 +97,27 @@ def _find_survivors(panel: Panel) -> Finding:
 def _find_best_curves(panel: Panel) -> Finding | None:
     """Say at which values each curve is in the first place, if the ranking tells any apart."""
     leads = defaultdict[str, list[Value]](list)
+    undecided = defaultdict[str, list[Value]](list)
     unranked = dict[str, None]()
     for x in panel.x_values:
         column = {curve.label: point.cell for curve in panel.curves if (point := curve.at(x))}
         ranking = rank(column)
-        if ranking.best != ranking.rivals:
+        if not ranking.best:
+            undecided["no ranking"].append(x)
+        elif ranking.best == ranking.rivals:
+            undecided["no clear difference"].append(x)
+        else:
             for label in ranking.best:
                 leads[label].append(x)
                 unranked |= dict.fromkeys(name for name in column if name not in ranking.rivals)
     if not leads:
         return None
     finding = _compare_curves(panel, _name_best(panel), leads)
-    if not unranked:
-        return finding
-    return finding._replace(detail=f"{finding.detail}; not always ranked: {_join([*unranked])}")
+    details = [finding.detail]
+    details += [f"{why} at {_describe_values(panel, values)}" for why, values in undecided.items()]
+    if unranked:
+        details.append(f"not always ranked: {_join([*unranked])}")
+    return finding._replace(detail="; ".join(details))
 
 
 def _find_best_value(panel: Panel) -> Finding | None:

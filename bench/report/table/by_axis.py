@@ -17,6 +17,7 @@ from bench.report.data.grouping import Variant
 from bench.report.data.results import Results
 from bench.report.data.theory_bounds import predict_cells
 from bench.report.table.cells import Cell
+from bench.report.table.effects import differ
 from bench.report.table.estimators import SPURIOUS, TIME, Estimate, Statistic, estimate, key_of
 from bench.report.table.measures import FAILOVER, LATENCY, MESSAGES, Caveat, Measure
 from bench.report.table.sections import Section, list_sections, order_algorithms
@@ -87,6 +88,11 @@ class Panel(NamedTuple):
     @property
     def has_values(self) -> bool:
         return any(point.cell.has_value for point in self.points)
+
+    @property
+    def is_flat(self) -> bool:
+        """Return whether the axis clearly changes none of its curves."""
+        return not any(differ(point.cell for point in curve.points) for curve in self.curves)
 
 
 class AxisTable(NamedTuple):

@@ -39,16 +39,18 @@ def format_title(table: AxisTable) -> str:
     return f"{capitalize(join_names(names))} by {table.x.words}"
 
 
-def format_whole_caption(table: AxisTable) -> str:
+def format_whole_caption(table: AxisTable, has_marks: bool = True) -> str:
     """Return the title and the caption, for a plot that has no heading."""
     setup = f" ({table.panels[0].title})" if len(table.panels) == 1 else ""
-    return f"{format_title(table)}{setup}. {format_caption(table)}"
+    return f"{format_title(table)}{setup}. {format_caption(table, has_marks)}"
 
 
-def format_caption(table: AxisTable) -> str:
+def format_caption(table: AxisTable, has_marks: bool = True) -> str:
     """Return the conditions of a table, its failed trials, and what its marks mean."""
-    sentences = [describe_trials(table), *describe_failures(table), *describe_marks(table)]
-    return " ".join(sentences)
+    caveats = describe_marks(table)
+    if not has_marks:  # the caveats still hold, and name their curves
+        caveats = [caveat.partition(" ")[2] for caveat in caveats]
+    return " ".join([describe_trials(table), *describe_failures(table), *caveats])
 
 
 def describe_trials(table: AxisTable) -> str:

@@ -5,10 +5,13 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
+from bench._support.plural import pluralize
 from bench.report.data.results import Results
+from bench.report.table.effects import changes_only_time, get_family
 from bench.report.table.measures import MEASURES, Caveat, Measure
 from bench.report.table.outcomes import WORST_FIRST, Outcome
 from bench.report.table.sections import Column, Section, rank
+from bench.report.table.setups import EXTREME_IDS
 from bench.trial.format_names_and_units import format_range, join_names
 
 MAX_FINDINGS = 4
@@ -31,17 +34,36 @@ class Finding(NamedTuple):
 
 def list_findings(results: Results, sections: Sequence[Section]) -> list[Finding]:
     """List the findings of the sections of one size: on measures, and on the worst outcome."""
-    findings = []
-    for measure in MEASURES:
+    time_leads = changes_only_time(sections)
+    topics = list[tuple[Section, Measure]]()
+    for measure in sorted(MEASURES, key=lambda measure: time_leads and not measure.is_time):
         scored = [section for section in sections if measure in section.scored]
         measured = [section for section in scored if section.has_values(measure)]
-        for section in measured[:MAX_PER_MEASURE]:
-            findings.append(_find_best(results, section, measure))
+        topics += [(section, measure) for section in measured[:MAX_PER_MEASURE]]
     worst = choose_worst(sections)
-    if worst is None:
-        return findings[:MAX_FINDINGS]
     # A failure always gets a place
-    return [*findings[: MAX_FINDINGS - 1], _find_outcome(results, worst)]
+    outcomes = [] if worst is None else [_find_outcome(results, worst)]
+    topics = topics[: MAX_FINDINGS - len(outcomes)]
+    findings = [_find_best(results, section, measure) for section, measure in topics]
+    if omitted := _describe_omitted(sections, [section for section, _ in topics]):
+        last = findings[-1]
+        findings[-1] = last._replace(detail=f"{last.detail}. See the table for {omitted}")
+    return findings + outcomes
+
+
+def _describe_omitted(sections: Sequence[Section], stated: Sequence[Section]) -> str:
+    """Count the setups that have no finding, although others of the same fault have one."""
+    families = set(map(get_family, stated))
+    covered = {section.setup for section in stated}
+    related = [section.setup for section in sections if get_family(section) in families]
+    omitted = [setup for setup in related if setup not in covered]
+    if not omitted:
+        return ""
+    said = {word for setup in covered for word in setup.election.conditions}
+    words = dict.fromkeys(word for setup in omitted for word in setup.election.conditions)
+    new = [EXTREME_IDS.get(word, word) for word in words if word not in said]
+    count = pluralize(len(omitted), "more setup")
+    return f"{count}, with {join_names(new)}" if new else count
 
 
 def choose_worst(sections: Sequence[Section]) -> Section | None:

@@ -13,8 +13,10 @@ from bench.report.data.figure_subsets import name_settings
 from bench.report.data.results import Results
 from bench.report.table.by_axis import AxisTable, Panel, Point, tabulate
 from bench.report.table.captions import format_whole_caption
+from bench.report.table.effects import changes_only_time
 from bench.report.table.estimators import Statistic, find_measure, key_of
 from bench.report.table.questions import tabulate_sweep
+from bench.report.table.sections import list_sections
 
 # Other names that users know from the options of `run`. On real processes, latency is a fault
 ALIASES = {"nodes": "n", "algorithms": "algorithm", "faults": "fault", "latency": "delay"}
@@ -73,7 +75,8 @@ def _choose_measure(results: Results, coordinates: Coordinates, x: str) -> str:
     if coordinates.axes.get(x) in coordinates.sweeps:
         for table in tabulate_sweep(results, coordinates.axes[x]):
             return table.measure_key
-    return "time" if results.trials["real"].any() else "messages"
+    is_about_time = results.trials["real"].any() or changes_only_time(list_sections(results))
+    return "time" if is_about_time else "messages"
 
 
 def _find_option(results: Results, word: str) -> str:

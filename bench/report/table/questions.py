@@ -63,7 +63,8 @@ def tabulate_sweep(results: Results, x: Axis) -> list[AxisTable]:
         elected = []
     if not any(point.cell.value > 0 for panel in split for point in panel.points):
         split = []
-    return [table.keep(own) for own in (elected, split, times, messages) if own]
+    costs = sorted([times, messages], key=lambda own: all(panel.is_flat for panel in own))
+    return [table.keep(own) for own in (elected, split, *costs) if own]
 
 
 def drop_single_values(table: AxisTable) -> AxisTable:

@@ -338,7 +338,8 @@ def test_the_notes_name_all_else_that_differs(tmp_path) -> None:
     ],
 )
 def test_runs_without_a_common_cell_are_refused_with_the_reason(tmp_path, columns, reason) -> None:
-    with pytest.raises(BadInputError, match=f"^old and new {reason}$"):
+    advice = "" if "parameters" in columns else "; repeat one with the options of the other, or give both to report .*"
+    with pytest.raises(BadInputError, match=f"^old and new {reason}{advice}$"):
         compare_results(*two_runs(tmp_path, {"bully": ({}, columns)}))
 
 
@@ -348,7 +349,7 @@ def test_an_older_run_is_laid_under_the_same_elections_on_the_same_engine(tmp_pa
     both = overlay_runs(newer, older)
     assert (both.algorithms, both.before.algorithms) == (newer.algorithms, ["new/a.py:A"])
     with pytest.raises(
-        BadInputError, match=r"^old and new cannot be compared, because their elections ran on other engines$"
+        BadInputError, match=r"^old and new cannot be compared, because their elections ran on other engines; repeat"
     ):
         overlay_runs(newer, older.select(older.trials["algorithm"] == "bully"))
 
