@@ -12,7 +12,7 @@ FOUND_BY = {
     "bully.py:RestartsAsLeader": "regress",
     "lease.py:LeadsAfterLosingTheLease": "conformance regress",
     "lease.py:NeverCampaignsAgain": "conformance",
-    "lease.py:StandbyLetsItsLeaseExpire": "regress",
+    "lease.py:StandbyLetsItsLeaseExpire": "",  # it raises no message count beyond chance
     "raft.py:ClearsVoteOnHeartbeat": "verify conformance",
     "raft.py:CountsStaleVotes": "verify conformance",
     "raft.py:VotesWithOldTerm": "run verify conformance regress",
