@@ -94,7 +94,7 @@ def check_worst_case(job: WorstCaseJob, initiators: str, n: int) -> CaseResult:
     name = name_case(initiators, n)
     stored = job.stored.get(name)
     search = make_search(job.algorithm, initiators, n)
-    result = CaseResult(name, None, proven=False)
+    result = CaseResult(name, None, proven=False, algorithm=job.algorithm)
     if stored is not None and search.permits(stored.election):
         search.score(stored.election)
         search.try_patterns()
