@@ -27,7 +27,7 @@ from algorithms.effects import (
     checked_election,
 )
 from algorithms.parameter import Parameter
-from algorithms.theorem import Claims, Model, Pulse
+from algorithms.theorem import Claims, Model, NamedVariant, Pulse
 
 EVENTS = ("init", "on_start", "on_timeout", "on_suspect", "on_trust", "on_recover")
 # The methods that only engines call, with the number of their arguments
@@ -107,6 +107,7 @@ class Node:
     messages: ClassVar[tuple[type[Message], ...]] = ()
     claims: ClassVar[Claims]
     record: ClassVar[type[Message] | None] = None
+    named_variants: ClassVar[tuple[NamedVariant, ...]] = ()
 
     # Collected from the attributes of a class when it is created
     parameters: ClassVar[Mapping[str, Parameter]] = {}
@@ -217,6 +218,8 @@ class Node:
             return
         if hasattr(parent, "claims"):
             cls.claims = Claims()
+        if parent.named_variants and "named_variants" not in own:
+            cls.named_variants = tuple(replace(it, claims=Claims()) for it in parent.named_variants)
         pulse = parent.model.pulse if hasattr(parent, "model") else None
         if pulse is not None and "model" not in own:
             uncounted = Pulse(pulse.period, pulse.timeout, shortest=pulse.shortest)
@@ -229,6 +232,10 @@ class Node:
         cls.parameters = {**cls.parameters, **own}
         for name, parameter in own.items():
             setattr(cls, name, parameter.parse(parameter.default))
+        for variant in cls.named_variants:
+            if variant.parameter not in cls.parameters:
+                why = f"names {variant.parameter!r}, which is not one of its parameters"
+                raise TypeError(f"{cls.__name__}.named_variants {why}")
 
     # -- the node ----------------------------------------------------------------------------------
 
@@ -290,6 +297,13 @@ class Node:
 
     def on_recover(self, record: Message | None) -> None:
         """Restart after a crash, with only the record that was saved last."""
+
+    def state_for_next_election(self) -> dict[str, Any]:
+        """Return the attributes that a one-shot algorithm keeps when it is run again, by name.
+
+        They are set on the fresh node after its `init`. A crash loses them.
+        """
+        return {}
 
     def port_to(self, position: Position) -> Port:
         """Return this node's port to the node at `position`; for engines."""

@@ -3,7 +3,7 @@
 A key is (number, down): `down` holds the excluded positions, and keys are totally ordered. Every
 frame carries its key beside the message, so kinds and counts stay those of the algorithm. The
 algorithm sees the positions outside `down` as its whole world: its n, its ports, its ring. It sends
-nothing to the excluded nodes.
+nothing to the excluded nodes. Only its `state_for_next_election` passes from one key to the next.
 
 * A node that suspects p opens the election (number + 1, all that it suspects) as an initiator, if p
   takes part in the current one and either there is no leader yet or p is the leader. In an implicit
@@ -101,6 +101,7 @@ class Reelection(Node):
         self.world = world
         self.inner_parameters = parameters
         self.inner: Node | None = None
+        self.kept: dict[str, Any] = {}  # also through elections that exclude this node
         super().__init__(view)
         self.links = {}
         self.suspected |= set(down)
@@ -123,6 +124,7 @@ class Reelection(Node):
         heard of it.
         """
         if self.inner is not None:
+            self.kept = self.inner.state_for_next_election()
             for name in sorted(self.inner.armed):
                 self.inner.cancel_timer(name)
         self.cancel_timer("notice", REPEAT)
@@ -148,6 +150,9 @@ class Reelection(Node):
         seed = f"{self.view.seed}/{number}"
         view = View(self.view.id, tuple(self.links), n, seed, diameter)
         inner = self.inner_class(view, **self.inner_parameters)
+        for name, value in self.kept.items():
+            setattr(inner, name, value)
+        self.kept = {}
         if self.view.id is None:
             circle = [position for position in range(len(self.ids)) if position not in down]
             inner.circle = tuple(self.ids[position] for position in circle)

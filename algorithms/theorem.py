@@ -302,7 +302,7 @@ class Claims(msgspec.Struct, frozen=True, kw_only=True):
     exact: Callable[[Arrangement], bool] = None  # type: ignore[assignment]
     ranges: Callable[[Arrangement], dict[str, range]] = _no_counts
     epochs: Callable[[Arrangement], int] = _undeclared_epochs
-    leader: Callable[[Arrangement], Id] | None = None
+    leader: Callable[[Arrangement], Id | None] | None = None
     depth: Callable[[Arrangement], int] | None = None
     drawn: type[Message] | None = None
     best_case: Extreme | None = None
@@ -324,3 +324,13 @@ class Claims(msgspec.Struct, frozen=True, kw_only=True):
     def claims_epochs(self) -> bool:
         """Return whether `epochs` was given; the default is never held against an algorithm."""
         return self.epochs is not _undeclared_epochs
+
+
+class NamedVariant(msgspec.Struct, frozen=True, kw_only=True):
+    """A value of a parameter that gives an algorithm another label, model and claims."""
+
+    parameter: str
+    value: str
+    label: str
+    model: Model
+    claims: Claims

@@ -7,8 +7,13 @@ itself. In `collect` mode no node joins: an initiator with objections appoints t
 node fixes its stamp *before* it merges the clock of the message that told it of the election.
 Otherwise every joiner would outrank the initiator, and the schedule would choose the leader.
 
+Those two modes begin each election with fresh clocks, so the initiator with the highest id wins. In
+`clock` mode a node keeps its clock across elections (a crash resets it), and merges the timestamp
+of every message. Only higher nodes reply, and join; a candidate that hears of none within 2 delta
+leads. `Object` and `Coordinator` are then stamped with the time at which they are sent.
+
 Model        complete graph · asynchronous · reliable channels · no failures · unique ids · n known
-             through the ports
+             through the ports · `clock` mode is synchronous
 Guarantees   exactly one leader, of maximal (stamp, id) among the nodes reached; finishes in every
              schedule
 Messages     Election(stamp, id, clock)  "I am a candidate"  O(log n) bits
@@ -20,15 +25,21 @@ Complexity   cascade: j candidates cost (2j + 1)(n - 1); best 3(n - 1), worst (2
              start). With fresh clocks an initiator's stamp beats all others, so one initiator costs
              3(n - 1), whichever node it is
              time 3 delta if the winner is an initiator, else 4 delta
+             clock: the j nodes from the lowest initiator up are candidates. Each asks all others,
+             each pair has one objection, and one announces: (j + 1)(n - 1) + j(j - 1)/2; best
+             2(n - 1), worst (3n + 2)(n - 1)/2 (all start). The time is the same, 2 delta of it idle
 Beyond the model   a lost reply or a crash: the candidate waits forever unless the election starts
-             again
+             again. In `clock` mode, late or lost messages can make two leaders; a node follows the
+             announcement with the higher timestamp
 References   a classroom construction over L. Lamport, Time, Clocks, and the Ordering of Events in a
              Distributed System, CACM 21(7), 1978; there is no canonical version. Deviation: silence
-             means neither consent nor death; a node answers every request, even after it received a
+             means consent only in `clock` mode; a node answers requests even after it received a
              `Coordinator`.
 """
 
 from algorithms.model import *
+
+OBJECTION_TIMEOUT = 2  # in delta: a round trip
 
 
 class Election(Message, frozen=True):
@@ -71,6 +82,13 @@ def _leader(arrangement: Arrangement) -> Id:
     return winner
 
 
+def _cascade(arrangement: Arrangement) -> list[Position]:
+    """List the candidates: the lowest initiator, and all nodes that outrank it."""
+    priority = _priorities(arrangement)
+    lowest = min(priority[p] for p in arrangement.initiators)
+    return [p for p in priority if priority[p] >= lowest]
+
+
 def _messages(arrangement: Arrangement) -> dict[str, int]:
     """Compute the counts from the ranks of the initiators among the live nodes."""
     others = len(arrangement.live) - 1
@@ -78,8 +96,7 @@ def _messages(arrangement: Arrangement) -> dict[str, int]:
     winner = max(priority, key=priority.__getitem__)
 
     if arrangement.parameters["mode"] == "cascade":
-        lowest = min(priority[p] for p in arrangement.initiators)
-        candidates = [p for p in priority if priority[p] >= lowest]
+        candidates = _cascade(arrangement)
         appointed = 0
     else:
         candidates = list(arrangement.initiators)
@@ -95,6 +112,55 @@ def _messages(arrangement: Arrangement) -> dict[str, int]:
         "Appoint": appointed,
         "Coordinator": others,
     }
+
+
+def _clock_counts(live: int, candidates: int) -> dict[str, int]:
+    """Count the messages of `clock` mode."""
+    return {
+        "Election": candidates * (live - 1),
+        "Object": candidates * (candidates - 1) // 2,
+        "Coordinator": live - 1,
+    }
+
+
+def _clock_ranges(arrangement: Arrangement) -> dict[str, range]:
+    """Bound the counts after a crash, when the last election's schedule has set the clocks."""
+    live = len(arrangement.live)
+    if not arrangement.crashed:
+        return {}
+    fewest = _clock_counts(live, len(arrangement.initiators))
+    most = _clock_counts(live, live)
+    return {kind: range(fewest[kind], most[kind] + 1) for kind in most if fewest[kind] < most[kind]}
+
+
+def _clock_messages(arrangement: Arrangement) -> dict[str, int]:
+    """Return the counts that hold in every schedule."""
+    counts = _clock_counts(len(arrangement.live), len(_cascade(arrangement)))
+    ranges = _clock_ranges(arrangement)
+    return {kind: counts[kind] for kind in counts if kind not in ranges}
+
+
+# A single initiator outranks fresh clocks. After a crash its rank is unknown, and so is the count
+_ALONE = Formula("2(n−1)", lambda n, live: 2 * (n - 1) if live == n else float("nan"))
+_CLOCK_MODE = NamedVariant(
+    parameter="mode",
+    value="clock",
+    label="Lamport (clock)",
+    model=Model("complete", "synchronous", "reliable", "none", knows=("n",)),
+    claims=Claims(
+        messages=_clock_messages,
+        ranges=_clock_ranges,
+        leader=lambda arrangement: None if arrangement.crashed else _leader(arrangement),
+        all=Bounds("(3n+2)(n−1)/2"),
+        one=Bounds("2(n−1)", _ALONE, _ALONE),
+        time="3δ, or 4δ if the winner did not start",
+        epochs=lambda _: 1,
+        bits="O(log n + log elections) a message",
+        source="after Lamport 1978",
+        best_case=lambda n: (ascending(n), (0,)),
+        worst_case=lambda n: (ascending(n), everyone(n)),
+    ),
+)
 
 
 def _parse_clock(text: str) -> int:
@@ -120,7 +186,9 @@ class Lamport(Node):
     mode: str = choice(
         "cascade",
         "collect",
-        meaning="whether nodes that outrank the initiator compete, or it appoints the highest",
+        "clock",
+        meaning="whether nodes that outrank the initiator compete, or it appoints the highest; "
+        "clock: they compete, no others reply, and clocks last across elections",
     )
     clock: int = parameter(
         "zero", "zero or random:R", "clocks at the start: 0, or uniform over 0..R", _parse_clock
@@ -137,6 +205,7 @@ class Lamport(Node):
         best_case=lambda n: (ascending(n), (0,)),
         worst_case=lambda n: (ascending(n), everyone(n)),
     )
+    named_variants = (_CLOCK_MODE,)
 
     def init(self) -> None:
         self.clock = self.rng.randint(0, self.clock) if self.clock else 0
@@ -146,6 +215,19 @@ class Lamport(Node):
         # The best objector: its stamp and id, and the link to it
         self.best: tuple[int, Id, Port] | None = None
         self.announced = False
+        # In `clock` mode, the stamp and id of the announcement that it follows
+        self.followed = (0, 0)
+
+    def state_for_next_election(self) -> dict[str, int]:
+        return {"clock": self.clock} if self.mode == "clock" else {}
+
+    def merge(self, timestamp: int) -> None:
+        """Advance the clock past the timestamp of a received message."""
+        self.clock = max(self.clock, timestamp) + 1
+
+    def timestamp(self) -> int:
+        """Return the stamp of an objection or an announcement."""
+        return self.clock if self.mode == "clock" else self.freeze()
 
     def freeze(self) -> int:
         """Fix and return the stamp with which this node enters the election."""
@@ -162,19 +244,28 @@ class Lamport(Node):
         if not self.joined:
             self.joined = True
             self.broadcast(Election(self.freeze(), self.id, self.clock))
+            if self.mode == "clock":
+                self.set_timer("objection", OBJECTION_TIMEOUT)
 
     def on_election(self, port: Port, msg: Election) -> None:
         # Before the clock is merged: otherwise every node that joins would outrank the initiator
         stamp = self.freeze()
-        self.clock = max(self.clock, msg.clock) + 1
+        self.merge(msg.clock)
         if (stamp, self.id) < (msg.stamp, msg.id):
-            self.send(port, Ack())
+            if self.mode == "clock":
+                self.cancel_timer("objection")
+            else:
+                self.send(port, Ack())
             return
-        self.send(port, Object(stamp, self.id))
-        if self.mode == "cascade":
+        self.send(port, Object(self.timestamp(), self.id))
+        if self.mode != "collect":
             self.join()
 
     def on_object(self, port: Port, msg: Object) -> None:
+        if self.mode == "clock":
+            self.merge(msg.stamp)
+            self.cancel_timer("objection")
+            return
         if self.best is None or (msg.stamp, msg.id) > self.best[:2]:
             self.best = (msg.stamp, msg.id, port)
         self.count_reply()
@@ -196,12 +287,24 @@ class Lamport(Node):
     def on_appoint(self, port: Port, msg: Appoint) -> None:
         self.announce()
 
+    def on_timeout(self, name: str) -> None:
+        self.clock += 1
+        self.followed = (self.clock, self.id)
+        self.announce()
+
     def announce(self) -> None:
         """Lead, and announce it once."""
         if not self.announced:
             self.announced = True
             self.elect(self.id)
-            self.broadcast(Coordinator(self.freeze(), self.id))
+            self.broadcast(Coordinator(self.timestamp(), self.id))
 
     def on_coordinator(self, port: Port, msg: Coordinator) -> None:
+        if self.mode == "clock":
+            self.merge(msg.stamp)
+            self.cancel_timer("objection")
+            # Two leaders, after late or lost messages, must not follow each other
+            if (msg.stamp, msg.id) < self.followed:
+                return
+            self.followed = (msg.stamp, msg.id)
         self.elect(msg.id)

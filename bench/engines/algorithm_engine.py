@@ -33,6 +33,7 @@ from bench.trial.execution_record import Execution
 from bench.trial.failure_detector import Detector, parse_detector, split_detectors
 from bench.trial.faults import FAULTS, Faults, parse_joined, with_default_duration
 from bench.trial.ids_initiators_seed import EXTREMES
+from bench.trial.loader.resolve import find_variant
 from bench.trial.network.latency import choose_delta, seconds
 from bench.trial.parameter_units import max_delta, resolve_units
 from bench.trial.row import Trial, make_row
@@ -163,7 +164,8 @@ class AlgorithmEngine(Engine):
         return make_grid_scenario(grid, algorithm, n, fault, rep, delta)
 
     def exclusion_reason(self, grid: Settings, algorithm: str, fault: str) -> str | None:
-        return exclusion_reason(grid, find_algorithm(algorithm), parse_joined(fault))
+        node_class = find_variant(algorithm, grid.parameters.get(algorithm, {}))
+        return exclusion_reason(grid, node_class, parse_joined(fault))
 
     def open(
         self,

@@ -9,7 +9,7 @@ from bench.engines.base.interface import Settings
 from bench.trial.failure_detector import Detector
 from bench.trial.faults import parse_joined
 from bench.trial.ids_initiators_seed import EXTREMES, SPREAD, choose_initiators, declared_extreme
-from bench.trial.scenario import find_algorithm, parse_parameters
+from bench.trial.scenario import find_variant, parse_parameters
 
 
 def needs_search(grid: Settings, algorithm: str, n: int, fault: str) -> bool:
@@ -39,7 +39,7 @@ def proven_extreme(
 
     Return None if the algorithm's claims do not give them for this election.
     """
-    node_class = find_algorithm(algorithm)
+    node_class = find_variant(algorithm, grid.parameters.get(algorithm, {}))
     witness = declared_extreme(grid.ids, node_class)
     if witness is None or grid.dead or grid.initiators not in ("one", "all"):
         return None

@@ -119,6 +119,9 @@ def schedule_dependent_kinds(execution: Execution, scenario: Scenario) -> set[st
     arrangement = arrangement_of(scenario, execution)
     if not node_class.claims.exact(arrangement):
         return None
+    leader = node_class.claims.leader
+    if leader is not None and len(arrangement.live) > 1 and leader(arrangement) is None:
+        return None
     ranges = node_class.claims.ranges(arrangement)
     return {kind for kind, counts in ranges.items() if len(counts) > 1}
 
@@ -202,7 +205,7 @@ def compare_claims(row: Trial, arrangement: Arrangement, node_class: type[Node])
         ("leader", row.leader, claims.leader),
         ("epochs", row.epochs, claims.epochs if has_epochs else None),
     ):
-        if claim is not None and value != claim(arrangement):
+        if claim is not None and claim(arrangement) not in (None, value):
             yield f"{name}: {value}, {claim(arrangement)} by the theorem"
 
 

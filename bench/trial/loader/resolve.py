@@ -5,6 +5,8 @@ from collections.abc import Iterable, Mapping
 from functools import cache
 from typing import Any, ClassVar, Protocol
 
+from msgspec.structs import replace
+
 from algorithms import ALGORITHMS
 from algorithms.model import Node, Parameter, Periodic
 from bench._support.exec_errors import explain_format
@@ -59,6 +61,31 @@ def find_algorithm(name: str) -> type[Node]:
     return prepare_class(name)
 
 
+def find_variant(name: str, texts: Mapping[str, str]) -> type[Node]:
+    """Return the class of an algorithm, with the label, model and claims for these parameters."""
+    node_class = find_algorithm(name)
+    for index, variant in enumerate(node_class.named_variants):
+        default = node_class.parameters[variant.parameter].default
+        if texts.get(variant.parameter, default) == variant.value:
+            return _derive_variant(node_class, index)
+    return node_class
+
+
+@cache
+def _derive_variant(node_class: type[Node], index: int) -> type[Node]:
+    """Create a subclass that runs the same code, and declares what a named variant does."""
+    variant = node_class.named_variants[index]
+    declared = {
+        "__module__": node_class.__module__,
+        "label": variant.label,
+        "model": variant.model,
+        "claims": variant.claims,
+        # As its default, the value is no deviation from the theorem
+        variant.parameter: replace(node_class.parameters[variant.parameter], default=variant.value),
+    }
+    return type(node_class.__name__, (node_class,), declared)
+
+
 def list_origins(names: Iterable[str]) -> tuple[Origin, ...]:
     """Return the origins of the user's algorithms among `names`, for another process to adopt."""
     own = [name for name in names if name in origins or not is_built_in(name)]
@@ -107,6 +134,7 @@ def refresh() -> None:
     if not forget_changed():
         return
     find_algorithm.cache_clear()
+    _derive_variant.cache_clear()
     programs = sys.modules.get("bench.trial.loader.external.node")
     if programs is not None:
         programs.forget()
