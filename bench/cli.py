@@ -152,7 +152,8 @@ no_browser_option = click.option("--no-browser", is_flag=True, help="Only print 
     "--detector",
     metavar="DETECTORS",
     help="How nodes detect a failure: perfect (at once), heartbeat[:period=...,timeout=...], or a "
-    "list to compare.  [default: perfect]",
+    "list to compare. heartbeat:probe=all finds adjacent nodes with one timeout, not one each.  "
+    "[default: perfect]",
 )
 @one_option(
     "--delta",

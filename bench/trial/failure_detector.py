@@ -9,6 +9,9 @@ next node that it does not suspect: 2n - 1 in all. A node that hears nothing fro
 from the leader for longer than the timeout suspects that node and notifies all others. It then
 probes the suspects in turn, and trusts any that answers.
 
+So it finds adjacent nodes one by one, with a timeout for each. With `probe=all`, one timeout finds
+them all: see `ProbingDetector`.
+
 A restarted node announces its crash, so every crash is detected, however short. When a node trusts
 its predecessor again, it reports which nodes between the two are down, because the predecessor may
 have missed that.
@@ -18,12 +21,14 @@ import math
 import re
 from enum import StrEnum
 from functools import cache
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import msgspec
 
 from algorithms.model import Id, Message, Position
 from bench.trial.network.latency import seconds
+
+PROBE_ALL = "probe=all"
 
 
 class Detector(StrEnum):
@@ -70,6 +75,23 @@ class HeartbeatTiming(msgspec.Struct, frozen=True):
         return HeartbeatDetector(position, n, suspected, period, timeout, now, back)
 
 
+class ProbingTiming(HeartbeatTiming, frozen=True):
+    """The timing of `heartbeat:probe=all`, with the bound on a round trip in seconds."""
+
+    round_trip: float
+
+    def __str__(self) -> str:
+        return f"{super().__str__()},{PROBE_ALL}"
+
+    def start(
+        self, position: Position, n: int, suspected: set[Position], now: int, back: bool
+    ) -> "HeartbeatDetector":
+        period = int(self.period * 1e9)
+        timeout = int(self.timeout * 1e9)
+        round_trip = int(self.round_trip * 1e9)
+        return ProbingDetector(round_trip, position, n, suspected, period, timeout, now, back)
+
+
 def split_detectors(text: str) -> list[str]:
     """Split a list of detectors, each once. A comma before `name=` belongs to a detector."""
     words = re.split(r",(?!\s*\w+\s*=)", text)
@@ -78,7 +100,7 @@ def split_detectors(text: str) -> list[str]:
 
 @cache
 def parse_detector(text: str, delta: float) -> HeartbeatTiming | None:
-    """Parse `heartbeat[:period=50ms,timeout=250ms]`, or return None for `perfect`.
+    """Parse `heartbeat[:period=50ms,timeout=225ms,probe=all]`, or return None for `perfect`.
 
     Times that are missing or `auto` follow from `delta`, the bound on one hop under load, in
     seconds. For any other text, a ValueError says what is accepted.
@@ -87,25 +109,45 @@ def parse_detector(text: str, delta: float) -> HeartbeatTiming | None:
     if name == Detector.PERFECT and not rest:
         return None
     if name != Detector.HEARTBEAT:
-        choice = "choose perfect or heartbeat[:period=...,timeout=...]"
+        choice = "choose perfect or heartbeat[:period=...,timeout=...,probe=all]"
         raise ValueError(f"no detector {text!r}; {choice}")
-    given: dict[str, float] = {}
-    words = rest.split(",") if rest else []
-    for word in words:
-        key, equals, value = map(str.strip, word.partition("="))
-        if key not in ("period", "timeout") or not equals:
-            accepts = "it accepts period=... and timeout=..."
-            raise ValueError(f"heartbeat does not accept {word!r}; {accepts}")
-        if key in given:
-            raise ValueError(f"heartbeat has two values for {key}; write one of them")
-        given[key] = 0.0 if value == "auto" else seconds(value)
-        if not given[key] and value != "auto":
-            raise ValueError(f"heartbeat's {key} must be longer than 0, or auto")
-    times = choose_times(given.get("period", 0.0), given.get("timeout", 0.0), delta)
+    given = _split_parameters(rest)
+    times = choose_times(_read_time(given, "period"), _read_time(given, "timeout"), delta)
     if not 0 < times.period < times.timeout:
         timeout = f"the timeout ({times.timeout:g} s)"
         raise ValueError(f"{timeout} must be longer than the period ({times.period:g} s)")
-    return times
+    match given.get("probe", "suspects"):
+        case "suspects":
+            return times
+        case "all":
+            return ProbingTiming(times.period, times.timeout, round_trip=2 * delta)
+        case other:
+            raise ValueError(f"heartbeat's probe must be suspects or all, not {other!r}")
+
+
+def _split_parameters(text: str) -> dict[str, str]:
+    """Return the texts of the heartbeat detector's parameters, by name."""
+    given: dict[str, str] = {}
+    words = text.split(",") if text else []
+    for word in words:
+        key, equals, value = map(str.strip, word.partition("="))
+        if key not in ("period", "timeout", "probe") or not equals:
+            accepts = "it accepts period=..., timeout=... and probe=..."
+            raise ValueError(f"heartbeat does not accept {word!r}; {accepts}")
+        if key in given:
+            raise ValueError(f"heartbeat has two values for {key}; write one of them")
+        given[key] = value
+    return given
+
+
+def _read_time(given: dict[str, str], key: str) -> float:
+    """Return a time in seconds, or 0 if it is missing or `auto`."""
+    text = given.get(key, "auto")
+    if text == "auto":
+        return 0.0
+    if time := seconds(text):
+        return time
+    raise ValueError(f"heartbeat's {key} must be longer than 0, or auto")
 
 
 def choose_times(period: float, timeout: float, delta: float) -> HeartbeatTiming:
@@ -252,3 +294,66 @@ class HeartbeatDetector:
         self.suspected.add(other)
         self.heard.pop(other, None)
         reaction.suspects.append(other)
+
+
+class ProbingDetector(HeartbeatDetector):
+    """A detector that finds any number of adjacent nodes with one timeout.
+
+    While its predecessor is late, a node probes all others, each until it answers. When the
+    predecessor's timeout expires, the node thus knows which of those before it are silent too.
+    That costs nothing while heartbeats arrive, and 2(n - 2) messages after a single crash.
+
+    Attributes:
+        round_trip: the bound on the time from a probe to its answer.
+        late: the predecessor because of which it probes.
+        unanswered: when each node that has yet to answer was first probed.
+    """
+
+    def __init__(self, round_trip: int, *arguments: Any) -> None:
+        super().__init__(*arguments)
+        self.round_trip = round_trip
+        self.late: Position | None = None
+        self.unanswered: dict[Position, int] = {}
+
+    def check_timeouts(self, now: int, leader: Position | None, reaction: Reaction) -> None:
+        super().check_timeouts(now, leader, reaction)
+        self.suspect_silent(now, reaction)
+        self.probe(now, reaction)
+
+    def suspect_silent(self, now: int, reaction: Reaction) -> None:
+        """Suspect the predecessors that answer no probe, back to the first that has answered.
+
+        That one watches those before it, so a few lost probes do not make them suspects.
+        """
+        # Half a timeout has room for several probes, of which some may be lost
+        time_to_answer = max(self.round_trip, self.timeout // 2)
+        while (before := self.neighbour(-1)) is not None:
+            if now - self.unanswered.get(before, now) <= time_to_answer:
+                return
+            self.suspect(before, reaction)
+            self.broadcast(Suspicion(before), reaction, but=before)
+
+    def probe(self, now: int, reaction: Reaction) -> None:
+        """Probe the nodes that have not answered since the predecessor became late."""
+        before = self.neighbour(-1)
+        if before is None:
+            return
+        if before not in self.unanswered:
+            silence = now - self.heard.get(before, now)
+            # Half a period of jitter is not yet late
+            if silence <= 1.5 * self.period:
+                self.late = None
+                self.unanswered.clear()
+            elif before != self.late:
+                self.late = before
+                others = set(range(self.n)) - self.suspected - {self.position, before}
+                self.unanswered.update(dict.fromkeys(sorted(others), now))
+        reaction.sends.extend((other, Suspicion(other)) for other in self.unanswered)
+
+    def hear(self, source: Position, msg: Message, now: int) -> Reaction:
+        self.unanswered.pop(source, None)
+        return super().hear(source, msg, now)
+
+    def suspect(self, other: Position, reaction: Reaction) -> None:
+        self.unanswered.pop(other, None)
+        super().suspect(other, reaction)

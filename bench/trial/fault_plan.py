@@ -18,6 +18,7 @@ from bench.trial.network.partial_connectivity import cut_roles, is_partial
 
 NO_NODE = -3  # recorded as the position of an injection that hit no node
 PARTITIONS = ("majority", "minority", "halves", "leader-alone", "bridge", "one-way")
+SIDES = ("first", "next", "spread")  # which nodes stay with the leader; see `_place_side`
 # Partitions that are not in `PARTITIONS`
 SERVICE = "service"  # a server is isolated from all others, and from all clients
 WITH_SERVER = "with-server"  # a client and its server are isolated together
@@ -100,7 +101,7 @@ class SetClock(OnTarget, frozen=True, tag="clock"):
 class Cut(OnTarget, frozen=True):
     """Links are cut around a node."""
 
-    links: str  # one of `PARTITIONS`, `SERVICE`, `WITH_SERVER`, or a partial partition
+    links: str  # what `cut_links` accepts, `SERVICE` or `WITH_SERVER`
 
 
 class LoseAnswer(OnTarget, frozen=True, tag="lose answer"):
@@ -233,15 +234,16 @@ class Plan(msgspec.Struct, frozen=True):
 def cut_links(kind: str, live: list[Position], leader: Position) -> set[tuple[Position, Position]]:
     """Return the links (source, target) that a partition cuts.
 
-    `kind` is one of `PARTITIONS` or a partial partition, and the `live` positions ascend.
+    `kind` is a partial partition or one of `PARTITIONS`, which one of `SIDES` may follow after a
+    space. The `live` positions ascend.
     """
     others = [position for position in live if position != leader]
     if is_partial(kind):
         roles = [leader, *others]
         return {(roles[source], roles[target]) for source, target in cut_roles(kind, len(roles))}
     half = len(live) // 2
-    bridge = None  # the node that keeps all of its links; never the leader
-    match kind:
+    shape, _, placement = kind.partition(" ")
+    match shape:
         case "one-way":
             return {(leader, other) for other in others}
         case "halves":
@@ -252,12 +254,29 @@ def cut_links(kind: str, live: list[Position], leader: Position) -> set[tuple[Po
             side = {leader, *others[: len(live) - half - 2]}
         case "bridge":
             side = {leader, *others[: half - 1]}
-            if len(others) > 1:
-                bridge = others[half - 1]
         case _:  # leader-alone
             side = {leader}
+    side = _place_side(side, placement, live, leader)
+    bridge = None  # the node that keeps all of its links; never the leader
+    if shape == "bridge" and len(others) > 1:
+        bridge = next(other for other in others if other not in side)
     return {
         (one, other)
         for one, other in permutations(live, 2)
         if (one in side) != (other in side) and bridge not in (one, other)
     }
+
+
+def _place_side(
+    first: set[Position], placement: str, live: list[Position], leader: Position
+) -> set[Position]:
+    """Return one side of a partition: `first`, or as many nodes in another placement."""
+    from_leader = sorted(live, key=lambda position: position < leader)
+    size = len(first)
+    match placement:
+        case "next":
+            return set(from_leader[:size])
+        case "spread":
+            return {from_leader[step * len(live) // size] for step in range(size)}
+        case _:
+            return first
