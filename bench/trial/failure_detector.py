@@ -283,11 +283,17 @@ class HeartbeatDetector:
         self.suspected.discard(source)
         reaction.trusts.append(source)
         reaction.sends.append((source, Heartbeat(0)))
-        # It may send its heartbeats to the nodes between the two, which are down
         if source == self.neighbour(-1):
-            distance = (self.position - source) % self.n
-            for other in range(source + 1, source + distance):
-                reaction.sends.append((source, Suspicion(other % self.n)))
+            self.close_gap(source, reaction)
+
+    def gap(self, before: Position) -> list[Position]:
+        """Return the suspects between the predecessor and this node."""
+        distance = (self.position - before) % self.n
+        return [(before + step) % self.n for step in range(1, distance)]
+
+    def close_gap(self, before: Position, reaction: Reaction) -> None:
+        """Report the gap to a new predecessor, which may send its heartbeats there."""
+        reaction.sends.extend((before, Suspicion(other)) for other in self.gap(before))
 
     def suspect(self, other: Position, reaction: Reaction) -> None:
         """Suspect a node from now on."""
@@ -348,9 +354,21 @@ class ProbingDetector(HeartbeatDetector):
                 self.late = before
                 others = set(range(self.n)) - self.suspected - {self.position, before}
                 self.unanswered.update(dict.fromkeys(sorted(others), now))
+                self.report_gap(before, reaction)
         reaction.sends.extend((other, Suspicion(other)) for other in self.unanswered)
 
+    def close_gap(self, before: Position, reaction: Reaction) -> None:
+        """Probe the gap first: after a partition, a report would make suspects of live nodes."""
+        reaction.sends.extend((other, Suspicion(other)) for other in self.gap(before))
+
+    def report_gap(self, before: Position, reaction: Reaction) -> None:
+        """Report the gap, if any, to a late predecessor, and ask it for a heartbeat."""
+        if gap := self.gap(before):
+            reaction.sends.extend((before, Suspicion(other)) for other in (*gap, before))
+
     def hear(self, source: Position, msg: Message, now: int) -> Reaction:
+        if source == self.late:
+            self.late = None
         self.unanswered.pop(source, None)
         return super().hear(source, msg, now)
 
