@@ -154,8 +154,7 @@ def run_and_show(  # noqa: PLR0913
         append_markdown(markdown, list_markdown_parts(results))
 
     click.echo(f"{pluralize(progress.finished, 'trial')} after {taken:.1f} s", err=True)
-    # The summary of a whole profile is its scorecard, and leaves the details to the report
-    is_brief = settings.project and report and not as_json
+    is_brief = settings.is_overview and report and not as_json
     print_warnings(run, settings, verdict.notices, is_brief)
     if not as_json:
         show_summary(run.folder, path, results, report, is_brief, show_projections)

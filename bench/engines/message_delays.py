@@ -9,6 +9,8 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from bench.engines.simulate.run_trial import Simulate
+from bench.trial.fault_spec import read_fault
+from bench.trial.faults import Fault
 from bench.trial.row import Trial, compute_outcome
 from bench.trial.scenario import Scenario
 
@@ -20,13 +22,13 @@ HOPS_PER_DELTA = 1000  # so that hops hardly ever change the order of timers
 
 def count_message_delays(scenario: Scenario, row: Trial) -> int | None:
     """Return the message delays of a fault-free election; None for any other, or a large one."""
-    is_plain = scenario.fault == "none" and row.is_elected
+    is_plain = read_fault(scenario.fault).undelayed == "none" and row.is_elected
     if not is_plain or row.rep >= MAX_REPETITIONS or row.sent > MAX_MESSAGES:
         return None
     hop = max(1, round(scenario.delta * 1e9 / HOPS_PER_DELTA))
     # An algorithm that keeps sending until a timer fires must not do so for the whole horizon
     horizon = 100 * scenario.delta + 10 * (row.waited_s or 0)
-    scenario = replace(scenario, cpu=UNSET, horizon=horizon)
+    scenario = replace(scenario, faults=(Fault("none"),), cpu=UNSET, horizon=horizon)
     agreed, has_timeouts = time_agreement(scenario, hop)
     if agreed is None:
         return None

@@ -27,6 +27,7 @@ from bench.engines.processes_session import (
     ProcessesSession,
     mostly_waits,
     timeout_of,
+    waits_for_links,
 )
 from bench.engines.trial_cost_estimate import estimate_cost
 from bench.errors import reading
@@ -130,6 +131,8 @@ class ProcessesEngine(AlgorithmEngine):
 
     def estimate_seconds(self, scenario: Scenario) -> float:
         estimate = estimate_cost(scenario, TYPICAL_HOP)
+        if waits_for_links(scenario):
+            return estimate.duration_s / (WAITING_TRIALS_PER_CORE * count_cores())
         if mostly_waits(scenario):
             if timeout_of(scenario) >= LONG_TIMEOUT_S:
                 return estimate.duration_s / (WAITING_TRIALS_PER_CORE * count_cores())

@@ -17,7 +17,9 @@ from bench.engines.processes.interactive import read_observation
 from bench.engines.processes.measure_hop_bound import measure_delta, measure_hop
 from bench.engines.processes.node_memory import measure_uss_kb
 from bench.engines.processes.node_pool import MAX_FULL_MESH, NodePool, Processes
+from bench.engines.trial_cost_estimate import estimate_cost
 from bench.trial.failure_detector import Detector
+from bench.trial.fault_spec import read_fault
 from bench.trial.faults import Fault
 from bench.trial.row import Trial
 from bench.trial.scenario import Scenario
@@ -31,6 +33,10 @@ MIN_IDLE_PERCENT = 75
 # 22 s less, and no median failover time moved by more than 13 of 235 ms
 MIN_IDLE_PERCENT_LONG_TIMEOUT = 25
 LONG_TIMEOUT_S = 0.2
+# An election mostly waits for its links if they are this slow, and it is this long and this quiet
+MIN_LINK_DELAY_S = 0.01
+MIN_WAITING_S = 0.1
+MAX_MESSAGES_PER_S = 2000
 HOP_RING_NODES = 64  # nodes of the ring on which a hop is measured
 
 WITHOUT_FAULTS = (Fault("none"),)
@@ -43,6 +49,16 @@ def mostly_waits(scenario: Scenario) -> bool:
     plan = scenario.plan
     fails = bool(plan.injections or plan.crash_point or plan.link_faults.loss)
     return fails or scenario.own_heartbeat is not None
+
+
+def waits_for_links(scenario: Scenario) -> bool:
+    """Return whether a trial is a first election on slow links, which leaves the CPU idle."""
+    fault = read_fault(scenario.fault)
+    if not fault.is_only_delay or fault.delay_s < MIN_LINK_DELAY_S:
+        return False
+    estimate = estimate_cost(scenario, latency="0")
+    is_quiet = estimate.messages <= MAX_MESSAGES_PER_S * estimate.duration_s
+    return is_quiet and estimate.duration_s >= MIN_WAITING_S
 
 
 def timeout_of(scenario: Scenario) -> float:
@@ -61,7 +77,7 @@ def samples_memory(planned: Planned) -> bool:
     That costs a new cluster and one more election, so a run of a single trial goes without.
     """
     scenario = planned.scenario
-    return planned.rep == 1 and scenario.is_fault_free and scenario.n <= MAX_FULL_MESH
+    return planned.rep == 1 and scenario.is_undisturbed and scenario.n <= MAX_FULL_MESH
 
 
 def without_faults(scenario: Scenario) -> Scenario:
@@ -120,14 +136,21 @@ class ProcessesSession:
         The workers of concurrent trials thus start only once, and the rounds of the other trials
         span the whole run.
         """
-        alone = [it for it in trials if not does_wait(it)]
-        waiting = [it for it in trials if does_wait(it)]
+        on_timeouts, on_links, alone = [], [], []
+        for planned in trials:
+            if waits_for_links(planned.scenario):
+                on_links.append(planned)
+            elif does_wait(planned):
+                on_timeouts.append(planned)
+            else:
+                alone.append(planned)
         cells = [list(cell) for _, cell in groupby(alone, cell_key)]
         half = len(cells) // 2
         for cell in cells[:half]:
             yield from run_cell(self.engine, self.pool, job, cell)
-        if waiting:
-            yield from self.run_concurrently(job, waiting)
+        # Apart, because an election latency tolerates less load than a failover time
+        yield from self.run_concurrently(job, on_links)
+        yield from self.run_concurrently(job, on_timeouts)
         for cell in cells[half:]:
             yield from run_cell(self.engine, self.pool, job, cell)
 

@@ -121,7 +121,8 @@ def list_patterns(sheet: Sheet) -> list[Section]:
 def explain_gap(results: Results, algorithm: str, fault: str) -> str:
     """Say why a cell of the matrix has no trials: its fault does not apply, or it was not run."""
     election = results.election(fault)
-    cell = (results.engine, results.variant(algorithm).algorithm, election.fault, election.beats)
+    stored = election.delayed_fault or election.fault
+    cell = (results.engine, results.variant(algorithm).algorithm, stored, election.beats)
     for it in results.metadata.not_applicable:
         if (it.engine, it.algorithm, it.fault, it.detector != Detector.PERFECT) == cell:
             return it.reason

@@ -15,7 +15,7 @@ from algorithms import ALGORITHMS
 from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
 from bench._support.shell_commands import format_arguments, format_command
 from bench._support.text_files import expand_home, read_toml
-from bench.engines.base.interface import Engine, Settings
+from bench.engines.base.interface import OVERVIEW_PROFILES, Engine, Settings
 from bench.engines.base.parse_run_options import (
     OPTIONS,
     Options,
@@ -80,6 +80,9 @@ REQUIRED_OPTIONS = {"algorithms": "bully,ring", "nodes": "4,8"}
 DEFAULT_PLANS = tuple(parse_faults("none,leader-crash"))
 # Of a run that chooses its own sizes or faults; `make bench` has no time for as many
 DEFAULT_TRIALS = 30
+DEFAULT_NODES = (4, 8, 16, 64)  # of a run without the link delay of `make bench`
+# `make bench` runs this variant, but `-a lamport` means the algorithm's defaults
+PROFILE_VARIANT = "lamport.mode=clock"
 # A trial has room for one of each
 SINGLE_FAULTS = {"crash-at", "delay", "duplicate", "loss", "reorder", "slow", "write"}
 PROFILES = Path(__file__).parents[1] / "profiles"
@@ -188,11 +191,17 @@ def choose_profile(algorithms: str) -> str:
 def profile_defaults(profile: str, options: Mapping[str, Any]) -> dict[str, Any]:
     """Return what a profile sets for a run with these options."""
     defaults = read_profile(profile)
-    if profile not in ("default", "quick"):
+    if profile not in OVERVIEW_PROFILES:
         return defaults
     # Their fixed δ suits only their own sizes, engine and links
     if options.keys() & {*GRID_OPTIONS, "engine", "latency"}:
         del defaults["delta"]
+    # Their link delay goes with that δ, and a projection starts from bare pipes
+    if "delta" not in defaults or "delta" in options or options.get("project"):
+        del defaults["latency"]
+        defaults["also"] = [table for table in defaults["also"] if table.get("latency") != ""]
+        if profile == "default":
+            defaults["nodes"] = list(DEFAULT_NODES)
     if options.keys() & GRID_OPTIONS:
         del defaults["param"]
         if profile == "default":
@@ -207,24 +216,17 @@ def profile_defaults(profile: str, options: Mapping[str, Any]) -> dict[str, Any]
 
 
 def narrow_parameters(profile: dict[str, Any], options: Mapping[str, Any]) -> None:
-    """Remove a built-in profile's parameters of the algorithms that the options leave out.
-
-    A further grid that only varies one algorithm goes, too: it would repeat the others' trials.
-    """
+    """Keep only those parameters of a built-in profile that set up the chosen algorithms."""
     if "algorithms" not in options:
         return
     words = split_words(options["algorithms"])
     chosen = {canonical_spelling(word, ALGORITHMS) for word in words}
     if "all" in words:
         chosen |= ALGORITHMS.keys()
-    grids = []
-    for table in (profile, *profile.get("also", [])):
+    for table in (profile, *profile["also"]):
         if "param" in table:
-            table["param"] = [it for it in table["param"] if it.partition(".")[0] in chosen]
-        is_variant = "param" in table and len(table["algorithms"]) == 1
-        if table is not profile and not is_variant:
-            grids.append(table)
-    profile["also"] = grids
+            timings = [text for text in table["param"] if text != PROFILE_VARIANT]
+            table["param"] = [text for text in timings if text.partition(".")[0] in chosen]
 
 
 def choose_settings(options: dict[str, Any], profile: str, spread: bool = False) -> Settings:

@@ -133,6 +133,14 @@ class FaultSpec:
             delay += constant.number
         return delay
 
+    @cached_property
+    def undelayed(self) -> str:
+        """Return its text without a constant link delay."""
+        if "delay" not in self.values:
+            return self.text
+        others = tuple(part for part in self.parts if part.name != "delay")
+        return format_joined(others) or "none"
+
     # -- what it does ----------------------------------------------------------------------------
 
     @cached_property

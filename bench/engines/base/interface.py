@@ -26,6 +26,9 @@ if TYPE_CHECKING:
     from bench.engines.base.run_on_dask import Cluster
 
 
+OVERVIEW_PROFILES = ("default", "quick")
+
+
 class Settings(msgspec.Struct, frozen=True, kw_only=True):
     """Everything a run is asked to do.
 
@@ -60,6 +63,13 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def grids(self) -> tuple["Settings", ...]:
         return (self, *self.also)
+
+    @property
+    def is_overview(self) -> bool:
+        """Return whether the run has the grids of `make bench`, and so asks no single question."""
+        # An option such as `--faults` replaces them by grids that share their initiators
+        has_all_grids = len({grid.initiators for grid in self.grids}) > 1
+        return self.profile in OVERVIEW_PROFILES and has_all_grids
 
     @property
     def names(self) -> tuple[str, ...]:

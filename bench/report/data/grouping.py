@@ -7,7 +7,7 @@ as two faults.
 """
 
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache, partial
 from typing import Any, TypeVar
 
@@ -92,6 +92,8 @@ class ElectionKind:
     fault: str  # as the command line accepts it
     conditions: tuple[str, ...] = ()  # that distinguish it from others in the run
     beats: bool = False  # whether heartbeats detect the fault
+    # The stored fault, if it also has the link delay of the run: see `separate_link_delay`
+    delayed_fault: str = ""
 
     @property
     def spec(self) -> FaultSpec:
@@ -107,12 +109,12 @@ class ElectionKind:
     @property
     def name(self) -> str:
         """Return the value of column `fault`."""
-        return self._join(self.fault)
+        return self._join(self.delayed_fault or self.fault)
 
     @property
     def label(self) -> str:
         """Return the label for readers."""
-        return self._join(fault_label(self.fault))
+        return self._join(fault_label(self.delayed_fault or self.fault))
 
     @property
     def title(self) -> str:
@@ -125,7 +127,7 @@ class ElectionKind:
     @property
     def link_delay_s(self) -> float:
         """Return the delay of every hop, or NaN if more than that sets it apart from `none`."""
-        is_usual = not self.conditions and not self.beats
+        is_usual = not self.conditions and not self.beats and not self.delayed_fault
         if is_usual and (self.spec.is_none or self.spec.is_only_delay):
             return self.spec.delay_s
         return np.nan
@@ -294,6 +296,26 @@ def name_elections(
 
     parts = pd.DataFrame({"fault": trials["fault_spec"], "beats": has_heartbeats(trials)})
     return name_groups(parts.join(described), make)
+
+
+def separate_link_delay(trials: pd.DataFrame, elections: ElectionKinds) -> ElectionKinds:
+    """Take the link delay of a run out of the faults of its elections, which keep their names.
+
+    Real processes store `--latency 20ms` as the fault `delay:20ms`. It is a condition of the run,
+    as in a simulation, if it is the only delay, most trials have it, and every fault ran with it.
+    """
+    measured = trials.loc[trials["wall_s"].notna() & ~trials["real"], "fault"]
+    faults = {name: elections[name].spec for name in measured.unique()}
+    delayed = {name: fault for name, fault in faults.items() if "delay" in fault.values}
+    delays = {fault.values["delay"].number for fault in delayed.values()}
+    covered = {fault.undelayed for fault in delayed.values()}
+    covers_all = all(fault.undelayed in covered for fault in faults.values())
+    if len(delays) != 1 or not covers_all or measured.isin(delayed).mean() <= 0.5:
+        return elections
+    separated = dict(elections)
+    for name, fault in delayed.items():
+        separated[name] = replace(elections[name], fault=fault.undelayed, delayed_fault=fault.text)
+    return separated
 
 
 def name_groups(

@@ -12,6 +12,7 @@ from bench.report.data.grouping import (
     distinguishing_conditions,
     mark_faults,
     name_elections,
+    separate_link_delay,
     trial_conditions,
 )
 from bench.report.data.results import Results, may_average
@@ -65,6 +66,7 @@ def load_results(
     conditions = trial_conditions(trials, manifest)
     conditions = distinguishing_conditions(trials, conditions)
     trials["fault"], elections = name_elections(trials, conditions)
+    elections = separate_link_delay(trials, elections)
     trials["finished"] = may_average(trials)
     trials[["void", "away"]] = trials[["invalid_reason", "on_other_host"]]  # their old names
     stored = manifest.as_stored()

@@ -36,6 +36,7 @@ from bench.report.data.grouping import (
 from bench.report.data.summary_frames import make_system_summary
 from bench.runs.project_cluster_latency import Projections
 from bench.runs.storage.manifest import Manifest
+from bench.trial.fault_spec import FaultValue, read_fault
 from bench.trial.format_names_and_units import (
     BASELINE_FAULTS,
     disambiguating_files,
@@ -182,6 +183,12 @@ class Results:
         return [fault for fault in self.faults if self.election(fault).link_delay_s > 0]
 
     @cached_property
+    def link_delay(self) -> FaultValue | None:
+        """Return the delay of every link between real processes, if the run has one."""
+        delayed = (self.election(fault).delayed_fault for fault in self.faults)
+        return next((read_fault(fault).values["delay"] for fault in delayed if fault), None)
+
+    @cached_property
     def sizes(self) -> list[int]:
         """Return the sizes with finished trials, ascending."""
         return sorted(self.finished["n"].unique().tolist())
@@ -286,10 +293,18 @@ class Results:
 
     @cached_property
     def primary(self) -> "Results":
-        """Return the subset that was measured, or the whole run if all of it was simulated."""
+        """Return what was measured, except `bare_pipes`; of a simulation, the whole run."""
         if self.simulated:
             return self
+        if self.link_delay:
+            return self.select(self.find_trials(lambda election: bool(election.delayed_fault)))
         return self.select(self.trials["wall_s"].notna())
+
+    @cached_property
+    def bare_pipes(self) -> "Results":
+        """Return the subset that was measured without the `link_delay` of the run."""
+        others = self.trials.drop(self.primary.trials.index)
+        return replace(self, trials=others[others["wall_s"].notna()])
 
     @cached_property
     def contest(self) -> "Results":
@@ -306,11 +321,12 @@ class Results:
 
     @cached_property
     def simulation(self) -> "Results":
-        """Return the complement of `primary`: the simulated trials beside measured ones.
+        """Return the simulated trials beside measured ones.
 
         Its labels omit the conditions that all of them share, such as the engine.
         """
-        part = replace(self, trials=self.trials.drop(self.primary.trials.index))
+        others = self.trials.drop(self.primary.trials.index)
+        part = replace(self, trials=others[others["wall_s"].isna()])
         kinds = {fault: self.election(fault) for fault in part.faults}
         elections = {}
         for fault, kind in kinds.items():

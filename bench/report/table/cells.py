@@ -15,7 +15,7 @@ from bench.report.data.aggregates import (
 from bench.report.data.classification import mark_late_successors
 from bench.report.data.grouping import has_heartbeats, mark_faults
 from bench.report.data.results import Results
-from bench.report.table.measures import FAILOVER, MEASURES, Caveat, Measure
+from bench.report.table.measures import MEASURES, Caveat, Measure
 from bench.report.table.outcomes import NO_VALID_TRIAL, Ending, list_endings
 from bench.report.table.setups import Setup, Stage
 from bench.trial.format_names_and_units import format_span
@@ -96,11 +96,9 @@ class Behaviour(NamedTuple):
         # Without a failure detector, it is a node's own timer that notices a fault
         starts_by_timer = self.waits or (self.has_own_heartbeats and not setup.is_first)
         starts_at_random = self.has_random_timers and starts_by_timer
-        # With heartbeats, every failover includes a timeout, and `Caveat.DETECTION` compares them
-        is_detected = measure is FAILOVER and self.uses_heartbeats
         holds = {
             Caveat.CPU_BOUND: self.is_cpu_bound,
-            Caveat.TIMEOUT: self.waits and not is_detected,
+            Caveat.TIMEOUT: self.waits,
             Caveat.TIMERS: starts_at_random and setup.initiators != "one",
             Caveat.PERIODIC: self.has_own_heartbeats and self.is_silent,
             Caveat.HEALED: self.is_late,

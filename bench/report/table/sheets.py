@@ -22,7 +22,7 @@ from bench.trial.format_names_and_units import (
     format_trial_counts,
     join_names,
 )
-from bench.trial.loader.labels import list_needs
+from bench.trial.loader.labels import is_one_shot, list_needs
 from bench.trial.network.topology import GRAPHS
 
 MAX_LISTED = 3  # setups that a sheet names as left out
@@ -63,6 +63,13 @@ class Sheet(NamedTuple):
         if algorithm in ALGORITHMS:
             return list_needs(ALGORITHMS[algorithm].model)
         return self.results.metadata.needs.get(algorithm, [])
+
+    def is_restarted(self, name: str) -> bool:
+        """Return whether an algorithm survives a fault only because the suite runs it again."""
+        algorithm = self.results.variant(name).algorithm
+        if algorithm in ALGORITHMS:
+            return is_one_shot(ALGORITHMS[algorithm].model)
+        return algorithm in self.results.metadata.one_shot
 
     def list_growth(self, section: Section) -> dict[str, str]:
         """Return how the messages of a section grow with n, by algorithm, where that is known."""
@@ -205,6 +212,8 @@ def _describe_shared(conditions: pd.DataFrame, results: Results) -> Iterator[str
         # With simulated cores, a hop takes only its CPU time
         delays = {"0" if cores else "up to δ" for cores in conditions["cores"].unique()}
         yield f"link delay {' or '.join(sorted(delays))}"
+    elif results.link_delay:
+        yield f"link delay {results.link_delay.text}"
     elif not results.simulated and not results.spans_hosts:
         yield "links are pipes"
     if shared.get("dead"):

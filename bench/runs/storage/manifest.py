@@ -79,9 +79,10 @@ class Manifest(Struct, UsedAsDict):
     calibration: dict[int, Calibrated] = {}
     policy: str = ""
     finished: bool | None = None  # whether it ran to its end, perhaps with `skipped` trials
-    # A report never loads users' code, so it takes these two from here
+    # A report never loads users' code, so it takes these three from here
     labels: dict[str, str] = {}
     needs: dict[str, list[str]] = {}
+    one_shot: list[str] = []  # the algorithms that the suite restarts after a crash
     random_timers: dict[str, bool] = {}  # as observed of the users' algorithms whose timers fired
     # For `--ids best` and `worst`, the algorithms whose case was found by a search
     searched: dict[str, list[str]] = {}

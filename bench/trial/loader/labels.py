@@ -85,13 +85,28 @@ def list_needs(model: Model) -> list[str]:
     return needs
 
 
-def declared_needs(names: Iterable[str]) -> dict[str, list[str]]:
-    """Return what each user's algorithm declares that it needs."""
-    needs = {}
+def is_one_shot(model: Model) -> bool:
+    """Return whether an algorithm handles no crash, so that the suite restarts it after one."""
+    return model.failures == "none"
+
+
+def declared_models(names: Iterable[str]) -> dict[str, Model]:
+    """Return the model of each user's algorithm."""
+    models = {}
     for name in filter(is_users_code, names):
         with suppress(ValueError):  # a real system
-            needs[name] = list_needs(find_algorithm(name).model)
-    return needs
+            models[name] = find_algorithm(name).model
+    return models
+
+
+def declared_needs(names: Iterable[str]) -> dict[str, list[str]]:
+    """Return what each user's algorithm declares that it needs."""
+    return {name: list_needs(model) for name, model in declared_models(names).items()}
+
+
+def list_one_shot(names: Iterable[str]) -> list[str]:
+    """List the users' algorithms that handle no crash."""
+    return [name for name, model in declared_models(names).items() if is_one_shot(model)]
 
 
 def name_services(names: Iterable[str]) -> dict[str, str]:

@@ -83,6 +83,9 @@ def build_monitor(observation: Observation, scenario: Scenario) -> Monitor:
         if not begun and time >= observation.counted_from:
             monitor.begin()
             begun = True
+        # A timer is logged before its handler runs, and the effects after it. They are one event
+        if monitor.fired_at.get(position) == it.time:
+            monitor.fire(time, position)
         if it.what == EPOCH:
             monitor.enter(time, position, it.number)
         elif it.what == ELECT:
@@ -220,7 +223,7 @@ def make_execution(observation: Observation, scenario: Scenario) -> Execution:
     under_way = sum(sent.values()) + duplicated - dropped
     deliveries = match_messages(observation, under_way, total[shm.RECEIVED], detects)
     idle_traffic = {}
-    if detects and scenario.is_fault_free:
+    if detects and scenario.is_undisturbed:
         idle_traffic = measure_idle_traffic(observation, detector_kinds)
     return Execution(
         initiators=observation.initiators,

@@ -262,8 +262,11 @@ class Worker(Journal):
         timeout = self.next_timeout_ms()
         # `select` can wait for less than a millisecond, `poll` cannot
         if timeout is not None and self.inbox < FD_SETSIZE:
-            if 0 < timeout < 1:
+            # A delayed message then costs one wake-up instead of two
+            only_holds = self.transport.held and not self.transport.queues
+            if 0 < timeout < 1 or only_holds:
                 select.select([self.inbox], [], [], timeout / 1e3)
+                timeout = 0
             timeout = int(timeout)
         return dict(self.poll.poll(timeout))
 
