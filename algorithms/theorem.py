@@ -326,7 +326,7 @@ class Claims(msgspec.Struct, frozen=True, kw_only=True):
         return self.epochs is not _undeclared_epochs
 
 
-class NamedVariant(msgspec.Struct, frozen=True, kw_only=True):
+class NamedVariant(msgspec.Struct, frozen=True, eq=False, kw_only=True):
     """A value of a parameter that gives an algorithm another label, model and claims."""
 
     parameter: str

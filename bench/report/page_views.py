@@ -13,7 +13,7 @@ from bench.report.systems.matrix_cells import MatrixCell
 from bench.report.table.baseline import Baseline
 from bench.report.table.cells import Cell
 from bench.report.table.findings import choose_worst
-from bench.report.table.ideas import IDEAS
+from bench.report.table.ideas import describe_idea
 from bench.report.table.measures import DETECTION, FAILOVER, MESSAGES
 from bench.report.table.sections import Section
 from bench.report.table.sheets import Sheet
@@ -134,8 +134,9 @@ def look_of(sheet: Sheet, name: str) -> dict[str, Any]:
     variant = sheet.results.variant(name)
     colour, marker, _ = algorithm_style(name, sheet.results.variants)
     needs = ", ".join(sheet.list_needs(name))
-    lines = [IDEAS.get(variant.algorithm), needs and f"needs {needs}"]
-    is_repeated = variant.settings and variant.algorithm in sheet.results.algorithms
+    lines = [describe_idea(variant), needs and f"needs {needs}"]
+    is_setting = variant.settings and not variant.named
+    is_repeated = is_setting and variant.algorithm in sheet.results.algorithms
     return {
         "colour": THEME_COLOURS.get(colour, colour),
         "sign": SIGNS[marker],

@@ -22,7 +22,7 @@ from algorithms.model import Id, Message, Position
 from bench._support.plural import pluralize
 from bench.trial.execution_record import EventKind, Execution, classify, name_kinds
 from bench.trial.faults import FAULTS
-from bench.trial.loader.labels import declared_labels
+from bench.trial.loader.labels import own_label
 from bench.trial.row import Trial
 from bench.trial.scenario import Scenario
 
@@ -131,7 +131,7 @@ class Log(msgspec.Struct, kw_only=True):
     messages: int
     classes: dict[str, str]  # election, announcement or detector, by kind of message
     left_out: int  # events that did not fit
-    label: str | None = None  # that a user's algorithm declares
+    label: str | None = None  # that a user's algorithm or a named variant declares
     # State changes by event index, or None if they were not computed
     states: dict[int, State] | None = None
     events: list[Event] = []
@@ -281,7 +281,7 @@ def make_log(events: Iterable[Event], execution: Execution, row: Trial, scenario
         messages=row.messages,
         classes={name: classify(kind) for kind, name in name_kinds(scenario.node_class).items()},
         left_out=left_out + execution.log_lost,
-        label=declared_labels([scenario.algorithm]).get(scenario.algorithm),
+        label=own_label(scenario.algorithm, scenario.parameters),
         events=kept,
     )
 

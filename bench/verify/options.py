@@ -19,7 +19,7 @@ from bench.engines.base.parse_run_options import (
 from bench.engines.base.validate_grid import undetectable_crash_reason
 from bench.errors import BadInputError
 from bench.runs.engine_registry import load_algorithms
-from bench.trial.scenario import Scenario, choose_ids, trial_seed
+from bench.trial.scenario import Scenario, choose_ids, find_variant, trial_seed
 from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.explorer.model.states import Scope
 
@@ -89,6 +89,7 @@ def parse_verify_options(given: Mapping[str, Any]) -> VerifyOptions:
         out=Path(given["out"]),
         **numbers,
     )
+    node_classes = {name: find_variant(name, parameters.get(name, {})) for name in node_classes}
     refuse_contradictions(options, bool(given["limit"]))
     if options.crashes:
         check_crashes(node_classes)

@@ -15,6 +15,7 @@ import numpy as np
 import pandas as pd
 
 from algorithms import ALGORITHMS
+from algorithms.model import NamedVariant, Node
 from bench import services
 from bench.engines.base.interface import Settings
 from bench.runs.plan.trial_numbering import Schedule
@@ -28,8 +29,9 @@ from bench.trial.format_names_and_units import (
     fault_title,
 )
 from bench.trial.ids_initiators_seed import SPREAD
+from bench.trial.loader.resolve import find_variant, select_variant
 from bench.trial.network.topology import GRAPHS
-from bench.trial.parameter_units import normalize_parameters
+from bench.trial.parameter_units import join_parameters, normalize_parameters, split_parameters
 
 CELL_COLUMNS = ["algorithm", "parameters", "n", "fault"]
 # Conditions that are stored only in the settings of a grid
@@ -148,6 +150,20 @@ class Variant:
     algorithm: str  # as the command line accepts it
     settings: str = ""  # that distinguish it from others in the run, or the file of a namesake
     own_label: str = ""  # that a user's algorithm declares
+    parameters: str = ""  # all that it ran with, as a row holds them
+
+    @property
+    def built_in(self) -> type[Node] | None:
+        """Return its class, with the model and claims for its parameters, if it is built in."""
+        if self.algorithm not in ALGORITHMS:
+            return None
+        return find_variant(self.algorithm, split_parameters(self.parameters))
+
+    @property
+    def named(self) -> NamedVariant | None:
+        """Return the named variant of a built-in algorithm that its parameters select, if any."""
+        known = ALGORITHMS.get(self.algorithm)
+        return select_variant(known, split_parameters(self.parameters)) if known else None
 
     def _join(self, algorithm: str) -> str:
         if self.settings:
@@ -162,6 +178,10 @@ class Variant:
     @property
     def label(self) -> str:
         """Return the label for readers."""
+        if named := self.named:
+            others = split_parameters(self.settings)
+            others.pop(named.parameter, None)
+            return f"{named.label} [{join_parameters(others)}]" if others else named.label
         return self._join(self.own_label or algorithm_label(self.algorithm))
 
 

@@ -276,6 +276,7 @@ class Results:
         apart = files.mask(both, files + ", ") + settings
         parts = pd.DataFrame({"algorithm": names, "settings": apart})
         parts["own_label"] = [labels.get(name, "") for name in names]
+        parts["parameters"] = trials["parameters"]
         names, variants = name_groups(parts, Variant)
         older = self.before and self.before.named_like(trials, names, variants)
         trials = trials.assign(algorithm=names)

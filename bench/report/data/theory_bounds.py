@@ -6,11 +6,10 @@ from typing import NamedTuple
 import numpy as np
 import pandas as pd
 
-from algorithms import ALGORITHMS
 from bench._support.stats import harmonic
 from bench.report.data.aggregates import SUMMARY_COLUMNS
 from bench.report.data.axes import CellKey, Place
-from bench.report.data.grouping import pick
+from bench.report.data.grouping import Variant, pick
 from bench.report.data.results import Results
 from bench.trial.fault_spec import read_fault
 from bench.trial.format_names_and_units import BASELINE_FAULTS
@@ -20,19 +19,20 @@ from bench.trial.parameter_units import normalize_parameters
 CASES = {"best": "best", "random": "mean", "worst": "worst"}
 
 
-def predict(algorithm: str, fault: str, initiators: str, nodes: Iterable[int]) -> pd.DataFrame:
+def predict(
+    algorithm: str, fault: str, initiators: str, nodes: Iterable[int], parameters: str = ""
+) -> pd.DataFrame:
     """Return the theorem's message counts in columns best, mean and worst, indexed by n.
 
     There is a row for each size with at least two live nodes, and none if no closed form applies.
     Formulas exist for built-in algorithms, the faults `none` (n live nodes) and `leader-crash` (n -
-    1), and the `initiators` `all` and `one`.
+    1), and the `initiators` `all` and `one`. The `parameters` may select a named variant.
     """
     columns = ("best", "mean", "worst")
-    has_theorem = algorithm in ALGORITHMS and fault in BASELINE_FAULTS
-    if not has_theorem or initiators not in ("all", "one"):
+    known = Variant(algorithm, parameters=parameters).built_in
+    if known is None or fault not in BASELINE_FAULTS or initiators not in ("all", "one"):
         return pd.DataFrame(columns=columns, dtype=float)
-    claims = ALGORITHMS[algorithm].claims
-    bounds = getattr(claims, initiators)
+    bounds = getattr(known.claims, initiators)
     formulas = [getattr(bounds, column).value for column in columns]
     dead = int(read_fault(fault).is_leader_crash)
     sizes = [n for n in nodes if n - dead >= 2]
@@ -81,9 +81,11 @@ def predict_messages(
     starts = rows.loc[rows["n"] == rows["n"].max(), "starts"].unique()
     settings = rows[["parameters", "dead"]].drop_duplicates().itertuples(index=False)
     fits = len(starts) == 1 and all(_has_theorem(results, algorithm, fault, *it) for it in settings)
-    name = results.variant(algorithm).algorithm
+    variant = results.variant(algorithm)
     # If only some nodes start, there is no formula
-    return predict(name, results.election(fault).fault, starts[0] if fits else "some", nodes)
+    initiators = starts[0] if fits else "some"
+    spec = results.election(fault).fault
+    return predict(variant.algorithm, spec, initiators, nodes, variant.parameters)
 
 
 def predict_cells(results: Results, places: Mapping[CellKey, Place]) -> dict[CellKey, float]:
@@ -95,15 +97,16 @@ def predict_cells(results: Results, places: Mapping[CellKey, Place]) -> dict[Cel
         case = CASES.get(str(places[algorithm, fault, n]["ids"]))
         live = n - results.election(fault).spec.is_leader_crash
         has_formula = starts != "some" and _has_theorem(results, algorithm, fault, *settings)
-        if case and has_formula and live >= 2:
-            bounds = getattr(ALGORITHMS[results.variant(algorithm).algorithm].claims, starts)
+        known = results.variant(algorithm).built_in
+        if known and case and has_formula and live >= 2:
+            bounds = getattr(known.claims, starts)
             found[algorithm, fault, n] = _evaluate(getattr(bounds, case).value, n, live)
     return found
 
 
 def _has_theorem(results: Results, algorithm: str, fault: str, parameters: str, dead: str) -> bool:
     """Return whether an algorithm is built in, and ran as its theorem assumes."""
-    known = ALGORITHMS.get(results.variant(algorithm).algorithm)
+    known = results.variant(algorithm).built_in
     if known is None or dead or not results.election(fault).plain:
         return False
     return not normalize_parameters(parameters, known.parameters)
@@ -122,7 +125,7 @@ def lower_bounds(results: Results, fault: str, algorithms: Sequence[str]) -> lis
     hold = set[str]()
     pairs = rows[["algorithm", "topology"]].drop_duplicates()
     for name, topology in pairs.itertuples(index=False):
-        known = ALGORITHMS.get(results.variant(name).algorithm)
+        known = results.variant(name).built_in
         knows: Sequence[str] = ()
         implicit = False
         if known is not None:

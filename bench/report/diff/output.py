@@ -192,7 +192,7 @@ def _label(comparison: Comparison, algorithm: str, parameters: str) -> str:
     names = list(dict.fromkeys(change.cell.algorithm for change in comparison.changes))
     file = disambiguating_files(names, comparison.labels)[algorithm]
     settings = ", ".join(filter(None, [file, parameters]))
-    return Variant(algorithm, settings, comparison.labels.get(algorithm, "")).label
+    return Variant(algorithm, settings, comparison.labels.get(algorithm, ""), parameters).label
 
 
 def _list_fields(change: ComparedValue, comparison: Comparison) -> tuple[str, ...]:

@@ -8,10 +8,11 @@ import pandas as pd
 
 from algorithms import ALGORITHMS
 from algorithms.model import Arrangement
+from bench.report.data.grouping import Variant
 from bench.report.data.results import Results
 from bench.trial.network.topology import make_arrangement
 from bench.trial.parameter_units import resolve_units, split_parameters
-from bench.trial.scenario import parse_parameters
+from bench.trial.scenario import find_variant, parse_parameters
 
 PAIRED_COLUMNS = ["algorithm", "parameters", "n", "fault", "dead"]  # of a cell of both runs
 Counts = dict[str, dict[Any, int]]  # of messages, by type and pair of trials
@@ -57,7 +58,7 @@ def predict_counts(election: ArrangedElection) -> str:
     Return an empty string if they depend on the schedule. The counts of a randomized algorithm
     depend on its draws, and so on the seed alone.
     """
-    claims = ALGORITHMS[election.algorithm].claims
+    claims = find_variant(election.algorithm, split_parameters(election.parameters)).claims
     try:
         arrangement = _arrange(election)
         if not claims.exact(arrangement):
@@ -94,15 +95,21 @@ def _predict_all(results: Results) -> "pd.Series[str]":
     return fixed.reindex(trials.index, fill_value="")
 
 
+@lru_cache
+def _is_asynchronous(algorithm: str, parameters: str) -> bool:
+    known = Variant(algorithm, parameters=parameters).built_in
+    return known is not None and known.model.timing == "asynchronous"
+
+
 def _predictable_trials(results: Results) -> "pd.Series[bool]":
     """Select finished trials within the model whose duration affected no count."""
     trials = results.trials
-    asynchronous = [name for name, it in ALGORITHMS.items() if it.model.timing == "asynchronous"]
+    asynchronous = map(_is_asynchronous, trials["algorithm"], trials["parameters"])
     periodic = [name for name, it in ALGORITHMS.items() if it.model.pulse is not None]
 
     # An algorithm with timeouts takes more messages if a hop was slow
     prompt = trials["max_hop_s"] <= trials["delta_s"]
-    is_repeatable = prompt | trials["algorithm"].isin(asynchronous)
+    is_repeatable = prompt | pd.Series(list(asynchronous), trials.index, dtype=bool)
     # One with heartbeats takes more the longer it runs, except in virtual time
     is_virtual = trials["wall_s"].isna()
     is_repeatable &= is_virtual | ~trials["algorithm"].isin(periodic)

@@ -7,7 +7,7 @@ from functools import partial
 import numpy as np
 from matplotlib.figure import Figure
 
-from algorithms import ALGORITHMS
+from bench.report.data.grouping import Variant
 from bench.report.data.results import Results
 from bench.report.data.theory_bounds import lower_bounds, predict_messages
 from bench.report.plots.drawing.page_figure import THEOREM, Guide, plot_table
@@ -66,15 +66,16 @@ def _label(results: Results, panel: Panel, curve: Curve) -> str:
     is_usual = setup.has_random_ids and setup.initiators == "all"
     if not is_usual or np.isnan(curve.points[-1].theorem):
         return curve.label
-    formula = mean_formula(results.variant(curve.name).algorithm, setup.election.fault)
+    formula = mean_formula(results.variant(curve.name), setup.election.fault)
     return f"{curve.label} {formula}".strip()
 
 
-def mean_formula(name: str, fault: str) -> str:
+def mean_formula(variant: Variant, fault: str) -> str:
     """Return the theorem's mean for a first election if it is short, else an empty string."""
-    if not read_fault(fault).is_none:
+    known = variant.built_in
+    if known is None or not read_fault(fault).is_none:
         return ""
-    text = ALGORITHMS[name].claims.all.mean.text
+    text = known.claims.all.mean.text
     is_short = len(text) <= 12 and "n" in text and not re.search("[a-z]{4}", text)
     is_exact = not text.startswith("≈") and "O" not in text
     return text if is_short and is_exact else ""

@@ -6,9 +6,9 @@ from contextlib import suppress
 
 import pandas as pd
 
-from algorithms import ALGORITHMS
 from algorithms.formula import Formula
 from bench._support.formula_finder import FOUND, MIN_SIZES, describe_counts
+from bench.report.data.grouping import Variant
 from bench.report.data.theory_bounds import predict
 from bench.report.table.setups import Setup
 
@@ -26,13 +26,13 @@ GROWTH_NOTE = (
 )
 
 
-def describe_growth(algorithm: str, setup: Setup, trials: pd.DataFrame) -> str:
+def describe_growth(variant: Variant, setup: Setup, trials: pd.DataFrame) -> str:
     """Describe the messages of an algorithm's finished trials; one size gives an empty string.
 
     A few sizes cannot tell n from n log n, so the theorem comes first, even with one size.
     """
     medians = trials.groupby("n")["messages"].median()
-    if order := _proven_order(algorithm, setup, medians[medians > 0]):
+    if order := _proven_order(variant, setup, medians[medians > 0]):
         return order
     if len(medians) < 2:
         return ""
@@ -52,17 +52,21 @@ def explain_growth(texts: Iterable[str]) -> Iterator[str]:
         yield FOUND_NOTE
 
 
-def _proven_order(algorithm: str, setup: Setup, medians: "pd.Series[float]") -> str | None:
+def _proven_order(variant: Variant, setup: Setup, medians: "pd.Series[float]") -> str | None:
     """Return the order of the theorem's mean, or of the case that ids in a fixed order reach."""
+    known = variant.built_in
+    if known is None:
+        return None
     fault = "none" if setup.is_first else "leader-crash"
-    cases = predict(algorithm, fault, setup.initiators, medians.index)
+    cases = predict(variant.algorithm, fault, setup.initiators, medians.index, variant.parameters)
     medians = medians[cases.index]
     if cases.empty or ((medians < cases["best"]) | (medians > cases["worst"])).any():
         return None
     reached = [case for case in ("best", "worst") if (medians == cases[case]).all()]
     case = "mean" if setup.has_random_ids else next(iter(reached), None)
-    bounds = getattr(ALGORITHMS[algorithm].claims, setup.initiators)
-    count = _read_formula(getattr(bounds, case)) if case else None
+    bounds = getattr(known.claims, setup.initiators)
+    crashed = 0 if setup.is_first else 1
+    count = _read_formula(getattr(bounds, case), crashed) if case else None
     small, large = LARGE_SIZES
     if count is None or not count(small) > 0:
         return None
@@ -71,7 +75,7 @@ def _proven_order(algorithm: str, setup: Setup, medians: "pd.Series[float]") -> 
     return next(near, None)
 
 
-def _read_formula(formula: Formula) -> Callable[[int], float] | None:
+def _read_formula(formula: Formula, crashed: int) -> Callable[[int], float] | None:
     """Return a formula as a function of n, also if it is an estimate or a complexity class."""
     if formula.text.startswith("≈") and formula.value is None:
         with suppress(ValueError):
@@ -79,4 +83,4 @@ def _read_formula(formula: Formula) -> Callable[[int], float] | None:
     value = formula.value
     if value is None:
         return formula.order
-    return lambda n: value(n, n)
+    return lambda n: value(n + crashed, n)

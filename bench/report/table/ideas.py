@@ -1,9 +1,11 @@
 """Say in a few words how each built-in algorithm works, for its row of the scorecard."""
 
+from bench.report.data.grouping import Variant
+
 IDEAS = {
     "bully": "asks all higher ids",
     "ring": "collects all ids around a ring",
-    "lamport": "the highest logical timestamp wins",
+    "lamport": "asks all; the highest initiator wins",
     "chang_roberts": "forwards only higher ids",
     "randomized": "the highest random number wins",
     "lelann": "each candidate's id goes all the way round",
@@ -24,3 +26,11 @@ IDEAS = {
     "echo_extinction": "higher waves replace lower ones",
     "flood_max": "floods the highest id in rounds",
 }
+VARIANT_IDEAS = {("lamport", "clock"): "the highest logical timestamp wins"}
+
+
+def describe_idea(variant: Variant) -> str | None:
+    """Return the idea of a built-in algorithm, or of the named variant that ran."""
+    if named := variant.named:
+        return VARIANT_IDEAS[variant.algorithm, named.value]
+    return IDEAS.get(variant.algorithm)

@@ -5,7 +5,6 @@ from typing import NamedTuple
 
 import pandas as pd
 
-from algorithms import ALGORITHMS
 from bench._support.plural import pluralize
 from bench.report.data.grouping import trial_conditions
 from bench.report.data.results import Results
@@ -59,10 +58,10 @@ class Sheet(NamedTuple):
 
     def list_needs(self, name: str) -> list[str]:
         """List what an algorithm assumes, as far as the run recorded it."""
-        algorithm = self.results.variant(name).algorithm
-        if algorithm in ALGORITHMS:
-            return list_needs(ALGORITHMS[algorithm].model)
-        return self.results.metadata.needs.get(algorithm, [])
+        variant = self.results.variant(name)
+        if known := variant.built_in:
+            return list_needs(known.model)
+        return self.results.metadata.needs.get(variant.algorithm, [])
 
     def is_restarted(self, name: str) -> bool:
         """Return whether an algorithm survives a fault only because the suite runs it again."""
@@ -133,8 +132,8 @@ def _list_growth(results: Results, sections: Sequence[Section]) -> dict[tuple[Se
         own = results.finished["fault"] == setup.name
         counts = results.finished.loc[own, ["algorithm", "n", "dead", "messages"]]
         for name, trials in counts.groupby("algorithm"):
-            algorithm = results.variant(str(name)).algorithm
-            growth[setup, str(name)] = describe_growth(algorithm, setup, trials)
+            variant = results.variant(str(name))
+            growth[setup, str(name)] = describe_growth(variant, setup, trials)
     return growth
 
 

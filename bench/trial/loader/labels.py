@@ -1,12 +1,12 @@
 """Give the algorithms of a run unique labels, and match them between runs."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from pathlib import PurePath, PurePosixPath
 
 from algorithms import ALGORITHMS
 from algorithms.model import Model
-from bench.trial.loader.resolve import find_algorithm, is_program, is_users_code
+from bench.trial.loader.resolve import find_algorithm, is_program, is_users_code, select_variant
 
 Parts = tuple[str, ...]  # the file of an algorithm, then its folders from the inside out
 
@@ -63,6 +63,14 @@ def declared_labels(names: Iterable[str]) -> dict[str, str]:
             if isinstance(label, str) and label and label not in built_in:
                 labels[name] = label
     return labels
+
+
+def own_label(name: str, parameters: Mapping[str, str]) -> str | None:
+    """Return the label of a user's algorithm or of a built-in one's named variant, if any."""
+    if name not in ALGORITHMS:
+        return declared_labels([name]).get(name)
+    variant = select_variant(ALGORITHMS[name], parameters)
+    return variant.label if variant else None
 
 
 def list_needs(model: Model) -> list[str]:

@@ -8,7 +8,7 @@ from typing import Any, ClassVar, Protocol
 from msgspec.structs import replace
 
 from algorithms import ALGORITHMS
-from algorithms.model import Node, Parameter, Periodic
+from algorithms.model import NamedVariant, Node, Parameter, Periodic
 from bench._support.exec_errors import explain_format
 from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
 from bench.errors import LoadError
@@ -61,20 +61,26 @@ def find_algorithm(name: str) -> type[Node]:
     return prepare_class(name)
 
 
+def select_variant(node_class: type[Node], texts: Mapping[str, str]) -> NamedVariant | None:
+    """Return the named variant that these parameters select, if any."""
+    for variant in node_class.named_variants:
+        default = node_class.parameters[variant.parameter].default
+        if texts.get(variant.parameter, default) == variant.value:
+            return variant
+    return None
+
+
 def find_variant(name: str, texts: Mapping[str, str]) -> type[Node]:
     """Return the class of an algorithm, with the label, model and claims for these parameters."""
     node_class = find_algorithm(name)
-    for index, variant in enumerate(node_class.named_variants):
-        default = node_class.parameters[variant.parameter].default
-        if texts.get(variant.parameter, default) == variant.value:
-            return _derive_variant(node_class, index)
-    return node_class
+    variant = select_variant(node_class, texts)
+    return _derive_variant(name, variant) if variant else node_class
 
 
 @cache
-def _derive_variant(node_class: type[Node], index: int) -> type[Node]:
+def _derive_variant(name: str, variant: NamedVariant) -> type[Node]:
     """Create a subclass that runs the same code, and declares what a named variant does."""
-    variant = node_class.named_variants[index]
+    node_class = find_algorithm(name)
     declared = {
         "__module__": node_class.__module__,
         "label": variant.label,
