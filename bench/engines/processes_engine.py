@@ -22,6 +22,7 @@ from bench.engines.processes.measure_hop_bound import (
 )
 from bench.engines.processes.node_pool import MAX_FULL_MESH, Processes
 from bench.engines.processes_session import (
+    DELAYED_TRIALS_PER_CORE,
     LONG_TIMEOUT_S,
     MIN_CONCURRENT_TRIALS,
     ProcessesSession,
@@ -132,7 +133,7 @@ class ProcessesEngine(AlgorithmEngine):
     def estimate_seconds(self, scenario: Scenario) -> float:
         estimate = estimate_cost(scenario, TYPICAL_HOP)
         if waits_for_links(scenario):
-            return estimate.duration_s / (WAITING_TRIALS_PER_CORE * count_cores())
+            return estimate.duration_s / (DELAYED_TRIALS_PER_CORE * count_cores())
         if mostly_waits(scenario):
             if timeout_of(scenario) >= LONG_TIMEOUT_S:
                 return estimate.duration_s / (WAITING_TRIALS_PER_CORE * count_cores())

@@ -1,5 +1,6 @@
 """Run trials on real processes on this machine."""
 
+import math
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import groupby
@@ -10,6 +11,7 @@ from msgspec import to_builtins
 from msgspec.structs import replace
 
 from bench._support.host.adaptive_pool import run_concurrently
+from bench._support.host.info import count_cores
 from bench._support.host.platforms import IS_LINUX
 from bench.engines.algorithm_engine import AlgorithmEngine
 from bench.engines.base.interface import Finished, Job, Planned
@@ -37,6 +39,9 @@ LONG_TIMEOUT_S = 0.2
 MIN_LINK_DELAY_S = 0.01
 MIN_WAITING_S = 0.1
 MAX_MESSAGES_PER_S = 2000
+# A delayed message waits for a core twice. Without this limit, Ring's failover among 16 nodes took
+# 588 instead of 547 ms. `make study NAME=link-delay` compares with trials that run alone
+DELAYED_TRIALS_PER_CORE = 4
 HOP_RING_NODES = 64  # nodes of the ring on which a hop is measured
 
 WITHOUT_FAULTS = (Fault("none"),)
@@ -162,11 +167,13 @@ class ProcessesSession:
         """
         planned = sorted(planned, key=lambda it: (-it.scenario.n, it.rep))
         is_tolerant = all(timeout_of(it.scenario) >= LONG_TIMEOUT_S for it in planned)
+        has_delays = any(it.scenario.plan.link_faults.delay for it in planned)
         workers = run_concurrently(
             [one.scenario for one in planned],
             lambda _: Processes(self.pool.algorithms),
             MIN_CONCURRENT_TRIALS,
             MIN_IDLE_PERCENT_LONG_TIMEOUT if is_tolerant else MIN_IDLE_PERCENT,
+            DELAYED_TRIALS_PER_CORE * count_cores() if has_delays else math.inf,
         )
         for index, seen in workers:
             one = planned[index]

@@ -13,7 +13,7 @@ from bench.report.data.load import load_results
 from bench.report.data.results import Results
 from bench.report.narrative.cluster_projection import describe_projections, list_projection_tables
 from bench.report.table.grids import Entry, Grid, GridColumn, Tone
-from bench.report.text_blocks import list_blocks
+from bench.report.text_blocks import list_overview_blocks
 
 STYLES = {Tone.BEST: "bold", Tone.CAUTION: "yellow", Tone.FAILURE: "red", Tone.NOTE: "dim"}
 MAX_LABEL_WIDTH = 26  # characters; longer labels wrap, and in a narrow terminal at the next
@@ -32,9 +32,9 @@ def summary_table(run: Path | Results, width: int = 80) -> Table:
         BadInputError: if `run` is not the directory of a run, or cannot be read.
     """
     results = run if isinstance(run, Results) else load_results(run.resolve())
-    blocks = list_blocks(results)
+    blocks = list_overview_blocks(results)
     if any(isinstance(it, Grid) and len(_split(it, width)) > 1 for it in blocks):
-        blocks = list_blocks(results, is_brief=True)
+        blocks = list_overview_blocks(results, is_brief=True)
     table = Table.grid()
     table.width = width
     table.add_column(overflow="fold")

@@ -16,9 +16,10 @@ from bench.report.table.grids import Entry, Grid, GridColumn, Tone
 from bench.report.table.growth import explain_growth
 from bench.report.table.measures import FAILOVER, MESSAGES
 from bench.report.table.outcomes import Ending, Outcome
+from bench.report.table.questions import select_sweep
 from bench.report.table.sections import Section
-from bench.report.table.sheets import Sheet, default_sheet, list_sheets
-from bench.report.table.warnings import list_warnings
+from bench.report.table.sheets import RESTART_NOTE, Sheet, default_sheet, list_sheets
+from bench.report.table.warnings import describe_failures, list_warnings
 
 # For a narrow terminal
 SHORT_OUTCOMES = {Outcome.SPLIT_BRAIN: "2 leaders", Outcome.STALE_LEADER: "stale"}
@@ -47,6 +48,29 @@ def list_blocks(results: Results, is_brief: bool = False) -> list[Block]:
     return blocks + [Entry(warning.text, Tone.FAILURE) for warning in list_warnings(results)]
 
 
+def list_overview_blocks(results: Results, is_brief: bool = False) -> list[Block]:
+    """List what fits one screen: the scorecard with its conditions, findings and errors.
+
+    A run that asks about something else, such as a sweep, gets all of `list_blocks`.
+    """
+    settings = results.metadata.settings
+    is_overview = settings and settings.is_overview and select_sweep(results).trials.empty
+    sheets = list_sheets(results.textbook.primary) if is_overview else []
+    if not sheets or not default_sheet(sheets).scorecard:
+        return list_blocks(results, is_brief)
+    sheet = default_sheet(sheets)
+    notes = [*_list_marks(sheet, sheet.scorecard), sheet.conditions, *describe_network(results)]
+    warnings = [warning.text for warning in list_warnings(results) if not warning.is_tally]
+    tallies = filter(None, [describe_failures(results, names_faults=False), results.left_out])
+    return [
+        make_scorecard(sheet, is_brief),
+        Entry(" ".join(notes), Tone.NOTE),
+        *(Entry(finding.sentence) for finding in sheet.findings),
+        *(Entry(f"{tally}.") for tally in tallies),
+        *(Entry(warning, Tone.FAILURE) for warning in warnings),
+    ]
+
+
 def _list_sheet_blocks(results: Results, sheet: Sheet, is_brief: bool) -> list[Block]:
     blocks = list[Block]()
     if sheet.scorecard:
@@ -72,7 +96,9 @@ def make_scorecard(sheet: Sheet, is_brief: bool) -> Grid:
         for head, entries in _list_columns(sheet, section, is_brief):
             filled = [entries.get(name, Entry()) for name in names]
             columns.append(GridColumn(section.setup.title, head, filled))
-    return Grid(pluralize(sheet.n, "node"), [*map(sheet.label, names)], columns)
+    has_faults = not all(section.setup.is_first for section in sheet.scorecard)
+    label = sheet.label_under_faults if has_faults else sheet.label
+    return Grid(pluralize(sheet.n, "node"), [*map(label, names)], columns)
 
 
 def _list_columns(
@@ -103,7 +129,7 @@ def make_matrix(sheet: Sheet, is_brief: bool) -> Grid:
     columns = []
     for name in sheet.list_algorithms(sheet.patterns):
         entries = [_format_pattern(section, name, is_brief) for section in sheet.patterns]
-        columns.append(GridColumn("", sheet.label(name), entries))
+        columns.append(GridColumn("", sheet.label_under_faults(name), entries))
     labels = [section.row_title for section in sheet.patterns]
     return Grid(f"Failover, {pluralize(sheet.n, 'node')}", labels, columns)
 
@@ -131,10 +157,18 @@ def _tone(ending: Ending) -> Tone:
     return Tone.FAILURE if ending.outcome.is_failure else Tone.CAUTION
 
 
+def _list_marks(sheet: Sheet, sections: Sequence[Section]) -> Iterator[str]:
+    """Yield what the marks in the tables of some sections mean."""
+    if caveats := sheet.list_caveats(sections):
+        yield f"Not ranked: {'. '.join(caveats)}."
+    after_faults = [section for section in sections if not section.setup.is_first]
+    if any(map(sheet.is_restarted, sheet.list_algorithms(after_faults))):
+        yield RESTART_NOTE
+
+
 def _list_notes(results: Results, sheet: Sheet, parts: Sequence[str]) -> Iterator[str]:
     """Yield what the marks and outcomes mean, the conditions, and what is left out."""
-    if caveats := sheet.list_caveats(sheet.sections):
-        yield f"Not ranked: {'. '.join(caveats)}."
+    yield from _list_marks(sheet, sheet.sections)
     for outcome, meaning in sheet.list_outcomes(sheet.sections).items():
         if outcome is not Outcome.ONE_LEADER:
             yield f"{outcome.value.capitalize()}: {meaning}."
@@ -147,6 +181,8 @@ def _list_notes(results: Results, sheet: Sheet, parts: Sequence[str]) -> Iterato
 def describe_left_out(results: Results, parts: Sequence[str]) -> str:
     """Say which `parts` an output lacks, and which trials no sheet has; empty if none."""
     parts = list(parts)
+    if undelayed := len(results.textbook.bare_pipes.trials):
+        parts.append(f"{pluralize(undelayed, 'trial')} on bare pipes")
     if simulated := len(results.textbook.simulation.trials):
         parts.append(pluralize(simulated, "simulated trial"))
     sentences = [f"Only in the report: {'; '.join(parts)}."] if parts else []

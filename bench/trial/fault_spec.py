@@ -170,6 +170,11 @@ class FaultSpec:
         return self.names == ("leader-crash",)
 
     @property
+    def hits_first_election(self) -> bool:
+        """Return whether it hits nodes without waiting for a first leader."""
+        return bool(self.node_faults) and not any(FAULTS[name].settled for name in self.names)
+
+    @property
     def is_only_delay(self) -> bool:
         """Return whether it is a first election on links with a constant, positive delay."""
         return set(self.names) == {"delay"} and self.delay_s > 0

@@ -71,6 +71,11 @@ def mark_faults(trials: pd.DataFrame, holds: Callable[[FaultSpec], bool]) -> "pd
     return map_faults(trials, holds).astype(bool)
 
 
+def count_leader_faults(trials: pd.DataFrame) -> "pd.Series[int]":
+    """Count in each trial how often a leader was crashed, paused or cut off."""
+    return trials["fault_log"].str.count(r": (?:crash|pause|cut) [^;]*\(leader\)")
+
+
 def read_records(table: pd.DataFrame) -> list[dict[Any, Any]]:
     """Return each row as a dict.
 

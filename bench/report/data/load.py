@@ -9,6 +9,7 @@ import pandas as pd
 from bench.report.data.classification import classify_trials, mark_quorums
 from bench.report.data.frames import Frames, check_memory, make_frames, stream_frames
 from bench.report.data.grouping import (
+    count_leader_faults,
     distinguishing_conditions,
     mark_faults,
     name_elections,
@@ -156,7 +157,7 @@ def _failover_times(trials: pd.DataFrame) -> "pd.Series[float]":
     has_failover = has_failover.mask(trials["real"], _mark_system_failovers(trials))
     longer = trials[["leaderless_s", "failover_s"]].max(axis="columns").where(has_failover)
     # After a single fault, any further time without a leader has another cause, such as loss
-    is_single = trials["fault_log"].str.count(r": (?:crash|pause|cut) [^;]*\(leader\)") == 1
+    is_single = count_leader_faults(trials) == 1
     return trials["failover_s"].where(is_single & ~trials["real"]).fillna(longer)
 
 

@@ -3,20 +3,22 @@
 import math
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
+from itertools import chain
 from typing import NamedTuple
 
 from bench._support.plural import pluralize
 from bench.report.data.results import Results
 from bench.report.table.effects import changes_only_time, get_family
-from bench.report.table.measures import MEASURES, Caveat, Measure
+from bench.report.table.measures import HOPS, LATENCY, MEASURES, Caveat, Measure
 from bench.report.table.outcomes import WORST_FIRST, Outcome
 from bench.report.table.sections import Column, Section, rank
-from bench.report.table.setups import EXTREME_IDS
+from bench.report.table.setups import EXTREME_IDS, Stage
 from bench.trial.format_names_and_units import format_range, join_names
 
-MAX_FINDINGS = 4
-MAX_PER_MEASURE = 2
-MAX_NAMED = 3  # algorithms; of more, a finding gives the number
+MAX_FINDINGS = 3
+MAX_PER_MEASURE = 2  # setups
+MAX_NAMED_IN_NOTE = 3
+MAX_NAMED = 6  # algorithms; a finding counts the others
 
 
 class Finding(NamedTuple):
@@ -31,24 +33,66 @@ class Finding(NamedTuple):
     def sentence(self) -> str:
         return f"{self.topic} ({self.condition}): {self.answer}. {self.detail}."
 
+    def adding(self, text: str) -> "Finding":
+        """Return it with one more sentence in its detail."""
+        return self._replace(detail=f"{self.detail}. {capitalize(text)}")
+
 
 def list_findings(results: Results, sections: Sequence[Section]) -> list[Finding]:
     """List the findings of the sections of one size: on measures, and on the worst outcome."""
-    time_leads = changes_only_time(sections)
-    topics = list[tuple[Section, Measure]]()
-    for measure in sorted(MEASURES, key=lambda measure: time_leads and not measure.is_time):
-        scored = [section for section in sections if measure in section.scored]
-        measured = [section for section in scored if section.has_values(measure)]
-        topics += [(section, measure) for section in measured[:MAX_PER_MEASURE]]
     worst = choose_worst(sections)
-    # A failure always gets a place
-    outcomes = [] if worst is None else [_find_outcome(results, worst)]
-    topics = topics[: MAX_FINDINGS - len(outcomes)]
-    findings = [_find_best(results, section, measure) for section, measure in topics]
-    if omitted := _describe_omitted(sections, [section for section, _ in topics]):
-        last = findings[-1]
-        findings[-1] = last._replace(detail=f"{last.detail}. See the table for {omitted}")
-    return findings + outcomes
+    # A failure in the scorecard matters more than a third ranking
+    has_scored_failure = any(it.is_scored and not it.is_uneventful for it in sections)
+    topics = _choose_topics(sections, MAX_FINDINGS - has_scored_failure)
+    # Every measure gets a finding before one gets a second
+    spare = MAX_FINDINGS - len(topics) - (worst is not None)
+    findings = []
+    for measure, (first, *others) in topics.items():
+        findings.append(_find_best(results, first, measure))
+        for section in others:
+            if spare > 0:
+                findings.append(_find_best(results, section, measure))
+                spare -= 1
+            else:
+                findings[-1] = findings[-1].adding(_contrast(results, section, measure, first))
+
+    if omitted := _describe_omitted(sections, list(chain(*topics.values()))):
+        findings[-1] = findings[-1].adding(f"see the table for {omitted}")
+    if worst is None:
+        return findings
+
+    # A failure is always stated
+    if len(findings) < MAX_FINDINGS:
+        return [*findings, _find_outcome(results, worst)]
+    findings[-1] = findings[-1].adding(f"{worst.setup.title}: {_describe_worst(results, worst)}")
+    return findings
+
+
+def _choose_topics(sections: Sequence[Section], limit: int) -> dict[Measure, list[Section]]:
+    """Return the measures that get a finding, each with the sections that it is about."""
+    topics = {}
+    for measure in MEASURES:
+        scored = [section for section in sections if measure in section.scored]
+        if measured := [section for section in scored if section.has_values(measure)]:
+            topics[measure] = measured[:MAX_PER_MEASURE]
+    # Hops stand in for a latency that ranks nothing
+    if any(rank(section.columns[LATENCY]).best for section in topics.get(LATENCY, [])):
+        topics.pop(HOPS, None)
+    time_leads = changes_only_time(sections)
+
+    def order(measure: Measure) -> tuple[bool, Stage]:
+        return time_leads and not measure.is_time, min(measure.stages)
+
+    chosen = sorted(list(topics)[:limit], key=order)
+    return {measure: topics[measure] for measure in chosen}
+
+
+def _contrast(results: Results, section: Section, measure: Measure, stated: Section) -> str:
+    """Name the first place of a further setup, as in `all start: Ring, 32 messages`."""
+    said = stated.setup.title.split(", ")
+    words = [word for word in section.setup.title.split(", ") if word not in said]
+    finding = _find_best(results, section, measure, is_brief=True)
+    return f"{', '.join(words) or finding.condition}: {finding.answer} ({finding.detail})"
 
 
 def _describe_omitted(sections: Sequence[Section], stated: Sequence[Section]) -> str:
@@ -82,14 +126,20 @@ def choose_worst(sections: Sequence[Section]) -> Section | None:
 
 
 def name_some(results: Results, names: Sequence[str]) -> str:
-    """Join the labels of a few algorithms, or count many."""
+    """Join the labels of the first algorithms, and count the others."""
+    labels = [results.variant(name).label for name in names[:MAX_NAMED]]
     if len(names) > MAX_NAMED:
-        return f"{len(names)} algorithms"
-    return results.join_names(names)
+        labels.append(f"{len(names) - MAX_NAMED} more")
+    return join_names(labels)
 
 
-def _find_best(results: Results, section: Section, measure: Measure) -> Finding:
-    """Name the first place of a column, or else give the range of its values."""
+def _find_best(
+    results: Results, section: Section, measure: Measure, is_brief: bool = False
+) -> Finding:
+    """Name the first place of a column, or else give the range of its values.
+
+    A brief finding names only those unranked algorithms that seem to win.
+    """
     column = section.columns[measure]
     rivals, best, obstacle = rank(column)
 
@@ -103,13 +153,7 @@ def _find_best(results: Results, section: Section, measure: Measure) -> Finding:
 
     details = [format_values(best)]
     behind = [name for name in rivals if name not in best]
-    if not behind:
-        answer = "No clear difference"
-    elif len(best) <= MAX_NAMED:
-        answer = results.join_names(best)
-    else:
-        answer = f"{len(best)} of {len(rivals)} tie"
-        details.append(f"behind: {name_some(results, behind)}")
+    answer = name_some(results, best) if behind else "No clear difference"
 
     # A wide interval ties for the first place even if its median is above that of a loser
     beaten = min((column[name].value for name in behind), default=math.inf)
@@ -119,6 +163,9 @@ def _find_best(results: Results, section: Section, measure: Measure) -> Finding:
 
     # A reader would otherwise wonder why a lower value in the table did not win
     excluded = [name for name in column if name not in rivals]
+    if is_brief:
+        highest = max(column[name].value for name in best)
+        excluded = [name for name in excluded if column[name].value <= highest]
     if excluded:
         details.append(f"not ranked: {name_some(results, excluded)} ({format_values(excluded)})")
     return Finding(measure.least, section.setup.title, answer, "; ".join(details))
@@ -140,8 +187,18 @@ def _find_outcome(results: Results, section: Section) -> Finding:
     return Finding("Outcome", section.setup.title, answer, capitalize(detail))
 
 
+def _describe_worst(results: Results, section: Section) -> str:
+    """Say which algorithms had the worst outcome, as in `split brain for all but Raft`."""
+    worst = min(section.outcomes, key=WORST_FIRST.index)
+    affected = [name for name, ending in section.endings.items() if ending.outcome is worst]
+    spared = [name for name in section.endings if name not in affected]
+    if 0 < len(spared) < len(affected):
+        return f"{worst.value} for all but {name_some(results, spared)}"
+    return f"{worst.value} for {name_some(results, affected)}"
+
+
 def list_caveats(
-    results: Results, columns: Sequence[Column], max_named: int = MAX_NAMED
+    results: Results, columns: Sequence[Column], max_named: int = MAX_NAMED_IN_NOTE
 ) -> list[str]:
     """Explain the marks in some columns, as in `† Raft: includes a timeout`."""
     detectors = defaultdict[tuple[Caveat, str], set[str]](set)

@@ -52,7 +52,8 @@ class Section(NamedTuple):
     @property
     def row_title(self) -> str:
         """Return its title in a matrix of failover times."""
-        return f"{self.setup.title} (latency)" if self.setup.is_first else self.setup.title
+        setup = self.setup
+        return f"{setup.title} ({setup.scope})" if setup.scope else setup.title
 
     @property
     def is_uneventful(self) -> bool:

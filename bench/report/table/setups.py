@@ -7,7 +7,12 @@ from typing import NamedTuple
 
 import pandas as pd
 
-from bench.report.data.grouping import ONE_INITIATOR, ElectionKind, trial_conditions
+from bench.report.data.grouping import (
+    ONE_INITIATOR,
+    ElectionKind,
+    count_leader_faults,
+    trial_conditions,
+)
 from bench.report.data.results import Results
 from bench.trial.fault_spec import FaultSpec
 from bench.trial.format_names_and_units import fault_title
@@ -34,6 +39,7 @@ class Setup(NamedTuple):
     title: str  # as in `first election, one node starts`
     initiators: str  # `one`, `all`, or as on the command line
     has_random_ids: bool
+    scope: str = ""  # what its values cover, if that is not one failover
 
     @property
     def is_first(self) -> bool:
@@ -46,12 +52,14 @@ def list_setups(results: Results) -> list[Setup]:
     trials = results.trials
     conditions = trial_conditions(trials, results.metadata).assign(starts=trials["starts"])
     elections = [results.election(name) for name in results.faults]
+    leader_faults = count_leader_faults(trials)
     setups = []
     for name, own in conditions.groupby(trials["fault"], sort=False):
         election = results.election(str(name))
         # A title names the failure detector only if its fault ran with both
         detectors = {other.beats for other in elections if other.fault == election.fault}
-        setups.append(_make_setup(str(name), election, own, names_detector=len(detectors) > 1))
+        setup = _make_setup(str(name), election, own, names_detector=len(detectors) > 1)
+        setups.append(setup._replace(scope=_describe_scope(setup, leader_faults[own.index])))
     faults = [election.fault for election in elections]
 
     def order(setup: Setup) -> tuple[Stage, int, bool, str]:
@@ -99,6 +107,20 @@ def _make_setup(
         words.append("heartbeats" if election.beats else "perfect detector")
     has_random_ids = bool((conditions["ids"] == "random").all())
     return Setup(name, election, stage, ", ".join(words), initiators, has_random_ids)
+
+
+def _describe_scope(setup: Setup, leader_faults: "pd.Series[int]") -> str:
+    """Say how the values of a setup differ from those of one failover, if they do."""
+    if setup.is_first:
+        return "latency"
+    parts = []
+    most = leader_faults.max()
+    if most > 1:
+        count = most if leader_faults.min() == most else f"up to {most}"
+        parts.append(f"sum of {count} failovers")
+    if setup.election.spec.hits_first_election:
+        parts.append("messages include the first election")
+    return "; ".join(parts)
 
 
 def _classify_stage(fault: FaultSpec) -> Stage:

@@ -24,6 +24,8 @@ from bench.trial.format_names_and_units import (
 from bench.trial.loader.labels import is_one_shot, list_needs
 from bench.trial.network.topology import GRAPHS
 
+RESTART_MARK = "↻"
+RESTART_NOTE = f"{RESTART_MARK} Survives a fault only because the suite restarts its election."
 MAX_LISTED = 3  # setups that a sheet names as left out
 MAX_DETECTORS = 3  # that the conditions name
 
@@ -65,10 +67,14 @@ class Sheet(NamedTuple):
 
     def is_restarted(self, name: str) -> bool:
         """Return whether an algorithm survives a fault only because the suite runs it again."""
-        algorithm = self.results.variant(name).algorithm
-        if algorithm in ALGORITHMS:
-            return is_one_shot(ALGORITHMS[algorithm].model)
-        return algorithm in self.results.metadata.one_shot
+        variant = self.results.variant(name)
+        if known := variant.built_in:
+            return is_one_shot(known.model)
+        return variant.algorithm in self.results.metadata.one_shot
+
+    def label_under_faults(self, name: str) -> str:
+        """Return the label of an algorithm, with a mark if it `is_restarted`."""
+        return self.label(name) + (RESTART_MARK if self.is_restarted(name) else "")
 
     def list_growth(self, section: Section) -> dict[str, str]:
         """Return how the messages of a section grow with n, by algorithm, where that is known."""

@@ -51,7 +51,7 @@ def describe_searches(results: Results) -> Iterator[str]:
             yield f"{labels}: the {case} found by a search in simulation, not a proved {case} case."
 
 
-def describe_failures(results: Results) -> str | None:
+def describe_failures(results: Results, names_faults: bool = True) -> str | None:
     """Count the trials that did not end with one leader or had split brain, with their faults."""
     valid = results.trials[~results.trials["invalid"]]
     kinds = {
@@ -60,8 +60,10 @@ def describe_failures(results: Results) -> str | None:
     }
     parts = []
     for words, failed in kinds.items():
-        if faults := [fault_title(fault) for fault in failed["fault_spec"].unique()]:
-            parts.append(f"{len(failed):,} {words} ({_list_some(faults)})")
+        elections = map(results.election, failed["fault"].unique())
+        if faults := list(dict.fromkeys(fault_title(election.fault) for election in elections)):
+            where = f" ({_list_some(faults)})" if names_faults else ""
+            parts.append(f"{len(failed):,} {words}{where}")
     if not parts:
         return None
     return f"Of the run's {pluralize(len(valid), 'trial')}, {', and '.join(parts)}"
