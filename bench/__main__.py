@@ -51,6 +51,7 @@ ASCII_FALLBACKS = {
     "‡": "++",
     "§": "$",
     "¶": "^",
+    "‖": "=",
     "°": "o",
 }
 # Errors of a disk that is full, read-only or failing

@@ -66,6 +66,11 @@ class HeartbeatTiming(msgspec.Struct, frozen=True):
     def __str__(self) -> str:
         return f"heartbeat:period={self.period * 1e3:g}ms,timeout={self.timeout * 1e3:g}ms"
 
+    @property
+    def checked_timeout(self) -> float:
+        """Return the timeout (s) in whole periods, since the detector checks once a period."""
+        return math.ceil(round(self.timeout / self.period, 6)) * self.period
+
     def start(
         self, position: Position, n: int, suspected: set[Position], now: int, back: bool
     ) -> "HeartbeatDetector":

@@ -175,6 +175,11 @@ def format_span(low: float, high: float, write: Callable[[float], str] = format_
     return f"{write(low)}–{write(high)}"
 
 
+def format_setting(seconds: float) -> str:
+    """Format a time that users may type back, in ms without the unit, and without rounding it."""
+    return f"{1e3 * seconds:.12g}"
+
+
 def format_range(values: Iterable[float], write: Callable[[float], str] = format_value) -> str:
     """Format the lowest and the highest value as `a to b`, or as one if they read the same."""
     known = sorted(value for value in values if not math.isnan(value)) or [math.nan]

@@ -6,6 +6,7 @@ from bench.trial.failure_detector import (
     Heartbeat,
     HeartbeatDetector,
     HeartbeatTiming,
+    ProbingDetector,
     Reaction,
     Suspicion,
     parse_detector,
@@ -44,6 +45,7 @@ def test_the_perfect_detector_has_no_timing() -> None:
         ("perfect:period=1ms", "no detector"),
         ("heartbeat:rate=1ms", "does not accept 'rate=1ms'"),
         ("heartbeat:period", "does not accept 'period'"),
+        ("heartbeat:probe=some", "must be suspects or all"),
         ("heartbeat:period=1ms,period=2ms", "two values for period"),
         ("heartbeat:timeout=0ms", "timeout must be longer than 0"),
         ("heartbeat:period=5ms,timeout=5ms", "must be longer than the period"),
@@ -143,3 +145,39 @@ def test_suspects_are_probed_in_turn() -> None:
 )
 def test_what_a_node_does_with_a_message(suspected, source, message, reaction) -> None:
     assert make_detector(*suspected).hear(source, message, now=5) == reaction
+
+
+def run_probing(answering: set[int], round_trip: int = 20) -> tuple[dict[int, int], list[int]]:
+    """Run node 5 of 6 for 70 ns; return when it suspected each node, and whom it probed before that."""
+    detector = ProbingDetector(round_trip, 5, 6, set(), 10, 45, 0)
+    suspected, probed = {}, []
+    for now in range(0, 70, 10):
+        reaction = detector.tick(now, None, 0)
+        suspected |= dict.fromkeys(reaction.suspects, now)
+        asked = [target for target, msg in reaction.sends if msg == Suspicion(target) and target not in suspected]
+        probed += asked
+        for source in answering & {*asked, detector.neighbour(-1)}:
+            detector.hear(source, ALIVE, now + 1)
+    return suspected, probed
+
+
+def test_probes_cost_nothing_while_idle_and_one_round_after_a_crash() -> None:
+    assert run_probing({0, 1, 2, 3, 4}) == ({}, [])
+    assert run_probing({0, 1, 2, 3}) == ({4: 50}, [0, 1, 2, 3])
+
+
+def test_one_timeout_finds_the_silent_predecessors_back_to_the_first_that_answers() -> None:
+    suspected, _ = run_probing({1})
+    assert suspected == {4: 50, 3: 50, 2: 50}
+
+
+def test_a_probe_has_the_time_of_a_round_trip() -> None:
+    suspected, _ = run_probing({1}, round_trip=30)
+    assert suspected == {4: 50, 3: 60, 2: 60}
+
+
+def test_a_gap_is_probed_first_and_reported_once_the_predecessor_is_late() -> None:
+    detector = ProbingDetector(20, 3, 4, {1, 2}, 10, 45, 0)
+    assert detector.hear(1, ALIVE, 0).sends == [(1, ALIVE), (2, Suspicion(2))]
+    assert (1, Suspicion(2)) not in detector.tick(10, None, 0).sends
+    assert (1, Suspicion(2)) in detector.tick(20, None, 0).sends

@@ -118,3 +118,14 @@ def test_a_fault_that_can_change_nothing_is_refused_or_named(tmp_path):
     told = [bench(*words, str(tmp_path / loss), "-f", f"loss:{loss}").stderr for loss in ("0.00001", "0.3")]
     assert "loss:0.00001: loss affected no message in any trial" in told[0]
     assert "affected no message" not in told[1]
+
+
+@pytest.mark.parametrize(
+    ("side", "together"),
+    [("", {0, 1, 7}), (",side=first", {0, 1, 7}), (",side=next", {7, 8, 0}), (",side=spread", {7, 0, 4})],
+)
+def test_the_side_places_a_cut_among_the_live_nodes(side, together) -> None:
+    live = [0, 1, 2, 4, 5, 6, 7, 8]
+    (fault,) = parse_joined(f"partition:minority{side}")
+    links = cut_links(partition_of(str(fault)), live, leader=7)
+    assert {other for other in live if (7, other) not in links} == together

@@ -9,7 +9,7 @@ import pandas as pd
 import bench.services as services
 from bench._support.shell_commands import format_argument
 from bench.engines.base.interface import Settings
-from bench.report.data.grouping import depends_on_delta, read_schedule
+from bench.report.data.grouping import depends_on_delta, has_heartbeats, read_schedule
 from bench.report.data.results import Results
 from bench.report.narrative.hosts_network import format_busy_hosts, list_host_facts
 from bench.trial.failure_detector import Detector
@@ -19,6 +19,7 @@ from bench.trial.format_names_and_units import (
     algorithm_label,
     fault_label,
     format_range,
+    format_setting,
     join_names,
 )
 
@@ -156,22 +157,33 @@ def format_busy_machine(results: Results) -> str | None:
 
 def format_delta(trials: pd.DataFrame) -> str | None:
     """Name the δ of the trials that waited for a timeout or heartbeat, or None if none did."""
-    deltas = 1e3 * trials.loc[depends_on_delta(trials), "delta_s"].dropna()
+    deltas = trials.loc[depends_on_delta(trials), "delta_s"].dropna()
     if deltas.empty:
         return None
-    return f"δ = {format_range(deltas, '{:.4g}'.format)} ms"
+    return f"δ = {format_range(deltas, format_setting)} ms"
 
 
 def format_heartbeats(results: Results) -> str:
-    """Give the range of the heartbeat periods and shortest timeouts, if all trials have them."""
-    if results.trials["heartbeat_s"].isna().any():
+    """Give the range of the heartbeat periods, if all trials have one."""
+    periods = results.trials["heartbeat_s"]
+    if periods.isna().any():
         return ""
-    parts = []
-    for column, words in (("heartbeat_s", "heartbeat period"), ("timeout_s", "shortest timeout")):
-        times = 1e3 * results.trials[column].dropna()
-        if len(times):
-            parts.append(f"{words} {format_range(times, '{:.4g}'.format)} ms")
-    return ", ".join(parts)
+    return f"heartbeat period {format_range(periods, format_setting)} ms"
+
+
+def list_unusual_options(results: Results, trials: pd.DataFrame) -> list[str]:
+    """List the options of a whole run that change some trials, and that no title names."""
+    names = ["seed", "horizon"]
+    if has_heartbeats(trials).any():
+        names.append("initiators")
+    usual = Settings(algorithms=(), nodes=())
+    grids = read_schedule(results.metadata).settings.grids
+    words = []
+    for name in names:
+        values = {getattr(grid, name) for grid in grids}
+        if len(values) == 1 and getattr(usual, name) not in values:
+            words.append(f"{name} {values.pop()}")
+    return words
 
 
 def list_left_out(results: Results) -> list[tuple[str, str]]:

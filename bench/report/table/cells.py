@@ -13,12 +13,14 @@ from bench.report.data.aggregates import (
     sends_periodically,
 )
 from bench.report.data.classification import mark_late_successors
+from bench.report.data.detection import list_detectors, mark_one_by_one
 from bench.report.data.grouping import has_heartbeats, mark_faults
 from bench.report.data.results import Results
 from bench.report.table.measures import MEASURES, Caveat, Measure
 from bench.report.table.outcomes import NO_VALID_TRIAL, Ending, list_endings
 from bench.report.table.setups import Setup, Stage
-from bench.trial.format_names_and_units import format_span
+from bench.trial.failure_detector import PROBE_ALL, HeartbeatTiming, ProbingTiming
+from bench.trial.format_names_and_units import format_setting, format_span
 
 PERFECT_DETECTOR = "a perfect detector"
 # What `has_random_timers` observes of the built-in algorithms. A run records it for all others
@@ -38,6 +40,7 @@ class Cell(NamedTuple):
     detector: str  # how the nodes detect a fault, in words
     caveat: Caveat | None = None
     is_best: bool = False
+    detection: str = ""  # equal in cells whose nodes detect a fault equally fast
 
     @property
     def has_value(self) -> bool:
@@ -74,22 +77,31 @@ class Behaviour(NamedTuple):
     uses_heartbeats: bool  # its own, or those of a failure detector
     heartbeat_s: float  # the period; NaN if unknown, like the next
     timeout_s: float  # the shortest
+    timing: HeartbeatTiming | None  # of the heartbeat detector, as it was set
     waits: bool
     is_cpu_bound: bool
     is_late: bool  # whether the successor came after the end of the fault
     is_outside_model: bool
     is_silent: bool  # whether it elected with fewer messages than reach all nodes
+    is_one_by_one: bool  # whether the failover waited for the detector to find adjacent nodes
 
     @property
     def detector(self) -> str:
+        """Say how the nodes detect a fault, with the values that set it so."""
+        if self.timing:
+            words = _describe_heartbeats(self.timing.period, self.timing.timeout)
+            probes = f", {PROBE_ALL}" if isinstance(self.timing, ProbingTiming) else ""
+            return f"{words} (checked once a period{probes})"
+        if self.uses_heartbeats:
+            return f"own {_describe_heartbeats(self.heartbeat_s, self.timeout_s)}"
+        return PERFECT_DETECTOR
+
+    @property
+    def detection(self) -> str:
+        """Return a key for how soon the nodes detect a fault, by a timer or a periodic check."""
         if not self.uses_heartbeats:
             return PERFECT_DETECTOR
-        if math.isnan(self.heartbeat_s):
-            return "heartbeats"
-        period = f"heartbeats every {1e3 * self.heartbeat_s:.4g} ms"
-        if math.isnan(self.timeout_s):
-            return period
-        return f"{period}, timeout {1e3 * self.timeout_s:.4g} ms"
+        return f"{self.heartbeat_s:.4g} {self.timeout_s:.4g}"
 
     def find_caveat(self, measure: Measure, setup: Setup) -> Caveat | None:
         """Return why a measure of these trials says little about the algorithm, if it does."""
@@ -102,10 +114,21 @@ class Behaviour(NamedTuple):
             Caveat.TIMERS: starts_at_random and setup.initiators != "one",
             Caveat.PERIODIC: self.has_own_heartbeats and self.is_silent,
             Caveat.HEALED: self.is_late,
+            Caveat.ONE_BY_ONE: self.is_one_by_one,
             # Under other faults nothing is ranked, and the outcome says what happened
             Caveat.UNPROMISED: self.is_outside_model and setup.stage is not Stage.OTHER_FAULT,
         }
         return next((caveat for caveat in measure.caveats if holds.get(caveat)), None)
+
+
+def _describe_heartbeats(period_s: float, timeout_s: float) -> str:
+    """Name the period and the timeout, as far as they are known."""
+    if math.isnan(period_s):
+        return "heartbeats"
+    words = f"heartbeats every {format_setting(period_s)} ms"
+    if math.isnan(timeout_s):
+        return words
+    return f"{words}, timeout {format_setting(timeout_s)} ms"
 
 
 def compute_cells(results: Results, setups: list[Setup]) -> Iterator[tuple[str, Setup, int, Cell]]:
@@ -128,6 +151,7 @@ def compute_cells(results: Results, setups: list[Setup]) -> Iterator[tuple[str, 
                 engine=behaviour.engine,
                 ending=endings.get(key, NO_VALID_TRIAL),
                 detector=behaviour.detector,
+                detection=behaviour.detection,
                 caveat=behaviour.find_caveat(measure, setup) if trials else None,
             )
             yield algorithm, setup, int(n), cell
@@ -148,7 +172,7 @@ def _observe(results: Results) -> dict[Any, Behaviour]:
     settings = _list_settings(results).groupby(cells, sort=False).first()
 
     # A mark holds for a cell if it does for most of its finished trials
-    marks = _mark_trials(trials).astype(float).where(trials["finished"])
+    marks = _mark_trials(results).astype(float).where(trials["finished"])
     usual = marks.groupby(cells, sort=False).mean() > 0.5
 
     rows = settings.join(usual).itertuples(name=None)
@@ -175,12 +199,14 @@ def _list_settings(results: Results) -> pd.DataFrame:
             "uses_heartbeats": has_heartbeats(trials) | has_own_heartbeats,
             "heartbeat_s": trials["heartbeat_s"],
             "timeout_s": trials["timeout_s"],
+            "timing": list_detectors(results),
         }
     )
 
 
-def _mark_trials(trials: pd.DataFrame) -> pd.DataFrame:
+def _mark_trials(results: Results) -> pd.DataFrame:
     """Return the fields of `Behaviour` in which the trials of a cell may differ."""
+    trials = results.trials
     has_elected = trials["failover_time_s"].notna() | (trials["faults_planned"] == 0)
     has_elected |= mark_faults(trials, lambda fault: not fault.node_faults)
     reaches_all = trials["messages"] >= trials["n"] - 1
@@ -191,5 +217,6 @@ def _mark_trials(trials: pd.DataFrame) -> pd.DataFrame:
             "is_late": mark_late_successors(trials),
             "is_outside_model": trials["within_model"].isin([False]),
             "is_silent": has_elected & ~reaches_all,
+            "is_one_by_one": mark_one_by_one(results),
         }
     )

@@ -17,6 +17,7 @@ class Caveat(Enum):
     DETECTION = "¶", "detects faults differently ({detector})"
     UNPROMISED = "°", "ran outside its model, so one leader is not guaranteed"
     HEALED = "#", "no successor before the fault ended"
+    ONE_BY_ONE = "‖", "adjacent nodes were detected one by one; use --detector heartbeat:probe=all"
 
     def __init__(self, mark: str, text: str) -> None:
         self.mark = mark
@@ -71,7 +72,14 @@ FAILOVER = Measure(
     "the sum.",
     stages=(Stage.LEADER_CRASH,),
     least="Shortest failover",
-    caveats=(Caveat.HEALED, Caveat.UNPROMISED, Caveat.DETECTION, Caveat.TIMEOUT, Caveat.CPU_BOUND),
+    caveats=(
+        Caveat.ONE_BY_ONE,
+        Caveat.HEALED,
+        Caveat.UNPROMISED,
+        Caveat.DETECTION,
+        Caveat.TIMEOUT,
+        Caveat.CPU_BOUND,
+    ),
 )
 LATENCY = Measure(
     name="Latency",

@@ -140,11 +140,11 @@ def order_algorithms(results: Results) -> list[str]:
 
 def _mark_other_detectors(column: Column) -> Column:
     """Give a caveat to the cells whose failure detector is not the commonest."""
-    commonest = multimode(cell.detector for cell in column.values())
+    commonest = multimode(cell.detection for cell in column.values())
     marked = dict(column)
     for name, cell in column.items():
         # If several are equally common, none is the usual one
-        is_usual = commonest == [cell.detector]
+        is_usual = commonest == [cell.detection]
         matters = Caveat.DETECTION in cell.measure.caveats and cell.has_value
         if matters and not is_usual and not cell.caveat:
             marked[name] = cell._replace(caveat=Caveat.DETECTION)

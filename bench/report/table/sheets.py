@@ -8,7 +8,7 @@ import pandas as pd
 from bench._support.plural import pluralize
 from bench.report.data.grouping import trial_conditions
 from bench.report.data.results import Results
-from bench.report.narrative.run_metadata import format_delta
+from bench.report.narrative.run_metadata import format_delta, list_unusual_options
 from bench.report.table.findings import Finding, list_caveats, list_findings
 from bench.report.table.growth import describe_growth
 from bench.report.table.measures import MESSAGES
@@ -18,10 +18,13 @@ from bench.report.table.setups import Setup, Stage
 from bench.trial.format_names_and_units import (
     ENGINE_LABELS,
     format_count,
+    format_range,
+    format_setting,
     format_trial_counts,
     join_names,
 )
 from bench.trial.loader.labels import is_one_shot, list_needs
+from bench.trial.network.latency import choose_delta
 from bench.trial.network.topology import GRAPHS
 
 RESTART_MARK = "↻"
@@ -187,6 +190,7 @@ def describe_conditions(
     engines = join_names(ENGINE_LABELS[engine] for engine in sorted(set(trials["engine"])))
     parts = [f"{statistic} of {format_trial_counts(counts)} {engines}"]
     parts += _describe_shared(conditions, results)
+    parts += list_unusual_options(results, trials)
     if delta := format_delta(trials):
         parts.append(f"timeouts are multiples of {delta}")
     detectors = _list_detectors(sections)
@@ -206,6 +210,19 @@ def _list_detectors(sections: Sequence[Section]) -> set[str]:
     return detectors
 
 
+def _list_default_delays(conditions: pd.DataFrame, trials: pd.DataFrame) -> set[str]:
+    """Describe the link delays of simulated trials that were given none."""
+    # With simulated cores, a hop takes only its CPU time
+    has_cores = conditions["cores"] != ""
+    delays = {"0"} if has_cores.any() else set()
+    bounds = trials.loc[conditions.index[~has_cores], "delta_s"]
+    # A `delay` fault raises an automatic δ, but not the delay to which it adds
+    bounds = bounds.mask(conditions["delta"] == "auto", bounds.clip(upper=choose_delta("")))
+    if len(bounds):
+        delays.add(f"up to {format_range(bounds, format_setting)} ms")
+    return delays
+
+
 def _describe_shared(conditions: pd.DataFrame, results: Results) -> Iterator[str]:
     """Yield the conditions that have the same value in all trials."""
     shared = conditions.iloc[0][conditions.nunique() == 1]
@@ -214,8 +231,7 @@ def _describe_shared(conditions: pd.DataFrame, results: Results) -> Iterator[str
     if shared.get("latency"):
         yield f"link delay {shared['latency']}"
     elif results.simulated and "latency" in shared:
-        # With simulated cores, a hop takes only its CPU time
-        delays = {"0" if cores else "up to δ" for cores in conditions["cores"].unique()}
+        delays = _list_default_delays(conditions, results.trials)
         yield f"link delay {' or '.join(sorted(delays))}"
     elif results.link_delay:
         yield f"link delay {results.link_delay.text}"

@@ -103,7 +103,7 @@ def test_after_a_crash_the_failover_time_is_ranked_among_equal_detectors(tmp_pat
     sheet = sheet_of(tmp_path, *groups)
     (section,) = sheet.sections
     assert (best(section, FAILOVER), best(section, LATENCY)) == (["ring"], [])
-    assert "¶ Raft: detects faults differently (heartbeats every 50 ms, timeout 100 ms)" in sheet.list_caveats(
+    assert "¶ Raft: detects faults differently (own heartbeats every 50 ms, timeout 100 ms)" in sheet.list_caveats(
         [section]
     )
 
@@ -217,7 +217,7 @@ def test_a_sweep_explains_each_mark_of_an_algorithm_once(tmp_path):
 
 
 @pytest.mark.costly
-@pytest.mark.parametrize(("options", "delay"), [({}, "up to δ"), ({"cores": "2"}, "0")])
+@pytest.mark.parametrize(("options", "delay"), [({}, "up to 1 ms"), ({"cores": "2"}, "0")])
 def test_links_have_no_delay_by_default_if_cores_are_simulated(tmp_path, options, delay):
     run = api.run(algorithms="ring", engine="simulate", nodes=3, faults="none", trials=1, out=tmp_path / "a", **options)
     assert f"; link delay {delay};" in api.table(run, "messages").attrs["caption"]

@@ -1,0 +1,81 @@
+"""The printed conditions, typed back, repeat the run."""
+
+import re
+from random import Random
+
+import pandas as pd
+import pytest
+
+from bench import api
+from bench.report.table.measures import FAILOVER
+from bench.report.table.sheets import list_sheets
+
+pytestmark = pytest.mark.costly
+
+# What a reader types for each phrase. A later one replaces an earlier one
+PHRASES = [
+    (r"; ids ([^;]+)", "ids", r"\1"),
+    (r"link delay ([^;]+)", "latency", r"\1"),
+    (r"link delay up to (\S+) ms", "latency", r"uniform:0ms:\1ms"),
+    (r"dead from the start: ([^;]+)", "dead", r"\1"),
+    (r"graph ([^;]+)", "topology", r"\1"),
+    (r"δ = (\S+) ms", "delta", r"\1ms"),
+    (r"by heartbeats every (\S+) ms, timeout (\S+) ms", "detector", r"heartbeat:period=\1ms,timeout=\2ms"),
+    (r"every (\S+) ms, timeout (\S+) ms .*(probe=all)", "detector", r"heartbeat:period=\1ms,timeout=\2ms,\3"),
+    (r"own heartbeats every (\S+) ms, timeout (\S+) ms", "param", r"raft.heartbeat=\1ms,raft.timeout=\2ms"),
+    *((rf"; {name} ([^;]+)", name, r"\1") for name in ("cores", "seed", "horizon", "initiators")),
+]
+CONDITIONS = {
+    "ids": [None, "descending", "3,9,1,7,5"],
+    "latency": [None, None, "0.31234ms", "uniform:0.1ms:0.9ms", "exp:0.2ms"],
+    "delta": [None, "50ms", "12.34567ms"],
+    "seed": [None, 77],
+    "horizon": [None, "9s"],
+}
+DETECTED = {
+    "detector": ["heartbeat", "heartbeat:probe=all", "heartbeat:period=7.65432ms", "heartbeat:timeout=123.456ms"],
+    "initiators": [None, "one"],
+    "dead": [None, "1,3"],
+}
+# What the titles and labels name, and which further conditions apply
+ELECTIONS = [
+    ("ring", "leader-crash+crash:random=1", DETECTED),
+    ("bully", "leader-crash+delay:3ms", DETECTED),
+    ("ring", "leader-crash", DETECTED),
+    ("raft", "leader-crash", {"param": [None, "raft.heartbeat=1", "raft.timeout=333.333ms"]}),
+    ("chang_roberts", "none", {"dead": [None, "2"]}),
+    ("floodmax", "none", {"topology": ["grid", "tree"]}),
+]
+RESULTS = ["ids", "leader", "messages", "detector_messages", "elect_s", "agree_s", "failover_s"]
+
+
+def type_back(conditions):
+    options = {}
+    for phrase, name, value in PHRASES:
+        if found := re.search(phrase, conditions.removesuffix(".")):
+            options[name] = found.expand(value)
+    return options
+
+
+@pytest.mark.parametrize("seed", range(18))
+def test_the_printed_conditions_repeat_the_run(tmp_path, seed):
+    rng = Random(seed)
+    algorithm, fault, more = ELECTIONS[seed % len(ELECTIONS)]
+    named = {"engine": "simulate", "algorithms": algorithm, "faults": fault, "nodes": 5, "trials": 3}
+    options = {name: rng.choice(values) for name, values in (CONDITIONS | more).items()}
+    first = api.run(**named, **options, out=tmp_path / "first")
+    (sheet,) = list_sheets(first.textbook)
+    again = api.run(**named, **type_back(sheet.conditions), out=tmp_path / "again")
+    described = f"{options}: {sheet.conditions}".replace("{", "").replace("}", "")
+    pd.testing.assert_frame_equal(first.trials[RESULTS], again.trials[RESULTS], rtol=0, atol=2e-8, obj=described)
+
+
+def test_raft_is_ranked_with_the_detector_and_each_has_its_own_timeout(tmp_path):
+    timing = {"detector": "heartbeat:probe=all", "delta": "50ms", "param": "raft.heartbeat=1"}
+    election = {"algorithms": "ring,raft", "faults": "leader-crash", "nodes": 4, "trials": 1}
+    (sheet,) = list_sheets(api.run(engine="simulate", **election, **timing, out=tmp_path / "run").textbook)
+    cells = sheet.sections[0].columns[FAILOVER].values()
+    assert [(cell.detector, cell.caveat) for cell in cells] == [
+        ("heartbeats every 50 ms, timeout 225 ms (checked once a period, probe=all)", None),
+        ("own heartbeats every 50 ms, timeout 250 ms", None),
+    ]
