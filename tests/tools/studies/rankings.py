@@ -2,8 +2,11 @@
 
 A ranking is the first place of a column of the scorecard. Each run repeats the cells of the default profile that these
 come from. A ranking holds in a run if the algorithm with the lowest median of the first run is still in the first place.
-The table goes to results/rankings.md. The exit code is 1 if a ranking did not hold under the same conditions; the last
-two columns show what changes with others. It takes a few minutes, and needs an idle machine.
+The exit code is 1 if a ranking did not hold under the same conditions; the last two columns show what changes with others.
+
+A second table simulates the fault matrix with each heartbeat detector and each placement of a cut, and names the cells that
+change. The exit code is also 1 if a cell of the profile depends on the placement, or if a changed one has no mark.
+Both tables go to results/rankings.md. It takes a few minutes, and needs an idle machine.
 """
 
 import sys
@@ -13,54 +16,66 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 from bench.report.data.load import load_results
-from bench.report.data.results import Results
+from bench.report.table.cells import Cell
+from bench.report.table.measures import FAILOVER, Caveat
 from bench.report.table.sections import rank
-from bench.report.table.sheets import default_sheet, list_sheets
+from bench.report.table.sheets import Sheet, default_sheet, list_sheets
 from bench.runs.settings import make_settings, read_profile
 from bench.runs.start_or_resume import start_run
 from bench.runs.sweep import sweep
+from bench.trial.fault_plan import SIDES, cut_links
+from bench.trial.fault_spec import read_fault
+from bench.trial.faults import format_joined, parse_faults, partition_of
+from bench.trial.format_names_and_units import fault_title
 from tests import ROOT
 from tests.tools.docs.formatting import format_table
 
 SEEDS = range(1, 6)
 NODES = [16]  # the size that the report opens with
-SIMULATED = {"engine": "simulate", "latency": "uniform:0.1ms:1ms"}
+SIMULATED = {"engine": "simulate"}
 # Each column of the table, and the options of its runs
 REPETITIONS: dict[str, list[dict[str, Any]]] = {
     "5 seeds": [{"seed": seed} for seed in SEEDS],
-    "δ halved, doubled": [{"seed": 6, "delta": "25ms"}, {"seed": 7, "delta": "100ms"}],
+    # δ must stay well above the delay of a link
+    "δ of 40 and 100 ms": [{"seed": 6, "delta": "40ms"}, {"seed": 7, "delta": "100ms"}],
     "simulated: 5 seeds, 3 δ": [
-        SIMULATED | {"seed": seed, "delta": delta} for seed in SEEDS for delta in ("25ms", "50ms", "100ms")
+        SIMULATED | {"seed": seed, "delta": delta} for seed in SEEDS for delta in ("40ms", "50ms", "100ms")
     ],
 }
 OTHER_CONDITIONS: dict[str, dict[str, Any]] = {
-    "simulated, links of 10 ms": SIMULATED | {"latency": "uniform:8ms:12ms"},
+    "simulated, links of up to 1 ms": SIMULATED | {"latency": "uniform:0.1ms:1ms"},
     "simulated, 4 nodes start": SIMULATED | {"initiators": "random:4"},
 }
+DETECTORS = ("heartbeat:probe=all", "heartbeat")
+MATRIX_TRIALS = 25
+TOLERANCE = 0.1  # by which a median may differ without counting as changed
 
 FirstPlaces = dict[tuple[str, str], list[str]]  # labels by measure and setup, the lowest median first
 
 
-def measure(options: Mapping[str, Any], folder: Path) -> Results:
-    """Run the first elections and the leader crashes of the default profile."""
-    profile = read_profile("default")
-    measured = [it for it in profile["also"] if "engine" not in it and NODES[0] in it["nodes"]]
-    grids = [it for it in measured if it.get("faults", "none") in ("none", "leader-crash")]
-    if "initiators" in options:
-        grids = []
-    also = [grid | {"nodes": NODES} for grid in grids]
-    settings = make_settings({**profile, **options, "nodes": NODES, "also": also, "even_phases": True}, "default")
-    run = start_run(settings, str(folder), "make rankings")
-    for _ in sweep(run, settings, lambda _: None):
-        pass
-    run.close()
-    return load_results(folder)
+def list_grids() -> list[dict[str, Any]]:
+    """List the further grids of the default profile that its report opens with."""
+    grids = [it for it in read_profile("default")["also"] if not it.keys() & {"engine", "latency"}]
+    return [grid | {"nodes": NODES} for grid in grids if NODES[0] in grid["nodes"]]
+
+
+def measure(options: Mapping[str, Any]) -> Sheet:
+    """Run the default profile with some options, by default without its further grids."""
+    usual = {**read_profile("default"), "nodes": NODES, "also": [], "even_phases": True}
+    settings = make_settings({**usual, **options}, "default")
+    with TemporaryDirectory() as parent:
+        folder = Path(parent) / "run"
+        run = start_run(settings, str(folder), "make rankings")
+        for _ in sweep(run, settings, lambda _: None):
+            pass
+        run.close()
+        return default_sheet(list_sheets(load_results(folder).textbook))
 
 
 def find_first_places(options: Mapping[str, Any]) -> FirstPlaces:
-    """Run the profile with some options, and return the first place of each column that has one."""
-    with TemporaryDirectory() as folder:
-        sheet = default_sheet(list_sheets(measure(options, Path(folder) / "run").textbook))
+    """Run the first elections and the leader crash, and return the first place of each column that has one."""
+    grids = [it for it in list_grids() if it.get("faults", "none") in ("none", "leader-crash")]
+    sheet = measure({**options, "also": [] if "initiators" in options else grids})
     found = {}
     for section in sheet.scorecard:
         for it in section.scored:
@@ -91,13 +106,74 @@ def tabulate(repeated: Mapping[str, list[FirstPlaces]], others: Mapping[str, Fir
     return format_table([f"ranking of {NODES[0]} nodes", "first place", *repeated, *others], rows), all_hold
 
 
+def list_placements(fault: str) -> dict[str, str]:
+    """Return a fault for each side, if that changes which links it cuts. The default comes first."""
+    if fault.startswith("partition:"):
+        placed = {side: f"{fault},side={side}" for side in SIDES}
+        live = list(range(NODES[0]))
+        cuts = {frozenset(cut_links(partition_of(it), live, live[-1])) for it in placed.values()}
+        if len(cuts) > 1:
+            return placed
+    return {"": fault}
+
+
+def simulate_failovers(fault: str, detector: str) -> dict[str, Cell]:
+    """Return a row of the fault matrix, by label. All rows have the same seeds."""
+    sheet = measure(SIMULATED | {"faults": fault, "detector": detector, "trials": MATRIX_TRIALS})
+    (section,) = sheet.sections
+    return {sheet.label(name): cell for name, cell in section.columns[FAILOVER].items()}
+
+
+def describe_change(usual: Cell, cell: Cell) -> str:
+    """Say how the failover time and the outcome of a cell changed, if they did."""
+    changes = []
+    if usual.has_value != cell.has_value or abs(cell.value - usual.value) > TOLERANCE * usual.value:
+        changes.append(f"{usual.text} → **{cell.quantity or 'none'}**")
+    if cell.ending.outcome != usual.ending.outcome:
+        changes.append(f"**{cell.ending.text}**")
+    return ", ".join(changes)
+
+
+def vary_fault(fault: str, usual_detector: str) -> tuple[list[list[str]], bool]:
+    """Return the table's rows for a fault, and whether only another detector changes cells, each with a mark."""
+    usual = simulate_failovers(fault, usual_detector)
+    rows = []
+    holds = True
+    for side, placed in list_placements(fault).items():
+        row = [fault_title(fault), side]
+        for detector in DETECTORS:
+            changes = []
+            for label, cell in simulate_failovers(placed, detector).items():
+                if change := describe_change(usual[label], cell):
+                    changes.append(f"{label} {change}")
+                    holds &= detector != usual_detector and cell.caveat is Caveat.ONE_BY_ONE
+            row.append("; ".join(changes) or "same")
+        rows.append(row)
+    return rows, holds
+
+
+def tabulate_matrix() -> tuple[str, bool]:
+    """Vary each fault of the matrix. Return the table, and whether all cells held."""
+    rows = []
+    all_hold = True
+    for grid in list_grids():
+        for fault in map(format_joined, parse_faults(grid.get("faults", "none"))):
+            if read_fault(fault).node_faults:
+                own, holds = vary_fault(fault, grid["detector"])
+                rows += own
+                all_hold &= holds
+    return format_table([f"failover of {NODES[0]} nodes", "side", *(f"`{it}`" for it in DETECTORS)], rows), all_hold
+
+
 def main() -> int:
     repeated = {name: [*map(find_first_places, runs)] for name, runs in REPETITIONS.items()}
     others = {name: find_first_places(options) for name, options in OTHER_CONDITIONS.items()}
     table, all_hold = tabulate(repeated, others)
+    matrix, cells_hold = tabulate_matrix()
+    table += f"\n\n{matrix}"
     (ROOT / "results" / "rankings.md").write_text(f"{table}\n", encoding="utf-8")
     print(table)
-    return int(not all_hold)
+    return int(not (all_hold and cells_hold))
 
 
 if __name__ == "__main__":
