@@ -24,7 +24,12 @@ from bench.runs.storage.manifest import Earlier, Machine, Manifest
 from bench.runs.storage.reader import read_manifest, read_rows
 from bench.runs.storage.writer import Run
 from bench.trial.loader.checksums import find_changed, hash_sources
-from bench.trial.loader.labels import declared_labels, declared_needs, list_one_shot
+from bench.trial.loader.labels import (
+    declared_labels,
+    declared_needs,
+    list_one_shot,
+    list_with_pulse,
+)
 from bench.trial.loader.resolve import list_origins
 from bench.trial.network.latency import collect_measurements, get_measurement, read_file
 
@@ -49,6 +54,7 @@ def start_run(settings: Settings, out: str, command: str) -> Run:
         labels=declared_labels(settings.names),
         needs=declared_needs(settings.names),
         one_shot=list_one_shot(settings.names),
+        own_heartbeats=list_with_pulse(settings.names),
         searched=list_searched(settings),
         measurements=collect_measurements(settings.latencies),
         cpu_costs=costs,

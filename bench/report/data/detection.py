@@ -21,14 +21,18 @@ OUTAGE = re.compile(r"(\S+): (crash|pause|cut) (\d+) \((\w+)\) after (\d+\.\d+)s
 def list_detectors(results: Results) -> "pd.Series[Any]":
     """Return the timing of the heartbeat detector of each trial, or None if that did not run."""
     trials = results.trials
-    own = {name for name in results.algorithms if _has_pulse(results.variant(name).algorithm)}
+    own = {name for name in results.algorithms if has_pulse(results, name)}
     texts = trials["detector"].mask(trials["algorithm"].isin(own), "")
     timings = map(_read_detector, texts, trials["heartbeat_s"], trials["timeout_s"])
     return pd.Series(list(timings), trials.index, dtype=object)
 
 
-def _has_pulse(algorithm: str) -> bool:
-    return algorithm in ALGORITHMS and ALGORITHMS[algorithm].model.pulse is not None
+def has_pulse(results: Results, name: str) -> bool:
+    """Return whether an algorithm declares its own heartbeats, as far as the run recorded it."""
+    algorithm = results.variant(name).algorithm
+    if algorithm in ALGORITHMS:
+        return ALGORITHMS[algorithm].model.pulse is not None
+    return algorithm in results.metadata.own_heartbeats
 
 
 def _read_detector(text: str, period: float, timeout: float) -> HeartbeatTiming | None:

@@ -6,14 +6,13 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
-from algorithms import ALGORITHMS
 from bench.report.data.aggregates import (
     SUMMARY_COLUMNS,
     read_estimates,
     sends_periodically,
 )
 from bench.report.data.classification import mark_late_successors
-from bench.report.data.detection import list_detectors, mark_one_by_one
+from bench.report.data.detection import has_pulse, list_detectors, mark_one_by_one
 from bench.report.data.grouping import has_heartbeats, mark_faults
 from bench.report.data.results import Results
 from bench.report.table.measures import MEASURES, Caveat, Measure
@@ -186,7 +185,7 @@ def _list_settings(results: Results) -> pd.DataFrame:
     randomized = set()
     for name in results.algorithms:
         algorithm = results.variant(name).algorithm
-        if algorithm in ALGORITHMS and ALGORITHMS[algorithm].model.pulse:
+        if has_pulse(results, name):
             periodic.add(name)
         if results.metadata.random_timers.get(algorithm, algorithm in RANDOM_TIMERS):
             randomized.add(name)

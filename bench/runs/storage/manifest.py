@@ -83,6 +83,7 @@ class Manifest(Struct, UsedAsDict):
     labels: dict[str, str] = {}
     needs: dict[str, list[str]] = {}
     one_shot: list[str] = []  # the algorithms that the suite restarts after a crash
+    own_heartbeats: list[str] = []  # the users' algorithms that run no failure detector
     random_timers: dict[str, bool] = {}  # as observed of the users' algorithms whose timers fired
     # For `--ids best` and `worst`, the algorithms whose case was found by a search
     searched: dict[str, list[str]] = {}

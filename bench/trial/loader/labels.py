@@ -117,6 +117,11 @@ def list_one_shot(names: Iterable[str]) -> list[str]:
     return [name for name, model in declared_models(names).items() if is_one_shot(model)]
 
 
+def list_with_pulse(names: Iterable[str]) -> list[str]:
+    """List the users' algorithms that have heartbeats of their own."""
+    return [name for name, model in declared_models(names).items() if model.pulse]
+
+
 def name_services(names: Iterable[str]) -> dict[str, str]:
     """Return a label for each real system that was given by its file.
 

@@ -22,7 +22,7 @@ def simulate(folder, fault, detector):
         ("partition:minority,for=2s,side=next", True),
         ("partition:minority,for=1s,side=spread", False),
         ("partition:leader-alone,for=1s", False),
-        ("leader-crash+crash:random=6", True),
+        ("crash:random=7,within=5s", True),
         ("cascade:3", False),
     ],
 )

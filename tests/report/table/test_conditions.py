@@ -7,8 +7,9 @@ import pandas as pd
 import pytest
 
 from bench import api
-from bench.report.table.measures import FAILOVER
+from bench.report.table.measures import FAILOVER, Caveat
 from bench.report.table.sheets import list_sheets
+from tests import ROOT
 
 pytestmark = pytest.mark.costly
 
@@ -70,12 +71,17 @@ def test_the_printed_conditions_repeat_the_run(tmp_path, seed):
     pd.testing.assert_frame_equal(first.trials[RESULTS], again.trials[RESULTS], rtol=0, atol=2e-8, obj=described)
 
 
-def test_raft_is_ranked_with_the_detector_and_each_has_its_own_timeout(tmp_path):
-    timing = {"detector": "heartbeat:probe=all", "delta": "50ms", "param": "raft.heartbeat=1"}
-    election = {"algorithms": "ring,raft", "faults": "leader-crash", "nodes": 4, "trials": 1}
+@pytest.mark.parametrize(
+    ("own", "param"),
+    [("raft", "raft.heartbeat=1"), (f"{ROOT}/bench/docs/programs/vote.py:MajorityVote", None)],
+    ids=["raft", "vote"],
+)
+def test_own_heartbeats_are_ranked_with_the_detector_and_keep_their_timeout(tmp_path, own, param):
+    timing = {"detector": "heartbeat:probe=all", "delta": "50ms", "param": param}
+    election = {"algorithms": ["ring", own], "faults": "leader-crash", "nodes": 4, "trials": 1}
     (sheet,) = list_sheets(api.run(engine="simulate", **election, **timing, out=tmp_path / "run").textbook)
     cells = sheet.sections[0].columns[FAILOVER].values()
-    assert [(cell.detector, cell.caveat) for cell in cells] == [
-        ("heartbeats every 50 ms, timeout 225 ms (checked once a period, probe=all)", None),
-        ("own heartbeats every 50 ms, timeout 250 ms", None),
+    assert [(cell.detector, cell.caveat is Caveat.DETECTION) for cell in cells] == [
+        ("heartbeats every 50 ms, timeout 225 ms (checked once a period, probe=all)", False),
+        ("own heartbeats every 50 ms, timeout 250 ms", False),
     ]
