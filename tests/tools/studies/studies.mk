@@ -44,6 +44,9 @@ study-endurance: setup $(BIN)/patroni # the recipes under continuous faults; nee
 study-coverage: setup # how often one run's intervals cover the next run's medians: ARGS='RUN RUN'
 	$(BIN)/python -m tests.tools.studies.coverage $(ARGS)
 
+study-link-delay: setup # the times of make bench beside trials that run alone, and beside simulation; needs an idle machine
+	$(BIN)/python -m tests.tools.studies.link_delay $(ARGS)
+
 study-cpu-model: setup # the error of the simulator's CPU model; needs an idle machine
 	$(BIN)/python -m tests.tools.studies.cpu_model $(ARGS)
 
