@@ -127,7 +127,10 @@ def simulate_failovers(fault: str, detector: str) -> dict[str, Cell]:
 def describe_change(usual: Cell, cell: Cell) -> str:
     """Say how the failover time and the outcome of a cell changed, if they did."""
     changes = []
-    if usual.has_value != cell.has_value or abs(cell.value - usual.value) > TOLERANCE * usual.value:
+    is_far = abs(cell.value - usual.value) > TOLERANCE * usual.value
+    # Raft's median jumps by a timeout if a few more trials have a split vote
+    may_be_chance = cell.low <= usual.high and usual.low <= cell.high
+    if usual.has_value != cell.has_value or (is_far and not may_be_chance):
         changes.append(f"{usual.text} → **{cell.quantity or 'none'}**")
     if cell.ending.outcome != usual.ending.outcome:
         changes.append(f"**{cell.ending.text}**")
