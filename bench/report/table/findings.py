@@ -151,13 +151,15 @@ def _find_best(
         detail = results.join_names(column) if len(column) == 1 else obstacle
         return Finding(measure.name, section.setup.title, format_values(column), detail)
 
-    details = [format_values(best)]
-    behind = [name for name in rivals if name not in best]
-    answer = name_some(results, best) if behind else "No clear difference"
-
     # A wide interval ties for the first place even if its median is above that of a loser
+    behind = [name for name in rivals if name not in best]
     beaten = min((column[name].value for name in behind), default=math.inf)
-    if uncertain := [name for name in best if column[name].value > beaten]:
+    uncertain = [name for name in best if column[name].value > beaten]
+    ahead = [name for name in best if name not in uncertain]
+
+    answer = name_some(results, ahead) if behind else "No clear difference"
+    details = [format_values(ahead)]
+    if uncertain:
         who = name_some(results, uncertain)
         details.append(f"tied only by a wide interval: {who} ({format_values(uncertain)})")
 
