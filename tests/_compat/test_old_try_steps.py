@@ -13,6 +13,7 @@ from msgspec.structs import replace
 
 from bench.errors import BadInputError
 from bench.services.probe.failover_measurements import Evidence, Finding
+from bench.services.probe.fault_names import PAUSE
 from bench.services.probe.judge_findings import Judgement, judge
 from bench.services.workload.program_replicas import Replicas
 from bench.services.workload.program_spec import Program
@@ -60,7 +61,9 @@ def test_old_findings_are_judged() -> None:
     with pytest.raises(BadInputError, match="kept sending requests"):
         tryout.check_evidence([(missed, Judgement())], replace(unused, connections={}), trial.program)
     assert tryout.find_hindrance(trial, [(SOUND, Judgement())]) is None
-    assert tryout.find_hindrance(trial, [(replace(SOUND, failover=None), Judgement("No leader."))])
+    paused = replace(SOUND, fault=PAUSE)
+    assert tryout.find_hindrance(trial, [(paused, Judgement())]) is None
+    assert tryout.find_hindrance(trial, [(replace(paused, failover=None), Judgement("No leader."))])
 
 
 @pytest.mark.slow

@@ -4,7 +4,9 @@ import election_bench
 import pytest
 from bench.report.answer import find_answers
 from bench.report.findings import find_fastest, find_fewest_messages, find_longest_overlap, find_noticing
+from bench.report.narrative.textbook_claims import judge_claims
 from bench.report.notices import list_panels
+from bench.report.overlaps import find_overlaps
 from bench.report.paper import write_algorithms
 from bench.report.ranking import rank
 from bench.report.tables import list_algorithms
@@ -48,3 +50,32 @@ def test_the_retired_functions_read_a_run_of_today(tmp_path):
     assert "6 to 8 messages" in findings.find_busiest(book, "none")
     for describe in (findings.find_announcements, findings.find_longest_phase, findings.find_longest_tail):
         assert "at n = 4" in describe(book, "none")
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("fault", [PAUSE, "strike:pause,at=1s,for=600ms"])
+def test_split_brain_in_a_minority_of_trials_shows_as_in_the_table(tmp_path, fault):
+    overlaps = (0, 0, 0, 0.2, 0.4)
+    rows = [noticed(number, fault=fault, overlap_s=overlap) for number, overlap in enumerate(overlaps)]
+    book = results_of(tmp_path / "r", rows).textbook
+    split_brain, _ = find_overlaps(book)
+    assert (split_brain.two, split_brain.longest.value) == (2, pytest.approx(0.3))
+    assert findings.measure_faults(book)["overlap"].item() == pytest.approx(0.3)
+    [row] = views.list_cells(book)[0].rows
+    assert (row.flaw, row.sound, row.time.ranked) == ("split brain in 2 of 5", 3, False)
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize(
+    ("bully_ms", "verdict"),
+    [((20.0, 21, 22, 23, 24), "confirmed"), ((6.0, 7, 8, 9, 10), "refuted"), ((20.0, 21), "not measured")],
+    ids=["slower", "tied", "too few trials"],
+)
+def test_a_textbook_claim_is_ranked_as_in_the_table(tmp_path, bully_ms, verdict):
+    book = results_of(tmp_path / "r", timed("bully", bully_ms), timed("ring", (5.0, 6, 7, 8, 9))).textbook
+    judged = {claim.says: (texts, found) for claim, texts, found in judge_claims(book)}
+    [text], found = judged["slow in large systems"]
+    assert (found, "Ring 7.00 ms" in text) == (verdict, True)
+    [view] = views.list_cells(book)
+    assert views.make_cell(view.at, "none", book.at("none"), {"bully": 0, "ring": 1}).no_winner == view.no_winner
+    assert (view.no_winner is None) == (verdict != "not measured")

@@ -49,7 +49,7 @@ def test_an_algorithm_that_failed_once_does_not_win(tmp_path: Path) -> None:
     ring[-1].verdict = "no_leader"
     (cell,) = list_views(results_of(tmp_path / "r", timed("bully", (5.0, 6, 7)), ring).textbook)
     assert cell.at == ("one machine", 8, "first")
-    assert {row.place: row.flaw for row in cell.rows} == {0: "", 1: "elected a leader in 3 of 4 trials"}
+    assert {row.place: row.flaw for row in cell.rows} == {0: "", 1: "no leader in 1 of 4"}
     assert cell.rows[0].time.near == [], "it is the only one that can be best"
 
 

@@ -631,7 +631,7 @@ def textbook(**changes: Any) -> list[Trial]:
             planned |= {"ids": ",".join(map(str, range(1, n + 1))), "initiators": ",".join(map(str, range(n)))}
         if name == "lamport":
             counts["leader"] = len(rows) % n + 1
-        rows += [make_trial(len(rows), name, n, fault, **(counts | planned | changes)) for _ in range(3)]
+        rows += [make_trial(len(rows) + k, name, n, fault, **(counts | planned | changes)) for k in range(5)]
     return rows
 
 
@@ -643,7 +643,7 @@ def test_claims_are_judged_by_their_rules(tmp_path: Path) -> None:
     assert found["ring", "slow where latency is high"] == "confirmed"
     assert found["ring", "slow where the ring is long"] == "confirmed"
     assert found["ring", "must be reconfigured when a node fails"] == "confirmed"
-    assert found["bully", "exchanges many messages"] == "partly"
+    assert found["bully", "exchanges many messages"] == "confirmed"
     assert found["lamport", "fair"] == "confirmed"
     assert found["lamport", "robust"] == "not measured"
     assert found["chang_roberts", "more efficient than the simple ring"] == "partly"  # no faster in these rows

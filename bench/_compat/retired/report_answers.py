@@ -1,8 +1,4 @@
-"""Answer the reader's main questions, each in a sentence derived from the rows.
-
-No algorithm is called the fastest unless its confidence interval is disjoint from all others. The
-sentence also names those that are not clearly slower.
-"""
+"""Answer the main questions of earlier reports, each in a sentence from today's table."""
 
 import math
 from collections.abc import Iterator
@@ -23,12 +19,14 @@ from bench._compat.retired.report_links import (
 )
 from bench._compat.retired.report_outcomes import name_deployment
 from bench._compat.retired.report_overlaps import split_brain_claims
+from bench._compat.retired.report_ranking import count_correct
 from bench._compat.retired.todays_table import get_standings, largest_sections
 from bench._support.shell_commands import format_invocation
 from bench.report.data.grouping import pick
 from bench.report.data.results import Results
 from bench.report.systems.advice import AnsweredQuestion, answer_service, join_claims
 from bench.report.systems.claims import Claim
+from bench.report.table.findings import capitalize
 from bench.report.table.measures import LATENCY, LEADERLESS, Caveat
 from bench.report.table.sections import Section
 from bench.report.table.warnings import describe_livelocks
@@ -79,7 +77,7 @@ def _answer_textbook(results: Results) -> AnsweredQuestion:
         return join_claims(TEXTBOOK_QUESTION, [most_reliable(results, summarise_first(results))])
     if "leader-crash" in sections:
         claims += _warn_of_crashes(results, sections["leader-crash"])
-    sentences = [claim.words[0].upper() + claim.words[1:] for claim in claims]
+    sentences = [capitalize(claim.words) for claim in claims]
     latency = get_standings(results, sections[first.name], "latency")
     if not latency.costs:
         sentences.append(f"Latency: {latency.obstacle}")
@@ -110,7 +108,7 @@ def _find_failure(results: Results, names: list[str], n: int) -> int:
     is_named = cells["algorithm"].isin(names)
     is_first = cells["fault"].isin(list_first(results))
     is_larger = cells["n"] > n
-    has_failed = cells["sound"] < cells["valid"]
+    has_failed = count_correct(cells) < cells["valid"]
     failures = cells[is_named & is_first & is_larger & has_failed]
     return min(failures["n"], default=0)
 
@@ -138,8 +136,7 @@ def _answer_hang(results: Results) -> AnsweredQuestion:
     times = [claim.words for claim in claims if isinstance(claim, SplitBrain)]
     if not times:
         return join_claims(HANG_QUESTION, claims)
-    remarks = [claim.words for claim in claims if not isinstance(claim, SplitBrain)]
-    remarks = [remark[0].upper() + remark[1:] for remark in remarks]
+    remarks = [capitalize(claim.words) for claim in claims if not isinstance(claim, SplitBrain)]
     if any(isinstance(claim, SplitBrain) and not claim.hangs for claim in claims):
         remarks.insert(0, "The overlap may last for as long as the partition")
     text = ". ".join([f"Two leaders overlap {' and '.join(times)}", *remarks])

@@ -4,45 +4,26 @@ A claim holds the values that it speaks of. Its text is derived from these alone
 """
 
 import math
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from typing import Literal, NamedTuple
 
 from bench._support.plural import pluralize
 from bench.report.data.grouping import ElectionKind, Variant
 from bench.report.data.ranking import TOO_FEW
-from bench.report.systems.claims import MAX_NAMED_REJECTED, MAX_NAMED_TIES, Claim
+from bench.report.systems.claims import Claim
+from bench.report.table.findings import Finding
+from bench.report.table.measures import LATENCY, MESSAGES
 from bench.trial.format_names_and_units import (
-    MIN_DISPLAYED_TIME_S,
-    format_count,
     format_ms,
     format_range,
     join_names,
 )
 
 Measure = Literal["latency", "messages"]
-MAX_NAMED_IN_TITLE = 3  # algorithms that tie; of more, a title gives the number
-# What the best algorithms do, in the singular and the plural
-DEEDS = {
-    "messages": ("sends the fewest messages", "send the fewest messages"),
-    "message_delays": ("needs the fewest message delays", "need the fewest message delays"),
-    "latency": ("elects fastest", "elect fastest"),
-}
-TIES = {
-    "messages": "No algorithm sends clearly fewer messages than the others",
-    "message_delays": "No algorithm needs clearly fewer message delays than the others",
-    "latency": "No algorithm is clearly faster than the others",
-}
 
 
 def _name(variants: Iterable[Variant]) -> str:
     return join_names([variant.label for variant in variants])
-
-
-def name_some(variants: Sequence[Variant], limit: int = MAX_NAMED_REJECTED) -> str:
-    """Join the names if they are few, else give the first and a count of the others."""
-    if len(variants) > limit:
-        return f"{variants[0].label} and {len(variants) - 1} others"
-    return _name(variants)
 
 
 class MedianCost(NamedTuple):
@@ -56,6 +37,19 @@ class MedianCost(NamedTuple):
 
 def _time(needs: MedianCost) -> str:
     return f"{format_ms(needs.value)} ms ({needs.variant.label})"
+
+
+def _format_first_place(
+    claim: "Best | FaultRanking", best: Sequence[MedianCost], answer: str
+) -> str:
+    """Word a first place as a finding of the report, without the full stop."""
+    measure = MESSAGES if claim.measure == "messages" else LATENCY
+    condition = f"{claim.election.title}, n = {claim.n}, {claim.place}"
+    detail = f"{format_range([cost.value for cost in best], measure.format)} {measure.unit}"
+    if claim.others_wait:
+        detail += "; not ranked: those that wait for a timeout"
+    answer = answer or _name(cost.variant for cost in best)
+    return Finding(measure.least, condition, answer, detail).sentence.removesuffix(".")
 
 
 # -- textbook algorithms -------------------------------------------------------------------------
@@ -76,32 +70,10 @@ class Best(Claim, frozen=True):
 
     @property
     def words(self) -> str:
-        if self.measure == "messages":
-            text = self._rank("fewest messages", format_count)
-        else:
-            fastest = "fastest without a timeout" if self.others_wait else "fastest"
-            text = self._rank(f"{fastest} {self._where}", lambda time: f"{format_ms(time)} ms")
+        text = _format_first_place(self, self.best, TOO_FEW if self.few else "")
         if self.fails_at:
-            text += f", but not every trial elected one leader at n = {self.fails_at}"
+            text += f"; not every trial elected one leader at n = {self.fails_at}"
         return text
-
-    @property
-    def _where(self) -> str:
-        if math.isnan(self.delay):
-            return self.place
-        return f"{self.place} ({1e3 * self.delay:g} ms a message)"
-
-    def _rank(self, title: str, write: Callable[[float], str]) -> str:
-        """Name the winners after a title, each with its own value."""
-        span = format_range([needs.value for needs in self.best], write)
-        winners = join_names([f"{it.variant.label} ({write(it.value)})" for it in self.best])
-        if self.few:
-            winners = f"{TOO_FEW[0].lower()}{TOO_FEW[1:]}, {span}"
-        elif len(self.best) > MAX_NAMED_TIES:
-            winners = f"no clear winner among {len(self.best)} algorithms ({span})"
-        elif len(self.best) > 1:
-            winners = f"no clear winner between {winners}"
-        return f"{title} at n = {self.n}: {winners}"
 
 
 class FaultRanking(Claim, frozen=True):
@@ -121,40 +93,9 @@ class FaultRanking(Claim, frozen=True):
 
     @property
     def words(self) -> str:
-        text = self._format_best()
-        if self.others_wait and len(self.algorithms) > 1:
-            return f"Of those without a timeout, {text.replace('No algorithm', 'none')}"
-        return text
-
-    @property
-    def _where(self) -> str:
-        words = [self.election.title]
-        if self.measure == "latency":
-            if self.crashes > 1:
-                words.append(f"after the last of {self.crashes} crashes")
-            words.append(self.place)
-        elif self.crashes > 1:
-            words.append(f"all messages after {self.crashes} crashes")
-        return f"at n = {self.n} ({', '.join(words)})"
-
-    def _format_best(self) -> str:
-        """Name those that share the first place, with the range of their values."""
+        all_tie = self.near == len(self.algorithms) > 1
         best = self.algorithms[: self.near]
-        names = name_some([it.variant for it in best], MAX_NAMED_IN_TITLE)
-        values = [it.value for it in best]
-        if self.measure == "messages":
-            span = format_range(values, format_count)
-            cost = f"sends {span} messages"
-        else:
-            span = f"{format_range(values, format_ms)} ms"
-            cost = f"elects in {span}"
-        if len(self.algorithms) == 1:
-            return f"{names} {cost} {self._where}"
-        if self.near == len(self.algorithms):
-            return f"{TIES[self.measure]} {self._where}: {span}"
-        one, several = DEEDS[self.measure]
-        deed = one if self.near == 1 else several
-        return f"{names} {deed} {self._where}: {span}"
+        return _format_first_place(self, best, "No clear difference" if all_tie else "")
 
 
 class NoneReliable(Claim, frozen=True):
@@ -253,14 +194,9 @@ class SplitBrain(Claim, frozen=True):
     @property
     def words(self) -> str:
         fault = f"if the leader {'is paused' if self.hangs else 'is isolated'}"
-        if self.longest.value < MIN_DISPLAYED_TIME_S:
-            count = f"in {self.two:,} of {self.trials:,} trials"
-            return f"for up to {_time(self.most)} {fault}, {count}"
-        span = f"up to {_time(self.longest)}"
-        if self.shortest.value >= MIN_DISPLAYED_TIME_S:
-            ends = dict.fromkeys([_time(self.shortest), _time(self.longest)])
-            span = " to ".join(ends)
-        return f"for {span} {fault} (median, n = {self.n})"
+        span = " to ".join(dict.fromkeys([_time(self.shortest), _time(self.longest)]))
+        count = f"in {self.two:,} of {self.trials:,} trials"
+        return f"for {span} {fault} ({count}; their median at n = {self.n})"
 
 
 class NoSplitBrain(Claim, frozen=True):
@@ -285,7 +221,7 @@ class StaleLeaders(Claim, frozen=True):
 
     @property
     def words(self) -> str:
-        names = name_some(self.variants)
+        names = _name(self.variants)
         return f"in {names} the old one is only a stale leader, which has no quorum"
 
 
@@ -300,13 +236,13 @@ class FencingVerdict(Claim, frozen=True):
     @property
     def words(self) -> str:
         if self.same:
-            both = f"in {name_some(self.same)} both lead the same election"
+            both = f"in {_name(self.same)} both lead the same election"
             return f"{both}, so that no fencing token tells them apart"
         if self.accepted:
-            return f"no fencing token tells those of {name_some(self.accepted)} apart"
+            return f"no fencing token tells those of {_name(self.accepted)} apart"
         if self.all_unseen:
             return "whether a fencing token tells them apart was not seen"
         text = "a fencing token tells them apart"
         if self.unseen:
-            text += f"; it was not seen for {name_some(self.unseen)}"
+            text += f"; it was not seen for {_name(self.unseen)}"
         return text

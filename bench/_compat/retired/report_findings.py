@@ -10,11 +10,13 @@ from bench._compat.retired.report_claims import (
 from bench._compat.retired.report_outcomes import count_crashes, name_deployment, outages_by_fault
 from bench._compat.retired.report_ranking import count_correct
 from bench._compat.retired.todays_table import get_standings, largest_sections
-from bench.report.data.aggregates import P99_TRIALS, PHASES
-from bench.report.data.grouping import pick
+from bench.report.data.aggregates import P99_TRIALS, PHASES, estimate
+from bench.report.data.classification import Outcome, mark_outcome
+from bench.report.data.grouping import mark_faults, pick
 from bench.report.data.results import Results, count_messages_by_kind, trials_at_largest_n
 from bench.report.plots.by_size import delay_slopes
-from bench.report.table.measures import DETECTION, LATENCY
+from bench.report.table.estimators import BUSIEST
+from bench.report.table.measures import DETECTION, LATENCY, LEADERLESS
 from bench.trial.format_names_and_units import (
     BASELINE_FAULTS,
     format_count,
@@ -166,7 +168,7 @@ def describe_longest_phase(results: Results, fault: str) -> str:
 def describe_busiest(results: Results, fault: str) -> str:
     """Give the range of the messages that the busiest node of an algorithm sends."""
     trials = trials_at_largest_n(results, fault)
-    sent = trials.groupby("algorithm")["max_sent_by_node"].median().dropna()
+    sent = estimate(trials, ["algorithm"], BUSIEST.column)["value"]
     where = _format_place(results, fault)
     return f"The busiest node sends {format_range(sent, format_count)} messages {where}"
 
@@ -187,13 +189,12 @@ def describe_longest_leaderless(results: Results) -> str:
 
 def describe_longest_overlap(results: Results) -> str:
     """Give the longest split brain with its fault, whose length may be what ended it."""
-    rows = trials_at_largest_n(results)
-    if not rows["overlap_s"].any():
-        rows = results.finished
-    rows = rows.dropna(subset="overlap_s")
-    worst = rows.sort_values("overlap_s", kind="stable").iloc[-1]
+    two = results.trials[mark_outcome(results.trials, Outcome.SPLIT_BRAIN, Outcome.STALE_LEADER)]
+    if two.empty:
+        return "No split brain was observed"
+    worst = two.nlargest(1, "overlap_anywhere").iloc[0]
     where = _format_place(results, worst["fault"], worst["n"])
-    return f"Two leaders overlapped for up to {format_ms(worst['overlap_s'])} ms {where}"
+    return f"Two leaders overlapped for up to {format_ms(worst['overlap_anywhere'])} ms {where}"
 
 
 def describe_detection(results: Results) -> str:
@@ -228,7 +229,7 @@ def describe_shortest_ttl(rows: pd.DataFrame) -> str:
     systems, if any crashed. `rows` are the valid trials of `select_leases`; one that ends without
     a leader counts as unseated.
     """
-    is_paused = rows["fault"].str.startswith("pause:leader")
+    is_paused = mark_faults(rows, lambda fault: fault.pauses)
     paused = rows[is_paused]
     unseated = paused.groupby("ttl")["unseated"].sum()
     # Include all longer TTLs: if a longer one fails, this one passed by chance
@@ -239,8 +240,7 @@ def describe_shortest_ttl(rows: pd.DataFrame) -> str:
     least = safe.min()
     text = f"From a TTL of {least:g} s on, no pause unseated a leader"
     crashed = pick(rows, fault="leader-crash", ttl=least, finished=True)
-    systems = crashed.groupby("algorithm")
-    outages = systems["leaderless_s"].median().dropna()
+    outages = estimate(crashed, ["algorithm"], LEADERLESS.column)["value"]
     if outages.empty:
         return text
     cost = format_range(outages, "{:.1f}".format)

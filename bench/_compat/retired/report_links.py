@@ -1,16 +1,17 @@
 """Estimate election latency on one machine, in a data centre and between regions."""
 
-from typing import Any
+import math
 
-import numpy as np
 import pandas as pd
 
 from bench._compat.retired.report_outcomes import name_deployment
-from bench._compat.retired.report_ranking import disqualification, eligible_cells
-from bench.report.data.aggregates import medians_with_intervals
-from bench.report.data.grouping import ElectionKind, read_cells
+from bench._compat.retired.todays_table import largest_sections, list_rivals
+from bench.report.data.grouping import ElectionKind
 from bench.report.data.results import Results
 from bench.report.plots.by_size import delay_slopes
+from bench.report.table.measures import LATENCY
+from bench.report.table.outcomes import list_endings
+from bench.report.table.sections import Section
 from bench.trial.format_names_and_units import link_delay
 
 # Seconds that a message takes, about as in bench/trial/network/latencies/one-region.toml and
@@ -48,19 +49,21 @@ def rate_places(results: Results) -> dict[str, pd.DataFrame]:
 
     Each table is indexed by algorithm. It has the columns `time`, `low` and `high` (s), and `n`.
     """
-    places = dict[str, pd.DataFrame]()
-    first = summarise_first(results)
-    able = eligible_cells(first)
-    if not able.empty:
-        here = _format_location(results, first["fault"].iloc[0])
-        places[here] = able.assign(n=first["n"])
-    if results.spans_hosts:  # its delays add to those of a network
-        return places
+    sections = {}
+    if first := find_first_election(results):
+        sections[_format_location(results, first.name)] = largest_sections(results)[first.name]
     for place, delay in LINK_DELAYS.items():
-        times = _estimate_times(results, delay)
-        if not times.empty:
-            places[place] = times
-    return places
+        if estimated := estimate_section(results, delay):
+            sections[place] = estimated
+    tables = {place: _tabulate_latency(section) for place, section in sections.items()}
+    return {place: table for place, table in tables.items() if not table.empty}
+
+
+def _tabulate_latency(section: Section) -> pd.DataFrame:
+    column = section.columns[LATENCY]
+    names = pd.Index(list_rivals(column), name="algorithm")
+    rows = [(column[name].value, column[name].low, column[name].high) for name in names]
+    return pd.DataFrame(rows, names, ["time", "low", "high"]).assign(n=section.n)
 
 
 def _format_location(results: Results, fault: str) -> str:
@@ -72,42 +75,34 @@ def _format_location(results: Results, fault: str) -> str:
     return here
 
 
-def _estimate_times(results: Results, delay: float) -> pd.DataFrame:
-    """Estimate the first election's latency at a link `delay` (s), as a table of `rate_places`.
+def estimate_section(results: Results, delay: float) -> Section | None:
+    """Return the first election at a link `delay` (s), or None if the run cannot tell.
 
-    It interpolates between measured delays, and extrapolates by the slope beyond the longest.
+    It is that of the slowest links up to `delay`, with its latencies moved along `delay_slopes`.
     """
-    trials = results.delayed.trials
-    # Do not extrapolate to links faster than those that were tried
-    if trials.empty or delay < trials["delay"].min():
-        return pd.DataFrame()
-    n = trials["n"].iloc[0]
-    ends = read_cells(count_slow(results, n))
-    waits = trials.groupby("algorithm")["waits"].mean() > 0.5
-    waiting = [] if waits.all() else list(waits.index[waits])  # see `eligible_cells`
-    rows: list[dict[str, Any]] = []
-    for name, slope in delay_slopes(results.delayed).items():
-        if disqualification(ends[name]) or name in waiting:
-            continue
-        mine = trials[trials["algorithm"] == name]
-        medians = medians_with_intervals(mine.groupby("delay")["latency_s"])
-        measured = medians.index
-        missing = max(0.0, delay - measured.max())
-        beyond = slope * missing
-        row: dict[str, Any] = {"algorithm": name, "n": n}
-        for column in medians:
-            within = np.interp(delay, measured, medians[column])
-            row[str(column)] = within + beyond
-        rows.append(row)
-    columns = ["algorithm", "n", "time", "low", "high"]
-    times = pd.DataFrame(rows, columns=columns)
-    times = times.set_index("algorithm")
-    times = times[times["time"] > 0]  # the nodes of others agree from the start
-    # An estimate is worth nothing if it is shorter than one message takes
-    is_impossible = times["time"] < delay
-    if is_impossible.any():
-        return times.iloc[:0]
-    return times
+    slopes = delay_slopes(results.delayed)
+    faster = results.delayed.trials.query("delay <= @delay")
+    # Across hosts, the delays add to those of a network
+    if not slopes or faster.empty or results.spans_hosts:
+        return None
+    nearest = faster.nlargest(1, "delay").iloc[0]
+    is_first = results.trials["fault"].isin([nearest["fault"], *results.slow_links])
+    part = results.select(is_first & (results.trials["n"] == nearest["n"]))
+    section = largest_sections(part)[nearest["fault"]]
+    endings = list_endings(part, ["algorithm"])  # a failure at any delay counts
+    moved = {}
+    for name, cell in section.columns[LATENCY].items():
+        added = slopes.get(name, math.nan) * (delay - nearest["delay"])
+        # No election is faster than one message, so such a slope is noise
+        if cell.value + added < delay:
+            added = math.nan
+        moved[name] = cell._replace(
+            value=cell.value + added,
+            low=cell.low + added,
+            high=cell.high + added,
+            ending=endings.get(name, cell.ending),
+        )
+    return section._replace(columns=section.columns | {LATENCY: moved})
 
 
 def count_slow(results: Results, n: int) -> pd.DataFrame:

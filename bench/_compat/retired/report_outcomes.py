@@ -2,9 +2,11 @@
 
 import pandas as pd
 
-from bench.report.data.aggregates import count_trials
-from bench.report.data.classification import mark_shared_terms
+from bench.report.data.aggregates import count_trials, estimate
+from bench.report.data.classification import Outcome, mark_outcome, mark_shared_terms
 from bench.report.data.results import Results, trials_at_largest_n
+from bench.report.table.measures import LEADERLESS
+from bench.report.table.outcomes import list_endings
 from bench.trial.execution_record import TrialVerdict
 
 
@@ -24,23 +26,20 @@ def outcomes_by_fault(results: Results) -> pd.DataFrame:
         two_led: valid trials in which one election had two leaders.
         promised: valid trials within the algorithm's fault model.
         share: the fraction of valid trials that elected a leader.
-        safe: whether no valid trial was split or had two leaders in one election.
+        safe: whether no trial had split brain.
         promise: `promised`, in words.
     """
     trials = results.trials
     valid = ~trials["invalid"]
-    is_split = trials["verdict"] == TrialVerdict.SPLIT
-    had_two = mark_shared_terms(trials)
-    is_promised = trials["within_model"].eq(True)
     marks = {
-        "split": valid & is_split,
-        "two_led": valid & had_two,
-        "promised": valid & is_promised,
+        "split": valid & (trials["verdict"] == TrialVerdict.SPLIT),
+        "two_led": valid & mark_shared_terms(trials),
+        "promised": valid & trials["within_model"].eq(True),
+        "split_brain": mark_outcome(trials, Outcome.SPLIT_BRAIN),
     }
     found = count_trials(trials, ["fault", "algorithm"], marks)
     found["share"] = found["elected"] / found["valid"]
-    unsafe = found["two_led"] + found["split"]
-    found["safe"] = unsafe == 0
+    found["safe"] = found.pop("split_brain") == 0
     promises = map(_format_guarantee, found["promised"], found["valid"])
     found["promise"] = list(promises)
     return found
@@ -60,12 +59,15 @@ def _format_guarantee(promised: int, valid: int) -> str:
 def outages_by_fault(results: Results) -> pd.DataFrame:
     """Return the median leaderless time and split brain (s), by fault and algorithm.
 
-    They are taken at the largest common `n`.
+    They are taken at the largest common `n`. Split brain is that of the trials that had it.
     """
-    cells = trials_at_largest_n(results).groupby(["fault", "algorithm"], sort=False)
-    return cells.agg(
-        leaderless=("leaderless_s", "median"), overlap=("overlap_s", "median"), n=("n", "first")
-    )
+    keys = ["fault", "algorithm", "n"]
+    trials = trials_at_largest_n(results)
+    endings = list_endings(results, keys)
+    cells = pd.DataFrame(index=pd.MultiIndex.from_frame(trials[keys].drop_duplicates()))
+    cells["leaderless"] = estimate(trials, keys, LEADERLESS.column)["value"]
+    cells["overlap"] = [endings[key].overlap_s for key in cells.index]
+    return cells.reset_index("n")[["leaderless", "overlap", "n"]]
 
 
 def _name_deployment(trials: pd.DataFrame) -> str:

@@ -14,10 +14,10 @@ from bench._compat.retired.report_claims import (
 )
 from bench.report.data.classification import Outcome, mark_outcome, mark_shared_terms
 from bench.report.data.figure_subsets import name_settings
-from bench.report.data.grouping import Variant
+from bench.report.data.grouping import Variant, mark_faults
 from bench.report.data.results import Results
 from bench.report.systems.claims import Claim
-from bench.trial.format_names_and_units import MIN_DISPLAYED_TIME_S
+from bench.report.table.outcomes import list_endings
 
 LEADER_PAUSED = "pause:leader"
 LEADER_ISOLATED = "partition:leader-alone"
@@ -32,10 +32,10 @@ def split_brain_claims(results: Results) -> list[Claim]:
     affected = _select_leader_faults(results)
     if affected.trials.empty:
         return [Missing("hang")]
-    measured = affected.trials.dropna(subset="overlap_anywhere")
+    measured = affected.trials[~mark_outcome(affected.trials, Outcome.NOT_TESTED)]
     if measured.empty:
         return [Missing("overlap")]
-    had_two = measured["overlap_anywhere"] >= MIN_DISPLAYED_TIME_S
+    had_two = mark_outcome(measured, Outcome.SPLIT_BRAIN, Outcome.STALE_LEADER)
     two = measured[had_two]
     if two.empty:
         elections = [results.election(fault) for fault in measured["fault"].unique()]
@@ -44,10 +44,10 @@ def split_brain_claims(results: Results) -> list[Claim]:
         return [NoSplitBrain(tuple(faults), tuple(sizes), len(measured))]
 
     spans: list[Claim] = []
-    has_hung = measured["fault"].str.startswith(LEADER_PAUSED)
-    for hangs, rows in measured.groupby(has_hung, sort=False):
-        if had_two[rows.index].any():
-            spans.append(_measure_overlap(affected, rows, bool(hangs)))
+    is_paused = mark_faults(measured, lambda fault: fault.pauses)
+    for pauses, rows in two.groupby(is_paused, sort=False):
+        tested = int((is_paused == pauses).sum())
+        spans.append(_measure_overlap(replace(affected, trials=rows), tested, bool(pauses)))
     names = two.loc[mark_outcome(two, Outcome.STALE_LEADER), "algorithm"].unique()
     stale = [affected.variant(str(name)) for name in names]
     if stale:
@@ -60,39 +60,22 @@ def _select_leader_faults(results: Results) -> Results:
     systems = name_settings(results.systems)
     book = results.textbook.primary
     trials = pd.concat([systems.trials, book.trials])
-    is_hit = trials["fault"].str.startswith((LEADER_PAUSED, LEADER_ISOLATED))
-    had_effect = (trials["faults_fired"] > 0) & ~trials["untested"]
-    affected = trials[is_hit & had_effect & ~trials["invalid"]]
+    is_hit = mark_faults(trials, lambda it: it.kind.startswith((LEADER_PAUSED, LEADER_ISOLATED)))
+    affected = trials[is_hit & (trials["faults_fired"] > 0) & ~trials["invalid"]]
     variants = {**systems.variants, **book.variants}
     return replace(results, trials=affected, variants=variants)
 
 
-def _measure_overlap(results: Results, trials: pd.DataFrame, hangs: bool) -> SplitBrain:
-    """Measure split brain by the medians of the algorithms at the largest size.
-
-    If these are all 0, or all trials there ran on another host than most, the longest trial is
-    used.
-    """
-    n = trials["n"].max()
-    largest = trials[trials["n"] == n]
-    medians = largest.groupby("algorithm", sort=False)["overlap_s"].median()
-    medians = medians.dropna().sort_values(kind="stable")
-    longest = trials.nlargest(1, "overlap_anywhere").iloc[0]
-    variant = results.variant(longest["algorithm"])
-    most = MedianCost(variant, float(longest["overlap_anywhere"]))
-    ends = [MedianCost(results.variant(str(name)), time) for name, time in medians.items()]
-    if not ends:
-        ends = [most._replace(value=0.0)]
-    had_two = trials["overlap_anywhere"] >= MIN_DISPLAYED_TIME_S
-    return SplitBrain(
-        hangs=hangs,
-        n=int(n),
-        shortest=ends[0],
-        longest=ends[-1],
-        most=most,
-        two=int(had_two.sum()),
-        trials=len(trials),
-    )
+def _measure_overlap(two: Results, tested: int, pauses: bool) -> SplitBrain:
+    """Sum up the trials with two leaders: medians at their largest size, and the longest of all."""
+    n = int(two.trials["n"].max())
+    medians = []
+    for name, ending in list_endings(two.select(two.trials["n"] == n), ["algorithm"]).items():
+        medians.append(MedianCost(two.variant(str(name)), ending.overlap_s))
+    medians.sort(key=lambda cost: cost.value)
+    longest = two.trials.nlargest(1, "overlap_anywhere").iloc[0]
+    most = MedianCost(two.variant(longest["algorithm"]), float(longest["overlap_anywhere"]))
+    return SplitBrain(pauses, n, medians[0], medians[-1], most, len(two.trials), tested)
 
 
 def _judge_tokens(results: Results, two: pd.DataFrame) -> FencingVerdict:

@@ -3,10 +3,11 @@
 import math
 from typing import NamedTuple
 
-from bench._compat.retired.todays_table import largest_sections
+from bench._compat.retired.todays_table import describe_flaw, largest_sections
 from bench.report.data.results import Results
 from bench.report.table.cells import PERFECT_DETECTOR, Cell
 from bench.report.table.measures import LEADERLESS
+from bench.report.table.outcomes import Outcome
 from bench.report.table.sections import list_sections
 from bench.trial.format_names_and_units import (
     FAILS,
@@ -51,7 +52,9 @@ class FaultPanel(NamedTuple):
 
 def list_panels(results: Results) -> list[FaultPanel]:
     """Return a panel for each fault of the table, and for each way to detect it."""
-    part = _select_faulty(results)
+    part = results.disturbed
+    if part.trials.empty:
+        part = results.select(results.trials["fault"] == "leader-crash")
     older = list_sections(results.before) if results.before else []
     baseline = {(it.setup.name, it.n): it.columns[LEADERLESS] for it in older}
     panels = []
@@ -82,9 +85,9 @@ def _make_row(name: str, label: str, cell: Cell, older: Cell | None) -> OutageRo
         nobody=cell.value,
         two=ending.overlap_s if ending.duration else 0.0,
         text=text,
-        flaw=ending.text if ending.outcome.is_failure else "",
+        flaw=describe_flaw(ending),
         before="" if before == text else before,
-        idle=ending.outcome.value == "stale leader",
+        idle=ending.outcome is Outcome.STALE_LEADER,
     )
 
 
@@ -109,25 +112,3 @@ def _panel_order(panel: FaultPanel) -> int:
         if panel.title.startswith(title):
             return turn
     return len(titles)
-
-
-def _select_faulty(results: Results) -> Results:
-    """Select the trials with faults, each fault at one size.
-
-    That is the size at which most algorithms met most faults, or another one for a fault that was
-    not tried there. The fallback is the leader crash under a perfect detector.
-    """
-    part = results.disturbed
-    if part.trials.empty:
-        part = results.select(results.trials["fault"] == "leader-crash")
-    trials = part.trials
-    pairs = trials[["n", "fault", "algorithm"]].drop_duplicates()
-    met = pairs["n"].value_counts()
-    most = max(met.index, key=lambda n: (met[n], n), default=0)
-    chosen = {}
-    for fault, tried in trials.groupby("fault")["n"]:
-        chosen[fault] = most
-        if most not in set(tried):
-            chosen[fault] = part.cells.largest_n(str(fault))
-    n = trials["fault"].map(chosen)
-    return part.select(trials["n"] == n)

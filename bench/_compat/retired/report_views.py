@@ -1,29 +1,31 @@
-"""Rank the algorithms of a run for each kind of link, size and election.
+"""Present the sections of the report's table as the views that earlier reports drew."""
 
-The report shows the scorecard instead. Earlier releases drew these views, and programs may still
-import this module.
-"""
-
+import math
 from collections.abc import Callable, Iterable, Sequence
-from operator import itemgetter
 from typing import Any
 
 import msgspec
-import numpy as np
 import pandas as pd
 
 from bench._compat.retired.report_links import (
     LINK_DELAYS,
-    count_slow,
-    rate_places,
+    estimate_section,
 )
 from bench._compat.retired.report_outcomes import name_deployment
 from bench._compat.retired.report_parts import name_place
-from bench._compat.retired.report_ranking import count_correct, disqualification, eligible_cells
-from bench.report.data.grouping import ONE_INITIATOR, ElectionKind, pick, read_cells
+from bench._compat.retired.todays_table import (
+    Columns,
+    count_unfailed,
+    describe_flaw,
+    list_rivals,
+    read_column,
+)
+from bench.report.data.grouping import ONE_INITIATOR, ElectionKind, pick
 from bench.report.data.ranking import is_slower
 from bench.report.data.results import Results
 from bench.report.narrative.run_metadata import format_delta
+from bench.report.table.measures import LATENCY, MESSAGES, Caveat
+from bench.report.table.sections import Column, list_sections, rank
 from bench.trial.format_names_and_units import (
     format_count,
     format_time,
@@ -58,7 +60,7 @@ class ViewRow(msgspec.Struct, array_like=True):
     time: BarValue
     messages: BarValue
     valid: int  # number of valid trials
-    sound: int  # valid trials that were correct (`count_correct`)
+    sound: int  # valid trials that were correct
     flaw: str  # why it cannot win, or an empty string
     cpu_bound: bool = False
 
@@ -94,16 +96,17 @@ def _measure_views(results: Results, places: dict[str, int], slow_links: list[st
     here = {fault: name_deployment(results, fault) for fault in results.headline.faults}
     links = here | {fault: name_place(link_delay(fault)) for fault in slow_links}
     views = []
-    summary = results.summary.reset_index()
-    summary = summary[summary["valid"] > 0]
-    for (fault, n), rows in summary.groupby(["fault", "n"], sort=False):
+    for section in sorted(
+        list_sections(results), key=lambda it: results.faults.index(it.setup.name)
+    ):
+        fault, n = section.setup.name, section.n
         if fault not in links:
             continue
         place = links[fault]
         election = "first"
         if place == here.get(fault):
             election = name_election(results.election(fault))
-        view = make_view((place, int(str(n)), election), fault, rows.set_index("algorithm"), places)
+        view = _convert((place, n, election), fault, section.columns, places)
         if delta := format_delta(pick(results.trials, fault=fault, n=n)):
             view.notes.append(delta)
         if results.simulated:
@@ -129,81 +132,55 @@ def make_view(
     estimate: str = "",
 ) -> View:
     """Build one view from the summary rows of its algorithms."""
-    good = count_correct(summary)
-    times = _list_values(summary, "latency", places, format_time)
-    messages = _list_values(summary, "messages", places, format_count)
-    rows = []
-    for name, cell in read_cells(summary).items():
-        rows.append(
-            ViewRow(
-                place=places[name],
-                time=times[name],
-                messages=messages[name],
-                valid=int(cell["valid"]),
-                sound=int(good[name]),
-                flaw=disqualification(cell),
-                cpu_bound=bool(cell["cpu_bound"]),
-            )
+    columns = {LATENCY: read_column(summary, "latency"), MESSAGES: read_column(summary, "messages")}
+    return _convert(at, fault, columns, places, estimate)
+
+
+def _convert(
+    at: ViewKey, fault: str, columns: Columns, places: dict[str, int], estimate: str = ""
+) -> View:
+    """Convert the columns of a section to a view."""
+    times = _list_values(columns[LATENCY], places, format_time)
+    messages = _list_values(columns[MESSAGES], places, format_count)
+    rows = [
+        ViewRow(
+            place=places[name],
+            time=times[name],
+            messages=messages[name],
+            valid=cell.ending.trials,
+            sound=count_unfailed(cell.ending),
+            flaw=describe_flaw(cell.ending),
+            cpu_bound=cell.caveat is Caveat.CPU_BOUND,
         )
-    return View(at, estimate, fault, rows)
+        for name, cell in columns[LATENCY].items()
+    ]
+    return View(at, estimate, fault, rows, no_winner=rank(columns[LATENCY]).obstacle or None)
 
 
 def _list_values(
-    summary: pd.DataFrame,
-    column: str,
-    places: dict[str, int],
-    write: Callable[[float], str],
+    column: Column, places: dict[str, int], write: Callable[[float], str]
 ) -> dict[str, BarValue]:
-    """Return a column of a summary as bar values, by algorithm."""
-    cells = read_cells(summary)
-    able = list(eligible_cells(summary, column).index)
+    """Convert the cells of a column to bar values, by algorithm."""
+    rivals = list_rivals(column)
     values = {}
-    for name, cell in cells.items():
-        value = cell[column]
-        low = cell[f"{column}_low"]
-        high = cell[f"{column}_high"]
-        ranked = name in able
-        rivals = [rival for rival in able if rival != name] if ranked else []
-        near = [places[it] for it in rivals if not is_slower(cells[it][f"{column}_low"], high)]
-        values[name] = BarValue(
-            value=_round_for_display(value),
-            low=_round_for_display(low),
-            high=_round_for_display(high),
-            text=write(value),
-            near=sorted(near),
-            ranked=ranked,
-        )
+    for name, cell in column.items():
+        ranked = name in rivals
+        others = [rival for rival in rivals if ranked and rival != name]
+        near = sorted(places[it] for it in others if not is_slower(column[it].low, cell.high))
+        values[name] = BarValue(cell.value, cell.low, cell.high, write(cell.value), near, ranked)
     return values
 
 
-def _round_for_display(value: float) -> float:
-    """Round a value to the five significant digits that a bar can show."""
-    return float(f"{value:.5g}")
-
-
 def _extrapolate_views(results: Results, places: dict[str, int]) -> list[View]:
-    """Extrapolate latency to the slowest deployment from the link delays that ran."""
-    place, delay = max(LINK_DELAYS.items(), key=itemgetter(1))
-    times = rate_places(results).get(place)
-    if times is None:
+    """Extrapolate latency to the slowest deployment, unless such links were measured."""
+    delay = max(LINK_DELAYS.values())
+    longest = max(map(link_delay, results.slow_links), default=delay)
+    section = estimate_section(results, delay)
+    if section is None or longest >= delay:
         return []
-    tried = {link_delay(fault): fault for fault in results.slow_links}
-    longest = max(tried)
-    if delay <= longest:
-        return []
-    n = int(times["n"].iloc[0])
-    slowest = tried[longest]
-    cells = results.cells.at(slowest, n)
-    cells = cells.assign(
-        latency=times["time"],
-        latency_low=times["low"],
-        latency_high=times["high"],
-        cpu_bound=False,
-    )
-    cells.update(count_slow(results, n))  # an algorithm that failed at any delay cannot win
     how = f"estimated from links of up to {1e3 * longest:g} ms"
-    position = (name_place(delay), n, "first")
-    return [make_view(position, slowest, cells, places, how)]
+    at = (name_place(delay), section.n, "first")
+    return [_convert(at, section.setup.name, section.columns, places, how)]
 
 
 # -- controls ------------------------------------------------------------------------------------
@@ -267,7 +244,7 @@ def add_baseline(
 
 def _compare_with_baseline(new: BarValue, old: BarValue) -> None:
     """Attach an older value to a new one, unless either is missing."""
-    if np.isnan(new.value) or np.isnan(old.value):
+    if math.isnan(new.value) or math.isnan(old.value):
         return
     verdict = ""
     if is_slower(new.low, old.high):

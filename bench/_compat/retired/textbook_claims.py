@@ -3,43 +3,48 @@
 They have no citable source, so the report does not show them. Earlier releases did, and programs
 may still import this module.
 
-A claim is judged by the tests that its rule states. If all hold, it is confirmed; if some do,
-partly; if none does, it is refuted. Unless the rule says otherwise, the tests use medians at the
-largest n that all algorithms finished, and compare with the other classics.
+A claim is confirmed if all of its tests hold, refuted if none does, and else partly true. The tests
+ask the report's table, at the largest common n. What the table does not rank decides nothing.
 """
 
-from collections.abc import Callable, Iterator
-from itertools import islice
-from statistics import median
+from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
 
-import numpy as np
 import pandas as pd
 
-from bench._compat.retired.report_outcomes import outcomes_by_fault
+from bench._compat.retired.todays_table import largest_sections
+from bench._support.formula_finder import CANNOT_TELL, CLASSES, MIN_SIZES, find_class
 from bench._support.plural import pluralize
 from bench._support.shell_commands import format_invocation
-from bench._support.stats import fit_line
+from bench.report.data.aggregates import estimate
+from bench.report.data.classification import Outcome
 from bench.report.data.grouping import pick
-from bench.report.data.results import Results
+from bench.report.data.results import Results, count_messages_by_kind
 from bench.report.data.theory_bounds import predict_messages
 from bench.report.plots.by_size import delay_slopes
-from bench.trial.execution_record import TrialVerdict
+from bench.report.table.estimators import BUSIEST
+from bench.report.table.growth import describe_growth
+from bench.report.table.measures import HOPS, LATENCY, MESSAGES, Measure
+from bench.report.table.outcomes import list_endings
+from bench.report.table.sections import Section, rank
 from bench.trial.format_names_and_units import (
     BASELINE_FAULTS,
     algorithm_label,
     format_count,
-    format_ms,
 )
 
 CLASSICS = ("bully", "ring", "lamport", "chang_roberts", "randomized")
-STEEP = 1.5  # an exponent between that of n and that of n²
+UP_TO_N_LOG_N = ("constant", "log n", "√n", "n", "n log n")
+ABOVE_N_LOG_N = [order for order in CLASSES if order not in UP_TO_N_LOG_N]
 START_CLASSICS = f"{format_invocation()} run -a {','.join(CLASSICS)}"
-PLAIN_RUN = f"{START_CLASSICS} -n 4,8,16,32,64 -f none,leader-crash"
+PLAIN_RUN = f"{START_CLASSICS} -e simulate -n 4,8,16,32,64 -f none,leader-crash"
 DELAY_RUN = f"{START_CLASSICS} -n 8 -f none,delay:5ms,delay:10ms,delay:20ms"
 FAULT_RUN = f"{START_CLASSICS} -n 5,9 --detector heartbeat -f leader-crash,pause:leader,for=600ms"
 
-Tests = Iterator[tuple[str, bool]]  # what was measured, and whether the claim's rule holds
+SIGNS = {True: "✓", False: "✗", None: "–"}
+
+# What was measured, and whether the claim's rule holds; None if the run cannot tell
+Tests = Iterator[tuple[str, bool | None]]
 TestMaker = Callable[[Results], Tests]
 
 
@@ -81,8 +86,8 @@ def judge_claims(results: Results) -> list[tuple[TextbookClaim, list[str], str]]
         tests = []
         if one.algorithm in results.algorithms:
             tests = list(one.measure(results))
-        held = [holds for _, holds in tests]
-        texts = [f"{'✓' if holds else '✗'} {text}" for text, holds in tests]
+        held = [holds for _, holds in tests if holds is not None]
+        texts = [f"{SIGNS[holds]} {text}" for text, holds in tests]
         judged.append((one, texts, _judge(held)))
     return judged
 
@@ -114,293 +119,170 @@ class FittedGrowth(NamedTuple):
     text: str
 
 
-def _list_faults(results: Results) -> list[str]:
-    """Return the first election and leader crash faults that ran.
-
-    The leader crash that only one node detects is last.
-    """
-    ran = results.headline.ran
-    return [fault for fault in ran if results.election(fault).fault in BASELINE_FAULTS]
+def _list_sections(results: Results, *faults: str) -> list[Section]:
+    """List the sections of some faults in the headline, one for each setup."""
+    part = results.headline
+    part = part.select(part.find_trials(lambda election: election.fault in faults))
+    return list(largest_sections(part).values())
 
 
-def _finished_trials(results: Results, name: str, fault: str) -> pd.DataFrame:
-    """Return the finished trials of an algorithm under a fault."""
-    return pick(results.headline.finished, fault=fault, algorithm=name)
-
-
-def _compare(
-    results: Results, faults: list[str], name: str, column: str
-) -> Iterator[ClassicComparison]:
-    """Compare an algorithm with others under each fault under which the run has both.
-
-    The column `tail` is the 95th percentile of the latency, as a multiple of its median.
-    """
-    for fault in faults:
-        cells = results.headline.cells.at(fault)
-        tail = cells["latency_p95"] / cells["latency"]
-        cells = cells.assign(tail=tail)
-        values = cells[column].dropna()
-        classics = values[values.index.isin(CLASSICS)]
-        others = classics.drop(name, errors="ignore")
-        if name in values and not others.empty:
-            n = cells["n"].iloc[0]
-            where = f"n = {n}, {results.election(fault).label}"
-            yield ClassicComparison(values[name], others, where)
-
-
-def _fit_growth(results: Results, name: str, column: str) -> FittedGrowth | None:
-    """Fit a power law to a first election's median, or return None with under three sizes."""
-    for fault in _list_faults(results)[:1]:
-        cells = results.headline.cells.over_n(name, fault)
-        medians = cells[column].dropna()
-        medians = medians[medians > 0]  # which have a logarithm
-        medians = medians[medians.index > 1]
-        if len(medians) > 2:
-            sizes = np.log(medians.index).tolist()
-            values = np.log(medians).tolist()
-            power = fit_line(sizes, values).slope
-            what = "messages grow" if column == "messages" else "latency grows"
-            where = results.election(fault).label
-            return FittedGrowth(power, f"{what} like n^{power:.2f} ({where})")
-    return None
-
-
-def _test_slower(results: Results, name: str) -> Tests:
-    """Test whether an algorithm takes longer than the median of the others."""
-    faults = _list_faults(results)[:2]
-    for mine, others, where in _compare(results, faults, name, "latency"):
-        rest = others.median()
-        theirs = f"the others' {format_ms(rest)} ms"
-        text = f"{format_ms(mine)} ms against {theirs} ({where})"
-        yield text, mine > rest
-
-
-def _test_less(results: Results, column: str, name: str, other: str) -> Tests:
-    """Test whether an algorithm is below another in a column of the summary."""
-    write: Callable[[float], str] = format_ms
-    unit = "ms"
-    if column == "messages":
-        write = format_count
-        unit = "messages"
-    faults = _list_faults(results)
-    for mine, others, where in _compare(results, faults, name, column):
-        if other not in others:
+def _test_less(results: Results, measure: Measure, ones: Sequence[str], other: str) -> Tests:
+    """Test whether any of `ones` beats `other`, in each first election and leader crash."""
+    for section in _list_sections(results, *BASELINE_FAULTS):
+        cells = section.columns[measure].items()
+        column = {name: cell for name, cell in cells if name in (*ones, other) and cell.has_value}
+        if other not in column or len(column) < 2:
             continue
-        rest = others[other]
-        ours = f"{write(mine)} {unit}"
-        theirs = f"{algorithm_label(other)}'s {write(rest)}"
-        yield f"{ours} against {theirs} ({where})", mine < rest
+        rivals, best, _ = rank(column)
+        values = [f"{algorithm_label(name)} {cell.quantity}" for name, cell in column.items()]
+        text = f"{', '.join(values)} (n = {section.n}, {section.setup.title})"
+        if best and other in rivals:
+            yield text, other not in best
+        else:
+            yield f"{text}: not ranked", None
 
 
-# -- Bully ---------------------------------------------------------------------------------------
+def _test_growth(results: Results, name: str, measure: Measure, classes: Sequence[str]) -> Tests:
+    """Test whether a measure of each first election grows like one of `classes`."""
+    for section in _list_sections(results, "none"):
+        trials = pick(results.finished, algorithm=name, fault=section.setup.name)
+        medians = estimate(trials, ["n"], measure.column)["value"]
+        if len(medians) < MIN_SIZES:
+            continue
+        proven = describe_growth(name, section.setup, trials) if measure is MESSAGES else None
+        order = (
+            proven
+            if proven in CLASSES
+            else find_class(dict(zip(medians.index, medians, strict=True)))
+        )
+        text = f"{measure.name}, growth: {order or CANNOT_TELL} ({section.setup.title})"
+        yield text, order in classes if order else None
+
+
+# -- the claims ----------------------------------------------------------------------------------
 
 
 @claim("bully", "exchanges many messages")
 def _many_messages(results: Results) -> Tests:
-    """Its messages grow at least like n^1.5; it sends no fewer than the median of the others."""
-    growth = _fit_growth(results, "bully", "messages")
-    if growth is None:
+    """Its messages grow faster than n log n; another classic sends fewer."""
+    if len(results.headline.sizes) < MIN_SIZES:
         return
-    first = _list_faults(results)[:1]
-    for mine, others, where in _compare(results, first, "bully", "messages"):
-        yield growth.text, growth.power >= STEEP
-        rest = others.median()
-        ours = f"{format_count(mine)} messages"
-        theirs = f"the others' {format_count(rest)}"
-        yield f"{ours} against {theirs} ({where})", mine >= rest
+    yield from _test_growth(results, "bully", MESSAGES, ABOVE_N_LOG_N)
+    yield from _test_less(results, MESSAGES, CLASSICS, "bully")
 
 
 @claim("bully", "slow in large systems")
 def _slow_when_large(results: Results) -> Tests:
-    """It takes longer than the median of the others: at first; after a leader crash."""
-    return _test_slower(results, "bully")
-
-
-# -- Ring ----------------------------------------------------------------------------------------
+    """Another classic is faster."""
+    return _test_less(results, LATENCY, CLASSICS, "bully")
 
 
 @claim("ring", "less traffic than Bully")
 def _fewer_than_bully(results: Results) -> Tests:
-    """It sends fewer messages than Bully: at first; after a leader crash that all notice;
-    that one initiator."""
-    return _test_less(results, "messages", "ring", "bully")
+    """It sends fewer messages than Bully."""
+    return _test_less(results, MESSAGES, ["ring"], "bully")
 
 
 @claim("ring", "slow where latency is high", DELAY_RUN)
 def _slow_links(results: Results) -> Tests:
-    """Each ms of delay on every link costs at least n ms; at least twice the median of the
-    others."""
-    slopes = delay_slopes(results.delayed)
-    classics = {name: slopes[name] for name in CLASSICS if name in slopes}
-    mine = classics.pop("ring", None)
-    if mine is None or not classics:
-        return
-    rest = median(classics.values())
-    n = results.delayed.trials["n"].iloc[0]
-    yield f"each ms of delay on a link costs {mine:.1f} ms at n = {n}", mine >= n
-    yield f"twice the others' {rest:.1f} ms or more", mine >= 2 * rest
+    """Each ms of delay on every link costs at least n ms."""
+    slope = delay_slopes(results.delayed).get("ring")
+    if slope is not None:
+        n = results.delayed.trials["n"].iloc[0]
+        yield f"each ms of delay on a link costs {slope:.1f} ms at n = {n}", slope >= n
 
 
 @claim("ring", "slow where the ring is long")
 def _long_ring(results: Results) -> Tests:
-    """Its latency grows at least like n^0.9; it takes longer than the median of the others."""
-    growth = _fit_growth(results, "ring", "latency")
-    if growth is not None:
-        yield growth.text, growth.power >= 0.9
-        yield from islice(_test_slower(results, "ring"), 1)
+    """Its hops and its latency grow at least like n; another classic is faster."""
+    if len(results.headline.sizes) < MIN_SIZES:
+        return
+    for measure in (HOPS, LATENCY):
+        yield from _test_growth(results, "ring", measure, ["n", "n log n", *ABOVE_N_LOG_N])
+    yield from _test_less(results, LATENCY, CLASSICS, "ring")
 
 
 @claim("ring", "must be reconfigured when a node fails")
 def _reconfigured(results: Results) -> Tests:
     """After a leader crash the messages are exactly those of a ring of the n − 1 survivors; none
     goes to the dead."""
-    for fault in _list_faults(results)[:2]:
-        if results.election(fault).fault != "leader-crash":
-            continue
-        rows = _finished_trials(results, "ring", fault)
-        sizes = sorted(set(rows["n"]))
-        theory = predict_messages(results.headline, "ring", fault, sizes)
-        expected = theory["mean"]
-        is_known = rows["n"].isin(expected.index)
-        rows = rows[is_known]
-        if rows.empty:
-            continue
-        is_exact = rows["messages"] == rows["n"].map(expected)
-        exact = is_exact.sum()
-        count = f"{exact:,} of {len(rows):,} trials"
-        text = f"{count} sent exactly what a ring of the n − 1 survivors sends"
-        yield text, exact == len(rows)
-        lost = rows["lost"].max()
-        yield f"{format_count(lost)} messages to the dead at most", lost == 0
-
-
-# -- Lamport -------------------------------------------------------------------------------------
+    for section in _list_sections(results, "leader-crash"):
+        expected = predict_messages(results, "ring", section.setup.name, results.sizes)["mean"]
+        rows = pick(results.finished, algorithm="ring", fault=section.setup.name)
+        rows = rows[rows["n"].isin(expected.index)]
+        if not rows.empty:
+            exact = int((rows["messages"] == rows["n"].map(expected)).sum())
+            yield f"{exact:,} of {len(rows):,} trials match the theorem", exact == len(rows)
+            lost = rows["lost"].max()
+            yield f"{format_count(lost)} messages to the dead at most", lost == 0
 
 
 @claim("lamport", "fair")
 def _fair(results: Results) -> Tests:
     """In a first election the highest id wins at most twice its even share; no node sends more than
     twice the mean."""
-    faults = _list_faults(results)
-    if not faults or results.election(faults[0]).fault != "none":
-        return
-    rows = _finished_trials(results, "lamport", faults[0])
-    rows = pick(rows, dead="", verdict=TrialVerdict.ELECTED)
-    if rows.empty:
-        return
-    highest = rows["ids"].map(_highest_id)
-    has_won = rows["leader"] == highest
-    won = has_won.mean()
-    shares = 1 / rows["n"]
-    even = shares.mean()
-    text = f"the highest id won {won:.0%} of {len(rows):,} elections"
-    yield f"{text}; its even share is {even:.0%}", won <= 2 * even
-
-    n = rows["n"].max()
-    largest = rows[rows["n"] == n]
-    mean = largest["messages"] / n
-    loads = largest["max_sent_by_node"] / mean
-    load = loads.median()
-    yield f"the busiest node sends {load:.1f} times the mean (n = {n})", load <= 2
-
-
-def _highest_id(ids: str) -> int:
-    """Return the highest id in a row's `ids` cell."""
-    return max(int(identity) for identity in ids.split(","))
+    for section in _list_sections(results, "none"):
+        rows = pick(results.finished, algorithm="lamport", fault=section.setup.name, dead="")
+        if section.n not in set(rows["n"]):
+            continue
+        highest = rows["ids"].map(lambda ids: max(map(int, ids.split(","))))
+        won = (rows["leader"] == highest).mean()
+        even = (1 / rows["n"]).mean()
+        text = f"the highest id won {won:.0%} of {len(rows):,} elections"
+        yield f"{text}; its even share is {even:.0%}", won <= 2 * even
+        busiest = estimate(rows, ["n"], BUSIEST.column)["value"][section.n]
+        mean = section.columns[MESSAGES]["lamport"].value / section.n
+        text = f"the busiest node sends {busiest:g} messages, the mean is {mean:.3g}"
+        yield f"{text} (n = {section.n}, {section.setup.title})", busiest <= 2 * mean
 
 
 @claim("lamport", "robust", FAULT_RUN)
 def _robust(results: Results) -> Tests:
-    """With faults it elects in no smaller share of the trials than the median of the others; it is
-    safe under all."""
-    rows = results.disturbed
-    if "lamport" not in rows.algorithms:
-        return
-    cells = outcomes_by_fault(rows).reset_index()
-    is_classic = cells["algorithm"].isin(CLASSICS)
-    classics = cells[is_classic].groupby("algorithm")
-    sums = classics[["elected", "valid"]].sum()
-    shares = sums["elected"] / sums["valid"]
-    shares = shares.dropna()
-    if "lamport" not in shares or len(shares) < 2:
-        return
-    mine = shares["lamport"]
-    rest = shares.drop("lamport").median()
-    elected, valid = sums.loc["lamport"]
-    text = f"{elected:,} of {valid:,} trials with faults ended with one leader, {mine:.0%}"
-    yield f"{text} against the others' {rest:.0%}", mine >= rest
-
-    cells = cells[cells["algorithm"] == "lamport"]
-    unsafe = cells.loc[~cells["safe"], "fault"]
-    text = "safe under every fault of the run"
-    if len(unsafe):
-        labels = [rows.election(fault).label for fault in unsafe]
-        text += f" (not under {', '.join(labels)})"
-    yield text, unsafe.empty
-
-
-# -- Chang and Roberts ---------------------------------------------------------------------------
+    """Under each fault, no trial has split brain or ends without a leader."""
+    faulty = results.disturbed
+    own = faulty.select(faulty.trials["algorithm"] == "lamport")
+    for fault, ending in list_endings(own, ["fault"]).items():
+        holds = None if ending.outcome is Outcome.NOT_TESTED else not ending.outcome.is_failure
+        yield f"{ending.text} ({results.election(str(fault)).title})", holds
 
 
 @claim("chang_roberts", "more efficient than the simple ring")
 def _more_efficient(results: Results) -> Tests:
-    """It sends fewer messages than Ring, and is faster: at first; after a leader crash."""
-    for column in ("messages", "latency"):
-        yield from islice(_test_less(results, column, "chang_roberts", "ring"), 2)
-
-
-# -- the randomized algorithm --------------------------------------------------------------------
+    """It sends fewer messages than Ring, and is faster."""
+    for measure in (MESSAGES, LATENCY):
+        yield from _test_less(results, measure, ["chang_roberts"], "ring")
 
 
 @claim("randomized", "simple")
 def _simple(results: Results) -> Tests:
-    """It has no more kinds of message than any other."""
-    trials = results.trials
-    plain = trials[trials["fault"].isin(_list_faults(results))]
-    kinds = results.kinds
-    is_ours = kinds["class"] != "detector"
-    was_sent = kinds["count"] > 0
-    kinds = kinds[is_ours & was_sent]
-    kinds = kinds.merge(plain[["trial", "algorithm"]], on="trial")
-    kinds = kinds[kinds["algorithm"].isin(CLASSICS)]
-    counts = kinds.groupby("algorithm")["kind"].nunique()
-    if "randomized" not in counts or len(counts) < 2:
-        return
-    mine = counts["randomized"]
-    fewest = counts.drop("randomized").min()
-    text = f"{pluralize(mine, 'kind')} of message"
-    yield f"{text}; the fewest of the others have {fewest}", mine <= fewest
+    """It sends no more kinds of message than any other."""
+    for section in _list_sections(results, *BASELINE_FAULTS)[:1]:
+        kinds = count_messages_by_kind(results, section.setup.name)
+        counts = kinds.loc[kinds["count"] > 0, "algorithm"].value_counts().filter(CLASSICS)
+        if "randomized" in counts and len(counts) > 1:
+            mine = counts.pop("randomized")
+            text = f"{pluralize(mine, 'kind')} of message"
+            yield f"{text}; the fewest of the others have {counts.min()}", mine <= counts.min()
 
 
 @claim("randomized", "good at large scale")
 def _large_scale(results: Results) -> Tests:
-    """Its messages grow slower than n^1.5; it takes at most twice as long as the fastest."""
-    growth = _fit_growth(results, "randomized", "messages")
-    if growth is None:
+    """Its messages grow at most like n log n; no other classic is faster."""
+    if len(results.headline.sizes) < MIN_SIZES:
         return
-    first = _list_faults(results)[:1]
-    for mine, others, where in _compare(results, first, "randomized", "latency"):
-        yield growth.text, growth.power < STEEP
-        best = min(mine, others.min())
-        theirs = f"the fastest's {format_ms(best)} ms"
-        text = f"{format_ms(mine)} ms against {theirs} ({where})"
-        yield text, mine <= 2 * best
+    yield from _test_growth(results, "randomized", MESSAGES, UP_TO_N_LOG_N)
+    for text, is_beaten in _test_less(results, LATENCY, CLASSICS, "randomized"):
+        yield text, None if is_beaten is None else not is_beaten
 
 
 @claim("randomized", "uncertain in time")
 def _uncertain(results: Results) -> Tests:
-    """At one size, a trial sends at least twice what another does; p95 is further from the median
-    than the others' is."""
-    first = _list_faults(results)[:1]
-    for mine, others, where in _compare(results, first, "randomized", "tail"):
-        sizes = results.headline.cells.over_n("randomized", first[0])
-        if sizes["finished"].max() < 3:
-            continue
-        spread = sizes["messages_max"] / sizes["messages_min"]
-        spread = spread.replace(np.inf, np.nan)
-        widest = spread.max()
-        text = f"up to {widest:.1f} times as many messages in one trial as in another"
-        yield f"{text} of n = {spread.idxmax()}", widest >= 2
-        rest = others.median()
-        text = f"p95 is {mine:.1f} times the median against the others' {rest:.1f} ({where})"
-        yield text, mine > rest
+    """At some size, one election takes twice the messages of another; and twice the time."""
+    for section in _list_sections(results, *BASELINE_FAULTS)[:1]:
+        trials = pick(results.finished, algorithm="randomized", fault=section.setup.name)
+        for measure in (MESSAGES, LATENCY):
+            cells = estimate(trials, ["n"], measure.column).dropna().query("least > 0")
+            if not cells.empty:
+                spread = cells["most"] / cells["least"]
+                text = f"{measure.name}: trials differ by a factor of {spread.max():.1f}"
+                yield f"{text} (n = {spread.idxmax()}, {section.setup.title})", spread.max() >= 2

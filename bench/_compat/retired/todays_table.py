@@ -1,13 +1,24 @@
 """Look up rankings and outcomes in the report's table, for the retired functions."""
 
-from typing import NamedTuple
+import math
+from collections.abc import Mapping
+from typing import Any, NamedTuple
+
+import pandas as pd
 
 from bench._compat.retired.report_claims import Measure, MedianCost
+from bench.report.data.grouping import read_cells
 from bench.report.data.results import Results
-from bench.report.table.measures import LATENCY, MESSAGES, Caveat
-from bench.report.table.sections import Section, list_sections, rank
+from bench.report.table import measures
+from bench.report.table.cells import Cell
+from bench.report.table.measures import MEASURES, Caveat
+from bench.report.table.outcomes import NO_VALID_TRIAL, Ending, Outcome
+from bench.report.table.sections import Column, Section, list_sections, rank
 
-OLD_MEASURES = {"latency": LATENCY, "messages": MESSAGES}
+Columns = dict[measures.Measure, Column]
+# By the names of their columns in a summary
+OLD_MEASURES = {measure.column.removesuffix("_s"): measure for measure in MEASURES}
+OLD_CAVEATS = {"uncounted": Caveat.PERIODIC, "waits": Caveat.TIMEOUT, "cpu_bound": Caveat.CPU_BOUND}
 
 
 class Standings(NamedTuple):
@@ -36,3 +47,64 @@ def get_standings(results: Results, section: Section, measure: Measure) -> Stand
     tied = 1 if len(costs) == 1 else len(ranking.best)
     others_wait = any(cell.caveat is Caveat.TIMEOUT for cell in column.values())
     return Standings(tuple(costs), tied, ranking.obstacle, others_wait)
+
+
+def read_ending(row: Mapping[Any, Any]) -> Ending:
+    """Convert the counts of a summary row. They show two leaders only within one election."""
+    valid = int(row["valid"])
+    elected = int(row["elected"])
+    counts = {
+        Outcome.SPLIT_BRAIN: elected - int(row["sound"]),
+        Outcome.NO_LEADER: valid - elected,
+        Outcome.ONE_LEADER: valid,
+    }
+    for outcome, affected in counts.items():
+        if affected:
+            return Ending(outcome, affected, valid, elected, math.nan)
+    return NO_VALID_TRIAL
+
+
+def read_column(summary: pd.DataFrame, by: str) -> Column:
+    """Convert a measure of a summary to cells of the table, for functions that get no trials."""
+    measure = OLD_MEASURES[by]
+    column = {}
+    for name, row in read_cells(summary).items():
+        caveats = [caveat for mark, caveat in OLD_CAVEATS.items() if row.get(mark)]
+        ending = read_ending(row)
+        column[name] = Cell(
+            measure=measure,
+            value=row[by],
+            low=row.get(f"{by}_low", math.nan),
+            high=row[f"{by}_high"],
+            trials=ending.elected,
+            engine="",
+            ending=ending,
+            detector="",
+            caveat=next((caveat for caveat in measure.caveats if caveat in caveats), None),
+        )
+    return column
+
+
+def list_rivals(column: Column) -> list[str]:
+    """List the cells that compete, for functions that return their values and name no winner.
+
+    So CPU-bound times stay, and those that include a timeout do if there are no others.
+    """
+    column = _waive(column, Caveat.CPU_BOUND)
+    return rank(column).rivals or rank(_waive(column, Caveat.TIMEOUT)).rivals
+
+
+def _waive(column: Column, caveat: Caveat) -> Column:
+    marked = {name: cell for name, cell in column.items() if cell.caveat is caveat}
+    return column | {name: cell._replace(caveat=None) for name, cell in marked.items()}
+
+
+def describe_flaw(ending: Ending) -> str:
+    """Return the outcome of a cell that failed or has no valid trial, or an empty string."""
+    return ending.text if ending.outcome.is_failure or not ending.trials else ""
+
+
+def count_unfailed(ending: Ending) -> int:
+    """Count the trials that elected a leader, or those without the cell's failure if fewer."""
+    failed = ending.affected if ending.outcome.is_failure else 0
+    return min(ending.elected, ending.trials - failed)

@@ -28,7 +28,7 @@ from bench.services.probe import (
 from bench.services.probe.at_requests.parallel_runner import PointResult, ProbeSettings
 from bench.services.probe.effects import Effect
 from bench.services.probe.failover_measurements import Evidence, FaultFinding, SkippedFault
-from bench.services.probe.fault_names import BASIC_FAULTS, CRASH, NO_FAULT, REQUEST_FAULTS, RESTART
+from bench.services.probe.fault_names import BASIC_FAULTS, CRASH, REQUEST_FAULTS, RESTART
 from bench.services.probe.fault_sequence import ASSUMED_FAILOVER, FaultRunner, Work
 from bench.services.probe.judge_findings import WORK_HINT, Judged, Limits, format_missed, judge
 from bench.services.probe.multi_step_faults import FaultNotInjectedError
@@ -87,7 +87,7 @@ class ProbeStage(leader_faults.ProbeControl):
             self.settle_time_after_faults += max_failover
 
 
-def strike(
+def inject_fault(
     replicas: Replicas, fault: str, timeout: float, max_failover: float
 ) -> FaultFinding | None:
     """Inject one fault; return None if there was no single leader."""
@@ -95,12 +95,12 @@ def strike(
     return add_reached(fault_sequence.run_steps(replicas, fault, make_limits(timeout), ttl))
 
 
-def strike_one(
+def inject_into(
     replicas: Replicas, fault: str, target: Target, timeout: float, max_failover: float
 ) -> FaultFinding | None:
     """Inject a fault into one target; return None if there was no single leader."""
     if fault == RESTART:
-        return strike(replicas, fault, timeout, max_failover)
+        return inject_fault(replicas, fault, timeout, max_failover)
     return add_reached(leader_faults.run_fault_on(replicas, fault, target, timeout))
 
 
@@ -110,10 +110,7 @@ def explain_calm(
     """Measure the fault-free period since `since` (ns); raise SetupError if no replica has led."""
     if not replicas.detector.intervals:
         raise SetupError(leader_faults.explain_no_leader(replicas, timeout))
-    leader = leader_faults.measure_without_fault(replicas).victim
-    fired = failover_measurements.mark_fault(NO_FAULT, leader, since)
-    finding = failover_measurements.measure_fault(replicas, NO_FAULT, fired, monotonic_ns())
-    return replace(finding, after=after)
+    return replace(leader_faults.measure_without_fault(replicas, since=since), after=after)
 
 
 def probe_copies(
@@ -132,7 +129,7 @@ def probe_copies(
             continue
         since = monotonic_ns()
         try:
-            finding = strike(replicas, fault, timeout, max_failover)
+            finding = inject_fault(replicas, fault, timeout, max_failover)
         except FaultNotInjectedError as error:
             skipped.append(SkippedFault(fault, str(error)))
             continue
@@ -202,11 +199,13 @@ def measure_longest(judged: Judged) -> float:
 
 def find_hindrance(trial: ProbeSettings, judged: Judged) -> str | None:
     """Return why faults cannot be injected at requests, or None if they can."""
-    has_failed = any(verdict.wrong for _, verdict in judged)
-    return "no failover succeeded" if has_failed and not measure_longest(judged) else None
+    runner = make_runner(replace(trial, faults=[REQUEST_FAULTS]), judged)
+    *measuring_ttl, _ = runner.plan_faults()
+    has_failed = measuring_ttl and runner.tried.issuperset(measuring_ttl)
+    return main.NO_SILENT_FAILOVER if has_failed else None
 
 
-def strike_moments(
+def inject_at_requests(
     trial: ProbeSettings, judged: Judged
 ) -> tuple[Sequence[PointResult], str | None]:
     """Inject faults at each kind of request; return the results, or why there are none."""
@@ -269,11 +268,3 @@ def act_snippet(command: Sequence[str]) -> str:
 def format_act_hint(program: Program) -> list[str]:
     """Return hints on how to get a verdict."""
     return [WORK_HINT, f"    {act_snippet(program.command)}"]
-
-
-def format_resolution_warning(least: float, resolution: float) -> list[str]:
-    """Warn that short overlaps may have been missed, if the resolution was unusually poor."""
-    if least < 1.5 * resolution:
-        return []
-    missed = f"a split brain shorter than {least:.1f} s may have been missed"
-    return [f"This machine was busy, or operations were rare: {missed}."]

@@ -96,6 +96,7 @@ def report_disk_full(work: Work, pipe: Connection, folder: Path) -> None:
 
 SHOWN_COMMAND_LENGTH = 200  # characters
 EXIT_CODES = {Decision.PASS: 0, Decision.FAIL: 1, Decision.INCONCLUSIVE: 3}
+NO_SILENT_FAILOVER = "no replica took over from a paused or partitioned leader"
 NO_EVIDENCE = Evidence(connections={}, stopped=False, skipped=[])
 INTERRUPTED = "the run was interrupted"
 TYPICAL_SEARCH_FAILOVERS = 40  # how many failover times the injection points take
@@ -235,9 +236,7 @@ class ProbeReport(msgspec.Struct, frozen=True):
         if self.exit_code != 0:
             return []
         caveats = format_success(self.trial.program, bool(self.trial.through)).splitlines()
-        if self.resolution >= 1.5 * self.trial.limits.resolution:
-            missed = f"a split brain shorter than {self.resolution:.1f} s may have been missed"
-            caveats.append(f"This machine was busy, or operations were rare: {missed}.")
+        caveats += outputs.format_resolution_warning(self.resolution, self.trial.limits.resolution)
         lasted = [f"{name_fault(it.fault)} {it.duration:.1f} s" for it, _ in self.judged]
         unseen = "What a client does after a longer timeout was not tested."
         return [*caveats, f"The faults lasted: {', '.join(lasted)}. {unseen}"]
@@ -457,7 +456,7 @@ def run_request_faults(runner: FaultRunner) -> tuple[Sequence[PointResult], str 
     if trial.at is None:
         failover = runner.silent_failover
         if failover is None:
-            return [], "no replica took over from a paused or partitioned leader"
+            return [], NO_SILENT_FAILOVER
         trial = msgspec.structs.replace(
             trial,
             longest=runner.ttl,

@@ -129,3 +129,11 @@ def format_markdown(entries: Sequence[Entry], resolution: float) -> str:
             cells = list_cells(it.finding, resolution, has_terms)
         rows.append((*cells, it.reason, it.outcome or "not tested"))
     return as_markdown(make_table((*columns, "finding", "verdict"), rows)) + "\n"
+
+
+def format_resolution_warning(least: float, resolution: float) -> list[str]:
+    """Warn that short overlaps may have been missed, if the resolution was unusually poor."""
+    if least < 1.5 * resolution:
+        return []
+    missed = f"a split brain shorter than {least:.1f} s may have been missed"
+    return [f"This machine was busy, or operations were rare: {missed}."]

@@ -214,7 +214,7 @@ def test_what_is_taken_at_the_largest_size(tmp_path) -> None:
         "fault": ["none", "none", "churn"],
         "algorithm": ["chang_roberts", "bully", "bully"],
         "leaderless": [2, 3, 7],
-        "overlap": [0.5, 0, 0],
+        "overlap": [2.25, 0, 0],  # of the two trials that had split brain
         "n": [8, 8, 4],
     }
     assert plain(count_crashes(run.trials)) == [0] * 7 + [2]
