@@ -36,6 +36,7 @@ MAX_EXHAUSTIVE_NODES = 5  # up to here, every arrangement of the ids is tried
 MAX_EXHAUSTIVE_STARTERS = 4  # and up to here, each with every set of initiators
 MAX_FRUITLESS_STEPS = 300  # in a row, after which the climb ends
 SEEDS = 1000
+OTHER_SEEDS = range(2, 7)  # that show whether a count depends on the seed
 
 
 class Election(Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=True):

@@ -11,7 +11,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from algorithms.model import Bounds
-from bench.engines.extreme_search import Election, ExtremeSearch, count_messages
+from bench.engines.extreme_search import OTHER_SEEDS, Election, ExtremeSearch, count_messages
 from bench.regress.complexity_limits import (
     SCALING_SIZES,
     Budget,
@@ -32,7 +32,6 @@ WORST_SIZES = (3, 4, 5, 6, 8, 11, 16, 32)  # not only powers of two, so that a f
 PROGRAM_WORST_SIZES = WORST_SIZES[:5]
 # Besides uniform delays up to δ: equal ones, and some that differ by orders of magnitude
 LATENCIES = ("1ms", "lognormal:0.1us:1.5")
-OTHER_SEEDS = range(2, 7)
 
 WorstBySize = dict[int, WorstFound]
 

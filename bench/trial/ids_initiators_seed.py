@@ -83,11 +83,11 @@ def choose_ids(
     """
     match policy:
         case "best" | "worst":
-            witness = declared_extreme(policy, node_class)
-            if witness is None:
+            make_case = declared_extreme(policy, node_class)
+            if make_case is None:
                 choice = "choose random, ascending or descending ids"
                 raise ValueError(f"{node_class.__name__} has no {policy} case; {choice}")
-            return witness(n)
+            return make_case(n)
         case "ascending":
             return tuple(range(1, n + 1)), None
         case "descending":

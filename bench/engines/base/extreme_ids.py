@@ -4,6 +4,8 @@ A declared case holds for a first election with its own initiators. For any othe
 accepted only if the theorem says that they reach the declared bound. Otherwise they are searched.
 """
 
+from collections.abc import Mapping
+
 from algorithms.model import Arrangement, Id, Node, ascending
 from bench.engines.base.interface import Settings
 from bench.trial.failure_detector import Detector
@@ -40,30 +42,56 @@ def proven_extreme(
     Return None if the algorithm's claims do not give them for this election.
     """
     node_class = find_variant(algorithm, grid.parameters.get(algorithm, {}))
-    witness = declared_extreme(grid.ids, node_class)
-    if witness is None or grid.dead or grid.initiators not in ("one", "all"):
-        return None
+    make_case = declared_extreme(grid.ids, node_class)
     crashes = _list_failures(fault) == ["leader-crash"]
-    if crashes and (node_class.model.pulse or grid.detector != Detector.PERFECT):
+    if make_case is None or not _covers_conditions(grid, node_class, crashes):
         return None
 
-    declared, starts = witness(n - 1 if crashes else n)
+    declared, starts = make_case(n - 1 if crashes else n)
     own = {1: "one", len(declared): "all"}.get(len(starts), "some")
-    asked = grid.initiators if grid.initiators == "one" or grid.all_start else own
-    if not crashes and (asked == own or n == 1):
+    asked = _requested_initiators(grid) or own
+    is_declared_election = not crashes and (asked == own or n == 1)
+    if is_declared_election:
         return declared, ",".join(map(str, starts))
-    for name, text in grid.parameters.get(algorithm, {}).items():
-        parameter = node_class.parameters[name]
-        # The theorem covers the declared variants, and timeouts, which have a minimum
-        if not parameter.least and text not in (parameter.default, *parameter.variants):
-            return None
-    # In each of these, the first node is the one that starts or notices
-    rotated = declared[starts[0] :] + declared[: starts[0]]
-    for ring in (rotated, ascending(len(declared)), ascending(len(declared))[::-1]):
-        ids = (max(ring) + 1, *ring) if crashes else ring
-        if asked != "some" and _reaches_bound(node_class, grid.ids, ids, asked, crashes):
+
+    if asked == "some" or not _covers_parameters(node_class, grid.parameters.get(algorithm, {})):
+        return None
+    for ids in _list_candidates(declared, starts[0], crashes):
+        if _reaches_bound(node_class, grid.ids, ids, asked, crashes):
             return ids, asked
     return None
+
+
+def _covers_conditions(grid: Settings, node_class: type[Node], crashes: bool) -> bool:
+    """Return whether theorems cover the live nodes, initiators and failure detector of a grid."""
+    if grid.dead or grid.initiators not in ("one", "all"):
+        return False
+    uses_heartbeats = node_class.model.pulse or grid.detector != Detector.PERFECT
+    return not (crashes and uses_heartbeats)
+
+
+def _requested_initiators(grid: Settings) -> str | None:
+    """Return the initiators that the user chose, or None if the case may bring its own."""
+    return grid.initiators if grid.initiators == "one" or grid.all_start else None
+
+
+def _covers_parameters(node_class: type[Node], texts: Mapping[str, str]) -> bool:
+    """Return whether each value is a declared variant, or a timeout, which has a minimum."""
+    for name, text in texts.items():
+        parameter = node_class.parameters[name]
+        if not parameter.least and text not in (parameter.default, *parameter.variants):
+            return False
+    return True
+
+
+def _list_candidates(declared: tuple[Id, ...], start: int, crashes: bool) -> list[tuple[Id, ...]]:
+    """List ids that may reach the bound. In each, the first live node starts or notices."""
+    rotated = declared[start:] + declared[:start]
+    in_order = ascending(len(declared))
+    rings = [rotated, in_order, in_order[::-1]]
+    if crashes:
+        return [(max(ring) + 1, *ring) for ring in rings]
+    return rings
 
 
 def _reaches_bound(

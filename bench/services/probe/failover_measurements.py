@@ -225,55 +225,92 @@ def measure_fault(
     def seconds(time: int) -> float:
         return (time - began) / 1e9
 
-    intervals = [turn for turn in replicas.detector.list_turns() if turn.end > began]
-    others = [it for it in intervals if it.position != victim and it.begin > began]
     ended = seconds(fired[1].time) if len(fired) > 1 else None
     healed = fired[1].time if ended else over
     last_injected = fired[-2] if ended else fired[0]
+    isolated = list_isolated(replicas, fault, victim)
+
+    intervals = [turn for turn in replicas.detector.list_turns() if turn.end > began]
+    failover = measure_failover(intervals, victim, began)  # before any turns are joined
     if late := find_late_operations(replicas, last_injected.time, last_injected.position):
         intervals = join_successor(intervals, late)
     if fault == CUT and replicas.detector.pace.has_sole_worker:
         intervals = join_jobs(intervals, victim, healed)
-    isolated = list_isolated(replicas, fault, victim)
 
     waits = blocked_intervals(replicas, intervals, over)
     split_brain = find_split_brain(replicas, intervals, waits, fired, over)
-    # A claim counts in full against `--max-overlap`, and if idleness excuses nothing
-    is_excused = split_brain and split_brain.idle_means_blocked and not replicas.tolerated_overlap
-    excused = waits if is_excused or replicas.program.logs_jobs else []
-    overlap = measure_overlap(intervals, excused, began, over)
-    spans = count_leaders(intervals, began, over, waits)
-    gaps = [right - left for left, right, leaders in spans if not leaders]
-    last_led = max((interval.end for interval in intervals), default=began)
-    stalls = [replicas.cpu.step_down_delay(interval) for interval in intervals]
-    stalls.append(replicas.cpu.longest_stall(began, over))
+    excused = waits if excuses_waiting(replicas, split_brain) else []
+    gap, final_gap = measure_gaps(intervals, waits, began, over)
 
     return FaultFinding(
         fault=fault,
         victim=victim,
-        overlap=overlap / 1e9,
-        gap=max(gaps, default=0) / 1e9,
-        final_gap=max(0, over - last_led) / 1e9,
+        overlap=measure_overlap(intervals, excused, began, over) / 1e9,
+        gap=gap / 1e9,
+        final_gap=final_gap / 1e9,
         began_ns=began,
         observed=seconds(over),
         pace=replicas.detector.pace,
         pause=measure_pause(replicas, intervals, fired, over) / 1e9,
-        failover=seconds(others[0].begin) if others else None,
+        failover=failover,
         ended=ended,
         waited=replicas.proxy.max_wait_ns[victim] / 1e9 if fault == CUT else 0,
         force_killed=victim in replicas.force_killed,
-        exits=[end for end in replicas.exits if end.time > began and end.who != victim],
+        exits=list_bystander_exits(replicas, victim, began),
         never_logged_stop=never_logs_stop(replicas),
         log_lines=list_log_lines(replicas, began, over, victim),
         split_brain=split_brain,
         ignores_sigterm=replicas.ignores_sigterm,
-        max_stall=max(stalls) / 1e9,
+        max_stall=measure_stall(replicas, intervals, began, over) / 1e9,
         stale_leader=find_stale_leader(intervals, began, over),
         outdated=find_outdated_token(sorted([*replicas.detector.operations]), began),
         late=late,
         isolated_work=find_isolated_work(replicas, isolated, began, healed),
         leaderships=[describe_leadership(interval, began, over) for interval in intervals],
     )
+
+
+def measure_failover(
+    intervals: Sequence[LeadershipInterval], victim: Position, began: int
+) -> float | None:
+    """Return the seconds from `began` (ns) until another replica took over, or None."""
+    for interval in intervals:
+        if interval.position != victim and interval.begin > began:
+            return (interval.begin - began) / 1e9
+    return None
+
+
+def excuses_waiting(replicas: Replicas, split_brain: SplitBrain | None) -> bool:
+    """Return whether the time in which a leader was blocked is left out of an overlap."""
+    if replicas.program.logs_jobs:
+        return True
+    # A claim counts in full against `--max-overlap`
+    if split_brain is None or replicas.tolerated_overlap:
+        return False
+    return split_brain.idle_means_blocked
+
+
+def measure_gaps(
+    intervals: Sequence[LeadershipInterval], waits: Sequence[PauseInterval], began: int, over: int
+) -> tuple[int, int]:
+    """Return the longest leaderless time, and the one that lasted until `over` (ns)."""
+    spans = count_leaders(intervals, began, over, waits)
+    gaps = [right - left for left, right, leaders in spans if not leaders]
+    last_led = max((interval.end for interval in intervals), default=began)
+    return max(gaps, default=0), max(0, over - last_led)
+
+
+def measure_stall(
+    replicas: Replicas, intervals: Sequence[LeadershipInterval], began: int, over: int
+) -> int:
+    """Return the longest scheduling delay (ns) of a leader stepping down, or of the observer."""
+    delays = [replicas.cpu.step_down_delay(interval) for interval in intervals]
+    return max([*delays, replicas.cpu.longest_stall(began, over)])
+
+
+def list_bystander_exits(replicas: Replicas, victim: Position, began: int) -> list[Exit]:
+    """List the exits of other replicas than the victim since `began` (ns)."""
+    return [end for end in replicas.exits if end.time > began and end.who != victim]
 
 
 def list_isolated(replicas: Replicas, fault: str, victim: Position) -> list[Position]:

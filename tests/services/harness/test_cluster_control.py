@@ -147,11 +147,11 @@ def test_an_old_leader_is_watched_until_it_can_know_its_loss(last_sent: int, ter
 def test_an_update_replaces_the_leader_last(monkeypatch: pytest.MonkeyPatch) -> None:
     struck = []
 
-    def strike_one(_copies: object, _fault: str, whom: NodeAt, *_: float) -> FaultFinding:
+    def run_fault_on(_copies: object, _fault: str, whom: NodeAt, *_: float) -> FaultFinding:
         struck.append(whom.position)
         return SOUND
 
-    monkeypatch.setattr(probe, "run_fault_on", strike_one)
+    monkeypatch.setattr(probe, "run_fault_on", run_fault_on)
     group = make_group(lambda _: {1})
     group.outputs, group.detector = [None] * 3, SimpleNamespace(operations=[])
     group.program = Program(command=["sh"], leads="leader")
