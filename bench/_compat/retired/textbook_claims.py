@@ -9,6 +9,7 @@ ask the report's table, at the largest common n. What the table does not rank de
 
 from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
+from weakref import WeakKeyDictionary
 
 import pandas as pd
 
@@ -17,6 +18,7 @@ from bench._support.formula_finder import CANNOT_TELL, CLASSES, MIN_SIZES, find_
 from bench._support.plural import pluralize
 from bench._support.shell_commands import format_invocation
 from bench.report.data.aggregates import estimate
+from bench.report.data.cell_table import CellTable
 from bench.report.data.classification import Outcome
 from bench.report.data.grouping import pick
 from bench.report.data.results import Results, count_messages_by_kind
@@ -59,6 +61,8 @@ class TextbookClaim(NamedTuple):
 
 
 CLAIMS: list[TextbookClaim] = []
+# All claims share the table of a run. `Results` has no hash
+_sections = WeakKeyDictionary[CellTable, list[Section]]()
 
 
 def claim(
@@ -122,8 +126,9 @@ class FittedGrowth(NamedTuple):
 def _list_sections(results: Results, *faults: str) -> list[Section]:
     """List the sections of some faults in the headline, one for each setup."""
     part = results.headline
-    part = part.select(part.find_trials(lambda election: election.fault in faults))
-    return list(largest_sections(part).values())
+    if part.cells not in _sections:
+        _sections[part.cells] = list(largest_sections(part).values())
+    return [section for section in _sections[part.cells] if section.setup.election.fault in faults]
 
 
 def _test_less(results: Results, measure: Measure, ones: Sequence[str], other: str) -> Tests:
@@ -149,7 +154,8 @@ def _test_growth(results: Results, name: str, measure: Measure, classes: Sequenc
         medians = estimate(trials, ["n"], measure.column)["value"]
         if len(medians) < MIN_SIZES:
             continue
-        proven = describe_growth(name, section.setup, trials) if measure is MESSAGES else None
+        variant = results.variant(name)
+        proven = describe_growth(variant, section.setup, trials) if measure is MESSAGES else None
         order = (
             proven
             if proven in CLASSES
