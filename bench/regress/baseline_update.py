@@ -19,6 +19,7 @@ from bench.regress.baseline_identity import identify
 from bench.regress.exact_cases import CaseResult
 from bench.regress.gate import baseline_samples, sample_all
 from bench.regress.sampled.cases import format_case_parameters, other_values
+from bench.regress.sampled.mean_comparison import CountSample
 from bench.regress.sampled.unreached_lines import list_unreached
 from bench.trial.scenario import find_algorithm
 
@@ -57,13 +58,19 @@ def update_baseline(
     for gap in list_gaps(labels, counts):
         click.echo(f"not gated: {gap}")
     if is_new:
-        return Verdict(Decision.PASS, f"{path}: written, {pluralize(len(counts), 'case')}")
+        return Verdict(Decision.PASS, f"{path}: written, {describe_entries(counts)}")
     moved = sum(stored.entries.get(case) != entry for case, entry in counts.items())
     summary = f"{path}: rewritten, {pluralize(moved, 'case')} moved, {len(worse)} worse"
     dropped = sorted(stored.entries.keys() - entries.keys())
     if dropped:
         summary += f", {len(dropped)} dropped, such as {dropped[0]!r}"
     return Verdict(Decision.PASS, summary)
+
+
+def describe_entries(entries: Mapping[str, Entry]) -> str:
+    """Count the entries by kind. The gate's totals lack the means, which only an update samples."""
+    means = sum(isinstance(entry, CountSample) for entry in entries.values())
+    return f"{pluralize(len(entries) - means, 'count')} and {pluralize(means, 'sampled mean')}"
 
 
 def accept_growth(results: Sequence[CaseResult], because: str | None) -> None:

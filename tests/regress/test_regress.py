@@ -45,7 +45,7 @@ from bench.regress.sampled.mean_comparison import (
 from bench.regress.show_side_by_side import format_side_by_side
 from bench.trial.faults import FAULTS
 from tests import ROOT
-from tests.helpers.commands import run_command
+from tests.helpers.commands import bench, run_command
 from tests.helpers.needs import need
 
 
@@ -442,3 +442,14 @@ def test_real_nodes_that_hear_of_a_return_twice_are_seen(tmp_path: Path) -> None
     attempt.write_text(attempt.read_text().replace(line, line + line))
     said = subprocess.run([sys.executable, "-c", DOUBLE_NEWS], cwd=tmp_path, capture_output=True, text=True).stdout
     assert said == "Newer: 2 sent, 1 in simulation\n"
+
+
+@pytest.mark.costly
+def test_the_first_update_prints_one_number_of_cases(tmp_path: Path) -> None:
+    algorithm = Path(__file__).parents[2] / "bench/docs/programs/lcr.py"
+    command = ("regress", "-a", str(algorithm), "--baseline", str(tmp_path / "baseline.json"))
+    printed = bench(*command, "--update").stdout
+    [new] = re.findall(r"\d+ cases(?:: (\d+) new)?", printed)
+    [(counts, means)] = re.findall(r"written, (\d+) counts and (\d+) sampled means", printed)
+    assert counts == new
+    assert f"{int(counts) + int(means)} unchanged" in bench(*command).stdout
