@@ -24,7 +24,7 @@ PHRASES = [
     (r"by heartbeats every (\S+) ms, timeout (\S+) ms", "detector", r"heartbeat:period=\1ms,timeout=\2ms"),
     (r"every (\S+) ms, timeout (\S+) ms .*(probe=all)", "detector", r"heartbeat:period=\1ms,timeout=\2ms,\3"),
     (r"own heartbeats every (\S+) ms, timeout (\S+) ms", "param", r"raft.heartbeat=\1ms,raft.timeout=\2ms"),
-    *((rf"; {name} ([^;]+)", name, r"\1") for name in ("cores", "seed", "horizon", "initiators")),
+    *((rf"; {name} ([^;]+)", name, r"\1") for name in ("seed", "horizon", "initiators")),
 ]
 CONDITIONS = {
     "ids": [None, "descending", "3,9,1,7,5"],

@@ -31,7 +31,7 @@ from tests import ROOT
 from tests.tools.docs.formatting import format_table
 
 SEEDS = range(1, 6)
-NODES = [16]  # the size that the report opens with
+NODES = [8]  # the size that the report opens with
 SIMULATED = {"engine": "simulate"}
 # Each column of the table, and the options of its runs
 REPETITIONS: dict[str, list[dict[str, Any]]] = {
