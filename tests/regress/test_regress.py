@@ -444,7 +444,7 @@ def test_real_nodes_that_hear_of_a_return_twice_are_seen(tmp_path: Path) -> None
     assert said == "Newer: 2 sent, 1 in simulation\n"
 
 
-@pytest.mark.costly
+@pytest.mark.slow
 def test_the_first_update_prints_one_number_of_cases(tmp_path: Path) -> None:
     algorithm = Path(__file__).parents[2] / "bench/docs/programs/lcr.py"
     command = ("regress", "-a", str(algorithm), "--baseline", str(tmp_path / "baseline.json"))
