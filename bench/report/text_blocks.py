@@ -8,17 +8,18 @@ from collections.abc import Iterator, Sequence
 from bench._support.formula_finder import CANNOT_TELL
 from bench._support.plural import pluralize
 from bench.report.data.results import Results
-from bench.report.narrative.hosts_network import describe_network
+from bench.report.narrative.hosts_network import describe_link_delay, describe_network
 from bench.report.systems.advice import answer_service
 from bench.report.table.axis_summary import list_size_grids, summarise_sweep
 from bench.report.table.cells import Cell
+from bench.report.table.findings import name_some
 from bench.report.table.grids import Entry, Grid, GridColumn, Tone
 from bench.report.table.growth import explain_growth
 from bench.report.table.measures import FAILOVER, MESSAGES
 from bench.report.table.outcomes import Ending, Outcome
 from bench.report.table.questions import select_sweep
 from bench.report.table.sections import Section
-from bench.report.table.sheets import RESTART_NOTE, Sheet, default_sheet, list_sheets
+from bench.report.table.sheets import RESTART_MARK, Sheet, default_sheet, list_sheets
 from bench.report.table.warnings import describe_failures, list_warnings
 
 # For a narrow terminal
@@ -96,9 +97,7 @@ def make_scorecard(sheet: Sheet, is_brief: bool) -> Grid:
         for head, entries in _list_columns(sheet, section, is_brief):
             filled = [entries.get(name, Entry()) for name in names]
             columns.append(GridColumn(section.setup.title, head, filled))
-    has_faults = not all(section.setup.is_first for section in sheet.scorecard)
-    label = sheet.label_under_faults if has_faults else sheet.label
-    return Grid(pluralize(sheet.n, "node"), [*map(label, names)], columns)
+    return Grid(pluralize(sheet.n, "node"), [*map(sheet.label, names)], columns)
 
 
 def _list_columns(
@@ -162,8 +161,11 @@ def _list_marks(sheet: Sheet, sections: Sequence[Section]) -> Iterator[str]:
     if caveats := sheet.list_caveats(sections):
         yield f"Not ranked: {'. '.join(caveats)}."
     after_faults = [section for section in sections if not section.setup.is_first]
-    if any(map(sheet.is_restarted, sheet.list_algorithms(after_faults))):
-        yield RESTART_NOTE
+    restarted = list(filter(sheet.is_restarted, sheet.list_algorithms(after_faults)))
+    if restarted:
+        has_matrix = not all(section.is_scored for section in sections)
+        mark = f" ({RESTART_MARK})" if has_matrix else ""
+        yield f"Restarted by the suite after a fault{mark}: {name_some(sheet.results, restarted)}."
 
 
 def _list_notes(results: Results, sheet: Sheet, parts: Sequence[str]) -> Iterator[str]:
@@ -174,6 +176,7 @@ def _list_notes(results: Results, sheet: Sheet, parts: Sequence[str]) -> Iterato
             yield f"{outcome.value.capitalize()}: {meaning}."
     yield sheet.conditions
     yield from describe_network(sheet.results)
+    yield from describe_link_delay(sheet.results)
     if left_out := describe_left_out(results, parts):
         yield left_out
 

@@ -13,6 +13,7 @@ from bench.regress.exact_checks import check_detection
 from bench.regress.process_parity import find_differences
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import choose_settings
+from bench.trial.fault_spec import read_fault
 from bench.trial.network.latency import read_matrix
 
 SIX = ["bully", "ring", "lamport", "chang_roberts", "randomized", "raft"]
@@ -32,7 +33,7 @@ def test_the_default_profile_gives_all_six_the_same_cells_and_heartbeats():
     timings = set()
     for block in schedule.blocks:
         assert block.grid.trials >= 5
-        assert set(SIX) <= set(block.grid.algorithms) or block.grid.parameters == {"bully": {"suspects": "skip"}}
+        assert set(SIX) <= set(block.grid.algorithms)
         for planned in schedule.pick(block.numbers[: len(block.grid.algorithms)]):
             scenario = planned.scenario
             if timing := scenario.own_heartbeat or scenario.detector_timing:
@@ -45,6 +46,23 @@ def test_a_run_with_its_own_grid_keeps_the_defaults_of_the_algorithms():
     assert (own.algorithms, own.faults, own.parameters) == (tuple(SIX), ("none", "leader-crash"), {})
     assert choose_settings({"algorithms": "raft", "nodes": "5"}, "").parameters == {}
     assert [grid.parameters for grid in choose_settings({"algorithms": "ring"}, "").grids if grid.parameters] == []
+
+
+def test_only_the_whole_profile_runs_lamports_clock():
+    assert all(grid.parameters["lamport"] == {"mode": "clock"} for grid in choose_settings({}, "default").grids)
+    assert not any(grid.parameters for grid in choose_settings({"algorithms": "lamport"}, "").grids)
+
+
+@pytest.mark.parametrize("options", [{"faults": "none"}, {"engine": "simulate"}, {"delta": "5ms"}, {"project": True}])
+def test_the_link_delay_of_the_profile_gives_way_to_options_that_it_does_not_suit(options):
+    settings = choose_settings(options, "")
+    assert ("20ms" in settings.latencies, settings.nodes) == (False, (4, 8, 16, 64))
+    assert settings.also.count(replace(settings, also=(), project=False)) == 0, "bare pipes would run twice"
+
+
+def test_a_constant_delay_changes_neither_the_initiators_nor_the_hops(run):
+    trials = run(algorithms="raft", nodes=8, faults="delay:20ms", detector="perfect", initiators="one")
+    assert (set(trials["messages"]), set(trials["message_delays"])) == ({21}, {3})
 
 
 @pytest.mark.timing(reason="a stall of 200 ms would add a false suspicion")
@@ -111,9 +129,9 @@ def test_one_initiator_is_spread_evenly_over_the_ranks(run):
 
 def test_under_each_fault_of_the_default_profile_the_nodes_draw_other_numbers():
     schedule = Schedule(choose_settings({}, "default"), {})
-    blocks = [it for it in schedule.blocks if it.n == 16 and it.grid.engine == "processes" and "raft" in it.grid.names]
-    scenarios = [schedule.make(it.numbers[0]).scenario for it in blocks if not it.fault.startswith("none")]
-    assert len({it.seed for it in scenarios}) == len(scenarios) == 8
+    blocks = [it for it in schedule.blocks if it.n == 8 and it.grid.engine == "processes" and "raft" in it.grid.names]
+    scenarios = [schedule.make(it.numbers[0]).scenario for it in blocks if read_fault(it.fault).node_faults]
+    assert len({it.seed for it in scenarios}) == len(scenarios) == 7
     assert len({it.ids for it in scenarios}) == 1
 
 

@@ -2,17 +2,21 @@
 
 import math
 from pathlib import Path
+from types import SimpleNamespace
+from unittest.mock import patch
 
 import msgspec
 import pytest
 
+from bench.engines.processes.collect import build_execution
+from bench.engines.processes.ipc.log_records import ELECT, EPOCH, TIMER, Record
 from bench.engines.processes.node_pool import Processes
-from bench.engines.processes_session import mostly_waits
+from bench.engines.processes_session import mostly_waits, waits_for_links
 from bench.engines.simulate.run_trial import Simulate
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import make_settings
 from bench.trial.failure_detector import parse_detector
-from bench.trial.row import make_row
+from bench.trial.row import make_row, measure_wait
 from bench.trial.scenario import Scenario
 
 SLOW_PROGRAM = """\
@@ -71,6 +75,32 @@ def test_only_trials_that_truly_wait_run_beside_others() -> None:
     assert mostly_waits(plan(detector="heartbeat"))
     assert mostly_waits(plan(detector="heartbeat", faults="loss:0.1"))
     assert mostly_waits(plan(algorithms="raft", faults="none")), "its first election begins with a time-out"
+
+
+@pytest.mark.parametrize(
+    ("algorithm", "n", "delay", "waits"),
+    [
+        ("ring", 8, "20ms", True),
+        ("bully", 8, "20ms", False),
+        ("ring", 64, "20ms", False),
+        ("chang_roberts", 64, "2ms", False),
+    ],
+    ids=["long", "short", "busy", "fast links"],
+)
+def test_only_long_and_quiet_elections_on_slow_links_run_beside_others(algorithm, n, delay, waits):
+    assert waits_for_links(plan(algorithms=algorithm, nodes=str(n), faults=f"delay:{delay}")) is waits
+
+
+def test_the_timer_of_a_rival_is_not_a_wait_of_the_winner():
+    """The winner's timer begins the election, although it is logged 30 µs before its handler's effects."""
+    winner = [Record(TIMER, time=1_000_000), Record(EPOCH, number=2, sequence=30, time=1_000_000)]
+    winner.append(Record(ELECT, value=1, number=2, time=41_000_000))
+    rival = [Record(TIMER, time=9_000_000)]
+    events = [(it.time + it.work, node, it) for node, log in enumerate([winner, rival]) for it in log]
+    observation = SimpleNamespace(fired=[], counted_from=0, began=0)
+    with patch.object(build_execution, "merge_monitor_events", return_value=sorted(events)):
+        monitor = build_execution.build_monitor(observation, Scenario(algorithm="raft", ids=(1, 2)))
+    assert (monitor.first, measure_wait(monitor, monitor.first, 41_000_000)) == (1_030_000, 0)
 
 
 def test_a_program_works_in_each_trial_anew(tmp_path: Path) -> None:

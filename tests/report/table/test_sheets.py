@@ -44,8 +44,12 @@ def best(section, measure):
         ({"bully": LOW, "ring": HIGH}, ["bully"], "Bully"),
         ({"bully": LOW, "ring": NEAR, "lamport": HIGH}, ["bully", "ring"], "Bully and Ring"),
         ({"bully": LOW, "ring": NEAR}, [], "No clear difference"),
-        ({"bully": [1, 2, 99, 99, 99], "ring": [7] * 5, "lamport": [8] * 5}, ["bully", "ring"], "Bully and Ring"),
-        (dict.fromkeys(list(ALGORITHMS)[:4], LOW) | {"paxos": HIGH}, list(ALGORITHMS)[:4], "4 of 5 tie"),
+        ({"bully": [1, 2, 99, 99, 99], "ring": [7] * 5, "lamport": [8] * 5}, ["bully", "ring"], "Ring"),
+        (
+            dict.fromkeys(list(ALGORITHMS)[:4], LOW) | {"paxos": HIGH},
+            list(ALGORITHMS)[:4],
+            "Bully, Ring, Lamport and Chang–Roberts",
+        ),
         ({"bully": [7], "ring": [52]}, [], "7 to 52 messages"),
         ({"bully": LOW}, [], "7 messages"),
     ],
@@ -196,9 +200,10 @@ def test_every_algorithm_says_how_it_works():
 
 def test_the_findings_of_the_reference_run():
     folder = ROOT / "results" / "reference"
-    one, every, _, isolated = default_sheet(list_sheets(load_results(folder).textbook.primary)).findings
-    assert (one.answer, every.answer) == ("Ring", "Chang–Roberts")
-    assert (isolated.answer, isolated.detail.rpartition("; ")[2]) == ("Split brain: 5 algorithms", "stale leader: Raft")
+    messages, latency, failover = default_sheet(list_sheets(load_results(folder).textbook.primary)).findings
+    assert (messages.answer, "All start: Chang–Roberts" in messages.detail) == ("Lamport (clock)", True)
+    assert (latency.topic, latency.answer.split()[0]) == ("Lowest latency", "Bully")
+    assert failover.detail.endswith("Leader isolated for 1 s: split brain for all but Raft")
     assert (folder / "report.html").stat().st_size <= 1_500_000
 
 
@@ -206,7 +211,7 @@ def test_the_findings_of_the_reference_run():
 def test_a_winner_with_a_higher_median_than_a_loser_is_explained(tmp_path):
     steady = trials("ring", 5, messages=7), trials("lamport", 5, messages=8)
     sheet = sheet_of(tmp_path, trials("bully", messages=[1, 2, 99, 99, 99]), *steady)
-    assert sheet.findings[0].detail == "7 to 99 messages; tied only by a wide interval: Bully (99 messages)"
+    assert sheet.findings[0].detail == "7 messages; tied only by a wide interval: Bully (99 messages)"
 
 
 @pytest.mark.costly

@@ -12,16 +12,15 @@ from bench._support.escaping import escape_markdown
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
 from bench.report.markdown_summary import format_grid
-from bench.report.narrative.cluster_projection import describe_projections, list_projection_tables
 from bench.report.table.cells import Cell
 from bench.report.table.findings import choose_worst, list_caveats
-from bench.report.table.measures import DETECTION, FAILOVER, HOPS, LATENCY, MESSAGES, Measure
+from bench.report.table.measures import DETECTION, FAILOVER, LATENCY, MESSAGES, Measure
 from bench.report.table.outcomes import Outcome
-from bench.report.table.sections import list_sections
+from bench.report.table.sections import list_sections, rank
 from bench.report.table.setups import Stage
 from bench.report.table.sheets import Sheet, default_sheet, list_sheets
 from bench.report.text_blocks import make_matrix, make_scorecard
-from bench.trial.format_names_and_units import algorithm_label
+from bench.trial.format_names_and_units import algorithm_label, fault_title
 from tests import ROOT
 from tests.tools.docs.formatting import format_table
 
@@ -68,12 +67,17 @@ def format_method() -> str:
     )
 
 
-def format_projected() -> str:
-    """Tabulate the projected latencies at the largest size."""
-    (table,) = list_projection_tables(reference())
-    projections = reference().projections
-    assert projections is not None
-    return f"{format_table(*table.as_text())}\n\n{' '.join(describe_projections(projections))}"
+def format_loss() -> str:
+    """Tabulate how the simulated trials with message loss ended."""
+    simulated = load_results(ROOT / "results" / "reference").textbook.simulation
+    lossy = simulated.select(simulated.find_trials(lambda election: "loss" in election.spec.values))
+    outcomes = lossy.trials.groupby(["fault", "algorithm"])["outcome"].value_counts()
+    rows = []
+    for fault in lossy.faults:
+        counts = [outcomes[fault, name] for name in lossy.algorithms]
+        cells = [", ".join(f"{word} {count}" for word, count in own.items() if count) for own in counts]
+        rows.append([fault_title(lossy.election(fault).fault), *cells])
+    return format_table([f"Trials, {lossy.sizes[0]} nodes", *map(sheet().label, lossy.algorithms)], rows)
 
 
 def format_failover() -> str:
@@ -84,25 +88,23 @@ def format_failover() -> str:
 
 def format_headline() -> str:
     """State the findings of the README. If the reference run no longer shows one, an assertion fails."""
-    one, every, crash = sheet().scorecard
-    assert [finding.answer for finding in sheet().findings[:2]] == ["Ring", "Chang–Roberts"]
+    _, every, crash = sheet().scorecard
     isolated = choose_worst(sheet().sections)
     safe = [name for name, ending in isolated.endings.items() if ending.outcome is not Outcome.SPLIT_BRAIN]
     assert safe == ["raft"]
     detection = [crash.columns[DETECTION][name].value / cell.value for name, cell in crash.columns[FAILOVER].items()]
     assert min(detection) > 0.5
-    alone, together, hops = one.columns[MESSAGES], every.columns[MESSAGES], every.columns[HOPS]
-    assert together["ring"].value == max(cell.value for cell in together.values())
-    assert hops["chang_roberts"].value > hops["lamport"].value
+    messages, latency = every.columns[MESSAGES], every.columns[LATENCY]
+    assert rank(messages).best == ["chang_roberts"]
+    assert latency["bully"].is_best
     return (
         "- **Without a quorum, a partition means split brain.** Isolate the leader, and all five textbook algorithms "
         "elect a second one. Raft does, too, but its old leader is stale: it cannot commit.\n"
         f"- **Failover is mostly waiting.** Detecting the crash takes {100 * min(detection):.0f} to "
-        f"{math.floor(100 * max(detection))}% of the failover time, so the timeout matters more than the algorithm.\n"
-        f"- **Who sends least depends on who starts.** Among {sheet().n} nodes, Ring sends the fewest messages if one "
-        f"node starts ({alone['ring'].text}), and the most if all do ({together['ring'].text}). Then Chang–Roberts "
-        f"sends the fewest ({together['chang_roberts'].text}), but needs {hops['chang_roberts'].text} hops where "
-        f"Lamport needs {hops['lamport'].text}."
+        f"{math.floor(100 * max(detection))}% of the failover time among {sheet().n} nodes.\n"
+        f"- **Few messages can cost time.** If all {sheet().n} nodes start, Chang–Roberts sends "
+        f"{messages['chang_roberts'].quantity} and Bully {messages['bully'].text}. But on links of 20 ms, "
+        f"Chang–Roberts needs {latency['chang_roberts'].quantity} and Bully {latency['bully'].quantity}."
     )
 
 
@@ -128,10 +130,11 @@ PARTS: dict[str, Callable[..., str]] = {
     "method": format_method,
     "messages": lambda: "\n\n".join(format_by_size(MESSAGES, starts) for starts in ("one", "all")),
     "latency": lambda: format_by_size(LATENCY, "all"),
-    "projected": format_projected,
+    "loss": format_loss,
     "failover": format_failover,
     "headline": format_headline,
     "classics": format_classics,
+    "link-delay": lambda: (ROOT / "results" / "link-delay.md").read_text().strip(),
     "rankings": lambda: (ROOT / "results" / "rankings.md").read_text().strip(),
 }
 

@@ -1,0 +1,64 @@
+"""A run's link delay is a condition, and its cells say what belongs to the harness."""
+
+import pytest
+from rich.console import Console
+
+from bench import api
+from bench.report.data.load import load_results
+from bench.report.table.measures import FAILOVER, Caveat
+from bench.report.table.sheets import default_sheet, list_sheets
+from bench.report.terminal_summary import summary_table
+from tests import ROOT
+from tests.helpers.written_runs import run_of, trials
+
+SLOW, CRASH = "delay:20ms", "leader-crash+delay:20ms"
+
+
+def simulate(folder, **options):
+    usual = {"engine": "simulate", "detector": "heartbeat", "nodes": 4, "trials": 1}
+    return default_sheet(list_sheets(api.run(**usual | options, out=folder / "run").textbook))
+
+
+@pytest.mark.quick
+def test_the_scorecard_has_the_delayed_trials_and_bare_pipes_stand_apart(tmp_path):
+    run = run_of(tmp_path / "run", trials(fault=["none", SLOW, CRASH])).textbook
+    sheet = default_sheet(list_sheets(run.primary))
+    assert [it.setup.title for it in sheet.sections] == ["first election, all start", "leader crash, all notice"]
+    assert "; link delay 20ms" in sheet.conditions
+    assert (run.primary.faults, run.bare_pipes.faults, run.simulation.faults) == ([SLOW, CRASH], ["none"], [])
+
+
+@pytest.mark.quick
+@pytest.mark.parametrize(
+    "faults",
+    [["none", SLOW], [SLOW, SLOW, "delay:5ms"], [SLOW, CRASH, "cascade:2"], ["delay:exp:1ms"]],
+    ids=["a comparison", "a sweep", "a fault on bare pipes only", "a random delay"],
+)
+def test_any_other_delay_stays_a_fault(tmp_path, faults):
+    run = run_of(tmp_path / "run", trials(fault=faults)).textbook
+    assert (run.link_delay, run.primary.faults) == (None, run.faults)
+
+
+@pytest.mark.costly
+def test_a_row_says_if_it_covers_more_than_one_failover(tmp_path):
+    sheet = simulate(tmp_path, algorithms="bully", faults="leader-crash,winner-crash,cascade:2")
+    assert [section.row_title for section in sheet.sections] == [
+        "leader crash",
+        "winner crashes (messages include the first election)",
+        "2 cascading crashes (sum of 2 failovers)",
+    ]
+    assert {section.columns[FAILOVER]["bully"].caveat for section in sheet.sections} == {Caveat.TIMEOUT}
+
+
+@pytest.mark.costly
+def test_the_algorithms_that_the_suite_restarts_are_marked(tmp_path):
+    own = str(ROOT / "bench" / "docs" / "programs" / "lcr.py")
+    sheet = simulate(tmp_path, algorithms=["bully", "ring", "raft", own], faults="leader-crash")
+    assert list(map(sheet.label_under_faults, sheet.results.algorithms)) == ["Bully", "Ring↻", "Raft", "LCR↻"]
+
+
+@pytest.mark.costly
+def test_the_summary_of_make_bench_and_its_path_fit_25_lines():
+    table = summary_table(load_results(ROOT / "results" / "reference"), width=100)
+    assert len(Console(width=100).render_lines(table)) + 1 <= 25
+    assert "had split brain" in str(table.caption)
