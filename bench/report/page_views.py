@@ -5,7 +5,14 @@ from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
 
 from bench.report.data.results import Results
-from bench.report.plots.drawing.style import OUTCOME_COLOURS, SIGNS, algorithm_style
+from bench.report.plots.drawing.style import (
+    ON_OUTCOME,
+    OUTCOME_COLOURS,
+    SIGNS,
+    SPLIT_BRAIN_SHADES,
+    algorithm_style,
+    outcome_colour,
+)
 from bench.report.plots.drawing.svg_panels import THEME_COLOURS
 from bench.report.plots.render import RenderedFigure
 from bench.report.systems.failover_matrix import Matrix
@@ -15,11 +22,13 @@ from bench.report.table.cells import Cell
 from bench.report.table.findings import choose_worst
 from bench.report.table.ideas import describe_idea
 from bench.report.table.measures import DETECTION, FAILOVER, MESSAGES
+from bench.report.table.outcomes import Ending
 from bench.report.table.sections import Section
 from bench.report.table.sheets import Sheet
 from bench.trial.failure_detector import Detector
 
 MAX_PANELS_ABREAST = 2
+MAX_OPEN_PANELS = 4  # of a figure; more would push the scorecard far down
 MAX_LIGHT_HEAT = 64  # percent; a darker cell has white text
 MAX_PORTRAIT_FAULTS = 9
 WORD_COLUMNS = ("Algorithm", "Settings", "Election", "Outcome", "What went wrong")
@@ -32,6 +41,7 @@ class Group(NamedTuple):
     has_outcome: bool
     notes: list[str]  # the caveats of these columns
     growth: dict[str, str]  # of the messages, by algorithm
+    violators: set[str]
 
     @property
     def title(self) -> str:
@@ -99,7 +109,9 @@ def list_groups(sheet: Sheet) -> list[Group]:
     groups = []
     for section in sections:
         notes = sheet.list_caveats([section]) if section.is_scored else []
-        groups.append(Group(section, not section.is_uneventful, notes, sheet.list_growth(section)))
+        violators = list_violators(sheet, section)
+        has_outcome = bool(violators) or not section.is_uneventful
+        groups.append(Group(section, has_outcome, notes, sheet.list_growth(section), violators))
     return groups
 
 
@@ -116,6 +128,20 @@ def tooltip_of(cell: Cell) -> str:
 def list_patterns(sheet: Sheet) -> list[Section]:
     """List the rows of the matrix: the failure patterns, after the scorecard's leader crash."""
     return [it for it in sheet.sections if not it.is_scored or not it.setup.is_first]
+
+
+def list_violators(sheet: Sheet, section: Section) -> set[str]:
+    """Return the algorithms that violated a property in a section. Only their cells are red."""
+    trials = sheet.results.trials
+    is_here = (trials["fault"] == section.setup.name) & (trials["n"] == section.n)
+    return set(trials.loc[is_here & trials["broken"], "algorithm"])
+
+
+def paint(ending: Ending, is_violation: bool) -> str:
+    """Return the style of a cell or badge that shows how its trials ended."""
+    if is_violation:
+        return "background: var(--wrong); color: var(--page)"
+    return f"background: {outcome_colour(ending.outcome, ending.overlap_s)}"
 
 
 def explain_gap(results: Results, algorithm: str, fault: str) -> str:
@@ -202,7 +228,7 @@ def format_run_styles(matrices: list[Matrix]) -> str:
     """Return the CSS that depends on the run, or that the page shares with its plots."""
     rules = []
     for outcome, colour in OUTCOME_COLOURS.items():
-        rules.append(f".{outcome.key} {{ background: {colour}; color: #17191c; }}")
+        rules.append(f".{outcome.key} {{ background: {colour}; color: {ON_OUTCOME}; }}")
     # Otherwise the browser shrinks every printed page
     if matrices and len(matrices[0].heads) > MAX_PORTRAIT_FAULTS:
         rules.append("@page { size: A4 landscape; }")
@@ -212,8 +238,14 @@ def format_run_styles(matrices: list[Matrix]) -> str:
 def make_helpers(older: Results | None) -> dict[str, Any]:
     """Return the functions and constants that the templates use."""
     functions = [
-        *(classes, align, count_columns, shade_of, list_other_failures),
+        *(classes, align, count_columns, shade_of, list_other_failures, list_violators, paint),
         *(list_groups, list_rows, list_patterns, explain_gap, look_of, tooltip_of, failover_bar),
     ]
     helpers: dict[str, Any] = {function.__name__: function for function in functions}
-    return helpers | {"baseline": Baseline(older), "messages": MESSAGES, "failover": FAILOVER}
+    return helpers | {
+        "baseline": Baseline(older),
+        "messages": MESSAGES,
+        "failover": FAILOVER,
+        "shades": SPLIT_BRAIN_SHADES,
+        "max_open_panels": MAX_OPEN_PANELS,
+    }

@@ -13,7 +13,7 @@ from tests.browser.readable import find_unreadable
 from tests.helpers.sampling import slow_except
 
 SCREENS = {"hall": (1920, 1080), "laptop": (1280, 800), "tablet": (800, 900), "phone": (390, 844)}
-RUNS = {"reference": ".scorecard:not([hidden]) .findings", "systems": ".sheet:not([hidden]) .answer"}
+RUNS = {"reference": ".opening:not([hidden]) .findings", "systems": ".sheet:not([hidden]) .answer"}
 
 
 @pytest.fixture
@@ -39,12 +39,12 @@ def test_the_size_changes_the_scorecard_and_the_matrix_and_the_address_keeps_it(
     page: Any, reports: dict[str, Path]
 ) -> None:
     names = texts(page, ".scorecard:visible tbody th")
-    below = page.inner_html("#growth")
+    below = page.inner_html("#plots")
     assert page.inner_text(".scorecard:visible thead th") == "16 nodes"
     page.get_by_label("8", exact=True).last.check()
     assert page.inner_text(".scorecard:visible thead th") == page.inner_text("#patterns th:visible") == "8 nodes"
-    assert texts(page, ".sizes input:checked + span") == ["8", "8"]
-    assert (texts(page, ".scorecard:visible tbody th"), page.inner_html("#growth")) == (names, below)
+    assert texts(page, ".sizes input:checked + span") == ["8"] * 3
+    assert (texts(page, ".scorecard:visible tbody th"), page.inner_html("#plots")) == (names, below)
     address = page.evaluate("location.href")
     page.goto("about:blank")
     page.goto(address)
@@ -63,9 +63,16 @@ def test_the_bar_is_moved_by_keys(page: Any) -> None:
 def test_the_parts_of_a_failover_are_as_long_as_its_time(page: Any) -> None:
     widths = "all => all.map(one => one.children[0].offsetWidth + one.children[1].offsetWidth)"
     bars = np.array(page.eval_on_selector_all(".scorecard:not([hidden]) .parts", widths))
-    times = np.array([float(text.split()[0]) for text in texts(page, ".scorecard:visible td.failover")])
+    times = np.array([float(re.match(r"[\d.]+", text)[0]) for text in texts(page, ".scorecard:visible td.failover")])
     assert len(times) == 7
     assert np.allclose(bars / bars.max(), times / times.max(), atol=0.03)
+
+
+def test_findings_and_plots_come_before_the_tables(page: Any) -> None:
+    plots = ["#messages_by_n", "#latency_by_n", "#failover_by_trial", "#leaders_by_time"]
+    parts = [".findings:visible", *plots, ".scorecard:visible", "#patterns"]
+    tops = [page.locator(part).bounding_box()["y"] for part in parts]
+    assert tops == sorted(tops)
 
 
 def test_the_page_is_short_and_its_scorecard_fits(page: Any) -> None:
@@ -133,7 +140,7 @@ def test_the_first_screen_has_the_answer_its_chart_and_where_it_holds(
     assert page.evaluate("document.documentElement.scrollWidth") == width
     chart = ".sheet:not([hidden]) .chart"
     parts = {
-        "reference": (".scorecard:visible tbody tr",),
+        "reference": ("#plots .panel",),
         "systems": (f"{chart} thead", f"{chart} tbody tr"),
     }
     for part in (RUNS[run], *parts[run]):
@@ -144,7 +151,7 @@ def test_the_first_screen_has_the_answer_its_chart_and_where_it_holds(
     assert (max(map(int, shown.strip("rgb()").split(","))) < 100) == (scheme == "dark")
     page.screenshot(path=ROOT / "build" / "screenshots" / f"{run}-{screen}-{scheme}.png")
     if run == "reference":
-        for figure in page.locator("#growth > figure").all():
+        for figure in page.locator("#plots .panel").all():
             figure.evaluate("figure => figure.scrollIntoView()")
             assert find_unreadable(page, least=10) == []
 

@@ -55,7 +55,7 @@ def test_a_simulation_is_no_host(tmp_path: Path) -> None:
 def test_the_page_keeps_simulated_trials_apart_and_has_no_tails_of_few_trials(results: Results) -> None:
     parts = {spec.stem: part for spec, part in list_figures(results) if spec.rank < ON_REQUEST}
     shown = ("messages", "latency", "bounds", "bytes", "idle_traffic", "cost", "simulated_messages")
-    assert parts.keys() == {f"{what}_by_n" for what in shown}
+    assert parts.keys() == {f"{what}_by_n" for what in shown} | {"failover_by_trial"}
     for stem, part in parts.items():
         assert part.engine == ("simulate" if stem.startswith("simulated") else "processes")
 

@@ -136,10 +136,10 @@ def check_notebook(results, said):
 
 def check_page(results, said):
     page = build_report(results).read_text()
-    card = "".join(re.findall(r'<section class="scorecard" data-n="\d+">.*?</section>', page, re.S))
+    card = "".join(re.findall(r'<section class="(?:opening|scorecard)" data-n="\d+">.*?</section>', page, re.S))
     matrix = re.search(r'<div data-n="\d+">.*?</table>', page, re.S)
-    # The page puts the tallies of failed trials after the other warnings
-    assert all(sentence in plain(page.partition("<section")[0]) for sentence in said.warnings.split(". "))
+    # The page puts the tallies of failed trials below the scorecard, but in no fold
+    assert all(sentence in plain(page.partition('<section id="growth"')[0]) for sentence in said.warnings.split(". "))
     opening = page.partition("<section")[0]
     tiles = re.findall(r"<strong>(.*?)</strong> (.*?)</small>\s<b>(.*?)</b>\s<span>(.*?)</span>", opening + card)
     assert [html.unescape("{} ({}): {}. {}.".format(*tile)) for tile in tiles] == said.findings

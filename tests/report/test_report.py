@@ -13,12 +13,12 @@ import pytest
 from matplotlib.colors import to_rgb
 from matplotlib.figure import Figure
 from matplotlib.image import imread
-from matplotlib.patches import Rectangle
 from matplotlib.text import Text
 
 from algorithms import ALGORITHMS
 from bench import BadInputError, api
 from bench._compat.retired.report_outcomes import outages_by_fault, outcomes_by_fault
+from bench._compat.retired.report_parts import plot_leaders_by_time
 from bench._compat.retired.textbook_claims import CLAIMS, CLASSICS, judge_claims
 from bench.engines.simulate.recording import record
 from bench.report.data.load import load_results
@@ -51,7 +51,6 @@ from bench.report.plots.drawing.style import (
 from bench.report.plots.failure_matrix import plot_verdicts_by_fault
 from bench.report.plots.headline import plot_latency_by_n, plot_messages_by_n
 from bench.report.plots.theory import plot_bounds_by_n
-from bench.report.plots.timeline import plot_leaders_by_time
 from bench.report.table.warnings import describe_violations
 from bench.runs.storage.reader import events_path, read_events
 from bench.trace.figure_style_and_save import format_svg, save_figure
@@ -66,7 +65,7 @@ from tests.helpers.fake_runs import HALVES, PAUSE, grid, make_trial, noticed, re
 
 # Made-up rows have no message delays
 STEMS = [shown.stem for shown in FIGURES if shown.part in ("main", "headline") and shown.needs != "message_delays"]
-FAULT_STEMS = [shown.stem for shown in FIGURES if shown.part == "disturbed"]
+FAULT_STEMS = [shown.stem for shown in FIGURES if shown.part in ("disturbed", "failovers")]
 
 
 @pytest.fixture
@@ -251,7 +250,8 @@ def test_the_page_stands_alone_and_holds_everything(built: Path) -> None:
     assert {"latency_by_n", "messages_by_n"} <= {*seen}
     assert files == sorted(f"{stem}.{kind}" for stem in seen for kind in ("svg", "png"))
     assert not addresses(text)
-    assert text.count("<figure id=") == len(seen)
+    identical = {"bytes_by_n", "cost_by_n"}  # made-up rows have the same costs
+    assert set(re.findall('<figure id="(.*?)"', text)) == set(seen) - identical
     for stem in seen:
         assert f'href="figures/{stem}.svg"' in text
         assert "http" not in (built / "figures" / f"{stem}.svg").read_text().split("<defs>", 1)[1]
@@ -677,7 +677,7 @@ def test_one_that_starts_is_another_case(tmp_path: Path) -> None:
     assert read(tmp_path / "s", one).faults == ["leader-crash"]  # nothing to tell it from
 
 
-@pytest.mark.usefixtures("no_figures")
+@pytest.mark.costly
 def test_the_leader_timeline_comes_from_the_events(tmp_path: Path) -> None:
     scenario = Scenario(
         algorithm="bully", ids=(1, 2, 3), seed=1, delta=0.05, horizon=20.0, faults=parse_joined("leader-crash")
@@ -691,27 +691,12 @@ def test_the_leader_timeline_comes_from_the_events(tmp_path: Path) -> None:
     parts = (plays["begin"], plays["between"]["leader-crash"]["bully"][1], plays["end"])
     played = "".join(zlib.decompress(b64decode(part)).decode() for part in parts)
     assert played == format_player(read_events(folder, 3))
-    (axis,) = plot_leaders_by_time([read_events(folder, 3)]).axes
-    assert axis.get_title(loc="left") == "Bully: elected"
-    bully = to_rgb(algorithm_style("bully").colour)
-    bars = [patch for patch in axis.patches if isinstance(patch, Rectangle) and patch.get_facecolor()[:3] == bully]
-    led = {round(bar.get_y() + bar.get_height() / 2) for bar in bars}
-    assert led == {1, 2}  # 3 led, was killed, and 2 leads
-
-
-@pytest.mark.parametrize(("others", "axes"), [(("bully",), 1), (("chang_roberts", "bully"), 2)])
-def test_a_short_trial_beside_a_long_one_can_be_seen(others: tuple[str, ...], axes: int) -> None:
-    logs, delta = [], {"bully": 0.05, "chang_roberts": 0.002}
-    for number, name in enumerate(("bully", *others)):
-        scenario = Scenario(
-            algorithm=name, ids=(1, 2, 3), seed=1, delta=delta[name], horizon=20.0, faults=parse_joined("leader-crash")
-        )
-        execution, events = record(scenario)
-        logs.append(make_log(events, execution, make_trial(number, name, n=3, fault="leader-crash"), scenario))
-    figure = plot_leaders_by_time(logs)
-    ends = [axis.get_xlim()[1] for axis in figure.axes if axis.get_visible()]
-    assert (max(ends) > 5 * min(ends)) == (axes == 2)
-    assert ("each has a time axis of its own" in figure.texts[1].get_text().replace("\n", " ")) == (axes == 2)
+    (axis,) = api.draw(load_results(folder), "leaders_by_time").axes
+    assert [bar.get_url().partition(",")[0] for bar in axis.patches][-3:] == [
+        "one leader: 3",
+        "no leader",
+        "one leader: 2",
+    ]
 
 
 def test_a_fault_after_which_nobody_sends_is_shown(tmp_path: Path) -> None:
@@ -727,8 +712,8 @@ def test_a_trial_in_which_nothing_follows_the_fault_has_an_axis_that_can_be_read
         scenario = Scenario(algorithm=name, ids=(1, 2, 3), seed=1, delta=1e-3, horizon=20.0, faults=parse_joined(fault))
         execution, events = record(scenario)
         logs.append(make_log(events, execution, make_trial(number, name, n=3, fault=fault), scenario))
-    axes = plot_leaders_by_time(logs).axes
-    assert axes[1].get_xlim()[1] == axes[0].get_xlim()[1] > 0.1
+    (axis,) = plot_leaders_by_time(logs).axes
+    assert axis.get_xlim()[1] > 0.1
 
 
 SHOWN = sorted(set(re.findall(r"results/reference/figures/(\w+)\.png", (ROOT / "bench/docs/results.md").read_text())))

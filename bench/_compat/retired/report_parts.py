@@ -1,11 +1,15 @@
 """Functions of the report that it no longer calls."""
 
+from collections.abc import Sequence
 from typing import NamedTuple
 
+import matplotlib as mpl
 import pandas as pd
+from matplotlib.figure import Figure
 
 from bench._compat.retired.textbook_claims import judge_claims
 from bench.report.all_cells import Table, TableLine, _list_algorithms, _make_table
+from bench.report.data.grouping import needs_quorum
 from bench.report.data.results import Results
 from bench.report.plots.latex import (
     Column,
@@ -14,7 +18,10 @@ from bench.report.plots.latex import (
 )
 from bench.report.plots.paper import SYSTEM_FAULTS
 from bench.report.plots.render import RenderedFigure, _list_jobs
-from bench.trial.format_names_and_units import algorithm_label
+from bench.report.plots.timeline import Strip, plot_timelines
+from bench.trace.figure_style_and_save import FIGURE_STYLE
+from bench.trial.events import Log
+from bench.trial.format_names_and_units import algorithm_label, fault_title
 
 
 def name_place(delay: float) -> str:
@@ -57,7 +64,19 @@ def draw_figures(results: Results, every: bool) -> list[RenderedFigure]:
 
     With `every`, draw all others, too, among them a stored election of each algorithm.
     """
-    return [figure for job in _list_jobs(results, every) if (figure := job())]
+    return [job() for job in _list_jobs(results, every)]
+
+
+@mpl.rc_context(FIGURE_STYLE)
+def plot_leaders_by_time(logs: Sequence[Log]) -> Figure:
+    """Plot who leads over time, in trials of different algorithms under one fault."""
+    strips = []
+    for log in logs:
+        name = log.scenario.algorithm
+        strips.append(Strip(log.label or algorithm_label(name), log, needs_quorum(name)))
+    scenario = logs[0].scenario
+    title = f"{fault_title(scenario.fault)}, n = {scenario.n}"
+    return plot_timelines({title: strips}, "One trial of each algorithm.")
 
 
 def list_claims(results: Results) -> Table:

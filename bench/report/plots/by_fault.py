@@ -32,7 +32,7 @@ from bench.trial.fault_spec import read_fault
     needs="leaderless_s",
 )
 def plot_leaderless_by_fault(results: Results) -> Figure:
-    """Plot leaderless time (ms) under each fault at the largest common n, as box plots."""
+    """Plot leaderless time (ms) under each fault at the largest common n."""
     return plot_strips(
         results,
         "Leaderless time by fault",
@@ -68,7 +68,7 @@ def plot_noticing_by_fault(results: Results) -> Figure:
     needs="overlap_s",
 )
 def plot_overlap_by_fault(results: Results) -> Figure:
-    """Plot the time with two leaders (ms) under the faults that cause it, as box plots."""
+    """Plot the time with two leaders (ms) under the faults that cause it."""
     return plot_strips(
         results,
         "Time with two leaders by fault",
@@ -132,7 +132,7 @@ def _draw_gaps(
     """
     measured = trials.loc[trials[column].notna(), "algorithm"].unique()
     there = [name for name in names if name in measured]
-    height = 0.7 * len(there) / len(names)  # so that boxes are equally high in all panels
+    height = 0.7 * len(there) / len(names)  # so that lanes are equally high in all panels
     for place, name in enumerate(there):
         times = trials.loc[trials["algorithm"] == name, column]
         draw_lane(axis, results, name, times, StripLane(place, height))

@@ -9,7 +9,7 @@ from matplotlib.patches import Patch, Rectangle
 
 from bench.report.data.results import Results
 from bench.report.plots.drawing.layout import make_figure
-from bench.report.plots.drawing.style import OUTCOME_COLOURS, report_figure
+from bench.report.plots.drawing.style import SPLIT_BRAIN_SHADES, outcome_colour, report_figure
 from bench.report.table.findings import list_caveats
 from bench.report.table.outcomes import Outcome
 from bench.report.table.sections import Section, list_sections
@@ -69,7 +69,7 @@ def _plot(results: Results, title: str, write: WriteCell, has_caveats: bool = Fa
     if has_caveats:
         notes += list_caveats(results, [it.columns[it.time] for it in sections])
     seen = {outcome for section in sections for outcome in section.outcomes}
-    handles = [Patch(color=OUTCOME_COLOURS[it], label=it.value) for it in Outcome if it in seen]
+    handles = [handle for it in Outcome if it in seen for handle in _list_handles(it)]
     width = LABEL_WIDTH + CELL_SIZE[0] * len(results.algorithms)
     size = (width, 0.8 + CELL_SIZE[1] * len(setups))
     figure, axes = make_figure(title, " ".join(notes), handles, len(sizes), size)
@@ -79,12 +79,18 @@ def _plot(results: Results, title: str, write: WriteCell, has_caveats: bool = Fa
     return figure
 
 
+def _list_handles(outcome: Outcome) -> list[Patch]:
+    if outcome is not Outcome.SPLIT_BRAIN:
+        return [Patch(color=outcome_colour(outcome), label=outcome.value)]
+    return [Patch(color=it, label=f"split brain, {length}") for _, length, it in SPLIT_BRAIN_SHADES]
+
+
 def _draw(axis: Axes, results: Results, sections: Sequence[Section], write: WriteCell) -> None:
     names = results.algorithms
     for y, section in enumerate(sections):
         for name, ending in section.endings.items():
             x = names.index(name)
-            colour = OUTCOME_COLOURS[ending.outcome]
+            colour = outcome_colour(ending.outcome, ending.overlap_s)
             axis.add_patch(Rectangle((x - 0.48, y - 0.46), 0.96, 0.92, facecolor=colour))
             lines = [write(section, name)]
             if ending.outcome is not Outcome.ONE_LEADER:

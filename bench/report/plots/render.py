@@ -24,6 +24,7 @@ from bench.report.plots import (  # noqa: F401 (they register their figures)
     by_fault,
     by_parameter,
     by_size,
+    failover,
     failure_matrix,
     headline,
     resource_costs,
@@ -33,13 +34,11 @@ from bench.report.plots import (  # noqa: F401 (they register their figures)
 from bench.report.plots.drawing.layout import Heading, ReportFigure, panel_box
 from bench.report.plots.drawing.style import FIGURES, FOLDED, ON_REQUEST, SIMULATION, FigureSpec
 from bench.report.plots.drawing.svg_panels import FigurePanel, cut_panels
-from bench.report.plots.timeline import plot_leaders_by_time
 from bench.report.table.effects import changes_only_time
 from bench.report.table.questions import select_sweep
 from bench.report.table.sections import list_sections
-from bench.runs.storage.reader import read_events, stored_events
+from bench.report.table.setups import list_setups
 from bench.trace.figure_style_and_save import format_svg, save_figure
-from bench.trial.events import Log
 
 
 class RenderedFigure(NamedTuple):
@@ -53,39 +52,60 @@ class RenderedFigure(NamedTuple):
     is_folded: bool = False
 
 
-Job = Callable[[], RenderedFigure | None]
+Figures = list[tuple[FigureSpec, Results]]  # each with the subset that it draws
+Job = Callable[[], RenderedFigure]
+SHOWING_FAILURES = ("swept", "timelines", "simulated_loss")  # also if all their trials failed
 MAX_FORKED_TRIALS = 200_000  # with more, a second process would nearly double the memory
 
 
-def list_figures(results: Results) -> list[tuple[FigureSpec, Results]]:
+def list_figures(results: Results) -> Figures:
     """List the figures that have data, most important first, each with its subset."""
     found = []
     # Figures register in the order of imports, which differs between programs
     for spec in sorted(FIGURES, key=attrgetter("rank", "stem")):
         part = _select_part(results, spec.part)
-        # A sweep also shows where all trials failed
-        shown = ~part.trials["invalid"] if spec.part == "swept" else part.trials["finished"]
+        shown = (
+            ~part.trials["invalid"] if spec.part in SHOWING_FAILURES else part.trials["finished"]
+        )
         if not shown.any():
             continue
         if spec.needs and not (trials_at_largest_n(part)[spec.needs] > 0).any():
             continue
-        is_sparse = spec.min_trials > 1 and part.summary["finished"].max() < spec.min_trials
-        found.append((spec._replace(rank=ON_REQUEST) if is_sparse else spec, part))
-    return _add_sweeps(_lead_with_change(found))
+        found.append((spec._replace(rank=ON_REQUEST) if _says_little(spec, part) else spec, part))
+    return _add_sweeps(_fold_repeated_times(_lead_with_change(found)))
 
 
-def _lead_with_change(found: list[tuple[FigureSpec, Results]]) -> list[tuple[FigureSpec, Results]]:
+def _says_little(spec: FigureSpec, part: Results) -> bool:
+    """Return whether a figure has too few trials for the page, or a timeline has no fault."""
+    if spec.part == "timelines":
+        return all(setup.is_first for setup in list_setups(part))
+    return spec.min_trials > 1 and part.summary["finished"].max() < spec.min_trials
+
+
+def _lead_with_change(found: Figures) -> Figures:
     """Swap the two main plots, of messages and of time, if the conditions change only the time."""
     main = [(spec, part) for spec, part in found if spec.part == "main"]
     if len(main) < 2 or not changes_only_time(list_sections(main[0][1])):
         return found
     messages, time = (spec for spec, _ in main[:2])
-    ranks = {messages.stem: time.rank, time.stem: messages.rank}
-    swapped = [(spec._replace(rank=ranks.get(spec.stem, spec.rank)), part) for spec, part in found]
-    return sorted(swapped, key=lambda figure: figure[0].rank)
+    return _rerank(found, {messages.stem: time.rank, time.stem: messages.rank})
 
 
-def _add_sweeps(found: list[tuple[FigureSpec, Results]]) -> list[tuple[FigureSpec, Results]]:
+def _fold_repeated_times(found: Figures) -> Figures:
+    """Fold the plot of the times away if the plot of each trial has all its cells."""
+    trials = {spec.stem: part.trials.index for spec, part in found}
+    times = trials.get("latency_by_n")
+    if times is None or not times.isin(trials.get("failover_by_trial", [])).all():
+        return found
+    return _rerank(found, {"latency_by_n": FOLDED})
+
+
+def _rerank(found: Figures, ranks: dict[str, int]) -> Figures:
+    moved = [(spec._replace(rank=ranks.get(spec.stem, spec.rank)), part) for spec, part in found]
+    return sorted(moved, key=lambda figure: figure[0].rank)
+
+
+def _add_sweeps(found: Figures) -> Figures:
     """Add the figures of each sweep. Without several sizes, those by size only repeat them."""
     swept = next((part for spec, part in found if spec.part == "swept"), None)
     if swept is None:
@@ -100,22 +120,28 @@ def _add_sweeps(found: list[tuple[FigureSpec, Results]]) -> list[tuple[FigureSpe
 def _select_part(results: Results, part: str) -> Results:
     """Return the subset that a figure names."""
     contest = results.textbook.primary.contest
-    match part:
-        case "leases":
-            return select_leases(results)
-        case "swept":
-            return select_sweep(results)
-        case "projected":
-            return select_projected(contest)
-        case "main":  # the faults of the headline, under every failure detector
-            faults = contest.headline.trials["fault_spec"].unique()
-            return contest.select(contest.trials["fault_spec"].isin(faults))
-        case "idle":
-            return select_idle(contest)
+    selectors: dict[str, Callable[[], Results]] = {
+        "leases": lambda: select_leases(results),
+        "swept": lambda: select_sweep(results),
+        "projected": lambda: select_projected(contest),
+        "main": lambda: _select_main(contest),
+        "idle": lambda: select_idle(contest),
+        "failovers": lambda: failover.select_failovers(contest),
+        "timelines": lambda: failover.select_timelines(contest),
+        "simulated_loss": lambda: failover.select_loss_sweep(results.textbook.simulation),
+    }
+    if part in selectors:
+        return selectors[part]()
     homes = {"systems": results, "simulation": results.textbook}
     home = homes.get(part.partition(".")[0], contest)
     subset: Results = attrgetter(part)(home)
     return subset
+
+
+def _select_main(contest: Results) -> Results:
+    """Return the faults of the headline, under every failure detector."""
+    faults = contest.headline.trials["fault_spec"].unique()
+    return contest.select(contest.trials["fault_spec"].isin(faults))
 
 
 def _list_jobs(results: Results, every: bool) -> list[Job]:
@@ -125,8 +151,6 @@ def _list_jobs(results: Results, every: bool) -> list[Job]:
         if every or spec.rank < ON_REQUEST:
             part.summary  # noqa: B018 (it is cached, so a forked process need not compute it again)
             jobs.append(partial(_draw_figure, results.folder, spec, part, every))
-    if every:
-        jobs.append(partial(_draw_timeline, results))
     return jobs
 
 
@@ -136,16 +160,12 @@ def _draw_figure(folder: Path, spec: FigureSpec, part: Results, every: bool) -> 
     assert isinstance(figure, ReportFigure)
     svg = _save_formats(folder, spec.stem, figure, every)
     boxes = [(str(axis.get_label()), panel_box(axis)) for axis in figure.boxes]
-    panels = cut_panels(svg, boxes) if spec.rank < ON_REQUEST and figure.compares else []
     is_simulation = spec.rank == SIMULATION
     is_folded = spec.rank >= FOLDED
+    # In the opening plots, that the algorithms do not differ is the answer
+    is_telling = figure.compares and not (is_folded and figure.coincides)
+    panels = cut_panels(svg, boxes) if spec.rank < ON_REQUEST and is_telling else []
     return RenderedFigure(spec.stem, spec.caption, panels, figure.heading, is_simulation, is_folded)
-
-
-def _draw_timeline(results: Results) -> None:
-    """Draw a stored trial of each algorithm into its files; the page does not show it."""
-    if logs := _choose_logs(results.textbook.primary):
-        _save_formats(results.folder, "leaders_by_time", plot_leaders_by_time(logs), every=True)
 
 
 def _save_formats(folder: Path, stem: str, figure: Figure, every: bool) -> str:
@@ -159,27 +179,6 @@ def _save_formats(folder: Path, stem: str, figure: Figure, every: bool) -> str:
     return svg
 
 
-def _choose_logs(results: Results) -> list[Log]:
-    """Return the stored traces of the fault with the longest split brain.
-
-    Without split brain, take the fault with the longest leaderless time. Trials with delayed links
-    are chosen only if there are no others.
-    """
-    rows = results.trials
-    is_slow = rows["fault"].isin(results.slow_links)
-    if not is_slow.all():
-        rows = rows[~is_slow]
-    rows = rows[rows["trial"].isin(stored_events(results.folder))]
-    rows = rows.sort_values("n", kind="stable").drop_duplicates(["fault", "algorithm"])
-    if rows.empty:
-        return []
-    measures = ["overlap_s", "leaderless_s"]
-    spent = rows.groupby("fault", sort=False)[measures].sum()
-    worst = spent.sort_values(measures, kind="stable").index[-1]
-    chosen = rows.loc[rows["fault"] == worst, "trial"]
-    return [read_events(results.folder, trial) for trial in chosen]
-
-
 @contextmanager
 def draw_in_background(
     results: Results, every: bool
@@ -189,11 +188,10 @@ def draw_in_background(
     The process is forked, because importing everything again takes longer than drawing.
     """
     jobs = _list_jobs(results, every)
-    done = dict[int, RenderedFigure | None]()
+    done = dict[int, RenderedFigure]()
 
     def finish() -> list[RenderedFigure]:
-        figures = [done[number] if number in done else job() for number, job in enumerate(jobs)]
-        return [figure for figure in figures if figure]
+        return [done[number] if number in done else job() for number, job in enumerate(jobs)]
 
     if len(jobs) < 2 or len(results.trials) > MAX_FORKED_TRIALS or not is_fork_safe():
         yield finish
@@ -227,7 +225,7 @@ def draw_in_background(
         os.close(queue)
 
 
-def _take_jobs(jobs: list[Job], queue: int) -> dict[int, RenderedFigure | None]:
+def _take_jobs(jobs: list[Job], queue: int) -> dict[int, RenderedFigure]:
     """Run jobs until the pipe `queue` is empty, and return their results by number."""
     done = {}
     while taken := os.read(queue, 1):

@@ -1,102 +1,75 @@
-"""Plot the leadership intervals of stored trials side by side."""
+"""Draw who leads over time: a strip for each stored trial, in the colours of the outcomes."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import groupby, pairwise
 from typing import Any, NamedTuple
 
 import matplotlib as mpl
-import msgspec
-from matplotlib.artist import Artist
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
-from matplotlib.lines import Line2D
-from matplotlib.patches import Patch
+from matplotlib.patches import Patch, Rectangle
+from matplotlib.transforms import offset_copy
+from msgspec.structs import replace
 
-from bench.report.plots.drawing.layout import make_figure
-from bench.report.plots.drawing.style import DASHED, algorithm_style
-from bench.trace.diagram import BAND_COLOURS
-from bench.trace.diagram_layout import list_cuts
-from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY
-from bench.trial.events import FAULT_EVENTS, Log, Span
-from bench.trial.execution_record import EventKind
-from bench.trial.format_names_and_units import algorithm_label, fault_label
+from bench.report.plots.drawing.layout import make_panel_figure
+from bench.report.plots.drawing.page_figure import (
+    CHARACTER,
+    MARGINS,
+    ROW_HEIGHT,
+    enlarge_fonts,
+    fit_panels,
+    measure_labels,
+)
+from bench.report.plots.drawing.style import ON_OUTCOME, outcome_colour
+from bench.report.table.outcomes import Outcome, name_two_leaders
+from bench.trace.figure_style_and_save import GREY
+from bench.trial.events import FAULT_EVENTS, Log
+from bench.trial.execution_record import EventKind, StopReason
+from bench.trial.format_names_and_units import format_time
 
-MAX_IDLE_NS = 2  # a trial that changes for longer than this has something to show
-# Trials share a time axis if the longest is at most so many times the shortest
-MAX_SCALE_RATIO = 5
-
-PAUSED_COLOUR = "#BBBBBB"
-DOWN_COLOUR = "#444444"
-LEADERLESS_COLOUR = "#FFF3C4"
-
-
-@mpl.rc_context(FIGURE_STYLE)
-def plot_leaders_by_time(logs: Sequence[Log]) -> Figure:
-    """Plot leadership over time (ms), with a panel per trial and a lane per node.
-
-    The trials are of different algorithms under the same fault, which is shaded.
-    """
-    lengths = _visible_durations(logs)
-    longest = max(lengths)
-    scenario = logs[0].scenario
-    words = ["one trial of each", "0: the fault, or the start"]
-    if longest <= MAX_SCALE_RATIO * min(lengths):
-        lengths = [longest] * len(logs)
-    else:
-        words.append("each has a time axis of its own")
-    words.append(f"seed {scenario.seed}")
-    words.append(f"engine: {logs[0].engine}")
-    title = f"Leadership over time: {fault_label(scenario.fault)}, n = {scenario.n}"
-    subtitle = " · ".join(words)
-    size = (5.2, 0.9 + 0.2 * scenario.n)
-    figure, axes = make_figure(title, subtitle, _list_handles(), len(logs), size)
-    algorithms = [log.scenario.algorithm for log in logs]
-    for axis, log, length in zip(axes, logs, lengths, strict=True):
-        _draw_trial(axis, log, length, algorithm_style(log.scenario.algorithm, algorithms).colour)
-    return figure
+PADDING = 0.15  # before the fault and after the last change, as a fraction of the time between
+MIN_WINDOW_NS = 1e6
+STRIP_HEIGHT = 0.76  # of a row
+LEGEND_HEIGHT = 0.5  # inches
+MAX_NAMED_LEADERS = 3
 
 
-def _list_handles() -> list[Artist]:
-    """Return the legend handles."""
-    return [
-        Patch(facecolor="#777777", label="leads (in the algorithm's colour)"),
-        Patch(facecolor=DOWN_COLOUR, label="crashed"),
-        Patch(facecolor=PAUSED_COLOUR, hatch="////", edgecolor="white", label="paused"),
-        Patch(facecolor=BAND_COLOURS["cut"], label="partition"),
-        Patch(facecolor=LEADERLESS_COLOUR, label="leaderless"),
-        Line2D([], [], color=GREY, marker="|", markersize=9, linestyle="none", label="suspects"),
-        Line2D([], [], color=GREY, linewidth=0.8, linestyle=DASHED, label="quiescence"),
-    ]
+class Period(NamedTuple):
+    """An interval (ns) in which the same nodes lead."""
+
+    begin: float
+    end: float
+    leaders: tuple[int, ...]  # their ids, by seniority
+
+    @property
+    def seconds(self) -> float:
+        return (self.end - self.begin) / 1e9
+
+    @property
+    def text(self) -> str:
+        if len(self.leaders) > MAX_NAMED_LEADERS:
+            return f"{len(self.leaders)} nodes"
+        return " + ".join(map(str, self.leaders))
 
 
-def _visible_durations(logs: Iterable[Log]) -> list[float]:
-    """Return how much of each trial (ns) must be visible.
+class Strip(NamedTuple):
+    """A stored trial, as a row of a panel."""
 
-    A trial in which nothing happened is shown for as long as the longest.
-    """
-    lengths = [1.1 * (_find_last_change(log) - log.began) for log in logs]
-    longest = max(*lengths, 1e6)
-    return [length if length > MAX_IDLE_NS else longest for length in lengths]
+    label: str
+    log: Log
+    has_quorum: bool  # whether a leader cannot commit without a majority
 
-
-def _find_last_change(log: Log) -> float:
-    """Return the time (ns) of the last leader change or fault injection."""
-    last = log.began
-    if log.events:
-        last = log.events[-1].time
-    changes = (*FAULT_EVENTS, EventKind.SUSPECT, EventKind.TRUST)
-    times: list[float] = [event.time for event in log.events if event.what in changes]
-    for span in log.spans:
-        times.append(span.begin)
-        if span.end < last:
-            times.append(span.end)
-    return max(times, default=last) + 1
+    def classify(self, period: Period) -> Outcome:
+        if len(period.leaders) > 1:
+            return name_two_leaders(self.has_quorum)
+        return Outcome.ONE_LEADER if period.leaders else Outcome.NO_LEADER
 
 
 class Window(NamedTuple):
     """The part of a trial that a panel shows (ns)."""
 
     zero: float  # the fault, or the start
-    begin: float  # a little before it, if there was a leader
+    begin: float
     end: float
 
     def place(self, time: float) -> float:
@@ -108,95 +81,109 @@ class Window(NamedTuple):
         return self.begin < time < self.end
 
 
-def _draw_trial(axis: Axes, log: Log, length: float, colour: str) -> None:
-    """Draw one trial until `length` ns after the fault."""
-    zero = log.began
-    end = zero + length
-    begin: float = zero
-    if log.settled:
-        begin = zero - 0.08 * length
-    window = Window(zero, begin, end)
-    last = end
-    if log.events:
-        last = log.events[-1].time
-    spans = list(_list_spans(log, window, last))
+def list_periods(log: Log) -> Iterator[Period]:
+    """Split a trial wherever its leaders change. The last period has those of its end."""
+    if not log.events:
+        return
+    # Open spans end with the log. One more instant tells them from those that its last event ends
+    last = replace(log.events[-1], time=log.events[-1].time + 1, what=EventKind.IDLE)
+    spans = replace(log, events=[*log.events, last]).spans
+    leading = [span for span in spans if span.kind == "leads"]
+    times = {0, last.time, *(span.begin for span in leading), *(span.end for span in leading)}
 
-    intervals = [(span.begin, span.end) for span in spans if span.kind == "leads"]
-    for start, stop in _find_gaps(intervals, zero, end):
-        left = window.place(start)
-        right = window.place(stop)
-        axis.axvspan(left, right, color=LEADERLESS_COLOUR, zorder=0, linewidth=0)
-    for cut, heal in list_cuts(log):
-        left = window.place(cut)
-        right = window.place(heal or end)
-        axis.axvspan(left, right, color=BAND_COLOURS["cut"], zorder=0.5)
+    def list_leaders(interval: tuple[float, float]) -> tuple[int, ...]:
+        current = [span for span in leading if span.begin <= interval[0] < span.end]
+        return tuple(log.scenario.ids[span.position] for span in current)
 
-    for span in spans:
-        _draw_span(axis, span, window, colour)
-    suspicions = [event for event in log.events if event.what == EventKind.SUSPECT]
-    seen = [event for event in suspicions if window.shows(event.time)]
-    axis.plot(
-        [window.place(event.time) for event in seen],
-        [event.node for event in seen],
-        "|",
-        color=GREY,
-        markersize=7,
-        zorder=4,
-    )
-    if last <= end:
-        axis.axvline(window.place(last), color=GREY, linewidth=0.8, linestyle=DASHED)
-    limits = (window.place(begin), length / 1e6)
-    _set_axes(axis, log, limits)
+    for leaders, group in groupby(pairwise(sorted(times)), list_leaders):
+        intervals = list(group)
+        yield Period(intervals[0][0], intervals[-1][1], leaders)
 
 
-def _list_spans(log: Log, window: Window, last: float) -> Iterator[Span]:
-    """Yield the visible spans, extending those that are open at the `last` event."""
-    for span in log.spans:
-        end = window.end if span.end >= last else span.end
-        if window.begin < end and span.begin < window.end:
-            yield msgspec.structs.replace(span, end=end)
+def plot_timelines(panels: Mapping[str, Sequence[Strip]], subtitle: str) -> Figure:
+    """Plot the leaders against the time (ms) since the fault, with a panel for each title."""
+    labels = [strip.label for strips in panels.values() for strip in strips]
+    margins = MARGINS._replace(left=measure_labels(labels), below=MARGINS.below + LEGEND_HEIGHT)
+    height = ROW_HEIGHT * max(map(len, panels.values()))
+    size, margins, titles = fit_panels(list(panels), margins, height)
+    with mpl.rc_context(enlarge_fonts()):
+        figure, boxes = make_panel_figure("Who leads over time", subtitle, titles, size, 2, margins)
+        for axes, title, strips in zip(boxes, titles, panels.values(), strict=True):
+            _draw_panel(axes, strips)
+            axes.set_title(title)
+    return figure
 
 
-def _draw_span(axis: Axes, span: Span, window: Window, leader_colour: str) -> None:
-    """Draw an interval in which a node led, or was paused or down."""
-    look: Any = {"height": 0.36, "zorder": 3.5}
-    match span.kind:
-        case "leads":
-            look = {"height": 0.72, "zorder": 3, "color": leader_colour}
-        case "paused":
-            look |= {"color": PAUSED_COLOUR, "hatch": "////", "edgecolor": "white"}
-        case _:
-            look["color"] = DOWN_COLOUR
-    left = window.place(span.begin)
-    length = window.place(span.end) - left
-    axis.barh(span.position, length, left=left, **look)
+def _list_fault_times(log: Log) -> list[int]:
+    return sorted({event.time for event in log.events if event.what in FAULT_EVENTS})
 
 
-def _set_axes(axis: Axes, log: Log, limits: tuple[float, float]) -> None:
-    """Label the nodes and the trial; `limits` are in ms."""
-    n = log.scenario.n
-    names = [f"id {identity}" for identity in log.scenario.ids]
-    axis.set_yticks(range(n), names)
+def _draw_panel(axes: Axes, strips: Sequence[Strip]) -> None:
+    """Draw strips on one time axis, which reaches beyond the last change in any of them."""
+    histories = [list(list_periods(strip.log)) for strip in strips]
+    length = MIN_WINDOW_NS
+    for strip, periods in zip(strips, histories, strict=True):
+        changes = [period.begin for period in periods] + _list_fault_times(strip.log)
+        length = max(length, max(changes, default=0) - strip.log.began)
+    before = PADDING * length
+    after = length + before
 
-    axis.set(ylim=(n - 0.4, -0.6), xlim=limits, xlabel="time (ms)")
-    verdict = log.verdict.replace("_", " ")
-    axis.set_title(f"{log.label or algorithm_label(log.scenario.algorithm)}: {verdict}")
-    axis.grid(visible=False, axis="y")
-    axis.tick_params(axis="y", length=0)
-    axis.xaxis.set_major_formatter("{x:,g}")
+    axes.set_yticks(range(len(strips)), [strip.label for strip in strips])
+    axes.set(xlim=(-before / 1e6, after / 1e6), ylim=(len(strips) - 0.5, -0.5))
+    axes.set_xlabel(strips[0].log.clock if strips[0].log.settled else "time (ms)")
+    axes.locator_params(axis="x", nbins=5, steps=[1, 2, 5, 10])
+    axes.xaxis.set_major_formatter("{x:,g}")
+    axes.grid(visible=False)
+
+    colours = dict[Outcome, str]()
+    for row, (strip, periods) in enumerate(zip(strips, histories, strict=True)):
+        zero = strip.log.began
+        window = Window(zero, zero - before, zero + after)
+        for period in _list_visible(strip.log, periods, window):
+            outcome = strip.classify(period)
+            colours[outcome] = outcome_colour(outcome)
+            _draw_period(axes, row, period, outcome, window)
+        _mark_faults(axes, row, strip.log, window)
+    _add_legend(axes, colours)
 
 
-def _find_gaps(
-    spans: Iterable[tuple[float, float]],
-    begin: float,
-    end: float,
-) -> list[tuple[float, float]]:
-    """Return the intervals between `begin` and `end` that no span covers."""
-    gaps = []
-    for start, stop in sorted(spans):
-        if start > begin:
-            gaps.append((begin, min(start, end)))
-        begin = max(begin, stop)
-    if begin < end:
-        gaps.append((begin, end))
-    return gaps
+def _list_visible(log: Log, periods: Sequence[Period], window: Window) -> list[Period]:
+    """Return the periods in a window. The last one goes on if nothing more could change."""
+    if periods and log.stop in (StopReason.QUIESCENT, StopReason.SETTLED) and not log.left_out:
+        periods = [*periods[:-1], periods[-1]._replace(end=window.end)]
+    # Of the set-up before a fault, only the leader that it hit is of interest
+    return [it for it in periods if it.end > window.zero or (it.leaders and it.end > window.begin)]
+
+
+def _draw_period(axes: Axes, row: int, period: Period, outcome: Outcome, window: Window) -> None:
+    """Draw a period, with the ids of its leaders if they fit."""
+    left = window.place(period.begin)
+    width = window.place(period.end) - left
+    tooltip = f"{outcome.value}: {period.text}".removesuffix(": ")
+    if window.shows(period.begin) and window.shows(period.end):
+        tooltip += f", for {format_time(period.seconds)}"
+    look: Any = {"facecolor": outcome_colour(outcome), "edgecolor": GREY, "linewidth": 0.4}
+    corner = (left, row - STRIP_HEIGHT / 2)
+    axes.add_artist(Rectangle(corner, width, STRIP_HEIGHT, url=tooltip, **look))
+
+    first, last = axes.get_xlim()
+    inches = width / (last - first) * axes.bbox.width / axes.figure.dpi
+    if period.leaders and inches > CHARACTER * (len(period.text) + 0.5):
+        middle = left + width / 2
+        axes.text(middle, row, period.text, ha="center", va="center_baseline", color=ON_OUTCOME)
+
+
+def _mark_faults(axes: Axes, row: int, log: Log, window: Window) -> None:
+    times = [window.place(time) for time in _list_fault_times(log) if window.shows(time)]
+    top = row - 0.4 * STRIP_HEIGHT
+    axes.plot(times, [top] * len(times), "v", color=ON_OUTCOME, markersize=4)
+
+
+def _add_legend(axes: Axes, colours: Mapping[Outcome, str]) -> None:
+    """Explain the colours below the panel, which a phone shows alone."""
+    rim: Any = {"edgecolor": GREY, "linewidth": 0.4}
+    handles = [Patch(facecolor=colour, label=it.value, **rim) for it, colour in colours.items()]
+    below = offset_copy(axes.transAxes, axes.get_figure(root=True), y=-MARGINS.below)
+    place: Any = {"loc": "upper left", "bbox_to_anchor": (0, 0), "bbox_transform": below}
+    tight: Any = {"borderpad": 0, "borderaxespad": 0.2, "handlelength": 1.2, "columnspacing": 1}
+    axes.legend(handles=handles, ncols=2, frameon=False, **place, **tight)

@@ -39,13 +39,13 @@ def plot_messages_by_delays(results: Results) -> Figure:
     cells = results.cells.at(fault, n)
     cells = cells[cells["message_delays"].gt(0) & ~cells["uncounted"]]
     title = "Messages against hops"
-    subtitle = describe_conditions(results, "medians, whiskers from minimum to maximum")
+    subtitle = describe_conditions(results, "medians; whiskers are 95% intervals")
     margins = MARGINS._replace(right=0.15)
     figure, (axis,) = make_panel_figure(title, subtitle, [fault], PANEL, margins=margins)
     panel = CurvePanel(axis, results, nudges={})
     labels = {}
     for name, cell in read_cells(cells).items():
-        point = [[cell["messages"], cell["messages_min"], cell["messages_max"]]]
+        point = [[cell["messages"], cell["messages_low"], cell["messages_high"]]]
         points = pd.DataFrame(point, index=[cell["message_delays"]])
         panel.draw_points(name, points, "{:g} hops: {} messages", "none", format_count)
         label = results.variant(name).label + (", after a timeout" if cell["waits"] else "")

@@ -35,6 +35,7 @@ class Point(NamedTuple):
     cell: Cell
     key: CellKey
     theorem: float = math.nan  # the messages that a theorem gives for its ids
+    sample: Sequence[float] = ()  # the value of each trial, if a plot shows them
 
     @property
     def has_failures(self) -> bool:

@@ -7,7 +7,7 @@ from dataclasses import replace
 from bench.report.data.axes import Axis, CellKey
 from bench.report.data.grouping import Variant
 from bench.report.table.by_axis import AxisTable, Point
-from bench.report.table.estimators import ELECTED, FRACTIONS, SPURIOUS, count_split_brain
+from bench.report.table.estimators import ELECTED, FRACTIONS, SPURIOUS, SUCCEEDED, count_split_brain
 from bench.report.table.findings import capitalize, list_caveats
 from bench.report.table.measures import Measure
 from bench.report.table.outcomes import Ending, Outcome
@@ -20,6 +20,8 @@ MAX_LISTED = 3  # values of an axis; of more, a caption gives the range
 def name_measure(measure: Measure) -> str:
     """Return the name of a measure within a sentence."""
     if measure is ELECTED:
+        return "completed elections"
+    if measure is SUCCEEDED:
         return "successful elections"
     is_abbreviation = measure.name[:2].isupper()
     return measure.name if is_abbreviation else measure.name.lower()

@@ -12,10 +12,11 @@ import pandas as pd
 from bench._support.stats import rate_per_hour, student_t_critical, wilson_interval
 from bench.errors import BadInputError
 from bench.report.data.aggregates import MIN_INTERVAL_TRIALS, SUMMARY_COLUMNS
+from bench.report.data.classification import mark_outcome
 from bench.report.data.results import Results
 from bench.report.table.cells import estimate_measure
 from bench.report.table.measures import MEASURES, SYSTEM_MEASURES, Measure
-from bench.report.table.outcomes import Ending, Outcome, list_endings
+from bench.report.table.outcomes import Ending, Outcome
 from bench.trial.format_names_and_units import format_value
 
 Estimate = tuple[float, float, float, int]  # a value, its 95% interval, and the number of trials
@@ -37,7 +38,10 @@ class Continuous(Measure):
 
 ELECTED = Measure("Elected", "elected", "%", "The valid trials that ended with one leader.")
 SPLIT_BRAIN = Measure("Split brain", "split", "%", "The valid trials with that outcome.")
-FRACTIONS = (ELECTED, SPLIT_BRAIN)
+SUCCEEDED = Measure(
+    "Succeeded", "succeeded", "%", "The valid trials with a stable leader and no split brain."
+)
+FRACTIONS = (ELECTED, SPLIT_BRAIN, SUCCEEDED)
 SPURIOUS = Continuous(
     "Spurious elections", "spurious_elections", "per hour", "Elections while the leader was alive."
 )
@@ -117,11 +121,17 @@ def count_split_brain(ending: Ending) -> int:
 
 
 def _estimate_fractions(results: Results, measure: Measure) -> dict[Any, Estimate]:
+    valid = results.trials[~results.trials["invalid"]]
+    marks = {
+        ELECTED: valid["elected"],
+        SPLIT_BRAIN: mark_outcome(valid, Outcome.SPLIT_BRAIN),
+        SUCCEEDED: ~mark_outcome(valid, Outcome.SPLIT_BRAIN, Outcome.NO_LEADER),
+    }
+    cells = marks[measure].groupby([valid[key] for key in SUMMARY_COLUMNS])
     found = {}
-    for key, ending in list_endings(results, SUMMARY_COLUMNS).items():
-        count = ending.elected if measure is ELECTED else count_split_brain(ending)
-        low, high = wilson_interval(count, ending.trials)
-        found[key] = (100 * count / ending.trials, 100 * low, 100 * high, ending.trials)
+    for key, count, trials in cells.agg(["sum", "size"]).itertuples(name=None):
+        low, high = wilson_interval(count, trials)
+        found[key] = (100 * count / trials, 100 * low, 100 * high, trials)
     return found
 
 

@@ -51,7 +51,7 @@ def list_size_tables(results: Results) -> list[AxisTable]:
 
 def tabulate_sweep(results: Results, x: Axis) -> list[AxisTable]:
     """Return a table for each measure that says something about a sweep, the main one first."""
-    table = tabulate(results, [*FRACTIONS, TIME, MESSAGES], x.name)
+    table = tabulate(results, [ELECTED, SPLIT_BRAIN, TIME, MESSAGES], x.name)
     panels = [panel for panel in drop_single_values(table).panels if panel.has_values]
     elected = [panel for panel in panels if panel.measure is ELECTED]
     split = [panel for panel in panels if panel.measure is SPLIT_BRAIN]

@@ -36,9 +36,9 @@ def save(screenshot: bytes, name: str) -> None:
 
 
 def take_report(browser: Any) -> None:
-    """Show the report of the reference run, down to the end of its first plot."""
+    """Show the report of the reference run, with its findings and the plots down to who leads over time."""
     page = open_page(browser, (ROOT / "results" / "reference" / "report.html").as_uri(), 900)
-    card = page.locator("#messages_by_n .curves").bounding_box()
+    card = page.locator("#leaders_by_time").bounding_box()
     clip = {"x": 0, "y": 0, "width": WIDTH, "height": card["y"] + card["height"]}
     save(page.screenshot(clip=clip, full_page=True), "report.png")
 

@@ -69,6 +69,7 @@ class ReportFigure(Figure):
         self.heading = heading
         self.boxes = dict[Axes, Box]()  # empty if the figure is shown whole
         self.compares = True  # whether it has several values; the page leaves out a single one
+        self.coincides = False  # whether most curves of every panel are the same
         self.end_labels = list[Artist]()
         self.handles = dict[str, Artist]()  # of the legend, or of the one for `end_labels`
         self._legend_font = FontProperties(size=mpl.rcParams["legend.fontsize"])

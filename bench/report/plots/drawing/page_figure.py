@@ -11,6 +11,7 @@ from matplotlib.figure import Figure
 
 from bench.report.plots.drawing.layout import (
     ALGORITHM_GID_PREFIX,
+    Heading,
     LineEnd,
     Margins,
     ReportFigure,
@@ -49,7 +50,11 @@ CAPTION = (
     "Whiskers are 95% intervals. A value with a mark, or on a dotted line, cannot be compared with "
     "the others; a dashed line lies on another, or does not depend on the axis."
 )
-MARKS = {HOLLOW: "Hollow marker", CROSS: "×"}
+MARKS = {
+    HOLLOW: "Hollow marker: some trials had split brain or no leader.",
+    CROSS: f"×: {CROSS}.",
+}
+SAME = 0.03  # the relative difference below which two curves look like one
 OLDER_RUN = {"alpha": 0.3, "linewidth": 5, "marker": "o", "markersize": 9, "markeredgewidth": 0}
 THEOREM = {"linestyle": "none", "marker": "_", "markersize": 16, "markeredgewidth": 1.2}
 
@@ -62,6 +67,18 @@ class Guide(NamedTuple):
     values: Sequence[float]
     style: dict[str, Any]
     label: str = ""
+
+
+Label = Callable[[Panel, Curve], str]
+ListGuides = Callable[[Panel], Iterable[Guide]]
+
+
+class Drawing(NamedTuple):
+    """A panel, with what is drawn behind and beside it."""
+
+    panel: Panel
+    guides: list[Guide]
+    ends: list[LineEnd]
 
 
 def label_with_value(panel: Panel, curve: Curve) -> str:
@@ -78,48 +95,89 @@ def plot_table(
     table: AxisTable,
     title: str = "",
     subtitle: str = "",
-    label: Callable[[Panel, Curve], str] = label_with_value,
-    guides: Callable[[Panel], Iterable[Guide]] | None = None,
+    label: Label = label_with_value,
+    guides: ListGuides | None = None,
 ) -> Figure:
     """Draw the panels of a table, two in a row. Those of one measure share their scale."""
     panels = [part for panel in table.panels for part in _split_by_topology(table, panel)]
-    notes = [subtitle or format_caption(table)]
-    if len(panels) > MAX_PANELS:
-        notes.append(f"Shown: {MAX_PANELS} of {len(panels)} panels; report --where selects others.")
-        panels = panels[:MAX_PANELS]
-    failures = list_failure_handles(panels)
-    notes += [f"{MARKS[str(mark.get_label())]}: {mark.get_label()}." for mark in failures]
-    behind = [[*_list_older(table, panel), *(guides(panel) if guides else ())] for panel in panels]
-    if not guides and table.statistic is Statistic.MEAN:
-        theorems = [[*_list_theorems(panel)] for panel in panels]
-        behind = [own + more for own, more in zip(behind, theorems, strict=True)]
-        if any(theorems):
-            notes.append("A short bar marks the theorem's value.")
-
-    extents = defaultdict[str, list[float]](list)
-    ends = []
-    for panel, own in zip(panels, behind, strict=True):
-        extents[panel.measure.name] += list_extents(panel)
-        extents[panel.measure.name] += [value for guide in own for value in guide.values]
-        ends.append(_list_ends(panel, own, label))
-
-    look = Look(distinct_styles(table.names), is_on_page=True)
-    size, margins, titles = _measure(panels, ends)
-    with mpl.rc_context(_enlarge_fonts()):
-        shown = [panel.sections[0].setup.name for panel in panels]
-        heading = (title or format_title(table), " ".join(notes))
-        figure, boxes = make_panel_figure(*heading, shown, size, 2, margins)
-        for axes, panel, own, labels, text in zip(boxes, panels, behind, ends, titles, strict=True):
-            draw_panel(axes, panel, look, extents[panel.measure.name])
-            _draw_guides(axes, panel, own, look)
-            axes.set_title(text)
-            label_line_ends(axes, labels, look.styles)
-    assert isinstance(figure, ReportFigure)
-    figure.compares = any(len(panel.points) > 1 for panel in panels)
+    drawings = [_prepare(table, panel, label, guides) for panel in panels[:MAX_PANELS]]
+    notes = [subtitle or format_caption(table), *_list_notes(panels)]
+    if guides is None and _has_theorems(drawings):
+        notes.append("A short bar marks the theorem's value.")
+    heading = Heading(title or format_title(table), " ".join(notes))
+    figure = _draw(heading, drawings, Look(distinct_styles(table.names), is_on_page=True))
+    figure.compares = any(map(_has_several_values, panels))
+    figure.coincides = all(map(_mostly_coincides, drawings))
     return figure
 
 
-def _enlarge_fonts() -> Any:
+def _prepare(table: AxisTable, panel: Panel, label: Label, guides: ListGuides | None) -> Drawing:
+    """Add guides and labels to a panel. Without other guides, a mean gets its theorem."""
+    behind = list(_list_older(table, panel))
+    if guides:
+        behind += guides(panel)
+    elif table.statistic is Statistic.MEAN:
+        behind += _list_theorems(panel)
+    return Drawing(panel, behind, _list_ends(panel, behind, label))
+
+
+def _list_notes(panels: Sequence[Panel]) -> Iterator[str]:
+    """Say which panels are left out, and what the marks of failed trials mean."""
+    if len(panels) > MAX_PANELS:
+        yield f"Shown: {MAX_PANELS} of {len(panels)} panels; report --where selects others."
+    for mark in list_failure_handles(panels[:MAX_PANELS]):
+        yield MARKS[str(mark.get_label())]
+
+
+def _has_theorems(drawings: Iterable[Drawing]) -> bool:
+    return any(guide.style is THEOREM for drawing in drawings for guide in drawing.guides)
+
+
+def _has_several_values(panel: Panel) -> bool:
+    return sum(len(point.sample) or 1 for point in panel.points) > 1
+
+
+def _mostly_coincides(drawing: Drawing) -> bool:
+    """Return whether a panel has only curves, of which over two thirds are the same."""
+    curves = drawing.panel.curves
+    if drawing.guides or len(curves) < 2:
+        return False
+    alike = max(sum(_coincide(curve, other) for other in curves) for curve in curves)
+    return 3 * alike > 2 * len(curves)
+
+
+def _coincide(curve: Curve, other: Curve) -> bool:
+    if [point.x for point in curve.points] != [point.x for point in other.points]:
+        return False
+    pairs = zip(curve.points, other.points, strict=True)
+    return all(math.isclose(one.cell.value, two.cell.value, rel_tol=SAME) for one, two in pairs)
+
+
+def _list_shared_extents(drawings: Iterable[Drawing]) -> dict[str, list[float]]:
+    """Return the values that the scale of each measure must cover."""
+    extents = defaultdict[str, list[float]](list)
+    for panel, guides, _ in drawings:
+        extents[panel.measure.name] += list_extents(panel)
+        extents[panel.measure.name] += [value for guide in guides for value in guide.values]
+    return extents
+
+
+def _draw(heading: Heading, drawings: Sequence[Drawing], look: Look) -> ReportFigure:
+    extents = _list_shared_extents(drawings)
+    size, margins, titles = _measure(drawings)
+    setups = [drawing.panel.sections[0].setup.name for drawing in drawings]
+    with mpl.rc_context(enlarge_fonts()):
+        figure, boxes = make_panel_figure(*heading, setups, size, 2, margins)
+        for axes, (panel, guides, ends), title in zip(boxes, drawings, titles, strict=True):
+            draw_panel(axes, panel, look, extents[panel.measure.name])
+            _draw_guides(axes, panel, guides, look)
+            axes.set_title(title)
+            label_line_ends(axes, ends, look.styles)
+    assert isinstance(figure, ReportFigure)
+    return figure
+
+
+def enlarge_fonts() -> Any:
     """Return the font sizes of these figures, unless a user has chosen others."""
     names: Any = ("font.size", "axes.titlesize")
     return {name: FONT_SIZE for name in names if mpl.rcParams[name] == FIGURE_STYLE[name]}
@@ -146,9 +204,7 @@ def _split_by_topology(table: AxisTable, panel: Panel) -> list[Panel]:
     return parts if len(parts) > 1 and all(part.has_lines for part in parts) else [panel]
 
 
-def _list_ends(
-    panel: Panel, guides: Sequence[Guide], label: Callable[[Panel, Curve], str]
-) -> list[LineEnd]:
+def _list_ends(panel: Panel, guides: Sequence[Guide], label: Label) -> list[LineEnd]:
     if not panel.has_lines:
         return []
     ends = [LineEnd("", guide.label, guide.values[-1]) for guide in guides if guide.label]
@@ -159,25 +215,35 @@ def _list_ends(
     return ends
 
 
-def _measure(
-    panels: Sequence[Panel], ends: Sequence[Sequence[LineEnd]]
-) -> tuple[Size, Margins, list[str]]:
+def _measure(drawings: Sequence[Drawing]) -> tuple[Size, Margins, list[str]]:
     """Return the size and the margins that suit all panels, and their wrapped titles."""
     left, right, height = MARGINS.left, MARGINS.right, 2 * ROW_HEIGHT
-    for panel, own in zip(panels, ends, strict=True):
+    for panel, _, ends in drawings:
         if panel.has_lines:
-            right = max(right, MARGINS.right + CHARACTER * max(len(end.text) for end in own))
-            height = max(height, DATA_SIZE[1], LINE_HEIGHT * len(own))
+            right = max(right, measure_labels(end.text for end in ends))
+            height = max(height, DATA_SIZE[1], LINE_HEIGHT * len(ends))
         else:
             rows = [label for label, _, _ in list_rows(panel)]
-            left = max(left, MARGINS.right + CHARACTER * max(map(len, rows)))
+            left = max(left, measure_labels(rows))
             height = max(height, ROW_HEIGHT * len(rows))
-    width = max(MIN_WIDTH, left + DATA_SIZE[0] + right)
-    room = int((width - left) / CHARACTER)
-    titles = [wrap_text(panel.title, room) for panel in panels]
-    above = MARGINS.above + LINE_HEIGHT * max(title.count("\n") for title in titles)
-    margins = Margins(left, MARGINS.below, right, above)
-    return (width, margins.below + height + above), margins, titles
+    titles = [drawing.panel.title for drawing in drawings]
+    return fit_panels(titles, MARGINS._replace(left=left, right=right), height)
+
+
+def measure_labels(labels: Iterable[str]) -> float:
+    """Return the inches that labels need beside a panel."""
+    return MARGINS.right + CHARACTER * max(map(len, labels))
+
+
+def fit_panels(
+    titles: Sequence[str], margins: Margins, height: float
+) -> tuple[Size, Margins, list[str]]:
+    """Return the size of panels with `height` inches of data, their margins and wrapped titles."""
+    width = max(MIN_WIDTH, margins.left + DATA_SIZE[0] + margins.right)
+    room = int((width - margins.left) / CHARACTER)
+    wrapped = [wrap_text(title, room) for title in titles]
+    above = margins.above + LINE_HEIGHT * max(title.count("\n") for title in wrapped)
+    return (width, margins.below + height + above), margins._replace(above=above), wrapped
 
 
 # -- guides --------------------------------------------------------------------------------------

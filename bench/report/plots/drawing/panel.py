@@ -20,7 +20,7 @@ from bench.report.plots.drawing.scales import (
 from bench.report.plots.drawing.style import Style, line_weight
 from bench.report.table.by_axis import Curve, Panel, Point
 from bench.report.table.captions import label_measure
-from bench.report.table.estimators import ELECTED, FRACTIONS
+from bench.report.table.estimators import ELECTED, FRACTIONS, SUCCEEDED
 from bench.report.table.measures import Caveat
 from bench.trace.figure_style_and_save import GREY
 
@@ -30,6 +30,8 @@ MAX_SHIFT = 16  # points between the first and the last of curves that stand sid
 # The ratio of the largest to the smallest value from which a scale is logarithmic
 LOG_BESIDE_LOG = 3
 LOG_BESIDE_LINEAR = 30
+MAX_DOTS = 200  # trials in a row; more would only make the file larger
+GOLDEN_RATIO = (1 + 5**0.5) / 2
 HOLLOW = "some trials failed"
 CROSS = "most trials failed"
 
@@ -70,6 +72,8 @@ def list_extents(panel: Panel) -> Iterator[float]:
         yield from (value, high)
         # An interval that reaches nearly 0 would squeeze a log scale
         yield max(low, value / 10)
+    for point in panel.points:
+        yield from (panel.measure.scale * value for value in point.sample)
 
 
 def is_crossed(point: Point) -> bool:
@@ -188,9 +192,18 @@ def list_rows(panel: Panel) -> list[tuple[str, Curve, Point]]:
     for curve in panel.curves:
         rows += [(_name_point(panel, curve, point), curve, point) for point in curve.points]
     if len(rows) == len(panel.curves):
-        sign = -1 if panel.measure is ELECTED else 1
+        sign = -1 if panel.measure in (ELECTED, SUCCEEDED) else 1
         rows.sort(key=lambda row: sign * row[2].cell.value if row[2].cell.has_value else math.inf)
     return rows
+
+
+def draw_trials(axes: Axes, values: Any, row: float, height: float, ink: Mapping[str, Any]) -> None:
+    """Draw a dot for each trial, or for `MAX_DOTS` evenly spaced ranks, across a row's `height`."""
+    ranks = np.linspace(0, len(values) - 1, min(len(values), MAX_DOTS)).round().astype(int)
+    # Multiples of the golden ratio keep neighbours apart, without random numbers
+    offsets = (0.5 + GOLDEN_RATIO * np.arange(len(ranks))) % 1 - 0.5
+    dot: Any = {"markersize": 7, "markeredgewidth": 0, "alpha": 0.65, "zorder": 1.8}
+    axes.plot(np.sort(values)[ranks], row + height * offsets, ".", **dot, **ink)
 
 
 def _draw_dots(axes: Axes, panel: Panel, look: Look) -> None:
@@ -210,11 +223,18 @@ def _draw_dots(axes: Axes, panel: Panel, look: Look) -> None:
         value, low, high = _scale(point)
         ink = _ink(curve, style, axes.transData)
         face = axes.get_facecolor() if _is_hollow(point) else style.colour
-        axes.hlines(row, low, high, **ink)
         dot: Any = {"marker": style.marker, "markerfacecolor": face, "linestyle": "none"}
+        if point.sample:
+            draw_trials(axes, cell.measure.scale * np.array(point.sample), row, 0.7, ink)
+            # The median stands out from the dots, and its number clear of them
+            ink["color"] = "black"
+            edge = axes.get_yaxis_transform()
+            axes.text(1, row, cell.text, transform=edge, ha="right", va="center")
+        else:
+            weight = "bold" if cell.is_best else "normal"
+            axes.annotate(cell.text, (np.fmax(value, high), row), weight=weight, **beside)
+        axes.hlines(row, low, high, **ink)
         axes.plot([value], [row], label=label, clip_on=False, **dot, **ink)
-        weight = "bold" if cell.is_best else "normal"
-        axes.annotate(cell.text, (np.fmax(value, high), row), weight=weight, **beside)
         if look.is_on_page:
             add_tooltips(axes, [value], [row], [_describe(panel, curve, point)], curve.name)
     axes.set_yticks(range(len(rows)), [label for label, _, _ in rows])

@@ -11,8 +11,8 @@ from matplotlib.artist import Artist
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
-from matplotlib.patches import Patch
 
+from bench.report.data.aggregates import read_estimates
 from bench.report.data.results import Results, trials_at_largest_n
 from bench.report.plots.drawing.layout import (
     add_tooltips,
@@ -20,12 +20,10 @@ from bench.report.plots.drawing.layout import (
     make_figure,
     set_ticks,
 )
-from bench.report.plots.drawing.style import algorithm_handles, algorithm_style, tint
+from bench.report.plots.drawing.panel import draw_trials
+from bench.report.plots.drawing.style import algorithm_handles, algorithm_style
 from bench.trace.figure_style_and_save import GREY
 from bench.trial.format_names_and_units import format_value
-
-MIN_BOX_TRIALS = 5  # a box around fewer trials is meaningless
-MAX_POINTS = 40  # trials drawn individually; of more, only the slowest are
 
 
 def plot_strips(
@@ -35,7 +33,7 @@ def plot_strips(
     columns: dict[str, str],
     only: str | None = None,
 ) -> Figure:
-    """Plot the trials under each fault as boxes and points, with a marker at the median.
+    """Plot the trials under each fault as dots, with a marker at the median.
 
     Parameters:
         columns: for each panel, a column of the trials (s) and its label.
@@ -57,7 +55,7 @@ def plot_strips(
         format_sizes(results),
         "marker: median",
     )
-    handles = [*algorithm_handles(results), *_lane_legend(results)]
+    handles = [*algorithm_handles(results), *_lane_legend()]
     figure, axes = make_figure(title, subtitle, handles, len(columns), size)
     for axis, (column, meaning) in zip(axes, columns.items(), strict=True):
         for row, trials in enumerate(faults.values()):
@@ -101,13 +99,10 @@ def _list_rows(results: Results, column: str | None) -> dict[str, pd.DataFrame]:
     return found
 
 
-def _lane_legend(results: Results) -> list[Artist]:
-    """Return the legend handles for points and boxes."""
+def _lane_legend() -> list[Artist]:
+    """Return the legend handles for dots and whiskers."""
     point = Line2D([], [], marker=".", markersize=5, color=GREY, linestyle="none", label="a trial")
-    if results.summary["finished"].max() < MIN_BOX_TRIALS:
-        return [point]
-    words = "quartiles, whiskers p5 to p95"
-    return [point, Patch(facecolor="#DDDDDD", edgecolor=GREY, label=words)]
+    return [point, Line2D([], [], color="black", label="95% interval")]
 
 
 # -- lanes ---------------------------------------------------------------------------------------
@@ -129,26 +124,18 @@ def draw_lane(
 ) -> None:
     """Draw the times (s) of one algorithm under one fault, if there are any.
 
-    There is a marker at the median, a box around the quartiles, and whiskers from p5 to p95. Few
-    trials are also drawn as points; of many, only the slowest are.
+    Each trial is a dot. The median has a marker, and its 95% interval a whisker.
     """
+    column = str(times.name)
+    trials = results.trials.loc[times.index]
     sample = 1e3 * times.dropna()
     if sample.empty:
         return
     colour, marker, _ = algorithm_style(name)
     y = lane.middle
-    if len(sample) >= MIN_BOX_TRIALS:
-        _draw_box(axis, sample, colour, lane)
-    points = sample if len(sample) <= MAX_POINTS else sample.nlargest(5)
-    axis.plot(
-        points,
-        [y] * len(points),
-        ".",
-        color=colour,
-        markersize=4,
-        alpha=0.6,
-        markeredgewidth=0,
-    )
+    draw_trials(axis, sample, y, 0.7 * lane.height, {"color": colour})
+    (estimate,) = read_estimates(trials, ["algorithm"], column).values()
+    axis.hlines(y, 1e3 * estimate.low, 1e3 * estimate.high, color="black", linewidth=0.9)
     median = sample.median()
     axis.plot(
         median,
@@ -165,24 +152,6 @@ def draw_lane(
     spread = f"{least} to {most} in {len(sample)} trials"
     text = f"{label}: median {format_value(median)}, {spread}"
     add_tooltips(axis, [median], [y], [text])
-
-
-def _draw_box(axis: Axes, sample: "pd.Series[float]", colour: str, lane: StripLane) -> None:
-    """Draw a box around the quartiles, with whiskers from p5 to p95."""
-    axis.boxplot(
-        sample,
-        positions=[lane.middle],
-        widths=0.8 * lane.height,
-        orientation="horizontal",
-        whis=(5, 95),
-        boxprops={"facecolor": tint(colour, 0.3), "edgecolor": colour, "linewidth": 0.9},
-        whiskerprops={"color": colour, "linewidth": 0.9},
-        medianprops={"color": colour, "linewidth": 0.9, "linestyle": "none"},
-        patch_artist=True,
-        showfliers=False,
-        showcaps=False,
-        manage_ticks=False,
-    )
 
 
 # -- axes ----------------------------------------------------------------------------------------

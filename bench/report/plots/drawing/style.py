@@ -8,6 +8,7 @@ An algorithm has the same colour, marker and line in every figure. The colours a
 of Okabe and Ito and of Tol, so that colour-blind readers can tell any two apart.
 """
 
+import math
 import re
 import zlib
 from collections.abc import Callable, Iterable, Iterator
@@ -70,19 +71,36 @@ LINE_STYLES: tuple[Any, ...] = (
     (0, (5, 1.5, 1, 1.5)),
 )
 DASHED = (0, (4, 3))
-OUTCOME_COLOURS = {  # pale, behind dark text
-    Outcome.SPLIT_BRAIN: "#F9CFCB",
+ON_OUTCOME = "#17191c"  # the colour of text
+# No outcome is red: that is the colour of a violated property
+OUTCOME_COLOURS = {
+    Outcome.SPLIT_BRAIN: "#C3ACEE",
     Outcome.NO_LEADER: "#D5D9E2",
     Outcome.STALE_LEADER: "#FCEDBF",
     Outcome.NOT_TESTED: "#F3F4F6",
     Outcome.ONE_LEADER: "#DFF1E5",
 }
+SPLIT_BRAIN_SHADES = (  # the seconds below which a shade holds, its label, and its colour
+    (0.01, "under 10 ms", "#F1EBFC"),
+    (0.1, "under 100 ms", "#DDCFF6"),
+    (1.0, "under 1 s", OUTCOME_COLOURS[Outcome.SPLIT_BRAIN]),
+    (math.inf, "1 s or more", "#A283E0"),
+)
 PHASE_STYLES = {  # colour and hatch
     "detect": ("#BBBBBB", None),
     "elect": ("#444444", None),
     "agree": ("#56B4E9", None),
     "quiet": ("#FFFFFF", "////"),
 }
+
+
+def outcome_colour(outcome: Outcome, overlap_s: float = math.nan) -> str:
+    """Return the colour of an outcome. Split brain is darker the longer it lasted."""
+    if outcome is Outcome.SPLIT_BRAIN:
+        for limit, _, colour in SPLIT_BRAIN_SHADES:
+            if overlap_s < limit:
+                return colour
+    return OUTCOME_COLOURS[outcome]
 
 
 # -- algorithms ----------------------------------------------------------------------------------
@@ -213,7 +231,7 @@ class FigureSpec(NamedTuple):
 
 
 FIGURES: list[FigureSpec] = []
-FOLDED = 5  # from this rank on, a reader has to unfold a figure
+FOLDED = 6  # from this rank on, a reader has to unfold a figure
 SIMULATION = 8  # the rank of figures of the simulated trials beside measured ones
 ON_REQUEST = 9  # the rank of figures that only `report --figures` draws
 

@@ -1,0 +1,142 @@
+"""Plot a failover: how long each trial takes, who leads meanwhile, and whether it succeeds."""
+
+from collections import defaultdict
+
+from matplotlib.figure import Figure
+
+from bench.report.data.aggregates import SUMMARY_COLUMNS
+from bench.report.data.results import Results, trials_at_largest_n
+from bench.report.plots.drawing.page_figure import plot_table
+from bench.report.plots.drawing.panel import MAX_DOTS
+from bench.report.plots.drawing.style import report_figure
+from bench.report.plots.timeline import Strip, plot_timelines
+from bench.report.table.by_axis import AxisTable, Curve, Panel, tabulate
+from bench.report.table.captions import describe_marks, describe_trials
+from bench.report.table.estimators import SPLIT_BRAIN, SUCCEEDED
+from bench.report.table.measures import FAILOVER
+from bench.report.table.questions import drop_single_values
+from bench.report.table.setups import Stage, choose_plainest, list_setups
+from bench.runs.storage.reader import read_events, stored_events
+from bench.trial.format_names_and_units import ENGINE_LABELS
+
+MAX_FAULTS = 2  # which stand side by side
+
+# -- which trials are shown ----------------------------------------------------------------------
+
+
+def _choose_faults(results: Results) -> list[str]:
+    """Choose a leader crash and a partition. Other faults of nodes stand in for a missing one."""
+    if results.trials.empty:
+        return []
+    setups = list_setups(results)
+    crashes = choose_plainest(setups, Stage.LEADER_CRASH)
+    others = [setup for setup in setups if setup.stage is Stage.OTHER_FAULT]
+    others.sort(
+        key=lambda it: (not it.election.spec.partitions, not it.election.spec.unseats_leader)
+    )
+    preferred = [*crashes[:1], *others, *crashes[1:]]
+    return [setup.name for setup in preferred[:MAX_FAULTS]]
+
+
+def select_failovers(results: Results) -> Results:
+    """Return the trials of two faults that replaced a leader, at the largest common size."""
+    trials = results.trials
+    largest = trials_at_largest_n(results).dropna(subset=FAILOVER.column)
+    sizes = largest.groupby("fault")["n"].first().to_dict()
+    part = results.select(trials["n"] == trials["fault"].map(sizes))
+    return part.select(part.trials["fault"].isin(_choose_faults(part)))
+
+
+def select_timelines(results: Results) -> Results:
+    """Return the first trial with stored events of each algorithm, under two faults.
+
+    Later ones were stored because they failed, and so are not typical.
+    """
+    trials = results.trials
+    stored = trials[trials["trial"].isin(stored_events(results.folder)) & ~trials["invalid"]]
+    smallest = stored[stored["n"] == stored.groupby("fault")["n"].transform("min")]
+    firsts = smallest.groupby(["fault", "algorithm"])["trial"].min()
+    part = results.select(trials["trial"].isin(firsts))
+    return part.select(part.trials["fault"].isin(_choose_faults(part) or part.faults[:1]))
+
+
+def select_loss_sweep(results: Results) -> Results:
+    """Return the cells that ran with several rates of loss, and the same cells without loss."""
+    trials = results.trials
+    specs = {fault: results.election(fault).spec for fault in results.faults}
+    rates = {fault: it.values["loss"].text for fault, it in specs.items() if "loss" in it.values}
+    kinds = {fault: "+".join(spec.node_faults) for fault, spec in specs.items()}
+    series = [trials["algorithm"], trials["n"], trials["fault"].map(kinds)]
+    return results.select(trials["fault"].map(rates).groupby(series).transform("nunique") > 1)
+
+
+# -- figures -------------------------------------------------------------------------------------
+
+
+@report_figure(
+    "failovers",
+    "A dot is a trial that ended with a new leader. Markers and numbers are medians, and whiskers "
+    "their 95% intervals.",
+    rank=3,
+)
+def plot_failover_by_trial(results: Results) -> Figure:
+    """Plot the failover time (ms) of each trial, with a row for each algorithm."""
+    table = _add_samples(tabulate(results, [FAILOVER], "algorithm"))
+    notes = [describe_trials(table), *describe_marks(table)]
+    if any(len(point.sample) > MAX_DOTS for panel in table.panels for point in panel.points):
+        notes.append(f"Of more than {MAX_DOTS} trials, the dots are evenly spaced ranks.")
+    return plot_table(table.keep(map(_name_size, table.panels)), "Failover time", " ".join(notes))
+
+
+def _add_samples(table: AxisTable) -> AxisTable:
+    """Give each point the failover times of which it is the median."""
+    timed = table.results.finished.dropna(subset=FAILOVER.column)
+    samples = {key: tuple(times) for key, times in timed.groupby(SUMMARY_COLUMNS)[FAILOVER.column]}
+
+    def fill(curve: Curve) -> Curve:
+        points = [point._replace(sample=samples.get(point.key, ())) for point in curve.points]
+        return curve._replace(points=points)
+
+    return table.keep(panel._replace(curves=[*map(fill, panel.curves)]) for panel in table.panels)
+
+
+def _name_size(panel: Panel) -> Panel:
+    size = f"n = {panel.sections[0].n:,}"
+    return panel if size in panel.words else panel._replace(words=(*panel.words, size))
+
+
+@report_figure(
+    "timelines",
+    "The numbers are the ids of the nodes that lead. ▼ marks where a fault begins or ends. A stale "
+    "leader has no majority, and cannot commit.",
+    rank=4,
+)
+def plot_leaders_by_time(results: Results) -> Figure:
+    """Plot the leaders of one trial of each algorithm against the time (ms) since the fault."""
+    trials = results.trials
+    panels = defaultdict[str, list[Strip]](list)
+    for setup in list_setups(results):
+        own = trials.loc[trials["fault"] == setup.name, ["trial", "algorithm", "n", "has_quorum"]]
+        for trial, name, n, has_quorum in own.sort_values("trial").itertuples(index=False):
+            log = read_events(results.folder, trial)
+            strip = Strip(results.variant(name).label, log, has_quorum)
+            panels[f"{setup.title}, n = {n:,}"].append(strip)
+    return plot_timelines(panels, f"One trial of each algorithm {ENGINE_LABELS[results.engine]}.")
+
+
+@report_figure(
+    "simulated_loss",
+    "An election succeeds if it ends with one leader that all live nodes agree on, and never "
+    "has split brain. Whiskers are 95% intervals.",
+    rank=5,
+)
+def plot_simulated_succeeded_by_loss(results: Results) -> Figure:
+    """Plot how many simulated trials succeed, and how many have split brain, against the loss."""
+    table = drop_single_values(tabulate(results, [SUCCEEDED, SPLIT_BRAIN], "loss"))
+    panels = []
+    for panel in table.panels:
+        if panel.measure is SUCCEEDED or any(point.cell.value > 0 for point in panel.points):
+            panels.append(_name_size(panel))
+    table = table.keep(panels)
+    # The usual caption counts the failed trials, which here the curves do
+    return plot_table(table, subtitle=describe_trials(table))
