@@ -7,6 +7,7 @@ from bench._support.atomic_write import make_folder, replace_file
 from bench._support.plural import pluralize
 from bench._support.shell_commands import format_invocation
 from bench.report.all_cells import list_everything
+from bench.report.data.figure_subsets import select_simulated_loss
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
 from bench.report.diff.paired_cells import overlay_runs
@@ -81,6 +82,7 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
     sheets = list_sheets(book.primary)
     sweep = summarise_sweep(results)
     simulated = list_sheets(book.simulation)
+    lossy = {sheet.n: sheet for sheet in list_sheets(select_simulated_loss(book))}
     matrices = list_matrices(results.systems)
     return {
         **make_helpers(book.before),
@@ -96,7 +98,9 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
         if sheets and not sweep.is_complete
         else [],
         "sheets": sheets,
-        "has_patterns": any(sheet.patterns for sheet in sheets),
+        "has_patterns": any(sheet.patterns or sheet.n in lossy for sheet in sheets),
+        "lossy": lossy,
+        "bare_pipes": list_sheets(book.bare_pipes),
         "chosen": default_sheet(sheets).n if sheets else None,
         "simulation": default_sheet(simulated) if simulated else None,
         "measures": MEASURES,

@@ -12,6 +12,12 @@ from bench.trial.format_names_and_units import format_count
 TEMPLATES = Path(__file__).parent / "templates"
 INDENTATION = re.compile(r"\n\s+")
 AROUND_CELL = re.compile(r"\n?(</?t[dh]\b[^>]*>)\n?")
+BEFORE_UNIT = re.compile(r"(?<=\d) (?=m?s\b)")
+
+
+def _format_heading(text: str) -> str:
+    """Capitalize a heading, and keep each number on the line of its unit."""
+    return BEFORE_UNIT.sub("\xa0", capitalize(text))
 
 
 def render_page(context: dict[str, Any]) -> str:
@@ -21,7 +27,7 @@ def render_page(context: dict[str, Any]) -> str:
         autoescape=True,
         undefined=jinja2.StrictUndefined,
     )
-    environment.filters |= {"sentence": capitalize, "number": format_count}
+    environment.filters |= {"sentence": _format_heading, "number": format_count}
     html = environment.get_template("report.html.j2").render(context)
     # The layout of the templates is for their readers, and would only make the page larger
     html = INDENTATION.sub("\n", html.lstrip())

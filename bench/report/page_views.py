@@ -22,9 +22,9 @@ from bench.report.table.cells import Cell
 from bench.report.table.findings import choose_worst
 from bench.report.table.ideas import describe_idea
 from bench.report.table.measures import DETECTION, FAILOVER, MESSAGES
-from bench.report.table.outcomes import Ending
+from bench.report.table.outcomes import Ending, Outcome
 from bench.report.table.sections import Section
-from bench.report.table.sheets import Sheet
+from bench.report.table.sheets import RESTART_NOTE, Sheet
 from bench.trial.failure_detector import Detector
 
 MAX_PANELS_ABREAST = 2
@@ -50,6 +50,15 @@ class Group(NamedTuple):
     @property
     def width(self) -> int:
         return len(self.section.scored) + self.has_outcome
+
+
+class PatternMatrix(NamedTuple):
+    """The rows, the columns and the legend of a matrix of failure patterns."""
+
+    rows: list[Section]
+    labels: dict[str, str]  # of the columns, by algorithm
+    outcomes: dict[Outcome, str]  # with their meanings
+    notes: list[str]
 
 
 class FailoverBar(NamedTuple):
@@ -115,9 +124,23 @@ def list_groups(sheet: Sheet) -> list[Group]:
     return groups
 
 
-def list_rows(sheet: Sheet, groups: list[Group]) -> list[str]:
-    """List the algorithms of the scorecard."""
-    return sheet.list_algorithms([group.section for group in groups])
+def label_rows(sheet: Sheet, groups: list[Group]) -> dict[str, str]:
+    """Return the algorithms of the scorecard with their labels."""
+    names = sheet.list_algorithms([group.section for group in groups])
+    return _label(sheet, names, [group.section for group in groups])
+
+
+def _label(sheet: Sheet, names: Iterable[str], sections: Iterable[Section]) -> dict[str, str]:
+    """Label algorithms. That the suite restarts one matters only under a fault."""
+    has_faults = not all(section.setup.is_first for section in sections)
+    label = sheet.label_under_faults if has_faults else sheet.label
+    return {name: label(name) for name in names}
+
+
+def explain_labels(sheet: Sheet, labels: dict[str, str]) -> list[str]:
+    """Return the note on the mark of a restarted algorithm, if a label has it."""
+    is_marked = any(label != sheet.label(name) for name, label in labels.items())
+    return [RESTART_NOTE] if is_marked else []
 
 
 def tooltip_of(cell: Cell) -> str:
@@ -125,9 +148,17 @@ def tooltip_of(cell: Cell) -> str:
     return f"{median}; 95% interval {cell.interval}" if cell.interval else median
 
 
-def list_patterns(sheet: Sheet) -> list[Section]:
-    """List the rows of the matrix: the failure patterns, after the scorecard's leader crash."""
-    return [it for it in sheet.sections if not it.is_scored or not it.setup.is_first]
+def view_matrix(sheet: Sheet, simulated: Sheet | None) -> PatternMatrix:
+    """Return the matrix of a sheet. Its columns and legend also cover the `simulated` rows."""
+    rows = [it for it in sheet.sections if not it.is_scored or not it.setup.is_first]
+    names = sheet.list_algorithms(sheet.patterns or rows)
+    shown = list(rows)
+    if simulated:
+        names += simulated.list_algorithms(simulated.sections)
+        shown += simulated.sections
+    labels = _label(sheet, names, shown)
+    notes = explain_labels(sheet, labels) + sheet.list_caveats(shown, is_matrix=True)
+    return PatternMatrix(rows, labels, sheet.list_outcomes(shown), notes)
 
 
 def list_violators(sheet: Sheet, section: Section) -> set[str]:
@@ -239,7 +270,8 @@ def make_helpers(older: Results | None) -> dict[str, Any]:
     """Return the functions and constants that the templates use."""
     functions = [
         *(classes, align, count_columns, shade_of, list_other_failures, list_violators, paint),
-        *(list_groups, list_rows, list_patterns, explain_gap, look_of, tooltip_of, failover_bar),
+        *(list_groups, label_rows, explain_labels, view_matrix, explain_gap),
+        *(look_of, tooltip_of, failover_bar),
     ]
     helpers: dict[str, Any] = {function.__name__: function for function in functions}
     return helpers | {

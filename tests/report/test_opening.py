@@ -1,6 +1,7 @@
 """Test the plots that a report opens with, and the colours of its cells."""
 
 import re
+from itertools import product
 
 import election_bench as eb
 import pytest
@@ -11,6 +12,7 @@ from bench.report.plots import render
 from bench.report.plots.drawing.panel import MAX_DOTS
 from bench.report.plots.drawing.style import FIGURES, FOLDED, SPLIT_BRAIN_SHADES
 from bench.report.plots.failover import select_timelines
+from bench.report.table.sheets import RESTART_MARK, RESTART_NOTE
 from bench.runs.storage.reader import read_events
 from tests.helpers.fake_runs import PAUSE, grid, make_trial, noticed, read
 
@@ -79,7 +81,7 @@ def test_a_timeline_ends_where_its_log_was_cut_short(results):
     assert max(bar.get_bbox().x1 for bar in axes.patches) < 0.001 < axes.get_xlim()[1]
 
 
-def test_an_election_with_split_brain_is_no_success(tmp_path):
+def test_simulated_loss_has_its_own_rows_and_split_brain_is_no_success(tmp_path, monkeypatch):
     rows = [make_trial(0)]
     endings = {0.01: [{}] * 4, 0.1: [{}, {}, {"overlap_s": 0.2}, {"verdict": "no_leader"}]}
     for loss, changes in endings.items():
@@ -90,6 +92,19 @@ def test_an_election_with_split_brain_is_no_success(tmp_path):
     succeeded, split = eb.draw(run, "simulated_succeeded_by_loss").axes
     assert succeeded.lines[0].get_xydata().tolist() == [[0.01, 100], [0.1, 50]]
     assert split.lines[0].get_xydata().tolist() == [[0.01, 0], [0.1, 25]]
+    monkeypatch.setattr(render, "FIGURES", [])
+    simulated = re.search('<tbody class="simulated">.*?</tbody>', build_report(run).read_text(), re.S)[0]
+    assert re.findall('<td class="(.*?)"', simulated) == ["one-leader", "split-brain"]
+
+
+@pytest.mark.usefixtures("no_figures")
+@pytest.mark.parametrize(("faults", "tables"), [(["none"], 0), (["leader-crash", PAUSE], 2)])
+def test_a_restarted_algorithm_is_marked_in_each_table_of_faults(tmp_path, faults, tables):
+    cells = product(["ring", "raft"], faults)
+    rows = [make_trial(number, name, fault=fault) for number, (name, fault) in enumerate(cells)]
+    page = build_report(read(tmp_path / "r", rows)).read_text()
+    assert re.findall(rf">(\w+){RESTART_MARK}", page) == ["Ring"] * tables
+    assert page.count(RESTART_NOTE) == tables
 
 
 @pytest.mark.parametrize(("factor", "is_shown"), [(1, False), (2, True)])

@@ -60,3 +60,17 @@ def select_idle(results: Results) -> Results:
     is_idle = results.trials["idle_messages_s"].notna()
     met = results.trials[is_idle].groupby("fault", sort=False)["algorithm"].nunique()
     return results.select(is_idle & results.trials["fault"].isin(met.nlargest(1).index))
+
+
+def select_simulated_loss(book: Results) -> Results:
+    """Return the sweeps of the loss in `book.simulation`, with their cells without loss."""
+    trials = book.simulation.trials
+    if trials.empty:
+        return book.simulation
+    specs = {fault: book.election(fault).spec for fault in book.simulation.faults}
+    rates = {fault: it.values["loss"].text for fault, it in specs.items() if "loss" in it.values}
+    kinds = {fault: "+".join(spec.node_faults) for fault, spec in specs.items()}
+    series = [trials["algorithm"], trials["n"], trials["fault"].map(kinds)]
+    is_swept = trials["fault"].map(rates).groupby(series).transform("nunique") > 1
+    # Without the other simulated trials, the labels omit the conditions that these share
+    return replace(book, trials=book.trials.drop(trials.index[~is_swept])).simulation

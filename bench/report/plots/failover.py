@@ -48,26 +48,16 @@ def select_failovers(results: Results) -> Results:
 
 
 def select_timelines(results: Results) -> Results:
-    """Return the first trial with stored events of each algorithm, under two faults.
+    """Return the first trial of each algorithm at the smallest size, under two faults.
 
-    Later ones were stored because they failed, and so are not typical.
+    Its events must be stored. Those of other trials are stored if they fail, and are not typical.
     """
     trials = results.trials
-    stored = trials[trials["trial"].isin(stored_events(results.folder)) & ~trials["invalid"]]
-    smallest = stored[stored["n"] == stored.groupby("fault")["n"].transform("min")]
-    firsts = smallest.groupby(["fault", "algorithm"])["trial"].min()
-    part = results.select(trials["trial"].isin(firsts))
+    is_smallest = trials["n"] == trials.groupby("fault")["n"].transform("min")
+    firsts = trials[is_smallest].groupby(["fault", "algorithm"])["trial"].min()
+    stored = firsts[firsts.isin(stored_events(results.folder))]
+    part = results.select(trials["trial"].isin(stored) & ~trials["invalid"])
     return part.select(part.trials["fault"].isin(_choose_faults(part) or part.faults[:1]))
-
-
-def select_loss_sweep(results: Results) -> Results:
-    """Return the cells that ran with several rates of loss, and the same cells without loss."""
-    trials = results.trials
-    specs = {fault: results.election(fault).spec for fault in results.faults}
-    rates = {fault: it.values["loss"].text for fault, it in specs.items() if "loss" in it.values}
-    kinds = {fault: "+".join(spec.node_faults) for fault, spec in specs.items()}
-    series = [trials["algorithm"], trials["n"], trials["fault"].map(kinds)]
-    return results.select(trials["fault"].map(rates).groupby(series).transform("nunique") > 1)
 
 
 # -- figures -------------------------------------------------------------------------------------

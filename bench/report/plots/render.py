@@ -18,6 +18,7 @@ from bench.report.data.figure_subsets import (
     select_idle,
     select_leases,
     select_projected,
+    select_simulated_loss,
 )
 from bench.report.data.results import Results, trials_at_largest_n
 from bench.report.plots import (  # noqa: F401 (they register their figures)
@@ -128,7 +129,7 @@ def _select_part(results: Results, part: str) -> Results:
         "idle": lambda: select_idle(contest),
         "failovers": lambda: failover.select_failovers(contest),
         "timelines": lambda: failover.select_timelines(contest),
-        "simulated_loss": lambda: failover.select_loss_sweep(results.textbook.simulation),
+        "simulated_loss": lambda: select_simulated_loss(results.textbook),
     }
     if part in selectors:
         return selectors[part]()

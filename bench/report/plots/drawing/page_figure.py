@@ -38,9 +38,11 @@ from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY
 
 # Two panels fill a page, and on a phone one still has letters of 10 px
 FONT_SIZE = 10.3
-DATA_SIZE = (2.7, 3.3)  # inches, like the next five
+DATA_SIZE = (2.7, 3.3)  # inches, like the next seven
 MARGINS = Margins(left=0.77, below=0.5, right=0.22, above=0.3)  # without the labels of lines
 MIN_WIDTH = 4.9
+PHONE_WIDTH = 5.27  # beyond it, letters would shrink, so long labels first take room from the data
+MIN_DATA_WIDTH = 2.2
 CHARACTER = 0.083
 LINE_HEIGHT = 0.19
 ROW_HEIGHT = 0.3  # of a dot plot
@@ -239,7 +241,8 @@ def fit_panels(
     titles: Sequence[str], margins: Margins, height: float
 ) -> tuple[Size, Margins, list[str]]:
     """Return the size of panels with `height` inches of data, their margins and wrapped titles."""
-    width = max(MIN_WIDTH, margins.left + DATA_SIZE[0] + margins.right)
+    beside = margins.left + margins.right
+    width = max(MIN_WIDTH, min(beside + DATA_SIZE[0], PHONE_WIDTH), beside + MIN_DATA_WIDTH)
     room = int((width - margins.left) / CHARACTER)
     wrapped = [wrap_text(title, room) for title in titles]
     above = margins.above + LINE_HEIGHT * max(title.count("\n") for title in wrapped)
