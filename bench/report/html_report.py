@@ -7,7 +7,7 @@ from bench._support.atomic_write import make_folder, replace_file
 from bench._support.plural import pluralize
 from bench._support.shell_commands import format_invocation
 from bench.report.all_cells import list_everything
-from bench.report.data.figure_subsets import select_simulated_loss
+from bench.report.data.figure_subsets import drop_simulated, select_simulated_loss
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
 from bench.report.diff.paired_cells import overlay_runs
@@ -31,7 +31,7 @@ from bench.report.systems.race_svg import format_race
 from bench.report.table.axis_summary import list_size_grids, summarise_sweep
 from bench.report.table.growth import GROWTH_NOTE
 from bench.report.table.measures import MEASURES
-from bench.report.table.sheets import default_sheet, list_sheets
+from bench.report.table.sheets import Sheet, default_sheet, list_sheets
 from bench.report.table.warnings import list_warnings
 from bench.report.terminal_summary import summary_table
 from bench.trace.player import format_script_data
@@ -70,6 +70,14 @@ def _list_calibration(results: Results) -> list[tuple[int, str, str]]:
     return [(n, format_ms(it.delta_s), format_ms(it.burst_s)) for n, it in measured]
 
 
+def _list_simulated_sheets(book: Results, sizes: list[int]) -> tuple[dict[int, Sheet], list[Sheet]]:
+    """Return the sheets of loss that join the matrix of one of the `sizes`, and the other ones."""
+    swept = select_simulated_loss(book)
+    lossy = swept.select(swept.trials["n"].isin(sizes))
+    others = drop_simulated(book, lossy.trials)
+    return {sheet.n: sheet for sheet in list_sheets(lossy)}, list_sheets(others)
+
+
 def _make_context(results: Results, advice: bool) -> dict[str, Any]:
     """Return the template's variables, except for the figures."""
     book = results.textbook
@@ -81,8 +89,7 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
         projection_notes = describe_projections(book.projections)
     sheets = list_sheets(book.primary)
     sweep = summarise_sweep(results)
-    simulated = list_sheets(book.simulation)
-    lossy = {sheet.n: sheet for sheet in list_sheets(select_simulated_loss(book))}
+    lossy, simulated = _list_simulated_sheets(book, [sheet.n for sheet in sheets])
     matrices = list_matrices(results.systems)
     return {
         **make_helpers(book.before),

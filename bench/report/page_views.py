@@ -127,7 +127,7 @@ def list_groups(sheet: Sheet) -> list[Group]:
 def label_rows(sheet: Sheet, groups: list[Group]) -> dict[str, str]:
     """Return the algorithms of the scorecard with their labels."""
     names = sheet.list_algorithms([group.section for group in groups])
-    return _label(sheet, names, [group.section for group in groups])
+    return _label(sheet, names, sheet.scorecard)
 
 
 def _label(sheet: Sheet, names: Iterable[str], sections: Iterable[Section]) -> dict[str, str]:

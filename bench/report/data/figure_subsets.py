@@ -67,10 +67,18 @@ def select_simulated_loss(book: Results) -> Results:
     trials = book.simulation.trials
     if trials.empty:
         return book.simulation
-    specs = {fault: book.election(fault).spec for fault in book.simulation.faults}
-    rates = {fault: it.values["loss"].text for fault, it in specs.items() if "loss" in it.values}
-    kinds = {fault: "+".join(spec.node_faults) for fault, spec in specs.items()}
+    rates = {}
+    kinds = {}  # what the elections of one sweep share
+    for fault in book.simulation.faults:
+        election = book.election(fault)
+        kinds[fault] = str((election.spec.node_faults, election.conditions, election.beats))
+        if loss := election.spec.values.get("loss"):
+            rates[fault] = loss.text
     series = [trials["algorithm"], trials["n"], trials["fault"].map(kinds)]
     is_swept = trials["fault"].map(rates).groupby(series).transform("nunique") > 1
-    # Without the other simulated trials, the labels omit the conditions that these share
-    return replace(book, trials=book.trials.drop(trials.index[~is_swept])).simulation
+    return drop_simulated(book, trials[~is_swept])
+
+
+def drop_simulated(book: Results, dropped: pd.DataFrame) -> Results:
+    """Return `book.simulation` without some trials. Its labels omit what the others share."""
+    return replace(book, trials=book.trials.drop(dropped.index)).simulation

@@ -5,7 +5,7 @@ from collections import defaultdict
 from matplotlib.figure import Figure
 
 from bench.report.data.aggregates import SUMMARY_COLUMNS
-from bench.report.data.results import Results, trials_at_largest_n
+from bench.report.data.results import Results
 from bench.report.plots.drawing.page_figure import plot_table
 from bench.report.plots.drawing.panel import MAX_DOTS
 from bench.report.plots.drawing.style import report_figure
@@ -14,7 +14,6 @@ from bench.report.table.by_axis import AxisTable, Curve, Panel, tabulate
 from bench.report.table.captions import describe_marks, describe_trials
 from bench.report.table.estimators import SPLIT_BRAIN, SUCCEEDED
 from bench.report.table.measures import FAILOVER
-from bench.report.table.questions import drop_single_values
 from bench.report.table.setups import Stage, choose_plainest, list_setups
 from bench.runs.storage.reader import read_events, stored_events
 from bench.trial.format_names_and_units import ENGINE_LABELS
@@ -39,11 +38,15 @@ def _choose_faults(results: Results) -> list[str]:
 
 
 def select_failovers(results: Results) -> Results:
-    """Return the trials of two faults that replaced a leader, at the largest common size."""
+    """Return the trials of two faults that replaced a leader, at one size.
+
+    As in the scorecard, that is the size with the most cells, and of several the largest.
+    """
     trials = results.trials
-    largest = trials_at_largest_n(results).dropna(subset=FAILOVER.column)
-    sizes = largest.groupby("fault")["n"].first().to_dict()
-    part = results.select(trials["n"] == trials["fault"].map(sizes))
+    cells = results.finished.dropna(subset=FAILOVER.column).drop_duplicates(SUMMARY_COLUMNS)
+    n = cells["n"].mode().max()
+    faults = cells.loc[cells["n"] == n, "fault"]
+    part = results.select((trials["n"] == n) & trials["fault"].isin(faults))
     return part.select(part.trials["fault"].isin(_choose_faults(part)))
 
 
@@ -117,16 +120,22 @@ def plot_leaders_by_time(results: Results) -> Figure:
 @report_figure(
     "simulated_loss",
     "An election succeeds if it ends with one leader that all live nodes agree on, and never "
-    "has split brain. Whiskers are 95% intervals.",
+    "has split brain. Split brain is plotted for the algorithms that had any. Whiskers are "
+    "95% intervals.",
     rank=5,
 )
 def plot_simulated_succeeded_by_loss(results: Results) -> Figure:
     """Plot how many simulated trials succeed, and how many have split brain, against the loss."""
-    table = drop_single_values(tabulate(results, [SUCCEEDED, SPLIT_BRAIN], "loss"))
-    panels = []
-    for panel in table.panels:
-        if panel.measure is SUCCEEDED or any(point.cell.value > 0 for point in panel.points):
-            panels.append(_name_size(panel))
-    table = table.keep(panels)
+    table = tabulate(results, [SUCCEEDED, SPLIT_BRAIN], "loss")
+    panels = [_name_size(_drop_unaffected(panel)) for panel in table.panels]
+    table = table.keep(panel for panel in panels if panel.curves)
     # The usual caption counts the failed trials, which here the curves do
     return plot_table(table, subtitle=describe_trials(table))
+
+
+def _drop_unaffected(panel: Panel) -> Panel:
+    """Leave out the curves that never have split brain, which would all lie on the axis."""
+    if panel.measure is not SPLIT_BRAIN:
+        return panel
+    curves = [curve for curve in panel.curves if any(it.cell.value > 0 for it in curve.points)]
+    return panel._replace(curves=curves)

@@ -15,6 +15,7 @@ from bench._support.atomic_write import make_folder, replace_file
 from bench._support.host.fork import is_fork_safe
 from bench._support.host.worker_pool import worker_main
 from bench.report.data.figure_subsets import (
+    drop_simulated,
     select_idle,
     select_leases,
     select_projected,
@@ -129,6 +130,7 @@ def _select_part(results: Results, part: str) -> Results:
         "idle": lambda: select_idle(contest),
         "failovers": lambda: failover.select_failovers(contest),
         "timelines": lambda: failover.select_timelines(contest),
+        "simulation.headline": lambda: _select_other_simulated(results.textbook).headline,
         "simulated_loss": lambda: select_simulated_loss(results.textbook),
     }
     if part in selectors:
@@ -137,6 +139,12 @@ def _select_part(results: Results, part: str) -> Results:
     home = homes.get(part.partition(".")[0], contest)
     subset: Results = attrgetter(part)(home)
     return subset
+
+
+def _select_other_simulated(book: Results) -> Results:
+    """Return the simulated trials besides a sweep of the loss, or that sweep if it is all."""
+    others = drop_simulated(book, select_simulated_loss(book).trials)
+    return book.simulation if others.trials.empty else others
 
 
 def _select_main(contest: Results) -> Results:
