@@ -139,7 +139,9 @@ def check_page(results, said):
     card = "".join(re.findall(r'<section class="(?:opening|scorecard)" data-n="\d+">.*?</section>', page, re.S))
     matrix = re.search(r'<div data-n="\d+">.*?</table>', page, re.S)
     # The page puts the tallies of failed trials below the scorecard, but in no fold
-    assert all(sentence in plain(page.partition('<section id="growth"')[0]) for sentence in said.warnings.split(". "))
+    unfolded = page.partition('<section id="growth"')[0]
+    warnings = [plain(text) for text in re.findall(r'<p class="(?:alarm|warning|tally)">(.*?)</p>', unfolded, re.S)]
+    assert " ".join(sorted(warnings, key=said.warnings.index)) == said.warnings
     opening = page.partition("<section")[0]
     tiles = re.findall(r"<strong>(.*?)</strong> (.*?)</small>\s<b>(.*?)</b>\s<span>(.*?)</span>", opening + card)
     assert [html.unescape("{} ({}): {}. {}.".format(*tile)) for tile in tiles] == said.findings
@@ -166,7 +168,7 @@ def check_latex(results, said):
     bold = Counter((it[0], value) for it in lines for value in re.findall(r"\\textbf\{(.*?)\}", " ".join(it)))
     # A column of a paper has no room for the hops
     shown = [(row, text[3:]) for row, head, text in said.cells if "<b>" in text and not head.startswith("Hops")]
-    assert bold == Counter((escape_latex(row), number(text)) for row, text in shown)
+    assert bold == Counter((escape_latex(row.removesuffix("↻")), number(text)) for row, text in shown)
     assert Counter(re.findall(OUTCOME, text)) >= said.outcomes
     assert set(re.findall(OUTCOME, text)) == set(said.outcomes)
     conditions = re.search(r"(Medians|Cells) of [^;]*", said.notes)[0].rpartition("trial")[2].removeprefix("s")
