@@ -99,7 +99,9 @@ def test_the_timer_of_a_rival_is_not_a_wait_of_the_winner():
     events = [(it.time + it.work, node, it) for node, log in enumerate([winner, rival]) for it in log]
     observation = SimpleNamespace(fired=[], counted_from=0, began=0)
     with patch.object(build_execution, "merge_monitor_events", return_value=sorted(events)):
-        monitor = build_execution.build_monitor(observation, Scenario(algorithm="raft", ids=(1, 2)))
+        monitor = build_execution.build_monitor(
+            observation, Scenario(algorithm="raft", ids=(1, 2), seed=1, delta=0.05, horizon=20)
+        )
     assert (monitor.first, measure_wait(monitor, monitor.first, 41_000_000)) == (1_030_000, 0)
 
 
