@@ -40,31 +40,35 @@ def test_the_size_changes_the_scorecard_and_the_matrix_and_the_address_keeps_it(
 ) -> None:
     names = texts(page, ".scorecard:visible tbody th")
     below = page.inner_html("#plots")
-    assert page.inner_text(".scorecard:visible thead th") == "16 nodes"
-    page.get_by_label("8", exact=True).last.check()
-    assert page.inner_text(".scorecard:visible thead th") == page.inner_text("#patterns th:visible") == "8 nodes"
-    assert texts(page, ".sizes input:checked + span") == ["8"] * 3
+    first = page.inner_text(".scorecard:visible thead th")
+    assert page.inner_text("#patterns th:visible") == first != "4 nodes"
+    findings = page.inner_text(".findings:visible")
+    page.get_by_label("4", exact=True).last.check()
+    assert page.inner_text(".scorecard:visible thead th") == "4 nodes"
+    assert "4 nodes" in page.inner_text("#patterns [data-n]:visible")
+    assert page.inner_text(".findings:visible") != findings
+    assert texts(page, ".sizes input:checked + span") == ["4"] * 3
     assert (texts(page, ".scorecard:visible tbody th"), page.inner_html("#plots")) == (names, below)
     address = page.evaluate("location.href")
     page.goto("about:blank")
     page.goto(address)
-    assert page.inner_text(".scorecard:visible thead th") == "8 nodes"
+    assert page.inner_text(".scorecard:visible thead th") == "4 nodes"
     page.goto("about:blank")
     page.goto(f"{reports['reference'].as_uri()}#nodes=999&links=moon")
-    assert page.inner_text(".scorecard:visible thead th") == "16 nodes"
+    assert page.inner_text(".scorecard:visible thead th") == first
 
 
 def test_the_bar_is_moved_by_keys(page: Any) -> None:
-    page.locator(".sizes input:checked").first.focus()
+    page.get_by_label("4", exact=True).first.check()
     page.keyboard.press("ArrowRight")
-    assert page.evaluate("location.hash") == "#nodes=64"
+    assert page.evaluate("location.hash") == "#nodes=8"
 
 
 def test_the_parts_of_a_failover_are_as_long_as_its_time(page: Any) -> None:
     widths = "all => all.map(one => one.children[0].offsetWidth + one.children[1].offsetWidth)"
     bars = np.array(page.eval_on_selector_all(".scorecard:not([hidden]) .parts", widths))
     times = np.array([float(re.match(r"[\d.]+", text)[0]) for text in texts(page, ".scorecard:visible td.failover")])
-    assert len(times) == 7
+    assert len(times) == page.locator(".scorecard:visible tbody tr").count() > 1
     assert np.allclose(bars / bars.max(), times / times.max(), atol=0.03)
 
 
@@ -84,7 +88,8 @@ def test_the_page_is_short_and_its_scorecard_fits(page: Any) -> None:
 def test_the_button_plays_the_chosen_election(page: Any, by: str) -> None:
     page.locator("#traces summary").click()
     page.get_by_label("Algorithm", exact=True).select_option("ring")
-    page.get_by_label("Fault", exact=True).select_option(label="leader paused for 600 ms, with heartbeats")
+    paused = page.locator("#traces option", has_text="leader paused").get_attribute("value")
+    page.get_by_label("Fault", exact=True).select_option(paused)
     button = page.locator("#traces form button")
     if by == "click":
         button.click()
@@ -165,7 +170,7 @@ def test_a_phone_shows_every_measure_with_its_heading(tab: Any, reports: dict[st
     assert all(is_visible and fits for is_visible, fits, _ in seen)
     heads = {head.strip('"') for _, _, head in seen}
     assert {"Messages", "Latency, ms", "Hops", "Failover, ms", "Bully", "Raft"} <= heads
-    assert "leader isolated for 900 ms" in texts(page, ".scorecard:visible .where:visible")
+    assert "leader isolated" in " ".join(texts(page, ".scorecard:visible .where:visible"))
 
 
 @pytest.mark.parametrize("screen", slow_except(SCREENS, ["phone"]))
@@ -208,12 +213,12 @@ def test_tables_sort_and_filter(page: Any) -> None:
     page.get_by_role("columnheader", name="Algorithm").press("Enter")
     assert column(1) == sorted(column(1), key=str.lower)
     page.locator("input.filter").fill("lamport pause")
-    assert set(column(1)) == {"Lamport"}
+    assert {label.split()[0] for label in column(1)} == {"Lamport"}
     assert all("pause" in election for election in column(2))
-    page.locator("input.filter").fill("64")
-    assert set(column(3)) == {"64"}
+    page.locator("input.filter").fill("16")
+    assert set(column(3)) == {"16"}
     for typed in ("chang-roberts", "Chang_Roberts", "chang–roberts"):
-        page.locator("input.filter").fill(f"{typed} 64")
+        page.locator("input.filter").fill(f"{typed} 16")
         assert set(column(1)) == {"Chang–Roberts"}
 
 

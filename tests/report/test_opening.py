@@ -82,7 +82,7 @@ def test_a_timeline_ends_where_its_log_was_cut_short(results):
 
 
 def test_simulated_loss_has_its_own_rows_and_split_brain_is_no_success(tmp_path, monkeypatch):
-    unrelated = noticed(1, fault="leader-crash", engine="simulate", wall_s=None, initiators="one")
+    unrelated = make_trial(1, fault="leader-crash", engine="simulate", wall_s=None)  # has another detector
     rows = [make_trial(0), unrelated]
     endings = {0.01: [{}] * 4, 0.1: [{}, {}, {"overlap_s": 0.2}, {"verdict": "no_leader"}]}
     for loss, changes in endings.items():

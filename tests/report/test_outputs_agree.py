@@ -148,7 +148,7 @@ def check_page(results, said):
 
     by_axis = re.findall(r'<div class="wide by-axis".*?</div>', page, re.S)
     rows = read_html("".join([card, *by_axis]))
-    label = r'(?:</i>|"row">)([^<\n]+)'
+    label = r'(?:</i>|"row">)([^<\n↻]+)'
     bold = [(row[0], cell) for row in rows for cell in row[1:] if re.match(r'<td class="(\w+ )?best', cell)]
     assert Counter((html.unescape(re.search(label, th)[1]), number(plain(td))) for th, td in bold) == said.bold
     patterns = read_html(matrix[0]) if matrix and len(said.sheet_tables) > ("<table" in card) else []
@@ -168,7 +168,7 @@ def check_latex(results, said):
     bold = Counter((it[0], value) for it in lines for value in re.findall(r"\\textbf\{(.*?)\}", " ".join(it)))
     # A column of a paper has no room for the hops
     shown = [(row, text[3:]) for row, head, text in said.cells if "<b>" in text and not head.startswith("Hops")]
-    assert bold == Counter((escape_latex(row.removesuffix("↻")), number(text)) for row, text in shown)
+    assert bold == Counter((escape_latex(row), number(text)) for row, text in shown)
     assert Counter(re.findall(OUTCOME, text)) >= said.outcomes
     assert set(re.findall(OUTCOME, text)) == set(said.outcomes)
     conditions = re.search(r"(Medians|Cells) of [^;]*", said.notes)[0].rpartition("trial")[2].removeprefix("s")
