@@ -26,7 +26,6 @@ from bench.engines.base.parse_run_options import (
 from bench.engines.base.validate_grid import check_settings, exclusion_reason
 from bench.engines.message_delays import count_message_delays
 from bench.engines.searched_ids import make_searched_scenario
-from bench.engines.simulate.nontermination import excuse_short_horizon
 from bench.engines.trial_cost_estimate import estimate_cost
 from bench.errors import BadInputError, reading
 from bench.trial.events import MAX_EVENTS, Event, Log, make_log
@@ -191,7 +190,6 @@ class AlgorithmEngine(Engine):
         """Return the row of a trial, its counts by kind, and its log if that is kept."""
         scenario = planned.scenario
         row, kinds = make_row(execution, scenario, job.run, planned.trial, planned.rep, self.name)
-        excuse_short_horizon(row, scenario)
         row.message_delays = count_message_delays(scenario, row)
         log = None
         if should_keep_events(row, job):
@@ -214,7 +212,6 @@ class AlgorithmEngine(Engine):
     ) -> tuple[Trial, Log]:
         """Return the row and the log of a trial that is not part of a run."""
         row, _ = make_row(execution, scenario, "", 0, 0, self.name)
-        excuse_short_horizon(row, scenario)
         return row, make_log(events, execution, row, scenario)
 
     def estimate_seconds(self, scenario: Scenario) -> float:

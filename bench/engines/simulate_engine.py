@@ -16,7 +16,6 @@ from bench.engines.base.interface import Finished, Job, Planned, Session, Settin
 from bench.engines.base.parse_run_options import Options
 from bench.engines.fit_cpu_costs import FittedCosts, choose_costs
 from bench.engines.message_delays import count_message_delays
-from bench.engines.simulate.nontermination import excuse_short_horizon
 from bench.engines.simulate.recording import record
 from bench.engines.simulate.run_trial import Simulate
 from bench.engines.trial_cost_estimate import predict_messages
@@ -141,7 +140,6 @@ def simulate_trial(job: Job, planned: Planned) -> Finished:
     scenario = planned.scenario
     execution = Simulate().run(scenario)
     row, kinds = make_row(execution, scenario, job.run, planned.trial, planned.rep, Simulate.name)
-    excuse_short_horizon(row, scenario)
     row.message_delays = count_message_delays(scenario, row)
     if not should_keep_events(row, job):
         return row, kinds, None

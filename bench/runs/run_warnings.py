@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator
 import bench.services as services
 from bench._support.plural import pluralize
 from bench.engines.base.interface import Planned
-from bench.engines.simulate.nontermination import diagnose_nontermination, is_cut_short
+from bench.engines.simulate.nontermination import diagnose_nontermination
 from bench.runs.storage.manifest import Excluded
 from bench.trial.execution_record import StopReason, TrialVerdict
 from bench.trial.row import Row, SystemTrial, Trial
@@ -19,7 +19,7 @@ MAX_EXPLAINED = 5  # non-terminating cells that are diagnosed; each takes up to 
 def explain_horizon(row: Row, scenario: Scenario) -> str | None:
     """Explain in one line why a trial did not terminate.
 
-    Return None if it did, or if the cause is unknown.
+    Return None if it did, or would with a longer horizon.
     """
     if not isinstance(row, Trial):
         return None
@@ -30,8 +30,6 @@ def explain_horizon(row: Row, scenario: Scenario) -> str | None:
     if row.stop != StopReason.HORIZON:
         return None
     reason = diagnose_nontermination(scenario)
-    if not reason and is_cut_short(row, scenario):
-        reason = f"cut short after {1e3 * scenario.horizon:g} ms; allow more time with --horizon"
     if reason:
         return f"{row.algorithm}, n={row.n}, {row.fault}: {reason}"
     return None

@@ -2,11 +2,7 @@
 
 import pytest
 
-from bench.engines.simulate.nontermination import excuse_short_horizon
-from bench.engines.simulate.simulation import Simulation
 from bench.runs.storage.reader import read_rows
-from bench.trial.row import make_row
-from bench.trial.scenario import Scenario
 from tests.helpers.commands import bench
 
 
@@ -40,22 +36,3 @@ def test_on_real_processes_it_is_over_long_before_the_horizon(tmp_path):
     (row,) = read_rows(tmp_path / "run")
     assert row.stop == "horizon"
     assert row.messages < 200_000, "until its horizon of 22 s it would send three times as many"
-
-
-@pytest.mark.costly
-@pytest.mark.parametrize("engine", ["simulate", "processes"])
-def test_a_trial_that_the_horizon_cuts_short_is_no_violation(tmp_path, engine):
-    grid = ("-a", "ring", "-n", "4", "-f", "delay:100ms", "-e", engine, "--delta", "1s", "--horizon", "150ms")
-    for command in (("run", *grid, "-t", "1", "--no-report", "-o", str(tmp_path / "run")), ("trace", *grid)):
-        assert "cut short after 150 ms; allow more time with --horizon" in bench(*command, code=0).stderr
-    (row,) = read_rows(tmp_path / "run")
-    assert (row.stop, row.is_broken) == ("horizon", False)
-
-
-def test_a_short_horizon_excuses_no_safety_violation():
-    scenario = Scenario(algorithm="ring", ids=(1, 2, 3), seed=1, delta=1.0, horizon=0.001)
-    for violations in (0, 1):
-        row, _ = make_row(Simulation(scenario).run(), scenario, "", 0, 0, "simulate")
-        row.violations = violations
-        excuse_short_horizon(row, scenario)
-        assert row.is_broken == bool(violations)

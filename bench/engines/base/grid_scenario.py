@@ -65,18 +65,13 @@ def make_grid_scenario(  # noqa: PLR0913
     choose_initiators(initiators, scenario.live, seed)
     if settings.horizon != "auto":
         return scenario
-    horizon = default_horizon(scenario)
-    return msgspec.structs.replace(scenario, horizon=horizon, quorum=quorum_at_risk(scenario))
-
-
-def default_horizon(scenario: Scenario) -> float:
-    """Return enough seconds for n² messages, and for many timeouts after the last fault."""
-    horizon = 20 + 40 * scenario.delta + 2e-4 * scenario.n * scenario.n
+    # Enough for n² messages and many timeouts after the last fault
+    horizon = 20 + 40 * delta + 2e-4 * n * n
     timeouts = durations(scenario.node_class.parameters, scenario.parameters)
     horizon += 40 * max(timeouts.values(), default=0)
     if scenario.plan.injections:
         horizon += scenario.plan.injections[-1].at
-    return horizon
+    return msgspec.structs.replace(scenario, horizon=horizon, quorum=quorum_at_risk(scenario))
 
 
 def even_phase(rep: int) -> float:

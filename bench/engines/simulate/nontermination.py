@@ -6,11 +6,9 @@ from collections.abc import Sequence
 import msgspec
 
 from algorithms.model import Periodic
-from bench.engines.base.grid_scenario import default_horizon
 from bench.engines.simulate.simulation import Simulation
 from bench.errors import ElectionBenchError
-from bench.trial.execution_record import COMPLETE, StopReason
-from bench.trial.row import Trial
+from bench.trial.execution_record import StopReason
 from bench.trial.scenario import Scenario
 
 # Messages after which a small election counts as non-terminating; the limit grows with n²
@@ -26,43 +24,6 @@ class _MessageLimitError(ElectionBenchError):
     """More messages were delivered than any election needs."""
 
 
-def _message_limit(scenario: Scenario) -> int:
-    return MAX_MESSAGES + 50 * scenario.n**2
-
-
-def excuse_short_horizon(row: Trial, scenario: Scenario) -> None:
-    """Mark a trial as outside its model if it only lacked time.
-
-    Liveness promises a leader eventually, not by the user's horizon. Safety must hold at any time.
-    """
-    is_safe = not row.violations and not row.unaccounted
-    if row.within_model and is_safe and is_cut_short(row, scenario):
-        row.within_model = False
-
-
-def is_cut_short(row: Trial, scenario: Scenario) -> bool:
-    """Return whether a trial reached its horizon, but its simulation ends by the default one."""
-    if row.stop != StopReason.HORIZON:
-        return False
-    horizon = default_horizon(scenario)
-    if scenario.horizon >= horizon:
-        return False
-    remaining = _message_limit(scenario)
-
-    def count(_time: int, _source: int, _target: int, msg: object, _depth: int) -> None:
-        nonlocal remaining
-        if not isinstance(msg, Periodic):
-            remaining -= 1
-        if remaining < 0:
-            raise _MessageLimitError
-
-    simulation = Simulation(msgspec.structs.replace(scenario, horizon=horizon), count)
-    try:
-        return simulation.run().stop in COMPLETE
-    except Exception:  # the message limit, or raised by a node
-        return False
-
-
 def diagnose_nontermination(scenario: Scenario) -> str | None:
     """Simulate a scenario, and return why it does not terminate.
 
@@ -72,7 +33,7 @@ def diagnose_nontermination(scenario: Scenario) -> str | None:
     recent = deque[tuple[str, int]](maxlen=RECENT_MESSAGES)
     total = 0
     last = 0  # when the last message arrived
-    limit = _message_limit(scenario)
+    limit = MAX_MESSAGES + 50 * scenario.n**2
     horizon = HORIZON_FACTOR * max(scenario.horizon, RECENT_MESSAGES * scenario.delta)
 
     def observe(time: int, _source: int, _target: int, msg: object, _depth: int) -> None:

@@ -113,9 +113,20 @@ def describe_violations(results: Results) -> str:
     if not broken.empty:
         culprit = _format_culprit(results, broken)
         error = f"violated a safety or liveness property, which is a bug {culprit}"
+        if _may_lack_time(results, broken):
+            error = "did not terminate within --horizon, which may be too short"
         cells = _format_broken_cells(results, broken)
         return f"{pluralize(len(broken), 'trial')} {error}: {cells}"
     return "No property was violated"
+
+
+def _may_lack_time(results: Results, broken: pd.DataFrame) -> bool:
+    """Return whether all broken trials were safe, and reached a horizon that the user chose."""
+    settings = results.metadata.settings
+    if settings is None or settings.horizon == "auto":
+        return False
+    is_cut_off = (broken["stop"] == StopReason.HORIZON) & (broken["violations"] == 0)
+    return bool(is_cut_off.all())
 
 
 def _format_culprit(results: Results, broken: pd.DataFrame) -> str:

@@ -194,6 +194,11 @@ def test_a_new_measure_is_one_entry(tmp_path):
     assert all("777" in text and "Least load" in text for text in outputs)
 
 
+def test_a_short_horizon_is_not_called_a_bug(tmp_path):
+    error, *_ = list_warnings(simulate(tmp_path, algorithms="ring", horizon="2ms").results)
+    assert error.text.startswith("5 trials did not terminate within --horizon, which may be too short")
+
+
 def test_every_algorithm_says_how_it_works():
     assert IDEAS.keys() == ALGORITHMS.keys()
 
