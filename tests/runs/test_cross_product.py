@@ -18,8 +18,8 @@ SIMULATED = {"engine": "simulate", "delta": "50ms", "trials": "1"}
 def test_the_default_profile_crosses_sizes_and_patterns_on_both_engines() -> None:
     settings = choose_settings({}, "default")
     assert {grid.delta for grid in settings.grids} == {"50ms"}
-    for engine, counts in (("processes", (6, 3, 8)), ("simulate", (len(ALGORITHMS), 1, 5))):
-        grids = [it for it in settings.grids if (it.engine, it.detector) == (engine, "heartbeat")]
+    for engine, counts in (("processes", (6, 3, 7)), ("simulate", (len(ALGORITHMS), 1, 8))):
+        grids = [it for it in settings.grids if (it.engine, it.detector) == (engine, "heartbeat:probe=all")]
         algorithms = {name for grid in grids for name in grid.algorithms}
         sizes = {n for grid in grids for n in grid.nodes}
         faults = {fault for grid in grids for fault in grid.faults if not fault.startswith("none")}
@@ -51,7 +51,7 @@ def test_an_algorithm_that_a_detector_does_not_apply_to_is_left_out(tmp_path: Pa
 def test_a_profile_runs_the_grids_that_apply_to_the_named_algorithm() -> None:
     schedule = Schedule(choose_settings({"algorithms": "sublinear"}, "default"), {})
     assert {it.scenario.detector for it in schedule.select("processes")} == {"perfect"}
-    assert "heartbeat" in {it.detector for it in schedule.list_exclusions()}
+    assert "heartbeat:probe=all" in {it.detector for it in schedule.list_exclusions()}
 
 
 def test_real_systems_take_the_first_grid_of_a_profile_for_algorithms() -> None:
