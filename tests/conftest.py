@@ -139,7 +139,7 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
 
 
 FILLED = {"K": "2", "TIME": "2ms", "KIND": "Election", "POSITION": "1", "FACTOR": "5", "RATE": "10", "SHARE": "0.5"}
-FILLED |= {"PROBABILITY": "0.05", "LATENCY": "uniform:1ms:9ms", "LINKS": "leader-f1", "PERIOD": "1ms"}
+FILLED |= {"PROBABILITY": "0.05", "LATENCY": "uniform:1ms:9ms", "LINKS": "leader-f1", "PERIOD": "1ms", "SIDE": "next"}
 
 
 def list_examples(fault: str) -> list[str]:
