@@ -65,7 +65,7 @@ from tests.helpers.fake_runs import HALVES, PAUSE, grid, make_trial, noticed, re
 
 # Made-up rows have no message delays
 STEMS = [shown.stem for shown in FIGURES if shown.part in ("main", "headline") and shown.needs != "message_delays"]
-FAULT_STEMS = [shown.stem for shown in FIGURES if shown.part in ("disturbed", "failovers")]
+FAULT_STEMS = [shown.stem for shown in FIGURES if shown.part == "disturbed"]
 
 
 @pytest.fixture
@@ -533,7 +533,7 @@ def test_the_same_rows_give_the_same_bytes(small: Path) -> None:
 
 def test_a_run_with_faults_has_more_figures(tmp_path: Path) -> None:
     results = read(tmp_path / "r", with_faults())
-    assert {shown.stem for shown, _ in list_figures(results)} == {*STEMS, *FAULT_STEMS}
+    assert {shown.stem for shown, _ in list_figures(results)} == {*STEMS, *FAULT_STEMS, "failover_by_trial"}
 
 
 @pytest.mark.usefixtures("few_figures")

@@ -149,10 +149,10 @@ def _mostly_coincides(drawing: Drawing) -> bool:
 
 
 def _coincide(curve: Curve, other: Curve) -> bool:
-    if [point.x for point in curve.points] != [point.x for point in other.points]:
-        return False
-    pairs = zip(curve.points, other.points, strict=True)
-    return all(math.isclose(one.cell.value, two.cell.value, rel_tol=SAME) for one, two in pairs)
+    """Return whether two curves have the same value wherever both have one."""
+    values = {point.x: point.cell.value for point in other.points}
+    pairs = [(point.cell.value, values[point.x]) for point in curve.points if point.x in values]
+    return bool(pairs) and all(math.isclose(*pair, rel_tol=SAME) for pair in pairs)
 
 
 def _list_shared_extents(drawings: Iterable[Drawing]) -> dict[str, list[float]]:
