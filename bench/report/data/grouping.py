@@ -7,7 +7,7 @@ as two faults.
 """
 
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import cache, partial
 from typing import Any, TypeVar
 
@@ -155,7 +155,8 @@ class Variant:
     algorithm: str  # as the command line accepts it
     settings: str = ""  # that distinguish it from others in the run, or the file of a namesake
     own_label: str = ""  # that a user's algorithm declares
-    parameters: str = ""  # all that it ran with, as a row holds them
+    # All that it ran with, as a row holds them. The points of one curve may differ in them
+    parameters: str = field(default="", compare=False)
 
     @property
     def built_in(self) -> type[Node] | None:
