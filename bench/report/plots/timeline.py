@@ -184,6 +184,6 @@ def _add_legend(axes: Axes, colours: Mapping[Outcome, str]) -> None:
     rim: Any = {"edgecolor": GREY, "linewidth": 0.4}
     handles = [Patch(facecolor=colour, label=it.value, **rim) for it, colour in colours.items()]
     below = offset_copy(axes.transAxes, axes.get_figure(root=True), y=-MARGINS.below)
-    place: Any = {"loc": "upper left", "bbox_to_anchor": (0, 0), "bbox_transform": below}
+    place: Any = {"loc": "upper right", "bbox_to_anchor": (1, 0), "bbox_transform": below}
     tight: Any = {"borderpad": 0, "borderaxespad": 0.2, "handlelength": 1.2, "columnspacing": 1}
     axes.legend(handles=handles, ncols=2, frameon=False, **place, **tight)
