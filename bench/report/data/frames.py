@@ -175,7 +175,9 @@ def _append_columns(
             values = [shared.setdefault(value, value) for value in values]
         types = _TYPES_WITH_GAPS if None in values else _TYPES
         column = pd.Series(values, dtype=types[kind])
-        columns[name].append(_narrow(column, kind) if compact else column)
+        # δ is printed with all its digits, so that it can be typed back
+        is_narrowed = compact and name != "delta_s"
+        columns[name].append(_narrow(column, kind) if is_narrowed else column)
 
 
 def _narrow(column: "pd.Series[Any]", kind: type) -> "pd.Series[Any]":
