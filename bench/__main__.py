@@ -52,6 +52,7 @@ ASCII_FALLBACKS = {
     "§": "$",
     "¶": "^",
     "‖": "=",
+    "↻": "@",
     "°": "o",
 }
 # Errors of a disk that is full, read-only or failing

@@ -151,9 +151,8 @@ no_browser_option = click.option("--no-browser", is_flag=True, help="Only print 
 @list_option(
     "--detector",
     metavar="DETECTORS",
-    help="How nodes detect a failure: perfect (at once), heartbeat[:period=...,timeout=...], or a "
-    "list to compare. heartbeat:probe=all finds adjacent nodes with one timeout, not one each.  "
-    "[default: perfect]",
+    help="How nodes detect a failure: perfect (at once), heartbeat[:period=...,timeout=...,"
+    "probe=all], or a list to compare.  [default: perfect]",
 )
 @one_option(
     "--delta",

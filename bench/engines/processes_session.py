@@ -154,8 +154,8 @@ class ProcessesSession:
         for cell in cells[:half]:
             yield from run_cell(self.engine, self.pool, job, cell)
         # Apart, because an election latency tolerates less load than a failover time
-        yield from self.run_concurrently(job, on_links)
-        yield from self.run_concurrently(job, on_timeouts)
+        for waiting in filter(None, [on_links, on_timeouts]):
+            yield from self.run_concurrently(job, waiting)
         for cell in cells[half:]:
             yield from run_cell(self.engine, self.pool, job, cell)
 

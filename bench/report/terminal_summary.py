@@ -1,7 +1,7 @@
 """Summarise a run for the terminal."""
 
 from collections.abc import Iterator
-from itertools import groupby, zip_longest
+from itertools import groupby, islice, zip_longest
 from pathlib import Path
 from textwrap import wrap
 
@@ -65,6 +65,10 @@ def _split(grid: Grid, width: int) -> list[list[Group]]:
     return parts
 
 
+def _measure_row(widths: list[int]) -> int:
+    return sum(widths) + len(GAP) * (len(widths) - 1)
+
+
 def _measure_group(group: Group) -> int:
     return sum(len(GAP) + _measure_column(column) for column in group)
 
@@ -87,12 +91,20 @@ def _format_lines(grid: Grid, groups: list[Group], width: int) -> Iterator[Text]
     spare = max(0, min(2, (room - left) // len(columns)))
     widths = [left, *(_measure_column(column) + spare for column in columns)]
 
-    spans = [_measure_group(group) + spare * len(group) - len(GAP) for group in groups]
+    heads = [grid.title, *(column.head for column in columns)]
+    unwrapped = [
+        left,
+        *(max(own, len(GAP + head)) for own, head in zip(widths[1:], heads[1:], strict=True)),
+    ]
+    if _measure_row(unwrapped) <= width:
+        widths = unwrapped
+
+    column_widths = iter(widths[1:])
+    spans = [_measure_row([*islice(column_widths, len(group))]) for group in groups]
     titles = []
     for (first, *_), span in zip(groups, spans, strict=True):
         titles.append([line.center(span) for line in wrap(first.group, span)])
     yield from _join([[], *titles], [left, *spans])
-    heads = [grid.title, *(column.head for column in columns)]
     yield from _join([*map(wrap, heads, widths)], widths)
     yield Text(GAP.join("─" * span for span in (left, *spans)), "dim")
     for place, label in enumerate(grid.labels):

@@ -252,11 +252,8 @@ def choose_settings(options: dict[str, Any], profile: str, spread: bool = False)
 
 def apply_profile(options: dict[str, Any], profile: str) -> Settings:
     """Return the settings of these options, completed by a profile or the default one."""
-    is_ad_hoc = bool(options) and not profile
     profile = profile or choose_profile(options.get("algorithms", ""))
     base = {"even_phases": True, **profile_defaults(profile, options)}
-    if is_ad_hoc:
-        base.pop("project", None)
     more = base.pop("also", [])
     # An explicit grid option replaces the profile's additional grids
     if options.keys() & GRID_OPTIONS:

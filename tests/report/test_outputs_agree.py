@@ -77,7 +77,7 @@ def read_html(tables):
 
 def number(text):
     """Return the number that a cell begins with, and its mark."""
-    found = re.match(r"([\d,.]*\d)(?: ms)?([*†‡§¶#°‖]?)", text)
+    found = re.match(r"([\d,.]*\d)(?: ms)?([*†‡§¶#°‖!]?)", text)
     return found[1] + found[2] if found else None
 
 

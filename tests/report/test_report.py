@@ -64,7 +64,11 @@ from tests import ROOT
 from tests.helpers.fake_runs import HALVES, PAUSE, grid, make_trial, noticed, read, row_of, view_of, write_run
 
 # Made-up rows have no message delays
-STEMS = [shown.stem for shown in FIGURES if shown.part in ("main", "headline") and shown.needs != "message_delays"]
+STEMS = [
+    shown.stem
+    for shown in FIGURES
+    if shown.part in ("main", "headline", "undelayed") and shown.needs != "message_delays"
+]
 FAULT_STEMS = [shown.stem for shown in FIGURES if shown.part == "disturbed"]
 
 

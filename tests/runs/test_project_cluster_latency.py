@@ -90,9 +90,10 @@ def test_a_large_error_makes_the_projections_unreliable() -> None:
     assert not project(0.5, 1.0, float("nan")).is_reliable
 
 
-def test_only_a_profile_that_was_asked_for_projects() -> None:
-    assert choose_settings({}, "").project
-    assert choose_settings({"trials": "3"}, "quick").project
+def test_only_a_run_that_asks_for_it_projects() -> None:
+    assert choose_settings({"project": True}, "").project
+    assert choose_settings({"project": True}, "quick").project
+    assert not choose_settings({}, "").project
     assert not choose_settings({"algorithms": "bully", "nodes": "4"}, "").project
 
 

@@ -239,7 +239,9 @@ def trial_conditions(trials: pd.DataFrame, manifest: Manifest) -> pd.DataFrame:
     found["detector"] = found["detector"].str.replace("^(perfect|heartbeat):?", "", regex=True)
     is_alone = (trials["starts"] == "one") | (found["initiators"] == SPREAD)
     found["initiators"] = found["initiators"].mask(is_alone, "one")
-    found.loc[has_heartbeats(trials), "initiators"] = "all"  # every node has a timer
+    # Every node has a timer, and so notices a fault
+    is_detected = has_heartbeats(trials) & (trials["faults_planned"] > 0)
+    found.loc[is_detected, "initiators"] = "all"
     return found
 
 

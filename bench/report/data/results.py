@@ -42,7 +42,7 @@ from bench.trial.format_names_and_units import (
     disambiguating_files,
     join_names,
 )
-from bench.trial.loader.labels import name_services
+from bench.trial.loader.labels import is_one_shot, name_services
 
 MAX_PANELS = 6  # faults that each get a panel in a figure by size
 
@@ -129,6 +129,13 @@ class Results:
     def variant(self, algorithm: str) -> Variant:
         """Return the algorithm and settings behind a value of column `algorithm`."""
         return self.variants.get(algorithm) or Variant(algorithm)
+
+    def is_one_shot(self, algorithm: str) -> bool:
+        """Return whether an algorithm handles no crash, as far as the run recorded it."""
+        variant = self.variant(algorithm)
+        if known := variant.built_in:
+            return is_one_shot(known.model)
+        return variant.algorithm in self.metadata.one_shot
 
     def join_names(self, algorithms: Iterable[Hashable], word: str = "and") -> str:
         """Join the labels of algorithms for use in a sentence."""

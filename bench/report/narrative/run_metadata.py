@@ -22,6 +22,8 @@ from bench.trial.format_names_and_units import (
     format_setting,
     join_names,
 )
+from bench.trial.ids_initiators_seed import SPREAD
+from bench.trial.parameter_units import split_parameters
 
 MAX_OTHER_LOAD = 0.25  # cores that other processes may use before a machine counts as busy
 
@@ -183,6 +185,20 @@ def list_unusual_options(results: Results, trials: pd.DataFrame) -> list[str]:
         values = {getattr(grid, name) for grid in grids}
         if len(values) == 1 and getattr(usual, name) not in values:
             words.append(f"{name} {values.pop()}")
+    # A title says that one node starts, but not which
+    if any(grid.initiators == SPREAD for grid in grids) and (trials["starts"] == "one").any():
+        words.append(f"initiators {SPREAD}")
+    return list(dict.fromkeys(words))
+
+
+def list_unlabelled_parameters(results: Results, trials: pd.DataFrame) -> list[str]:
+    """List the parameters of some trials that no label shows, as `--param` accepts them."""
+    words = []
+    for name, text in trials[["algorithm", "parameters"]].drop_duplicates().itertuples(index=False):
+        variant = results.variant(name)
+        if text not in variant.settings:
+            values = split_parameters(text).items()
+            words += [f"{variant.algorithm}.{key}={value}" for key, value in values]
     return words
 
 

@@ -127,6 +127,7 @@ def _select_part(results: Results, part: str) -> Results:
         "swept": lambda: select_sweep(results),
         "projected": lambda: select_projected(contest),
         "main": lambda: _select_main(contest),
+        "undelayed": lambda: _select_undelayed(results.textbook),
         "idle": lambda: select_idle(contest),
         "failovers": lambda: failover.select_failovers(contest),
         "timelines": lambda: failover.select_timelines(contest),
@@ -145,6 +146,12 @@ def _select_other_simulated(book: Results) -> Results:
     """Return the simulated trials besides a sweep of the loss, or that sweep if it is all."""
     others = drop_simulated(book, select_simulated_loss(book).trials)
     return book.simulation if others.trials.empty else others
+
+
+def _select_undelayed(book: Results) -> Results:
+    """Return the headline on bare pipes if the run has both, since a delay costs CPU time."""
+    part = book.primary if book.bare_pipes.trials.empty else book.bare_pipes
+    return part.contest.headline
 
 
 def _select_main(contest: Results) -> Results:

@@ -37,10 +37,11 @@ def plot_idle_traffic_by_n(results: Results) -> Figure:
 
 
 @report_figure(
-    "headline",
+    "undelayed",
     "An algorithm with few messages may still make one node send most of them. Memory is the "
     "unique set size (USS) of a newly forked node after one election: what it does not share. "
-    "An algorithm with heartbeats of its own also pays for those, until its trial has settled.",
+    "An algorithm with heartbeats of its own also pays for those, until its trial has settled. "
+    "With a link delay, the sender also pays for holding each message back.",
     rank=FOLDED,
 )
 def plot_cost_by_n(results: Results) -> Figure:

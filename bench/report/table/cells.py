@@ -77,6 +77,7 @@ class Behaviour(NamedTuple):
     heartbeat_s: float  # the period; NaN if unknown, like the next
     timeout_s: float  # the shortest
     timing: HeartbeatTiming | None  # of the heartbeat detector, as it was set
+    is_one_shot: bool
     waits: bool
     is_cpu_bound: bool
     is_late: bool  # whether the successor came after the end of the fault
@@ -112,6 +113,7 @@ class Behaviour(NamedTuple):
             Caveat.TIMEOUT: self.waits,
             Caveat.TIMERS: starts_at_random and setup.initiators != "one",
             Caveat.PERIODIC: self.has_own_heartbeats and self.is_silent,
+            Caveat.ANNOUNCED: self.is_one_shot and bool(self.timing) and setup.is_first,
             Caveat.HEALED: self.is_late,
             Caveat.ONE_BY_ONE: self.is_one_by_one,
             # Under other faults nothing is ranked, and the outcome says what happened
@@ -199,6 +201,9 @@ def _list_settings(results: Results) -> pd.DataFrame:
             "heartbeat_s": trials["heartbeat_s"],
             "timeout_s": trials["timeout_s"],
             "timing": list_detectors(results),
+            "is_one_shot": trials["algorithm"].isin(
+                filter(results.is_one_shot, results.algorithms)
+            ),
         }
     )
 

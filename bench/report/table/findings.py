@@ -1,6 +1,5 @@
 """State the few findings of a size, each about one measure and with its condition."""
 
-import math
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from itertools import chain
@@ -11,7 +10,7 @@ from bench.report.data.results import Results
 from bench.report.table.effects import changes_only_time, get_family
 from bench.report.table.measures import HOPS, LATENCY, MEASURES, Caveat, Measure
 from bench.report.table.outcomes import WORST_FIRST, Outcome
-from bench.report.table.sections import Column, Section, rank
+from bench.report.table.sections import Column, Section, list_uncertain, rank
 from bench.report.table.setups import EXTREME_IDS, Stage
 from bench.trial.format_names_and_units import format_range, join_names
 
@@ -92,7 +91,8 @@ def _contrast(results: Results, section: Section, measure: Measure, stated: Sect
     said = stated.setup.title.split(", ")
     words = [word for word in section.setup.title.split(", ") if word not in said]
     finding = _find_best(results, section, measure, is_brief=True)
-    return f"{', '.join(words) or finding.condition}: {finding.answer} ({finding.detail})"
+    detail = finding.detail if rank(section.columns[measure]).best else "not ranked"
+    return f"{', '.join(words) or finding.condition}: {finding.answer}, {detail}"
 
 
 def _describe_omitted(sections: Sequence[Section], stated: Sequence[Section]) -> str:
@@ -141,7 +141,8 @@ def _find_best(
     A brief finding names only those unranked algorithms that seem to win.
     """
     column = section.columns[measure]
-    rivals, best, obstacle = rank(column)
+    ranking = rank(column)
+    rivals, best, obstacle = ranking
 
     def format_values(names: Iterable[str]) -> str:
         values = [column[name].value for name in names]
@@ -151,13 +152,10 @@ def _find_best(
         detail = results.join_names(column) if len(column) == 1 else obstacle
         return Finding(measure.name, section.setup.title, format_values(column), detail)
 
-    # A wide interval ties for the first place even if its median is above that of a loser
-    behind = [name for name in rivals if name not in best]
-    beaten = min((column[name].value for name in behind), default=math.inf)
-    uncertain = [name for name in best if column[name].value > beaten]
+    uncertain = list_uncertain(column, ranking)
     ahead = [name for name in best if name not in uncertain]
 
-    answer = name_some(results, ahead) if behind else "No clear difference"
+    answer = name_some(results, ahead) if best != rivals else "No clear difference"
     details = [format_values(ahead)]
     if uncertain:
         who = name_some(results, uncertain)

@@ -16,6 +16,7 @@ class Caveat(Enum):
     PERIODIC = "§", "elects by periodic messages, which do not count"
     DETECTION = "¶", "detects faults differently ({detector})"
     UNPROMISED = "°", "ran outside its model, so one leader is not guaranteed"
+    ANNOUNCED = "!", "the suite's heartbeats may announce the winner sooner than the algorithm"
     HEALED = "#", "no successor before the fault ended"
     ONE_BY_ONE = "‖", "adjacent nodes were detected one by one; use --detector heartbeat:probe=all"
 
@@ -88,7 +89,13 @@ LATENCY = Measure(
     note="From the start, or the first suspicion, until the last live node agrees on the leader.",
     stages=(Stage.FIRST_ELECTION,),
     least="Lowest latency",
-    caveats=(Caveat.UNPROMISED, Caveat.PERIODIC, Caveat.TIMEOUT, Caveat.CPU_BOUND),
+    caveats=(
+        Caveat.UNPROMISED,
+        Caveat.PERIODIC,
+        Caveat.TIMEOUT,
+        Caveat.CPU_BOUND,
+        Caveat.ANNOUNCED,
+    ),
 )
 HOPS = Measure(
     name="Hops",

@@ -17,6 +17,7 @@ from bench.report.table.effects import changes_only_time
 from bench.report.table.estimators import Statistic, find_measure, key_of
 from bench.report.table.questions import tabulate_sweep
 from bench.report.table.sections import list_sections
+from bench.trial.fault_spec import read_fault
 
 # Other names that users know from the options of `run`. On real processes, latency is a fault
 ALIASES = {"nodes": "n", "algorithms": "algorithm", "faults": "fault", "latency": "delay"}
@@ -46,7 +47,7 @@ def query(results: Results, question: Question) -> AxisTable:
         asked.append(_find_option(part, word))
         part = _select(part, asked[-1], texts)
     coordinates = find_axes(part)
-    name = coordinates.main.name if x is None else _find_option(part, x)
+    name = find_axes(part.primary).main.name if x is None else _find_option(part, x)
     if measure is None:
         measure = _choose_measure(part, coordinates, name)
     table = tabulate(part, [find_measure(part, measure)], name, Statistic(statistic), asked)
@@ -81,7 +82,8 @@ def _choose_measure(results: Results, coordinates: Coordinates, x: str) -> str:
 
 def _find_option(results: Results, word: str) -> str:
     """Return the option that a word means, also `raft.timeout` and the keyword `pause_for`."""
-    fault_values = [name for it in results.faults for name in results.election(it).spec.values]
+    faults = map(read_fault, results.trials["fault_spec"].unique())
+    fault_values = [name for fault in faults for name in fault.values]
     options = find_axes(results, fault_values).options
     spellings = {"_".join(name.replace("-", ".").split(".")): name for name in options}
     parameter = word.rpartition(".")[2]

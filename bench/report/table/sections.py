@@ -99,6 +99,12 @@ def rank(column: Column) -> Ranking:
     return Ranking(list(rivals), [name for name in rivals if name in best])
 
 
+def list_uncertain(column: Column, ranking: Ranking) -> list[str]:
+    """List the cells that share the first place by a wide interval, above a loser's median."""
+    losers = [column[name].value for name in ranking.rivals if name not in ranking.best]
+    return [name for name in ranking.best if column[name].value > min(losers, default=math.inf)]
+
+
 def _competes(cell: Cell) -> bool:
     return cell.has_value and not cell.caveat and not cell.ending.outcome.is_failure
 
@@ -156,7 +162,8 @@ def _mark_best(column: Column) -> Column:
     ranking = rank(column)
     if ranking.best == ranking.rivals:
         return column
-    return {name: cell._replace(is_best=name in ranking.best) for name, cell in column.items()}
+    ahead = set(ranking.best).difference(list_uncertain(column, ranking))
+    return {name: cell._replace(is_best=name in ahead) for name, cell in column.items()}
 
 
 def tabulate_sizes(sections: Iterable[Section], measure: Measure, name: str) -> pd.DataFrame:

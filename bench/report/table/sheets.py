@@ -8,7 +8,11 @@ import pandas as pd
 from bench._support.plural import pluralize
 from bench.report.data.grouping import trial_conditions
 from bench.report.data.results import Results
-from bench.report.narrative.run_metadata import format_delta, list_unusual_options
+from bench.report.narrative.run_metadata import (
+    format_delta,
+    list_unlabelled_parameters,
+    list_unusual_options,
+)
 from bench.report.table.findings import Finding, list_caveats, list_findings
 from bench.report.table.growth import describe_growth
 from bench.report.table.measures import MESSAGES
@@ -23,12 +27,15 @@ from bench.trial.format_names_and_units import (
     format_trial_counts,
     join_names,
 )
-from bench.trial.loader.labels import is_one_shot, list_needs
+from bench.trial.loader.labels import list_needs
 from bench.trial.network.latency import choose_delta
 from bench.trial.network.topology import GRAPHS
 
 RESTART_MARK = "↻"
-RESTART_NOTE = f"{RESTART_MARK} Survives a fault only because the suite restarts its election."
+RESTART_NOTE = (
+    f"{RESTART_MARK} Survives a fault only because the suite restarts its election at each new "
+    "suspicion. Heartbeats of the suite also replace its lost announcements."
+)
 MAX_LISTED = 3  # setups that a sheet names as left out
 MAX_DETECTORS = 3  # that the conditions name
 
@@ -70,10 +77,7 @@ class Sheet(NamedTuple):
 
     def is_restarted(self, name: str) -> bool:
         """Return whether an algorithm survives a fault only because the suite runs it again."""
-        variant = self.results.variant(name)
-        if known := variant.built_in:
-            return is_one_shot(known.model)
-        return variant.algorithm in self.results.metadata.one_shot
+        return self.results.is_one_shot(name)
 
     def label_under_faults(self, name: str) -> str:
         """Return the label of an algorithm, with a mark if it `is_restarted`."""
@@ -191,6 +195,7 @@ def describe_conditions(
     parts = [f"{statistic} of {format_trial_counts(counts)} {engines}"]
     parts += _describe_shared(conditions, results)
     parts += list_unusual_options(results, trials)
+    parts += list_unlabelled_parameters(results, trials)
     if delta := format_delta(trials):
         parts.append(f"timeouts are multiples of {delta}")
     detectors = _list_detectors(sections)
@@ -226,6 +231,7 @@ def _list_default_delays(conditions: pd.DataFrame, trials: pd.DataFrame) -> set[
 def _describe_shared(conditions: pd.DataFrame, results: Results) -> Iterator[str]:
     """Yield the conditions that have the same value in all trials."""
     shared = conditions.iloc[0][conditions.nunique() == 1]
+    is_shown = results.trials.index.to_series().isin(conditions.index)
     if "ids" in shared:
         yield "random ids" if shared["ids"] == "random" else f"ids {shared['ids']}"
     if shared.get("latency"):
@@ -233,8 +239,10 @@ def _describe_shared(conditions: pd.DataFrame, results: Results) -> Iterator[str
     elif results.simulated and "latency" in shared:
         delays = _list_default_delays(conditions, results.trials)
         yield f"link delay {' or '.join(sorted(delays))}"
-    elif results.link_delay:
-        yield f"link delay {results.link_delay.text}"
+    elif delay := results.select(is_shown).link_delay:
+        is_delayed = results.find_trials(lambda election: bool(election.delayed_fault))
+        exceptions = "" if is_delayed[is_shown].all() else " unless a title says otherwise"
+        yield f"link delay {delay.text}{exceptions}"
     elif not results.simulated and not results.spans_hosts:
         yield "links are pipes"
     if shared.get("dead"):

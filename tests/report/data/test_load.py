@@ -195,16 +195,16 @@ def test_a_compact_frame_has_32_bits_where_no_count_changes(compact, types) -> N
     found = frames.make_frames(rows, [KindCount(0, "Ok", "election", 1, 9)], compact)
     numbers = [*found.trials[["n", "messages", "bytes", "leader", "elect_s"]].dtypes, found.kinds["count"].dtype]
     assert " ".join(map(str, numbers)) == types
-    assert ("epochs" in found.trials, [*found.trials["version"]]) == (not compact, ["", ""])
+    assert ("churn" in found.trials, [*found.trials["version"]]) == (not compact, ["", ""])
 
 
 def test_only_a_large_run_is_compacted_and_one_that_cannot_fit_is_refused(tmp_path, monkeypatch) -> None:
     folder = write_run(tmp_path / "run", [make_trial(0)])
     size = (folder / "trials.csv").stat().st_size + (folder / "kinds.csv").stat().st_size
-    assert "epochs" in frames.stream_frames(folder, True, compact=True).trials
+    assert "churn" in frames.stream_frames(folder, True, compact=True).trials
     monkeypatch.setattr(frames, "MIN_COMPACT_BYTES", size)
     monkeypatch.setattr(frames, "read_memory", lambda: (0, 5 * size))
-    assert "epochs" not in load_results(folder, compact=True).trials
+    assert "churn" not in load_results(folder, compact=True).trials
     monkeypatch.setattr(frames, "count_stored_bytes", lambda _: 30e9)
     monkeypatch.setattr(frames, "read_memory", lambda: (0, 80e9))
     with pytest.raises(BadInputError, match=r"^30\.0 GB of rows need about 150\.0 GB of memory, and 80\.0 GB are"):

@@ -118,7 +118,7 @@ def test_each_condition_that_differs_gets_into_the_name_of_the_fault(tmp_path) -
         ({"initiators": "one"}, {"initiators": "0"}, "one initiator"),
         ({"topology": "torus"}, {"topology": "torus"}, "topology torus"),
         ({"engine": "simulate", "algorithms": ["raft"]}, {"algorithm": "raft", **SIMULATED}, "engine simulate"),
-        ({"detector": "heartbeat", "initiators": "one"}, {"detector": HEARTBEAT}, "heartbeats"),
+        ({"detector": "heartbeat", "initiators": "one"}, {"detector": HEARTBEAT}, "one initiator · heartbeats"),
     ]
     # The last trial is of a second pass over the grids
     rows = [trials(), *(trials(**columns) for _, columns, _ in others), trials()]
@@ -127,7 +127,7 @@ def test_each_condition_that_differs_gets_into_the_name_of_the_fault(tmp_path) -
     names, _ = name_comparable_elections(run.trials, run.metadata)
     assert [name.removeprefix("none · ") for name in names] == [
         *("none", "none", "ids worst", "latency 5ms", "cores 2", "none", "initiators one"),
-        *("torus", "none", "heartbeats", "none"),
+        *("torus", "none", "initiators one · heartbeats", "none"),
     ]
 
 

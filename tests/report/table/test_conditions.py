@@ -24,6 +24,7 @@ PHRASES = [
     (r"by heartbeats every (\S+) ms, timeout (\S+) ms", "detector", r"heartbeat:period=\1ms,timeout=\2ms"),
     (r"every (\S+) ms, timeout (\S+) ms .*(probe=all)", "detector", r"heartbeat:period=\1ms,timeout=\2ms,\3"),
     (r"own heartbeats every (\S+) ms, timeout (\S+) ms", "param", r"raft.heartbeat=\1ms,raft.timeout=\2ms"),
+    (r"; (lamport\.[^;]+)", "param", r"\1"),
     *((rf"; {name} ([^;]+)", name, r"\1") for name in ("seed", "horizon", "initiators")),
 ]
 CONDITIONS = {
@@ -45,6 +46,7 @@ ELECTIONS = [
     ("ring", "leader-crash", DETECTED),
     ("raft", "leader-crash", {"param": [None, "raft.heartbeat=1", "raft.timeout=333.333ms"]}),
     ("chang_roberts", "none", {"dead": [None, "2"]}),
+    ("lamport", "none", {"param": ["lamport.mode=clock"], "initiators": [None, "spread"]}),
     ("floodmax", "none", {"topology": ["grid", "tree"]}),
 ]
 RESULTS = ["ids", "leader", "messages", "detector_messages", "elect_s", "agree_s", "failover_s"]
@@ -58,7 +60,7 @@ def type_back(conditions):
     return options
 
 
-@pytest.mark.parametrize("seed", range(18))
+@pytest.mark.parametrize("seed", range(21))
 def test_the_printed_conditions_repeat_the_run(tmp_path, seed):
     rng = Random(seed)
     algorithm, fault, more = ELECTIONS[seed % len(ELECTIONS)]

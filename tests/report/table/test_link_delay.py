@@ -5,7 +5,8 @@ from rich.console import Console
 
 from bench import api
 from bench.report.data.load import load_results
-from bench.report.table.measures import FAILOVER, Caveat
+from bench.report.plots.render import list_figures
+from bench.report.table.measures import FAILOVER, LATENCY, Caveat
 from bench.report.table.sheets import default_sheet, list_sheets
 from bench.report.terminal_summary import summary_table
 from tests import ROOT
@@ -37,6 +38,23 @@ def test_the_scorecard_has_the_delayed_trials_and_bare_pipes_stand_apart(tmp_pat
 def test_any_other_delay_stays_a_fault(tmp_path, faults):
     run = run_of(tmp_path / "run", trials(fault=faults)).textbook
     assert (run.link_delay, run.primary.faults) == (None, run.faults)
+
+
+@pytest.mark.costly
+def test_bare_pipes_are_named_beside_delayed_links_and_give_the_cpu_cost(tmp_path):
+    run = run_of(tmp_path / "run", trials(fault=["none", SLOW, SLOW]))
+    sheet = default_sheet(list_sheets(run.textbook))
+    assert {it.setup.name for it in sheet.sections if it.setup.title.endswith("bare pipes")} == {"none"}
+    assert "link delay 20ms unless a title says otherwise" in sheet.conditions
+    assert [part.faults for spec, part in list_figures(run) if spec.stem == "cost_by_n"] == [["none"]]
+    assert sorted(api.table(run, "messages", "delay")["delay_ms"]) == [0, 20]
+
+
+@pytest.mark.costly
+def test_a_first_election_with_heartbeats_names_its_initiator_and_the_suites_help(tmp_path):
+    (section,) = simulate(tmp_path, algorithms="bully,ring", faults="none", initiators="one").sections
+    assert section.setup.title == "first election, one node starts"
+    assert [cell.caveat for cell in section.columns[LATENCY].values()] == [None, Caveat.ANNOUNCED]
 
 
 @pytest.mark.costly

@@ -44,7 +44,7 @@ def best(section, measure):
         ({"bully": LOW, "ring": HIGH}, ["bully"], "Bully"),
         ({"bully": LOW, "ring": NEAR, "lamport": HIGH}, ["bully", "ring"], "Bully and Ring"),
         ({"bully": LOW, "ring": NEAR}, [], "No clear difference"),
-        ({"bully": [1, 2, 99, 99, 99], "ring": [7] * 5, "lamport": [8] * 5}, ["bully", "ring"], "Ring"),
+        ({"bully": [1, 2, 99, 99, 99], "ring": [7] * 5, "lamport": [8] * 5}, ["ring"], "Ring"),
         (
             dict.fromkeys(list(ALGORITHMS)[:4], LOW) | {"paxos": HIGH},
             list(ALGORITHMS)[:4],
