@@ -22,9 +22,9 @@ from bench.engines.processes.measure_hop_bound import (
 )
 from bench.engines.processes.node_pool import MAX_FULL_MESH, Processes
 from bench.engines.processes_session import (
-    DELAYED_TRIALS_PER_CORE,
     LONG_TIMEOUT_S,
     MIN_CONCURRENT_TRIALS,
+    WAITING_TRIALS_PER_CORE,
     ProcessesSession,
     mostly_waits,
     timeout_of,
@@ -44,8 +44,6 @@ if TYPE_CHECKING:
 TYPICAL_HOP = "40us"
 SECONDS_PER_MESSAGE = 3e-5  # mostly to read the logs
 SECONDS_PER_TRIAL = 2e-3
-# With long timeouts: such a trial uses about a tenth of a core, and half of each core stays idle
-WAITING_TRIALS_PER_CORE = 5
 
 # Messages after which a trial ends as if at its horizon: three nodes send them within seconds
 MIN_MESSAGE_LIMIT = 30_000
@@ -133,7 +131,7 @@ class ProcessesEngine(AlgorithmEngine):
     def estimate_seconds(self, scenario: Scenario) -> float:
         estimate = estimate_cost(scenario, TYPICAL_HOP)
         if waits_for_links(scenario):
-            return estimate.duration_s / (DELAYED_TRIALS_PER_CORE * count_cores())
+            return estimate.duration_s / (WAITING_TRIALS_PER_CORE * count_cores())
         if mostly_waits(scenario):
             if timeout_of(scenario) >= LONG_TIMEOUT_S:
                 return estimate.duration_s / (WAITING_TRIALS_PER_CORE * count_cores())

@@ -39,9 +39,10 @@ LONG_TIMEOUT_S = 0.2
 MIN_LINK_DELAY_S = 0.01
 MIN_WAITING_S = 0.1
 MAX_MESSAGES_PER_S = 2000
-# A delayed message waits for a core twice. Without this limit, Ring's failover among 16 nodes took
-# 588 instead of 547 ms. `make study NAME=link-delay` compares with trials that run alone
-DELAYED_TRIALS_PER_CORE = 4
+# A trial with long timeouts or slow links uses about a tenth of a core, and half of each core stays
+# idle. With a link delay this is a limit, since each hop then waits for a core twice.
+# `make study NAME=link-delay` compares with trials that run alone
+WAITING_TRIALS_PER_CORE = 5
 HOP_RING_NODES = 64  # nodes of the ring on which a hop is measured
 
 WITHOUT_FAULTS = (Fault("none"),)
@@ -173,7 +174,7 @@ class ProcessesSession:
             lambda _: Processes(self.pool.algorithms),
             MIN_CONCURRENT_TRIALS,
             MIN_IDLE_PERCENT_LONG_TIMEOUT if is_tolerant else MIN_IDLE_PERCENT,
-            DELAYED_TRIALS_PER_CORE * count_cores() if has_delays else math.inf,
+            WAITING_TRIALS_PER_CORE * count_cores() if has_delays else math.inf,
         )
         for index, seen in workers:
             one = planned[index]
