@@ -20,8 +20,7 @@ def describe_link_delay(results: Results) -> list[str]:
     if results.link_delay is None:
         return []
     return [
-        "Times include the nodes' CPU time on shared cores, which shows in short elections of many "
-        "nodes.",
+        "Nodes and concurrent trials share the cores, which lengthens elections of many nodes.",
         "A delayed message waits in its sender, so heartbeats detect a crash or a pause about "
         f"{format_time(results.link_delay.number)} sooner than on a network.",
     ]
