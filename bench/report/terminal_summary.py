@@ -56,7 +56,7 @@ def _split(grid: Grid, width: int) -> list[list[Group]]:
     groups = []
     for _, columns in groupby(grid.columns, lambda column: column.group or column.head):
         groups.append(list(columns))
-    room = width - min(MIN_LABEL_WIDTH, max(map(len, grid.labels)))
+    room = width - min(MIN_LABEL_WIDTH, max(map(len, [grid.title, *grid.labels])))
     parts: list[list[Group]] = [[]]
     for group in groups:
         if parts[-1] and sum(map(_measure_group, [*parts[-1], group])) > room:

@@ -76,6 +76,13 @@ def test_the_algorithms_that_the_suite_restarts_are_marked(tmp_path):
 
 
 @pytest.mark.costly
+def test_a_table_with_short_labels_leaves_room_for_its_title(tmp_path):
+    run = run_of(tmp_path / "run", trials("ring", fault=["none", "leader-crash"], failover_s=0.1))
+    for width in range(40, 50):
+        assert max(map(len, summary_table(run, width).columns[0].cells)) <= width
+
+
+@pytest.mark.costly
 def test_the_summary_of_make_bench_and_its_path_fit_25_lines():
     table = summary_table(load_results(ROOT / "results" / "reference"), width=100)
     assert len(Console(width=100).render_lines(table)) + 1 <= 25
