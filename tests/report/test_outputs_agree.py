@@ -256,7 +256,7 @@ def test_every_output_gives_a_real_system_the_outcome_of_an_algorithm(tmp_path, 
     shown = {cell.two_leaders for cell in matrix.cells if cell.two}
     printed = [line[SYSTEM_COLUMNS.index("split brain, s")] for line in list_systems(real)]
     (paper,) = choose_systems(real.systems).values()
-    typeset = {0: ["0", "0"], 2: ["3.00 (stale, 2/12)", "3.00 (2/12)"], 12: ["3.00 (stale)", "3.00"]}
+    typeset = {0: ["0", "0"], 2: ["3.00 (stale 2/12)", "3.00 (2/12)"], 12: ["3.00 (stale)", "3.00"]}
     assert list(paper["two_leaders"]) == typeset[affected]
     if affected:
         assert shown == {f"stale leader 3.00 s{share}", f"split brain 3.00 s{share}"}

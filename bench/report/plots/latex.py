@@ -304,7 +304,7 @@ def describe_two_leaders(cell: SystemCell) -> str:
     if ending.share:
         notes.append(f"{ending.affected}/{ending.trials}")
     time = format_value(ending.overlap_s)
-    return f"{time} ({', '.join(notes)})" if notes else time
+    return f"{time} ({' '.join(notes)})" if notes else time
 
 
 def _format_tabular(lines: Iterable[TableLine], columns: Sequence[Column]) -> str:
@@ -332,7 +332,7 @@ def _format_tabular(lines: Iterable[TableLine], columns: Sequence[Column]) -> st
 def _enclose_rows(rows: Iterable[str], alignment: str) -> str:
     return "\n".join(
         [
-            r"\begingroup\footnotesize\setlength{\tabcolsep}{2pt}%",
+            r"\begingroup\footnotesize\setlength{\tabcolsep}{1.5pt}%",
             rf"\begin{{tabular}}{{@{{}}{alignment}@{{}}}}",
             r"\toprule",
             *rows,
