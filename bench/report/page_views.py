@@ -29,7 +29,7 @@ from bench.trial.failure_detector import Detector
 
 MAX_PANELS_ABREAST = 2
 MAX_OPEN_PANELS = 4  # of a figure; more would push the scorecard far down
-MAX_LIGHT_HEAT = 64  # percent; a darker cell has white text
+MAX_LIGHT_HEAT = 69  # percent; a darker cell has white text
 MAX_PORTRAIT_FAULTS = 9
 WORD_COLUMNS = ("Algorithm", "Settings", "Election", "Outcome", "What went wrong")
 

@@ -30,7 +30,7 @@ MAX_SHIFT = 16  # points between the first and the last of curves that stand sid
 # The ratio of the largest to the smallest value from which a scale is logarithmic
 LOG_BESIDE_LOG = 3
 LOG_BESIDE_LINEAR = 30
-MAX_DOTS = 200  # trials in a row; more would only make the file larger
+MAX_DOTS = 100  # trials in a row; more would only make the file larger
 GOLDEN_RATIO = (1 + 5**0.5) / 2
 HOLLOW = "some trials failed"
 CROSS = "most trials failed"

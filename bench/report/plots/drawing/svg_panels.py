@@ -21,6 +21,7 @@ THEME_COLOURS = {  # colours that the page's theme replaces
     "#e4e4e4": "var(--line)",
 }
 REFERENCE = re.compile(r"url\(#([^)]+)\)|^#(.+)$")
+EXCESS_DIGITS = re.compile(r"(?<=\.\d\d)\d+")  # finer than a hundredth of a point
 FONT = re.compile(r"font: (?:(\w+) )?([\d.]+)px [^;]*")
 
 
@@ -79,6 +80,8 @@ def _serialize_panel(part: ElementTree.Element, box: Box) -> str:
     for element in part.iter():
         element.tag = element.tag.removeprefix(SVG_NAMESPACE)
         _clean(element, used)
+    for element in part.iter():
+        _shorten(element)
     text = ElementTree.tostring(part, encoding="unicode")
     text = re.sub(r"\s*\n\s*", " ", text)
     sides = " ".join(f"{side:.1f}" for side in box)
@@ -105,6 +108,23 @@ def _clean(element: ElementTree.Element, used: set[str]) -> None:
         if value := element.get(key):
             inked = re.sub("#[0-9a-f]{6}", _theme_colour, value)
             element.set(key, inked)
+
+
+def _shorten(element: ElementTree.Element) -> None:
+    """Leave out digits, blanks and repeated styles, so that a large page can be mailed."""
+    for key in ("d", "x", "y"):
+        if coordinates := element.get(key):
+            element.set(key, " ".join(EXCESS_DIGITS.sub("", coordinates).split()))
+    # The markers of one curve can inherit their style
+    styles = {child.get("style", "") if child.tag == "use" else "" for child in element}
+    if len(styles) == 1 and all(styles) and not element.get("style"):
+        element.set("style", styles.pop())
+        for marker in element:
+            del marker.attrib["style"]
+    if style := element.get("style"):
+        element.set("style", re.sub("(?<=[:;]) ", "", style))
+    if element.tag in ("g", "path", "use"):
+        element.tail = None
 
 
 def _theme_colour(found: re.Match[str]) -> str:
