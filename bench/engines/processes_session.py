@@ -31,8 +31,8 @@ from bench.trial.scenario import Scenario
 MIN_CONCURRENT_TRIALS = 2
 # CPU that must be idle before another worker starts: competing work lengthens an election
 MIN_IDLE_PERCENT = 75
-# The same if all trials wait this long for a heartbeat. With 25 instead of 50, `make bench` takes
-# 22 s less, and no median failover time moved by more than 13 of 235 ms
+# The same if all trials wait this long for a heartbeat. With 25 instead of 50, a sweep on bare
+# pipes took 22 s less, and no median failover time moved by more than 13 of 235 ms
 MIN_IDLE_PERCENT_LONG_TIMEOUT = 25
 LONG_TIMEOUT_S = 0.2
 # An election mostly waits for its links if they are this slow, and it is this long and this quiet

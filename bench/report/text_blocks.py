@@ -20,7 +20,7 @@ from bench.report.table.outcomes import Ending, Outcome
 from bench.report.table.questions import select_sweep
 from bench.report.table.sections import Section
 from bench.report.table.sheets import RESTART_MARK, Sheet, default_sheet, list_sheets
-from bench.report.table.warnings import describe_failures, list_warnings
+from bench.report.table.warnings import describe_failures, describe_livelocks, list_warnings
 
 # For a narrow terminal
 SHORT_OUTCOMES = {Outcome.SPLIT_BRAIN: "2 leaders", Outcome.STALE_LEADER: "stale"}
@@ -62,7 +62,8 @@ def list_overview_blocks(results: Results, is_brief: bool = False) -> list[Block
     sheet = default_sheet(sheets)
     notes = [*_list_marks(sheet, sheet.scorecard), sheet.conditions, *describe_network(results)]
     warnings = [warning.text for warning in list_warnings(results) if not warning.is_tally]
-    tallies = filter(None, [describe_failures(results, names_faults=False), results.left_out])
+    failures = describe_failures(results, names_faults=False)
+    tallies = filter(None, [failures, describe_livelocks(results.textbook), results.left_out])
     return [
         make_scorecard(sheet, is_brief),
         Entry(" ".join(notes), Tone.NOTE),

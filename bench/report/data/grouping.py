@@ -72,7 +72,7 @@ def mark_faults(trials: pd.DataFrame, holds: Callable[[FaultSpec], bool]) -> "pd
 
 
 def count_leader_faults(trials: pd.DataFrame) -> "pd.Series[int]":
-    """Count in each trial how often a leader was crashed, paused or cut off."""
+    """Count in each trial how often a leader was crashed, paused or partitioned."""
     return trials["fault_log"].str.count(r": (?:crash|pause|cut) [^;]*\(leader\)")
 
 

@@ -91,7 +91,11 @@ def _contrast(results: Results, section: Section, measure: Measure, stated: Sect
     said = stated.setup.title.split(", ")
     words = [word for word in section.setup.title.split(", ") if word not in said]
     finding = _find_best(results, section, measure, is_brief=True)
-    detail = finding.detail if rank(section.columns[measure]).best else "not ranked"
+    is_ranked = bool(rank(section.columns[measure]).best)
+    # After a finding without a ranking, nothing has said that this is a first place
+    if is_ranked and not rank(stated.columns[measure]).best:
+        return finding.sentence.removesuffix(".")
+    detail = finding.detail if is_ranked else "not ranked"
     return f"{', '.join(words) or finding.condition}: {finding.answer}, {detail}"
 
 

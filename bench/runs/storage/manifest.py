@@ -79,7 +79,7 @@ class Manifest(Struct, UsedAsDict):
     calibration: dict[int, Calibrated] = {}
     policy: str = ""
     finished: bool | None = None  # whether it ran to its end, perhaps with `skipped` trials
-    # A report never loads users' code, so it takes these three from here
+    # A report never loads users' code, so it takes these from here
     labels: dict[str, str] = {}
     needs: dict[str, list[str]] = {}
     one_shot: list[str] = []  # the algorithms that the suite restarts after a crash

@@ -83,6 +83,13 @@ def test_a_table_with_short_labels_leaves_room_for_its_title(tmp_path):
 
 
 @pytest.mark.costly
+def test_the_short_summary_keeps_a_livelock():
+    run = load_results(ROOT / "results" / "reference")
+    run.trials.loc[run.trials["fault"].str.startswith("cascade"), "livelock"] = True
+    assert "Livelock: " in str(summary_table(run, width=100).caption)
+
+
+@pytest.mark.costly
 def test_the_summary_of_make_bench_and_its_path_fit_25_lines():
     table = summary_table(load_results(ROOT / "results" / "reference"), width=100)
     assert len(Console(width=100).render_lines(table)) + 1 <= 25

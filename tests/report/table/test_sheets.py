@@ -194,6 +194,14 @@ def test_a_new_measure_is_one_entry(tmp_path):
     assert all("777" in text and "Least load" in text for text in outputs)
 
 
+@pytest.mark.quick
+def test_a_winner_after_an_unranked_setup_is_called_one(tmp_path):
+    crash = {"fault": "leader-crash", "failover_s": 0.1}
+    crashes = trials("bully", messages=LOW, **crash), trials("ring", messages=HIGH, **crash)
+    finding = sheet_of(tmp_path, trials(["bully", "ring"]), *crashes).findings[0]
+    assert "Fewest messages (leader crash, all notice): Bully" in finding.detail
+
+
 def test_a_short_horizon_is_not_called_a_bug(tmp_path):
     error, *_ = list_warnings(simulate(tmp_path, algorithms="ring", horizon="2ms").results)
     assert error.text.startswith("5 trials did not terminate within --horizon, which may be too short")
