@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from typing import TypeVar
 
+from bench._support.host.fork import HARMLESS_THREADS
 from bench._support.host.platforms import IS_WINDOWS
 
 Item = TypeVar("Item")
@@ -51,8 +52,11 @@ def progress_by_clock() -> Iterator[None]:
 
     thread = threading.Thread(target=keep_printing, daemon=True)
     thread.start()
+    assert thread.ident is not None
+    HARMLESS_THREADS.add(thread.ident)
     try:
         yield
     finally:
         ended.set()
         thread.join()
+        HARMLESS_THREADS.discard(thread.ident)

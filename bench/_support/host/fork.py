@@ -13,6 +13,8 @@ KILL = 9  # SIGKILL, which Windows does not name
 PR_SET_PDEATHSIG = 1
 # Loaded once before forking, which saves a seventh of the start-up time
 prctl = ctypes.CDLL(None).prctl if IS_LINUX else None
+# The ids of running threads that never hold a lock which a forked child could need
+HARMLESS_THREADS: set[int] = set()
 
 
 def die_with_parent(parent: int, how: int = KILL) -> None:
@@ -55,8 +57,9 @@ def fork(work: Callable[[], None], log: "os.PathLike[str]") -> int:
 
 
 def is_fork_safe() -> bool:
-    """Return whether `fork` exists and this is the only Python thread.
+    """Return whether `fork` exists and no other Python thread can hold a lock.
 
     On macOS, system libraries start threads that Python does not see.
     """
-    return HAS_FORK and not IS_MACOS and len(sys._current_frames()) == 1
+    threads = sys._current_frames().keys() - HARMLESS_THREADS
+    return HAS_FORK and not IS_MACOS and len(threads) == 1
