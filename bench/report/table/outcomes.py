@@ -31,7 +31,12 @@ class Ending(NamedTuple):
     @property
     def text(self) -> str:
         """Return the outcome, and in how many trials it occurred unless it did in all."""
-        return f"{self.outcome.value} {self.frequency}".strip()
+        text = f"{self.outcome.value} {self.frequency}".strip()
+        failed = self.trials - self.elected
+        # A rare split brain must not hide that many more trials elected nobody
+        if self.outcome is Outcome.SPLIT_BRAIN and failed > self.affected:
+            return f"{Outcome.NO_LEADER.value} in {failed:,} of {self.trials:,}, {text}"
+        return text
 
     @property
     def frequency(self) -> str:

@@ -24,6 +24,11 @@ KEPT = {"failover_s": None, "observed_s": 20.0}
         ("bully", {"overlap_s": [0.0, 0.0, 1e-5]}, "split brain in 1 of 3"),
         ("bully", {"overlap_s": 1.0, "failover_s": 10.0}, "split brain"),
         ("bully", {"verdict": ["elected", "split"]}, "no leader in 1 of 2"),
+        (
+            "bully",
+            {"verdict": ["elected", "split", "split"], "overlap_s": [1.0, 0.0, 0.0]},
+            "no leader in 2 of 3, split brain in 1 of 3",
+        ),
         ("bully", {"failover_s": [2.0, 10.0]}, "not tested in 1 of 2"),
         ("bully", KEPT, "not tested"),
         ("bully", KEPT | {"fault": "pause:leader,for=1s+delay:1ms"}, "not tested"),
