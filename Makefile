@@ -65,8 +65,8 @@ test: setup # the tests, without the expensive ones; TESTS=-x passes options to 
 regress: .venv/installed # the gate: compare all message counts with the theorems and the baseline
 	$(BIN)/election-bench regress --quiet
 
-bench: .venv/installed # the default sweep and its report
-	@$(BIN)/election-bench run --profile default
+bench: .venv/installed # the default sweep and its report; ARGS='-a mine.py,bully' passes flags on
+	@$(BIN)/election-bench run --profile default $(ARGS)
 
 docs: setup # regenerate the tables and command output in the manual
 	$(BIN)/python -m tests.tools.docs.pages
@@ -115,13 +115,13 @@ $(BIN)/playwright: $(BIN)/pytest
 ## More benchmarks
 
 bench-quick: .venv/installed # a first, small sweep and its report
-	@$(BIN)/election-bench run --profile quick
+	@$(BIN)/election-bench run --profile quick $(ARGS)
 
 bench-full: .venv/installed # more sizes and more trials
-	$(BIN)/election-bench run --profile full
+	$(BIN)/election-bench run --profile full $(ARGS)
 
 bench-faults: .venv/installed # crashes, pauses, network partitions and link faults
-	$(BIN)/election-bench run --profile faults
+	$(BIN)/election-bench run --profile faults $(ARGS)
 
 systems: $(BIN)/patroni # failover time and split brain of the real systems that are installed
 	$(BIN)/election-bench run --profile $@

@@ -2,8 +2,9 @@
 
 A key is (number, down): `down` holds the excluded positions, and keys are totally ordered. Every
 frame carries its key beside the message, so kinds and counts stay those of the algorithm. The
-algorithm sees the positions outside `down` as its whole world: its n, its ports, its ring. It sends
-nothing to the excluded nodes. Only its `state_for_next_election` passes from one key to the next.
+algorithm sees the positions outside `down` as its whole world: its n, its ports, its ring. Only a
+ring is closed again; any other graph just loses their links. It sends nothing to the excluded
+nodes. Only its `state_for_next_election` passes from one key to the next.
 
 * A node that suspects p opens the election (number + 1, all that it suspects) as an initiator, if p
   takes part in the current one and either there is no leader yet or p is the leader. In an implicit
@@ -23,6 +24,10 @@ nothing to the excluded nodes. Only its `state_for_next_election` passes from on
   one, unless that ends or is replaced within `REPEAT_TIMEOUT`: a partition may have healed, and
   one-shot algorithms do not retransmit what it lost. A perfect detector suspects nobody across a
   partition, so its trust is no such sign.
+* If a graph falls apart without the excluded nodes, each part elects a leader. A node that trusts
+  one of the excluded again then opens the next election.
+* A leader's heartbeat names it only to nodes that take no part in its election: those that its key
+  excludes, and those that have recovered. The others learn the winner from the algorithm alone.
 * A node never follows a leader that it suspects: it opens the next election instead.
 * After a crash a node has only the number of its last key, enters no key up to that number, and
   waits to hear who leads; if no leader notifies it within `NOTICE_TIMEOUT`, it opens an election.
@@ -83,6 +88,7 @@ class Reelection(Node):
     messages = (Newer,)
     record = Saved
     has_heartbeats = False  # whether its failure detector has them; the engine sets it
+    heartbeats_decide = False  # whether they name the winner to all nodes, as under the old rules
 
     # It needs what an engine knows of the node and the algorithm may not see
     def __init__(  # noqa: PLR0913
@@ -101,6 +107,8 @@ class Reelection(Node):
         self.world = world
         self.inner_parameters = parameters
         self.inner: Node | None = None
+        # Whether the graph falls apart without some positions; the engine sets it
+        self.is_disconnected: Callable[[tuple[Position, ...]], bool] | None = None
         self.kept: dict[str, Any] = {}  # also through elections that exclude this node
         super().__init__(view)
         self.links = {}
@@ -137,7 +145,8 @@ class Reelection(Node):
             self.save(Saved(number))
         excluded = self.position in down
         live = len(self.ids) - len(down)
-        self.alone = live == 1 and not excluded
+        # A crash may also take a node's last neighbour on a graph
+        self.alone = not excluded and (live == 1 or not self.world(down)[0])
         if not (excluded or watching or self.alone):
             self.inner = self.make_inner(number, down)
 
@@ -210,7 +219,10 @@ class Reelection(Node):
             self.open(number, self.suspected)
 
     def on_trust(self, port: Port) -> None:
-        if self.leader == self.own_id:
+        number, down = self.key
+        if port in down and self.is_disconnected and self.is_disconnected(down):
+            self.open(number, self.suspected)
+        elif self.leader == self.own_id:
             self.notify(port)
         elif self.has_heartbeats and self.inner is not None and self.leader is None:
             self.set_timer(REPEAT, REPEAT_TIMEOUT)
@@ -263,6 +275,12 @@ class Reelection(Node):
             self.inner.deliver(source, port, key, msg)
             self.settle()
         return True
+
+    def hear_leader(self, source: Position, key: Key, leader: Id) -> None:
+        """Handle a heartbeat of the leader of `key`."""
+        _, down = key
+        if self.position in down or self.waits or self.heartbeats_decide:
+            self.deliver(source, source, key, Newer(leader))
 
     def meet_later_key(self, key: Key, msg: Message) -> None:
         """Join the later election that a frame belongs to, or open the next one."""

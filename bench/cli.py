@@ -196,7 +196,7 @@ def run(  # noqa: PLR0913
     **given: Any,
 ) -> None:
     """Run elections under injected faults, and write a row for each trial, figures and a report.
-    The defaults of -a, -n, -f, -t and --delta come from the profile `default`, or from --profile.
+    The defaults of -a, -n, -f, -t and --delta come from --profile, if it is given.
     The exit code is 1 if a safety or liveness property was violated, or if no trial was valid.
     A violation under faults that the algorithm's model excludes is reported, but exits 0.
 

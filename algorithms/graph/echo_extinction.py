@@ -17,8 +17,7 @@ Complexity   a wave crosses each of m links once in each direction: 2m for the h
              where it first came from. One starts: 4m - n + 1 exactly
              time at most 3D delta after the highest has started
 Beyond the model   a crash: the echo never comes back; the election has to start again on the graph
-             of the survivors, in which the neighbours of a dead node are joined by new links, so
-             that it stays connected
+             of the survivors, which must be connected
 References   G. Tel, Introduction to Distributed Algorithms, 2nd ed., 2000, ch. 7.3; the echo is E.
              Chang's, Echo algorithms, IEEE Trans. Software Eng. SE-8(4), 1982. Deviations: the
              highest id wins, not the lowest; a node does not send the announcement back to the

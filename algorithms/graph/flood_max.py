@@ -13,8 +13,7 @@ Messages     Flood(round, id)            "the highest id that I know in this rou
 Complexity   exactly 2mD on m links, for any initiators
              time D delta if all start, at most 2D if one does
 Beyond the model   a crash: the neighbours wait forever; the election has to start again on the
-             graph of the survivors, in which the neighbours of a dead node are joined by new links,
-             and whose diameter is then known as well
+             graph of the survivors, which must be connected, and whose diameter is then known
 References   N. Lynch, Distributed Algorithms, 1996, sec. 4.1.2. Deviation: a node knows that a
              round is over by counting messages, one from each neighbour; the original is
              synchronous and does not cover nodes that have not started. The optimised version

@@ -11,7 +11,7 @@ from algorithms import ALGORITHMS
 from algorithms.model import Bounds
 from bench._support.text_tables import as_markdown, print_table
 from bench.runs.engine_registry import ENGINES, get_engine
-from bench.runs.settings import PROFILES, list_profiles, read_profile
+from bench.runs.profiles import PROFILES, list_profiles, read_profile
 from bench.trial.faults import FAULTS, parse_faults
 
 SURVIVES = {

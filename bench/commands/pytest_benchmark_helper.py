@@ -10,7 +10,7 @@ from bench.errors import BadInputError
 from bench.runs.choose_cpu_costs import find_costs
 from bench.runs.engine_registry import get_engine
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import check_known
+from bench.runs.profiles import check_known
 from bench.runs.single_trial import single_trial_settings
 from bench.trial.execution_record import EventKind
 from bench.trial.row import Trial

@@ -115,7 +115,7 @@ class AlgorithmEngine(Engine):
             topology=read_topology(options, node_classes),
             initiators=read_initiators(options, startable),
             all_start=options.get("initiators") == "all" and options.get("ids") in EXTREMES,
-            latency=options.get("latency", "") if self.takes_latency else "",
+            latency=options.get("latency", ""),
             parameters=parameters,
         )
         check_parameters(settings)
@@ -148,12 +148,12 @@ class AlgorithmEngine(Engine):
     ) -> Scenario:
         delta = self.find_delta(grid, n, manifest)
         delays = [str(it.values[""]) for it in parse_joined(fault) if it.name == "delay"]
+        if grid.delta == "auto" and grid.latency not in ("", "0") and not self.takes_latency:
+            delta += choose_delta(grid.latency)
         if grid.delta == "auto" and delays and delays != [grid.latency]:
             # The default bound does not include these delays
-            latency = ""
-            if self.takes_latency:
-                latency = grid.latency or f"uniform:0ms:{delta * 1e3:g}ms"
-            grid = msgspec.structs.replace(grid, latency=latency)
+            if self.takes_latency and not grid.latency:
+                grid = msgspec.structs.replace(grid, latency=f"uniform:0ms:{delta * 1e3:g}ms")
             delta += sum(map(choose_delta, delays))
         if grid.delta == "auto" and algorithm in grid.parameters:
             # A timeout in real units keeps its length, so δ gives way, and slower hops are late

@@ -38,7 +38,7 @@ def is_usable(row: Row) -> bool:
     if not isinstance(row, Trial) or row.engine not in ("processes", "hosts") or not row.is_elected:
         return False
     is_plain = row.fault in ("none", "leader-crash") and row.detector == Detector.PERFECT
-    return is_plain and bool(row.cpu_s) and row.ctx_switches is not None
+    return is_plain and not row.link_delay and bool(row.cpu_s) and row.ctx_switches is not None
 
 
 def fit_costs(rows: Iterable[Row]) -> list[FittedCosts]:

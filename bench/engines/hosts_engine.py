@@ -77,7 +77,8 @@ class HostsEngine(ProcessesEngine):
         self.require_cluster()
 
     def estimate_seconds(self, scenario: Scenario) -> float:
-        return SECONDS_PER_TRIAL + estimate_cost(scenario, TYPICAL_HOP).duration_s
+        estimate = estimate_cost(scenario, scenario.latency or TYPICAL_HOP)
+        return SECONDS_PER_TRIAL + estimate.duration_s
 
 
 @dataclass

@@ -27,7 +27,7 @@ def count_message_delays(scenario: Scenario, row: Trial) -> int | None:
         return None
     hop = max(1, round(scenario.delta * 1e9 / HOPS_PER_DELTA))
     # An algorithm that keeps sending until a timer fires must not do so for the whole horizon
-    horizon = 100 * scenario.delta + 10 * (row.waited_s or 0)
+    horizon = 100 * scenario.delta + 10 * ((row.detect_s or 0) + (row.waited_s or 0))
     scenario = replace(scenario, faults=(Fault("none"),), cpu=UNSET, horizon=horizon)
     agreed, has_timeouts = time_agreement(scenario, hop)
     if agreed is None:

@@ -129,7 +129,7 @@ class ProcessesEngine(AlgorithmEngine):
             yield LiveProcesses(pool, replace(scenario, horizon=INTERACTIVE_HORIZON_S, limit=0))
 
     def estimate_seconds(self, scenario: Scenario) -> float:
-        estimate = estimate_cost(scenario, TYPICAL_HOP)
+        estimate = estimate_cost(scenario, scenario.latency or TYPICAL_HOP)
         if waits_for_links(scenario):
             return estimate.duration_s / (WAITING_TRIALS_PER_CORE * count_cores())
         if mostly_waits(scenario):

@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import groupby
 from statistics import median
@@ -23,6 +24,7 @@ from bench.engines.trial_cost_estimate import estimate_cost
 from bench.trial.failure_detector import Detector
 from bench.trial.fault_spec import read_fault
 from bench.trial.faults import Fault
+from bench.trial.network.latency import seconds
 from bench.trial.row import Trial
 from bench.trial.scenario import Scenario
 
@@ -43,6 +45,9 @@ MAX_MESSAGES_PER_S = 2000
 # idle. With a link delay this is a limit, since each hop then waits for a core twice.
 # `make study NAME=link-delay` compares with trials that run alone
 WAITING_TRIALS_PER_CORE = 5
+# Messages of the elections that run at once after a timeout, at n² each. Of 40 trials of 16 nodes
+# on two cores, a hop exceeded δ in 5 with ten at once, and in none with four
+BURST_MESSAGES_PER_CORE = 512
 HOP_RING_NODES = 64  # nodes of the ring on which a hop is measured
 
 WITHOUT_FAULTS = (Fault("none"),)
@@ -59,12 +64,25 @@ def mostly_waits(scenario: Scenario) -> bool:
 
 def waits_for_links(scenario: Scenario) -> bool:
     """Return whether a trial is a first election on slow links, which leaves the CPU idle."""
-    fault = read_fault(scenario.fault)
-    if not fault.is_only_delay or fault.delay_s < MIN_LINK_DELAY_S:
+    is_first_election = read_fault(scenario.fault).undelayed == "none"
+    if not is_first_election or constant_delay(scenario) < MIN_LINK_DELAY_S:
         return False
-    estimate = estimate_cost(scenario, latency="0")
+    estimate = estimate_cost(scenario, latency=scenario.latency or "0")
     is_quiet = estimate.messages <= MAX_MESSAGES_PER_S * estimate.duration_s
     return is_quiet and estimate.duration_s >= MIN_WAITING_S
+
+
+def has_delay(scenario: Scenario) -> bool:
+    return bool(scenario.latency or scenario.plan.link_faults.delay)
+
+
+def constant_delay(scenario: Scenario) -> float:
+    """Return the seconds by which every message is delayed; 0 if that is random."""
+    delay = 0.0
+    for latency in (scenario.latency, scenario.plan.link_faults.delay):
+        with suppress(ValueError):
+            delay += seconds(latency)
+    return delay
 
 
 def timeout_of(scenario: Scenario) -> float:
@@ -77,6 +95,17 @@ def does_wait(planned: Planned) -> bool:
     return mostly_waits(planned.scenario)
 
 
+def limit_concurrency(scenario: Scenario) -> float:
+    """Return how many trials like this one may run at once."""
+    if not has_delay(scenario):
+        return math.inf
+    most = WAITING_TRIALS_PER_CORE * count_cores()
+    if not scenario.plan.injections:
+        return most
+    bursts = BURST_MESSAGES_PER_CORE * count_cores() // scenario.n**2
+    return max(MIN_CONCURRENT_TRIALS, min(most, bursts))
+
+
 def samples_memory(planned: Planned) -> bool:
     """Return whether a trial's row gets the memory of a node.
 
@@ -87,13 +116,13 @@ def samples_memory(planned: Planned) -> bool:
 
 
 def without_faults(scenario: Scenario) -> Scenario:
-    return replace(scenario, faults=WITHOUT_FAULTS, detector=Detector.PERFECT)
+    return replace(scenario, faults=WITHOUT_FAULTS, detector=Detector.PERFECT, latency="")
 
 
 def cell_key(planned: Planned) -> tuple[object, ...]:
     """Return the key of a trial's cell, whose trials are compared with one another."""
     scenario = planned.scenario
-    return scenario.n, scenario.fault, scenario.detector
+    return scenario.n, scenario.fault, scenario.detector, scenario.latency
 
 
 @dataclass
@@ -168,13 +197,12 @@ class ProcessesSession:
         """
         planned = sorted(planned, key=lambda it: (-it.scenario.n, it.rep))
         is_tolerant = all(timeout_of(it.scenario) >= LONG_TIMEOUT_S for it in planned)
-        has_delays = any(it.scenario.plan.link_faults.delay for it in planned)
         workers = run_concurrently(
             [one.scenario for one in planned],
             lambda _: Processes(self.pool.algorithms),
             MIN_CONCURRENT_TRIALS,
             MIN_IDLE_PERCENT_LONG_TIMEOUT if is_tolerant else MIN_IDLE_PERCENT,
-            WAITING_TRIALS_PER_CORE * count_cores() if has_delays else math.inf,
+            limit_concurrency,
         )
         for index, seen in workers:
             one = planned[index]

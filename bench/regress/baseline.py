@@ -19,6 +19,7 @@ from bench.regress.sampled.cases import parse_case_name
 from bench.regress.sampled.mean_comparison import CountSample, Mean, count_messages, is_message_type
 from bench.regress.sampled.payload import PAYLOAD
 from bench.regress.worst_cases import WORST_FOUND
+from bench.trial.row import NEW_RULES_SCHEMA
 
 BASELINE = Path("results/baseline.json")  # unless the user names another
 
@@ -28,6 +29,7 @@ class Identity(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_f
 
     messages: tuple[str, ...]  # in the order of their declaration
     file: str | None = None  # relative to the baseline's directory; None for a built-in algorithm
+    schema: int = 0  # of the version that wrote its entries; 0 before schema 6
 
 
 # An exact message count, the means of a sampled case, a worst case, the identity of an algorithm,
@@ -90,6 +92,12 @@ class Baseline(msgspec.Struct):
         if left:
             concern = f"the merge conflicts also concern {left}"
             raise BadInputError(f"--update: {concern}; use: {command} --update")
+
+
+def has_old_rules(entries: Mapping[str, Entry], label: str) -> bool:
+    """Return whether the entries of an algorithm were measured under `Scenario.old_rules`."""
+    identity = entries.get(label + IDENTITY_SUFFIX)
+    return not isinstance(identity, Identity) or identity.schema < NEW_RULES_SCHEMA
 
 
 def algorithm_label(case: str) -> str:

@@ -16,6 +16,7 @@ from bench.regress.sampled.mean_comparison import CountSample
 from bench.trial.loader.infer_class_name import split_name
 from bench.trial.loader.labels import pair, unique_labels
 from bench.trial.loader.origin import find_origin, is_path, read_content
+from bench.trial.row import SCHEMA
 from bench.trial.scenario import find_algorithm
 
 
@@ -32,11 +33,11 @@ def identify(algorithm: str, path: Path) -> Identity:
     messages = tuple(kind.__name__ for kind in find_algorithm(algorithm).messages)
     origin = find_origin(algorithm)
     if origin is None or algorithm in ALGORITHMS:
-        return Identity(messages)
+        return Identity(messages, schema=SCHEMA)
     file = origin.file
     with suppress(ValueError):  # on Windows, no path leads to another drive
         file = os.path.relpath(file, path.resolve().parent)
-    return Identity(messages, PurePath(file).as_posix())
+    return Identity(messages, PurePath(file).as_posix(), SCHEMA)
 
 
 def match_algorithms(stored: Baseline, path: Path, names: Sequence[str], update: bool) -> Matched:

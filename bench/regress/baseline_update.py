@@ -55,7 +55,7 @@ def update_baseline(
         entries |= {labels[result.algorithm] + REASON_SUFFIX: because for result in worse}
     is_new = not path.exists()
     write_baseline(path, entries)
-    for gap in list_gaps(labels, counts):
+    for gap in list_gaps(labels, entries):
         click.echo(f"not gated: {gap}")
     if is_new:
         return Verdict(Decision.PASS, f"{path}: written, {describe_entries(counts)}")

@@ -187,6 +187,8 @@ def make_case_scenario(algorithm: str, n: int, rep: int = 0, **given: Any) -> Sc
         "horizon": 60.0,
     }
     scenario = msgspec.convert(fixed | given, Scenario)
+    if scenario.is_disconnected(scenario.dead):
+        return scenario  # no theorem covers it
     return msgspec.structs.replace(scenario, limit=20 * max_messages(scenario) + 1000)
 
 
@@ -245,6 +247,8 @@ def make_plans(algorithm: str, n: int) -> dict[str, dict[str, Any]]:
 
 def is_exact_case(scenario: Scenario) -> bool:
     """Return whether the theorem fixes the count, and the case is small enough to run."""
+    if scenario.may_disconnect(crashes=len(scenario.plan.injections)):
+        return False
     if not claims_of(scenario.node_class).exact(arrangement_of(scenario)):
         return False
     return scenario.n <= CASE_SIZES[-1] or max_messages(scenario) <= MAX_LARGE_CASE_MESSAGES

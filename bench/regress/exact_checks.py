@@ -51,8 +51,13 @@ BOUND_SIZES = (5, 12)  # nodes, for heartbeats and bounds
 # Late enough that all nodes agree on a new leader first, also on real processes
 RECOVERY_FAULT = Fault("crash-recover", {"after": "500ms"})
 RECOVERY_DELTA = 0.02  # seconds
-# Links are as fast as pipes, so that all nodes notice the crash in the same heartbeat period
-DETECTION: dict[str, Any] = {"detector": "heartbeat", "delta": 0.05, "latency": "uniform:10us:1ms"}
+# All nodes have heard the leader's last heartbeat, and time out before any hears from another
+DETECTION: dict[str, Any] = {
+    "detector": "heartbeat",
+    "delta": 0.05,
+    "latency": "10ms",
+    "phase": 0.5,
+}
 PARITY_SEEDS = 15
 
 CASE_DESCRIPTIONS = {  # by the word in the case name

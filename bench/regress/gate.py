@@ -6,11 +6,13 @@ from functools import partial
 from itertools import chain
 from typing import Any, NamedTuple
 
+from msgspec.structs import replace
+
 from algorithms import ALGORITHMS
 from bench._support.host.platforms import HAS_FORK
 from bench._support.host.worker_pool import map_in_order
 from bench._support.progress_clock import count_progress
-from bench.regress.baseline import Entry, algorithm_label
+from bench.regress.baseline import Entry, algorithm_label, has_old_rules
 from bench.regress.complexity_limits import Budget, check_scaling
 from bench.regress.exact_cases import CaseResult, WorstFound, increase_over_baseline
 from bench.regress.exact_checks import check_cases
@@ -116,9 +118,17 @@ def compare_case(
     result.name = label + result.name
     result.algorithm = name
     before = known.get(result.name)
-    if isinstance(before, int) and not result.varies:
+    is_outdated = has_old_rules(known, label) and had_new_links(name, result.name)
+    if isinstance(before, int) and not result.varies and not is_outdated:
         result.before = before
     return result
+
+
+def had_new_links(algorithm: str, case: str) -> bool:
+    """Return whether the old rules gave an exact case new links around a dead node."""
+    model = find_algorithm(algorithm).model
+    has_dead_node = case.split()[-2] in ("strongest-dead", "leader-crash", "return", "detected")
+    return has_dead_node and model.topology == "any" and model.failures == "none"
 
 
 def stored_worst_cases(label: str, known: Mapping[str, Entry]) -> dict[str, WorstFound]:
@@ -154,6 +164,7 @@ def baseline_samples(
                 continue
             with suppress(ValueError):
                 situation = parse_case_name(name, case.removeprefix(label))
+                situation = replace(situation, old_rules=has_old_rules(known, label))
                 parse_parameters(find_algorithm(name), dict(situation.parameters))
                 if not crashes_at_unknown_message(situation):
                     samples[situation] = entry

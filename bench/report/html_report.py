@@ -13,7 +13,7 @@ from bench.report.data.results import Results
 from bench.report.diff.paired_cells import overlay_runs
 from bench.report.embedded_traces import pack_traces
 from bench.report.narrative.cluster_projection import describe_projections, list_projection_tables
-from bench.report.narrative.hosts_network import describe_link_delay, describe_network
+from bench.report.narrative.hosts_network import describe_network
 from bench.report.narrative.run_metadata import (
     format_run_path,
     list_facts,
@@ -97,7 +97,7 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
         "overview": _describe_run(results),
         "against": older and (older.metadata.run or older.folder.name),
         "warnings": list(list_warnings(results)),
-        "network": describe_network(results) + describe_link_delay(results),
+        "network": describe_network(results),
         "sweep": sweep,
         # The tables of a sweep replace them, but do not show an older run
         "scorecards": [] if sweep.is_complete and older is None else sheets,

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from bench._support.formula_finder import CANNOT_TELL
 from bench._support.plural import pluralize
 from bench.report.data.results import Results
-from bench.report.narrative.hosts_network import describe_link_delay, describe_network
+from bench.report.narrative.hosts_network import describe_network
 from bench.report.systems.advice import answer_service
 from bench.report.table.axis_summary import list_size_grids, summarise_sweep
 from bench.report.table.cells import Cell
@@ -177,7 +177,6 @@ def _list_notes(results: Results, sheet: Sheet, parts: Sequence[str]) -> Iterato
             yield f"{outcome.value.capitalize()}: {meaning}."
     yield sheet.conditions
     yield from describe_network(sheet.results)
-    yield from describe_link_delay(sheet.results)
     if left_out := describe_left_out(results, parts):
         yield left_out
 

@@ -1,11 +1,10 @@
 """Build validated settings from options and a profile, before anything is written."""
 
-import os
 import sys
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from difflib import get_close_matches
-from pathlib import Path
+from functools import partial
 from typing import Any
 
 import msgspec
@@ -14,10 +13,8 @@ import bench.services as services
 from algorithms import ALGORITHMS
 from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
 from bench._support.shell_commands import format_arguments, format_command
-from bench._support.text_files import expand_home, read_toml
-from bench.engines.base.interface import OVERVIEW_PROFILES, Engine, Settings
+from bench.engines.base.interface import Engine, Settings
 from bench.engines.base.parse_run_options import (
-    OPTIONS,
     Options,
     canonical_name,
     canonical_names,
@@ -37,11 +34,23 @@ from bench.runs.engine_registry import (
     get_engine,
     select_engine,
 )
+from bench.runs.plan.divide_grids import drop_repeated_cells, limit_trials
 from bench.runs.plan.parameter_sweep import expand_sweeps, has_values
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.plan.value_sweep import expand_options
+from bench.runs.profiles import (
+    FEWER_TRIALS,
+    Table,
+    apply_flags,
+    check_known,
+    complete_without_profile,
+    read_profile,
+    split_first_election,
+    without_also,
+)
 from bench.runs.project_cluster_latency import check_projectable
 from bench.runs.storage.manifest import Manifest
+from bench.trial.fault_spec import read_fault
 from bench.trial.faults import (
     KINDS,
     Fault,
@@ -54,9 +63,10 @@ from bench.trial.faults import (
 from bench.trial.ids_initiators_seed import EXTREMES
 from bench.trial.loader.resolve import is_users_code
 from bench.trial.network.latency import (
+    choose_delta,
     forget_measurements,
     measured_network,
-    read_matrix,
+    seconds,
     use_measurements,
 )
 
@@ -74,87 +84,14 @@ COMMON_OPTIONS = {
     "even_phases",
     "independent_faults",
 }
-GRID_OPTIONS = {"nodes", "faults", "detector", "ids", "initiators", "dead", "topology"}
 # Each with an example for the error message
 REQUIRED_OPTIONS = {"algorithms": "bully,ring", "nodes": "4,8"}
 DEFAULT_PLANS = tuple(parse_faults("none,leader-crash"))
-# Of a run that chooses its own sizes or faults; `make bench` has no time for as many
-DEFAULT_TRIALS = 30
-DEFAULT_NODES = (4, 8, 16, 64)  # of a run without the link delay of `make bench`
-# `make bench` runs this variant, but `-a lamport` means the algorithm's defaults
-PROFILE_VARIANT = "lamport.mode=clock"
 # A trial has room for one of each
 SINGLE_FAULTS = {"crash-at", "delay", "duplicate", "loss", "reorder", "slow", "write"}
-PROFILES = Path(__file__).parents[1] / "profiles"
 
 
-# -- profiles ------------------------------------------------------------------------------------
-
-
-def list_profiles() -> list[str]:
-    """Return the names of the built-in profiles."""
-    return sorted(profile.stem for profile in PROFILES.glob("*.toml"))
-
-
-def read_profile(name: str) -> dict[str, Any]:
-    """Read a TOML profile, whose keys are the long options of `run`.
-
-    `name` is a built-in profile or a path.
-    """
-    is_path = os.path.dirname(name) or name.endswith(".toml")
-    path = Path(name) if is_path else PROFILES / f"{name}.toml"
-    try:
-        options = read_toml(path)
-    except OSError:
-        choice = f"choose from {', '.join(list_profiles())}, or give the path of a file"
-        raise BadInputError(f"--profile: cannot read {name!r}; {choice}") from None
-    except ValueError as error:
-        raise BadInputError(f"--profile: {name!r} is not valid TOML: {error}") from None
-    also = options.get("also", [])
-    if not isinstance(also, list) or not all(isinstance(table, dict) for table in also):
-        hint = "begin each further grid with a line [[also]]"
-        raise BadInputError(f"--profile: {name!r}: also is not a list of tables; {hint}")
-    for table in (options, *also):
-        for option, value in table.items():
-            if isinstance(value, str):
-                table[option] = expand_home(value)
-    for table in (without_also(options), *also):
-        check_profile_table(table, name)
-    return options
-
-
-def without_also(options: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the options that all grids share."""
-    return {name: value for name, value in options.items() if name != "also"}
-
-
-def check_profile_table(table: Mapping[str, Any], profile: str) -> None:
-    """Check each key of a profile against the schema and the range of its option."""
-    check_known(table, f"--profile: {profile!r} sets")
-    for key, value in table.items():
-        option = OPTIONS[key]
-        try:
-            msgspec.convert(value, option.schema)
-            for expanded in expand_options({key: value}):
-                option.parse(expanded[key])
-        except (msgspec.ValidationError, ValueError, BadInputError) as error:
-            reason = str(error).removeprefix(f"--{key}: ")
-            if "; " not in reason:
-                reason += f"; write for example {key} = {option.example}"
-            raise BadInputError(f"--profile: {profile!r}: {key}: {reason}") from None
-
-
-def check_known(options: Iterable[str], where: str) -> None:
-    """Check that `run` has all of these options. `where` begins the error message."""
-    known = OPTIONS.keys()
-    unknown = [option for option in options if option not in known]
-    if not unknown:
-        return
-    near = get_close_matches(unknown[0], known, 1)
-    hint = f"choose from {', '.join(sorted(known))}"
-    if near:
-        hint = f"did you mean {near[0]!r}?"
-    raise BadInputError(f"{where} {unknown[0]!r}, which is not an option; {hint}")
+# -- names ---------------------------------------------------------------------------------------
 
 
 def known_names(words: Iterable[str] | None = None) -> list[str]:
@@ -188,47 +125,6 @@ def choose_profile(algorithms: str) -> str:
 # -- from options to settings --------------------------------------------------------------------
 
 
-def profile_defaults(profile: str, options: Mapping[str, Any]) -> dict[str, Any]:
-    """Return what a profile sets for a run with these options."""
-    defaults = read_profile(profile)
-    if profile not in OVERVIEW_PROFILES:
-        return defaults
-    # Their fixed δ suits only their own sizes, engine and links
-    if options.keys() & {*GRID_OPTIONS, "engine", "latency"}:
-        del defaults["delta"]
-    # Their link delay goes with that δ, and a projection starts from bare pipes
-    if "delta" not in defaults or "delta" in options or options.get("project"):
-        del defaults["latency"]
-        defaults["also"] = [table for table in defaults["also"] if table.get("latency") != ""]
-        if profile == "default":
-            defaults["nodes"] = list(DEFAULT_NODES)
-    if options.keys() & GRID_OPTIONS:
-        del defaults["param"]
-        if profile == "default":
-            defaults["trials"] = DEFAULT_TRIALS
-    if options.keys() & {*GRID_OPTIONS, "algorithms", "engine"}:
-        del defaults["faults"]  # which leaves `DEFAULT_PLANS`
-    narrow_parameters(defaults, options)
-    # Real systems take only the sizes, faults and trials
-    if choose_profile(options.get("algorithms", "")) == "systems":
-        return {name: value for name, value in defaults.items() if name in COMMON_OPTIONS}
-    return defaults
-
-
-def narrow_parameters(profile: dict[str, Any], options: Mapping[str, Any]) -> None:
-    """Keep only those parameters of a built-in profile that set up the chosen algorithms."""
-    if "algorithms" not in options:
-        return
-    words = split_words(options["algorithms"])
-    chosen = {canonical_spelling(word, ALGORITHMS) for word in words}
-    if "all" in words:
-        chosen |= ALGORITHMS.keys()
-    for table in (profile, *profile["also"]):
-        if "param" in table:
-            timings = [text for text in table["param"] if text != PROFILE_VARIANT]
-            table["param"] = [text for text in timings if text.partition(".")[0] in chosen]
-
-
 def choose_settings(options: dict[str, Any], profile: str, spread: bool = False) -> Settings:
     """Return the settings of a new run, which may be `spread` over a cluster.
 
@@ -245,27 +141,68 @@ def choose_settings(options: dict[str, Any], profile: str, spread: bool = False)
     if settings.project and "project" in options:
         check_projectable(settings)
     Schedule(settings, {}).check_possible()
+    if profile and "latency" in options and "delta" not in options:
+        warn_of_slow_links(settings)
     if not HAS_FORK and "engine" not in options:
         print(f"election-bench: using the simulator, because {NEEDS_FORK}", file=sys.stderr)
     return settings
 
 
+def warn_of_slow_links(settings: Settings) -> None:
+    """Say so if `--latency` exceeds the δ of a profile, which keeps its value."""
+    for grid in settings.grids:
+        if (
+            grid.latency
+            and grid.delta != "auto"
+            and choose_delta(grid.latency) > seconds(grid.delta)
+        ):
+            problem = f"links of {grid.latency} are slower than the profile's δ of {grid.delta}"
+            hint = "timeouts will expire too early; give a longer --delta"
+            print(f"election-bench: {problem}, so {hint}", file=sys.stderr)
+            return
+
+
 def apply_profile(options: dict[str, Any], profile: str) -> Settings:
-    """Return the settings of these options, completed by a profile or the default one."""
-    profile = profile or choose_profile(options.get("algorithms", ""))
-    base = {"even_phases": True, **profile_defaults(profile, options)}
-    more = base.pop("also", [])
-    # An explicit grid option replaces the profile's additional grids
-    if options.keys() & GRID_OPTIONS:
-        more = []
-    # These grids repeat cells of the others on another engine
-    if "engine" in options:
-        more = [table for table in more if "engine" not in table]
-    also = []
-    for table in more:
-        own = {name: value for name, value in table.items() if name not in options}
-        also.append(own)
-    return make_settings({**base, **options, "also": also}, profile, "faults" in options)
+    """Return the settings of these options, completed by a profile if one is named."""
+    chosen = "faults" in options
+    usual = choose_profile(options.get("algorithms", ""))
+    if not profile and usual == "default":
+        return make_settings(complete_without_profile(options), usual, chosen)
+    stored = {"even_phases": True} | read_profile(profile or usual)
+    if usual == "systems" and choose_profile(stored.get("algorithms", "")) != usual:
+        # Real systems take only the sizes, faults and trials of a profile for algorithms
+        stored = {name: value for name, value in stored.items() if name in COMMON_OPTIONS}
+    make = partial(make_settings, profile=profile or usual, chosen=chosen)
+    flagged = apply_flags(stored, options)
+    try:
+        settings = make(flagged)
+    except BadInputError:
+        if not flagged["also"]:
+            raise
+        make(without_also(flagged))  # or else a flag is at fault
+        make(apply_flags(stored, {}))  # or else the profile is
+        settings = make(flagged | {"also": list(select_possible(flagged["also"], make))})
+    return join_grids(drop_repeated_cells(settings.grids), settings.project)
+
+
+def select_possible(tables: Iterable[Table], make: Callable[[Table], Settings]) -> Iterator[Table]:
+    """Yield the further grids that the flags leave possible, and say why any other is left out."""
+    reasons = []
+    for table in tables:
+        try:
+            make(table)
+        except BadInputError as error:
+            reasons.append(str(error).partition("; ")[0])
+        else:
+            yield table
+    for reason in dict.fromkeys(reasons):
+        print(f"election-bench: a grid of the profile is left out: {reason}", file=sys.stderr)
+
+
+def join_grids(grids: Sequence[Settings], project: bool) -> Settings:
+    """Return the settings of a run with these grids."""
+    first, *others = (msgspec.structs.replace(grid, also=(), project=False) for grid in grids)
+    return msgspec.structs.replace(first, also=tuple(others), project=project)
 
 
 def make_settings(options: Mapping[str, Any], profile: str, chosen: bool = True) -> Settings:
@@ -274,20 +211,22 @@ def make_settings(options: Mapping[str, Any], profile: str, chosen: bool = True)
     `also` may hold more tables of options. Faults that apply to none of the algorithms are dropped,
     unless the user has `chosen` them.
     """
-    tables = list[Options]()
+    tables = list[tuple[Options, Mapping[str, int]]]()
     for own in ({}, *options.get("also", [])):
-        tables += map(parse_options, expand_options(without_also({**options, **own})))
-    shared = tables[0]
-    grids = [grid for table in tables for grid in make_grids(table, profile, chosen)]
+        for table in split_first_election(without_also({**options, **own})):
+            limits = table.pop(FEWER_TRIALS, {})
+            tables += [(parse_options(expanded), limits) for expanded in expand_options(table)]
+    shared, _ = tables[0]
+    limited = [(grid, limits) for it, limits in tables for grid in make_grids(it, profile, chosen)]
+    grids = [part for grid, limits in limited for part in limit_trials(grid, limits)]
     if not grids:
         # This raises the error that says what the faults apply to
         make_grids(shared, profile, chosen=True)
     # In the further grids of a profile, such algorithms are merely left out
-    if not get_engine(grids[0].engine).exclusive:
-        check_start(grids[0])
-    settings = msgspec.structs.replace(
-        grids[0], also=tuple(grids[1:]), project=shared.get("project", False)
-    )
+    main, _ = limited[0]
+    if not get_engine(main.engine).exclusive:
+        check_start(main)
+    settings = join_grids(grids, shared.get("project", False))
     # This refuses too many trials
     Schedule(settings, {})
     return settings
@@ -306,7 +245,7 @@ def make_grids(options: Options, profile: str, chosen: bool) -> list[Settings]:
     preferred = get_engine(canonical_spelling(options.get("engine", DEFAULT_ENGINE), ENGINES))
     groups = group_names(names, known, preferred)
     check_supported(options, names[0], [engine for engine, _ in groups])
-    plans = read_faults(options, preferred.takes_latency, chosen)
+    plans = read_faults(options, chosen=chosen)
     if chosen:
         check_faults_apply(plans, [kind for _, kind in groups])
 
@@ -375,23 +314,16 @@ def check_faults_apply(plans: Iterable[Faults], kinds: Collection[str]) -> None:
         raise BadInputError(f"--faults: {format_joined(plan)} applies to {only}; see: {see}")
 
 
-def read_faults(options: Options, takes_latency: bool, chosen: bool = False) -> list[Faults]:
-    """Return the fault plans, each extended by the link faults of other options.
+def read_faults(options: Options, takes_latency: bool = True, chosen: bool = False) -> list[Faults]:
+    """Return the fault plans, each extended by `--loss`, by default that of a measured network.
 
-    These are `--loss`, by default that of a measured network, and `--latency` unless the
-    engine `takes_latency`. They replace a fault of the same name, unless the user has `chosen` it.
+    It replaces a fault of the same name, unless the user has `chosen` that. `takes_latency` is
+    ignored: every engine does.
     """
     link_faults = []
-    latency = options.get("latency", "")
     if loss := options.get("loss", ""):
         link_faults.append(parse_fault(f"loss:{loss}"))
-    # A simulation uses anything but a matrix as the latency of all links
-    if latency and (not takes_latency or read_matrix(latency) is not None):
-        if set(latency) & set(",+="):
-            raise BadInputError(f"--latency: {latency!r} has one of , + = in its path; rename it")
-        with reading("--latency"):
-            link_faults.append(parse_fault(f"delay:{latency}"))
-    measured = measured_network(latency)
+    measured = measured_network(options.get("latency", ""))
 
     plans = list[Faults]()
     for plan in options.get("faults", DEFAULT_PLANS):
@@ -422,7 +354,7 @@ def check_compatible(faults: Faults) -> None:
         node = fault.values["node"] if fault.name == "slow" else None
         other = seen.setdefault((fault.name, node), fault)
         if other.values != fault.values:
-            option = {"loss": " or --loss", "delay": " or --latency"}.get(fault.name, "")
+            option = " or --loss" if fault.name == "loss" else ""
             both = f"a trial cannot have both {other} and {fault}"
             raise BadInputError(f"--faults{option}: {both}; leave one out")
 
@@ -467,14 +399,11 @@ def settings_of(manifest: Manifest, named: str) -> Settings:
 def options_of(settings: Settings) -> dict[str, Any]:
     """Return the options that `make_settings` turns into `settings`."""
     options: dict[str, Any] = msgspec.to_builtins(settings)
-    del options["profile"]
+    del options["profile"], options["old_rules"]
     # The best and the worst ids bring their own initiators, unless the option is given
     if not options.pop("all_start") and settings.initiators == "all" and settings.ids in EXTREMES:
         del options["initiators"]
-    # If there was one, it is among the faults
-    if not settings.latency:
-        del options["latency"]
-    # So is the loss, which a measured network must not add again
+    # The loss is among the faults, and a measured network must not add it again
     options["loss"] = ""
     words = []
     for algorithm, texts in options.pop("parameters").items():
@@ -484,11 +413,28 @@ def options_of(settings: Settings) -> dict[str, Any]:
     return options
 
 
+def restate_old_settings(settings: Settings, options: Mapping[str, Any]) -> Settings:
+    """Return settings from before schema 6 as the same options would make them today."""
+    if not settings.old_rules:
+        return settings
+    has_typed_delay = "delay:" in str(options.get("faults", "")) or not options
+    grids = []
+    for grid in settings.grids:
+        splits = [read_fault(fault).split_delay() for fault in grid.faults]
+        delay, *others = {delay for _, delay in splits}
+        if delay and not others and not has_typed_delay and grid.latency in ("", delay):
+            faults = tuple(fault for fault, _ in splits)
+            grid = msgspec.structs.replace(grid, faults=faults, latency=delay)
+        grids.append(msgspec.structs.replace(grid, old_rules=False))
+    return join_grids(grids, settings.project)
+
+
 def check_resumed(settings: Settings, options: dict[str, Any], profile: str | None) -> None:
     """Check that the options of a resumed run agree with its stored `settings`."""
+    settings = restate_old_settings(settings, options)
     # The command that started a run resumes it, whatever grids its lists made
     with suppress(BadInputError):
-        if options and apply_profile(options, profile or "") == settings:
+        if (options or profile) and apply_profile(options, profile or "") == settings:
             return
     differs = "it differs from the run to resume; leave it out, or start a new run"
     options = dict(options)
@@ -497,7 +443,7 @@ def check_resumed(settings: Settings, options: dict[str, Any], profile: str | No
         raise BadInputError(f"--algorithms: {differs}")
     if not has_values(settings, parse_assignments(options.pop("param", ()))):
         raise BadInputError(f"--param: {differs}")
-    base = profile_defaults(profile, options) if profile else {}
+    base = read_profile(profile) if profile else {}
     asked = make_settings(
         options_of(settings) | base | options, settings.profile, "faults" in options
     )

@@ -79,7 +79,7 @@ class Event(msgspec.Struct, array_like=True):
     leader: Id = 0  # that the node elects
     term: int = 0  # number of the election that a message, epoch or elect belongs to
     text: str = ""  # the message (send), the name of the timer, or of the fault
-    # Time (ns) that the handler had already run when it did this
+    # Time (ns) that the handler had already run when it did this; of a resume, that of catching up
     work: int = 0
 
     @property
@@ -201,7 +201,7 @@ class Log(msgspec.Struct, kw_only=True):
     def spans(self) -> list[Span]:  # noqa: C901
         """Return when each node led, was paused or was down; open spans end with the log.
 
-        A paused node does not lead. It leads again on resuming, until it learns of its successor.
+        A paused node does not lead. It leads again once it has caught up, if it still can.
         """
         last = self.events[-1].time if self.events else 0
         found: list[Span] = []
@@ -222,6 +222,7 @@ class Log(msgspec.Struct, kw_only=True):
             note(position, "down", True, 0)
         winners = set[Position]()  # nodes that consider themselves the leader
         paused = set[Position]()
+        caught_up = dict[Position, int]()  # when each node had, after its last pause
         for event in self.events:
             node = event.node
             match event.what:
@@ -239,8 +240,10 @@ class Log(msgspec.Struct, kw_only=True):
                     paused.add(node)
                 case EventKind.RESUME:
                     paused.discard(node)
+                    caught_up[node] = event.time + event.work
             note(node, "paused", node in paused, event.time)
-            note(node, "leads", node in winners and node not in paused, event.time)
+            leads = node in winners and node not in paused
+            note(node, "leads", leads, max(event.time, caught_up.get(node, 0)))
         return found
 
 
@@ -303,11 +306,14 @@ def decode_events(data: bytes) -> Log:
     try:
         with gzip.open(io.BytesIO(data)) as file:
             head, _, lines = file.read(MAX_LOG_BYTES).partition(b"\n")
-        version = msgspec.json.decode(head, type=dict[str, Any]).get("version")
+        fields = msgspec.json.decode(head, type=dict[str, Any])
+        version = fields.get("version")
         if version != EVENTS_VERSION:
             reads = f"this program reads version {EVENTS_VERSION}"
             raise ValueError(f"it has version {version} of events; {reads}")
         log = msgspec.json.decode(head, type=Log)
+        if "old_rules" not in fields["scenario"]:
+            log.scenario = msgspec.structs.replace(log.scenario, old_rules=True)
         log.events = msgspec.json.Decoder(Event).decode_lines(lines)
     except (OSError, EOFError, zlib.error, msgspec.DecodeError, RecursionError) as error:
         raise ValueError(f"it is damaged: {error}") from None

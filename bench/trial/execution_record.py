@@ -137,6 +137,8 @@ class Monitor:
         first: when a node first started or suspected another in the measured interval, since the
             last crash. If the algorithm detects crashes itself: when a node first entered another
             election or changed its leader.
+        first_timeout: if it does, when the timer fired that began the first election; 0 if that
+            began without one.
     """
 
     def __init__(self, ids: Sequence[Id], model: Model) -> None:
@@ -154,6 +156,8 @@ class Monitor:
         self.fired_at: dict[Position, int] = {}
         self.last_timer = 0
         self.first: int | None = None
+        self.first_timeout = 0
+        self.has_begun = False  # whether a node has done more than to wait for a leader
         self.no_leader: LeaderView = (None, 0, 0)
 
     def begin(self) -> None:
@@ -177,9 +181,18 @@ class Monitor:
         if self.model.pulse is not None:
             self.wake(time)
 
+    def begin_first_election(self, position: Position) -> None:
+        """Record which timer, if any, caused the first state change of a node with heartbeats."""
+        self.has_begun = True
+        if self.model.pulse is not None:
+            self.first_timeout = self.fired_at.get(position, self.last_timer)
+
     def enter(self, time: int, position: Position, epoch: int) -> None:
         """Record that a node entered an election, and so has no leader."""
         self.epochs.add(epoch)
+        # Before any timer has fired, a node only reports the epoch that it was born with
+        if not self.has_begun and self.last_timer:
+            self.begin_first_election(position)
         if self.first is None:
             self.notice(time)
         if position in self.open_intervals:
@@ -202,6 +215,8 @@ class Monitor:
         followed = None if follows_nobody else leader
         known, known_term, _ = self.leaders.get(position, self.no_leader)
         if known != followed or known_term != term:
+            if not self.has_begun:
+                self.begin_first_election(position)
             # A message of a dead leader may still have been in flight
             if self.first is None and all(self.ids[it] != leader for it in self.down):
                 self.notice(time)

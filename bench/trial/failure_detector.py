@@ -6,8 +6,8 @@ engine notifies nodes of crashes itself.
 `heartbeat` is an eventually perfect detector (Chandra and Toueg, JACM 43(2), 1996) on the nodes'
 own links. In each period the leader sends a heartbeat to all nodes, and every node sends one to the
 next node that it does not suspect: 2n - 1 in all. A node that hears nothing from its predecessor or
-from the leader for longer than the timeout suspects that node and notifies all others. It then
-probes the suspects in turn, and trusts any that answers.
+from the leader suspects that node as soon as the timeout has passed, and notifies all others. It
+then probes the suspects in turn, and trusts any that answers.
 
 So it finds adjacent nodes one by one, with a timeout for each. With `probe=all`, one timeout finds
 them all: see `ProbingDetector`.
@@ -68,13 +68,13 @@ class HeartbeatTiming(msgspec.Struct, frozen=True):
 
     @property
     def checked_timeout(self) -> float:
-        """Return the timeout (s) in whole periods, since the detector checks once a period."""
+        """Return the timeout (s) in whole periods, which is what the old rules stored."""
         return math.ceil(round(self.timeout / self.period, 6)) * self.period
 
     def start(
         self, position: Position, n: int, suspected: set[Position], now: int, back: bool
     ) -> "HeartbeatDetector":
-        """Return the detector of one node, started at `now` (ns). Every engine gets it here."""
+        """Return the detector of one node, started at `now` (ns)."""
         period = int(self.period * 1e9)
         timeout = int(self.timeout * 1e9)
         return HeartbeatDetector(position, n, suspected, period, timeout, now, back)
@@ -105,7 +105,7 @@ def split_detectors(text: str) -> list[str]:
 
 @cache
 def parse_detector(text: str, delta: float) -> HeartbeatTiming | None:
-    """Parse `heartbeat[:period=50ms,timeout=225ms,probe=all]`, or return None for `perfect`.
+    """Parse `heartbeat[:period=50ms,timeout=250ms,probe=all]`, or return None for `perfect`.
 
     Times that are missing or `auto` follow from `delta`, the bound on one hop under load, in
     seconds. For any other text, a ValueError says what is accepted.
@@ -128,6 +128,14 @@ def parse_detector(text: str, delta: float) -> HeartbeatTiming | None:
             return ProbingTiming(times.period, times.timeout, round_trip=2 * delta)
         case other:
             raise ValueError(f"heartbeat's probe must be suspects or all, not {other!r}")
+
+
+def parse_old_detector(text: str, delta: float) -> HeartbeatTiming | None:
+    """Parse a detector under the old rules, whose default timeout was half a period shorter."""
+    timing = parse_detector(text, delta)
+    if timing is None or _read_time(_split_parameters(text.partition(":")[2]), "timeout"):
+        return timing
+    return msgspec.structs.replace(timing, timeout=timing.timeout - timing.period / 2)
 
 
 def _split_parameters(text: str) -> dict[str, str]:
@@ -166,10 +174,7 @@ def choose_times(period: float, timeout: float, delta: float) -> HeartbeatTiming
         if timeout and timeout <= delta:
             period = timeout / 5
     if not timeout:
-        # The timeout expires mid-period. A node checks once per period, so on a boundary
-        # microseconds would decide which check detects a crash
-        periods = math.ceil(round(4 + delta / period, 6)) - 0.5
-        timeout = periods * period
+        timeout = math.ceil(round(4 + delta / period, 6)) * period
     return HeartbeatTiming(period, timeout)
 
 
@@ -188,7 +193,10 @@ class HeartbeatDetector:
     messages sent to it meanwhile, even if no node detected the crash.
 
     Attributes:
-        due: when `tick` must be called next.
+        due: when `tick` must be called next: for the next heartbeat, or an earlier timeout.
+        next_beat: when the next period begins.
+        head_start: by how much the first period is shorter, so that nodes are not in phase.
+        checks_once_a_period: whether a timeout waits for that, as under the old rules.
         heard: when each watched node was last heard.
         asked: the suspect that was probed last.
     """
@@ -211,6 +219,9 @@ class HeartbeatDetector:
         self.timeout = timeout
         self.back = back
         self.due = now
+        self.next_beat = now
+        self.head_start = 0
+        self.checks_once_a_period = False
         self.heard: dict[Position, int] = {}
         self.asked = position
 
@@ -224,12 +235,28 @@ class HeartbeatDetector:
         return None
 
     def tick(self, now: int, leader: Position | None, leader_id: Id) -> Reaction:
-        """Send the heartbeats of one period, and check for missing ones.
+        """Send the heartbeats if a period begins, and check for missing ones.
 
         `leader_id` is the node's id if it leads, or 0.
         """
         reaction = Reaction([], [], [])
-        self.due = max(self.due + self.period, now + self.period // 2)
+        begins_period = now >= self.next_beat
+        if begins_period:
+            self.next_beat = max(self.next_beat + self.period, now + self.period // 2)
+            self.next_beat -= self.head_start
+            self.head_start = 0
+            self.send_heartbeats(leader_id, reaction)
+        self.check_timeouts(now, leader, reaction)
+        if begins_period:
+            self.probe(now, reaction)
+        self.due = self.next_beat
+        if self.heard and not self.checks_once_a_period:
+            # A heartbeat that arrives in the last instant is still in time
+            self.due = min(self.due, min(self.heard.values()) + self.timeout + 1)
+        return reaction
+
+    def send_heartbeats(self, leader_id: Id, reaction: Reaction) -> None:
+        """Send the heartbeats of one period."""
         if self.back:
             self.back = False
             self.broadcast(Suspicion(self.position), reaction)
@@ -238,11 +265,12 @@ class HeartbeatDetector:
         after = self.neighbour(1)
         if after is not None:
             reaction.sends.append((after, Heartbeat(leader_id)))
-        self.check_timeouts(now, leader, reaction)
+
+    def probe(self, now: int, reaction: Reaction) -> None:
+        """Probe the next suspect, once a period."""
         if self.suspected:
             self.asked = min(self.suspected, key=lambda other: (other - self.asked - 1) % self.n)
             reaction.sends.append((self.asked, Suspicion(self.asked)))
-        return reaction
 
     def broadcast(self, msg: Message, reaction: Reaction, but: Position | None = None) -> None:
         """Send a message to all other nodes except `but`."""
@@ -329,7 +357,6 @@ class ProbingDetector(HeartbeatDetector):
     def check_timeouts(self, now: int, leader: Position | None, reaction: Reaction) -> None:
         super().check_timeouts(now, leader, reaction)
         self.suspect_silent(now, reaction)
-        self.probe(now, reaction)
 
     def suspect_silent(self, now: int, reaction: Reaction) -> None:
         """Suspect the predecessors that answer no probe, back to the first that has answered.
@@ -345,10 +372,12 @@ class ProbingDetector(HeartbeatDetector):
             self.broadcast(Suspicion(before), reaction, but=before)
 
     def probe(self, now: int, reaction: Reaction) -> None:
-        """Probe the nodes that have not answered since the predecessor became late."""
-        before = self.neighbour(-1)
-        if before is None:
-            return
+        """Also probe the nodes that have not answered since the predecessor became late."""
+        if (before := self.neighbour(-1)) is not None:
+            self.probe_others(before, now, reaction)
+        super().probe(now, reaction)
+
+    def probe_others(self, before: Position, now: int, reaction: Reaction) -> None:
         if before not in self.unanswered:
             silence = now - self.heard.get(before, now)
             # Half a period of jitter is not yet late

@@ -18,6 +18,7 @@ from bench.trial.faults import (
     FaultContext,
     Faults,
     format_joined,
+    list_delays,
     parse_joined,
 )
 from bench.trial.network.latency import seconds
@@ -136,10 +137,12 @@ class FaultSpec:
     @cached_property
     def undelayed(self) -> str:
         """Return its text without a constant link delay."""
-        if "delay" not in self.values:
-            return self.text
+        return self.split_delay()[0] if "delay" in self.values else self.text
+
+    def split_delay(self) -> tuple[str, str]:
+        """Return its text without any link delay, and that delay or an empty string."""
         others = tuple(part for part in self.parts if part.name != "delay")
-        return format_joined(others) or "none"
+        return format_joined(others) or "none", next(iter(list_delays(self.parts)), "")
 
     # -- what it does ----------------------------------------------------------------------------
 

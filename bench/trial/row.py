@@ -13,6 +13,7 @@ Schema history
        does not take them for numbers
     5  unlucky; a paused node does not lead, and times include the work of handlers; refused_acts,
        and what a lease costs the servers (service_cpu, service_writes_s)
+    6  link_delay, which `fault` held on real processes; the rules that `Scenario.old_rules` names
 """
 
 from collections.abc import Iterable, Sequence
@@ -38,7 +39,8 @@ from bench.trial.faults import Faults, is_covered
 from bench.trial.parameter_units import join_parameters
 from bench.trial.scenario import Scenario
 
-SCHEMA = 5
+SCHEMA = 6
+NEW_RULES_SCHEMA = 6  # what is older ran under `Scenario.old_rules`
 CLASSES = ("election", "announcement", "detector")
 # Prefixes of the error of a trial that the machine disturbed
 CLOCK_SET = "the clock of this machine was set"
@@ -81,7 +83,7 @@ class Row(msgspec.Struct, kw_only=True):
     faults_fired: int  # a fault has fired if it hit a live target
     # What was done, to which node, in which role, and when (s after counting began)
     fault_log: str = ""
-    detect_s: float | None = None  # from the fault to the first suspicion
+    detect_s: float | None = None  # from the fault or the start to the first suspicion
     elect_s: float | None = None  # from there, or from the start, to the winner's own declaration
     agree_s: float | None = None  # from there to the last live node's agreement
     quiet_s: float | None = None  # from there until no message is in flight
@@ -174,6 +176,7 @@ class Trial(Row, kw_only=True):
     message_delays: int | None = None
     # Across hosts: by how much their clocks, and the moments at which they acted, differed at most
     clock_error_s: float | None = None
+    link_delay: str = ""  # of every link, as `--latency` gives it
 
     @property
     def unaccounted(self) -> int:
@@ -299,6 +302,8 @@ def is_within_model(model: Model, execution: Execution, scenario: Scenario) -> b
     live = len(execution.live)
     if not live or live < scenario.n - model.spares(scenario.n):
         return False
+    if was_disconnected(execution, scenario):
+        return False
     # If all nodes must start at the same time, a node that recovers is late
     if model.start == "all" and any(fired.what == EventKind.RECOVER for fired in execution.fired):
         return False
@@ -313,6 +318,26 @@ def is_within_model(model: Model, execution: Execution, scenario: Scenario) -> b
         if not steady and not execution.monitor.violations:
             return False
     return is_covered(effective_faults(execution, scenario), model.timing, model.channels)
+
+
+def was_disconnected(execution: Execution, scenario: Scenario) -> bool:
+    """Return whether the graph ever fell apart, without the nodes that were down or suspected."""
+    model = scenario.node_class.model
+    if model.topology != "any":
+        return False
+    # A rerun leaves out whatever node is suspected, and lost heartbeats may hit any
+    is_rerun = model.failures == "none" and not scenario.old_rules
+    if is_rerun and execution.dropped and execution.false_suspicions:
+        return True
+    down = set(scenario.dead)
+    for fired in execution.fired:
+        if fired.what in (EventKind.CRASH, EventKind.PAUSE, EventKind.SUSPECT):
+            down.add(fired.position)
+        elif fired.what in (EventKind.RECOVER, EventKind.RESUME, EventKind.TRUST):
+            if scenario.is_disconnected(down):
+                return True
+            down.discard(fired.position)
+    return scenario.is_disconnected(down)
 
 
 def effective_faults(execution: Execution, scenario: Scenario) -> Faults:
@@ -374,13 +399,21 @@ def measure_wait(monitor: Monitor, began: int, won: int) -> int:
     return next((time - began for time in timers if time and time >= began), 0)
 
 
-def measure_phases(execution: Execution, outcome: FinalState) -> dict[str, Any]:
+def measure_phases(
+    execution: Execution, outcome: FinalState, old_rules: bool = False
+) -> dict[str, Any]:
     """Return the duration (s) of each election phase that took place, by column."""
     first = execution.monitor.first
     if first is None:
         return {}
+    # A node with its own heartbeats waits for a leader at the start, as it does after a crash. Both
+    # waits are detection
+    first_timeout = execution.monitor.first_timeout
+    has_waited = first_timeout > first and not old_rules
+    if has_waited:
+        first = first_timeout
     phases = {}
-    if execution.fired:
+    if execution.fired or has_waited:
         affected = max(execution.began, execution.monitor.last_crash)
         phases["detect_s"] = (first - affected) / 1e9
     if outcome.leader is not None and outcome.won >= first:
@@ -431,6 +464,7 @@ def make_row(  # noqa: PLR0913
         dead=_join(scenario.dead),
         fault=scenario.fault,
         detector=scenario.detector,
+        link_delay=scenario.latency,
         seed=scenario.seed,
         rep=rep,
         verdict=outcome.verdict,
@@ -441,7 +475,7 @@ def make_row(  # noqa: PLR0913
         faults_planned=execution.planned,
         faults_fired=sum(fired.planned for fired in execution.fired),
         fault_log="; ".join(injections),
-        **measure_phases(execution, outcome),
+        **measure_phases(execution, outcome, scenario.old_rules),
         leaderless_s=leaderless / 1e9,
         overlap_s=overlap / 1e9,
         error=execution.error,

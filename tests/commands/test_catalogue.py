@@ -7,7 +7,7 @@ import pytest
 from bench import services
 from bench._support import text_tables
 from bench.commands.catalogue import print_catalogue
-from bench.runs.settings import list_profiles
+from bench.runs.profiles import list_profiles
 from bench.trial.faults import FAULTS, SYNONYMS, format_joined, parse_faults
 from tests.helpers.commands import bench
 

@@ -436,10 +436,10 @@ def test_trials_are_interleaved_over_algorithms() -> None:
     assert order == ["ring", "bully"] * 3
 
 
-@pytest.mark.parametrize("profile", ["quick", "default", "full"])
+@pytest.mark.parametrize("profile", ["quick", "default", "full", "faults"])
 def test_profiles_are_good_settings(profile: str) -> None:
     settings = make_settings(read_profile(profile), profile)
-    assert {"bully", "ring", "lamport", "chang_roberts", "randomized"} <= set(settings.algorithms)
+    assert {"bully", "ring", "lamport", "chang_roberts", "randomized", "raft"} <= set(settings.names)
     with pytest.raises(BadInputError):
         make_settings(read_profile(profile) | {"nodes": "0"}, profile)
 
@@ -499,7 +499,8 @@ def test_loss_and_latency_go_with_every_fault(tmp_path: Path) -> None:
         "lan",
     )
     bench(*words, "--no-report", "-o", str(out))
-    assert [row["fault"] for row in rows(out)] == ["loss:0.001+delay:lan", "leader-crash+loss:0.001+delay:lan"]
+    assert [row["fault"] for row in rows(out)] == ["loss:0.001", "leader-crash+loss:0.001"]
+    assert [row["link_delay"] for row in rows(out)] == ["lan", "lan"]
 
 
 def test_runs_of_the_same_second_go_to_directories_of_their_own(

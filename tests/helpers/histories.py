@@ -40,6 +40,8 @@ class History:
     def inject(self, time: int, what: str, position: int, name: str = "", **more) -> None:
         self.fired.append(FiredFault(name or self.scenario.fault, what, position, time * MS, **more))
         replay_injection(self.monitor, self.fired[-1])
+        if what == "resume":
+            self.monitor.resume(time * MS, position)
 
     def execution(self, end: int = 100, **more) -> Execution:
         live = tuple(position for position in self.scenario.live if position not in self.monitor.down)

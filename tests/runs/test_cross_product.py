@@ -8,7 +8,7 @@ from algorithms import ALGORITHMS
 from bench.commands.pytest_benchmark_helper import run_cell
 from bench.errors import BadInputError
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import choose_settings, make_settings, profile_defaults
+from bench.runs.settings import apply_profile, choose_settings
 from bench.runs.storage.reader import read_manifest, read_rows
 from tests.helpers.commands import bench
 
@@ -55,8 +55,7 @@ def test_a_profile_runs_the_grids_that_apply_to_the_named_algorithm() -> None:
 
 
 def test_real_systems_take_the_first_grid_of_a_profile_for_algorithms() -> None:
-    defaults = profile_defaults("quick", {"algorithms": "redis-lock"})
-    assert make_settings(defaults | {"algorithms": "redis-lock"}, "quick").also == ()
+    assert apply_profile({"algorithms": "redis-lock"}, "quick").also == ()
 
 
 def test_a_run_of_which_no_cell_applies_is_refused() -> None:

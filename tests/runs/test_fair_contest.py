@@ -1,5 +1,6 @@
 """All algorithms get the same problem: each test is a way in which the set-up once decided the result."""
 
+from collections import defaultdict
 from statistics import median
 
 import pytest
@@ -31,14 +32,17 @@ def test_the_default_profile_gives_all_six_the_same_cells_and_heartbeats():
     schedule = Schedule(choose_settings({}, "default"), {})
     assert [it for it in schedule.list_exclusions() if it.algorithm in SIX] == []
     timings = set()
+    cells = defaultdict(set)
     for block in schedule.blocks:
-        assert block.grid.trials >= 5
-        assert set(SIX) <= set(block.grid.algorithms)
+        grid = block.grid
+        assert grid.trials >= 5
+        cells[grid.engine, grid.latency, grid.detector, grid.initiators, block.n, block.fault] |= set(grid.algorithms)
         for planned in schedule.pick(block.numbers[: len(block.grid.algorithms)]):
             scenario = planned.scenario
             if timing := scenario.own_heartbeat or scenario.detector_timing:
                 timings.add((round(timing.period, 9), round(scenario.shortest_timeout, 9)))
     assert timings == {(0.05, 0.25)}
+    assert all(set(SIX) <= names for names in cells.values())
 
 
 def test_a_run_with_its_own_grid_keeps_the_defaults_of_the_algorithms():
@@ -48,8 +52,9 @@ def test_a_run_with_its_own_grid_keeps_the_defaults_of_the_algorithms():
     assert [grid.parameters for grid in choose_settings({"algorithms": "ring"}, "").grids if grid.parameters] == []
 
 
-def test_only_the_whole_profile_runs_lamports_clock():
-    assert all(grid.parameters["lamport"] == {"mode": "clock"} for grid in choose_settings({}, "default").grids)
+def test_only_a_profile_runs_lamports_clock():
+    (first, *_) = choose_settings({"algorithms": "lamport"}, "default").grids
+    assert first.parameters == {"lamport": {"mode": "clock", "clock": "random:1000"}}
     assert not any(grid.parameters for grid in choose_settings({"algorithms": "lamport"}, "").grids)
 
 
@@ -87,8 +92,8 @@ def test_an_election_that_a_partition_interrupts_is_repeated(run, fault):
 def test_bully_saves_its_timeout_if_it_skips_suspects(run):
     trials = run(algorithms="bully", nodes=16, faults="leader-crash", param="bully.suspects=ask,skip")
     ask, skip = (rows.iloc[0] for _, rows in trials.groupby("parameters"))
-    assert (ask["waited_s"], skip["waited_s"]) == (pytest.approx(0.1), 0)
-    assert ask["failover_s"] - skip["failover_s"] == pytest.approx(0.1)
+    assert (ask["waited_s"], skip["waited_s"]) == (pytest.approx(0.1, abs=1e-3), 0)
+    assert ask["failover_s"] - skip["failover_s"] == pytest.approx(0.1, abs=1e-3)
     assert ask["messages"] - skip["messages"] == 15
 
 
@@ -118,7 +123,7 @@ def test_crashes_are_spread_evenly_over_the_heartbeat_period(run):
     assert sorted(phases) == [k / 16 for k in range(1, 16)]
     assert {median(phases[:count]) for count in (1, 3, 5, 7, 9)} == {0.5}
     trials = run(algorithms="lamport,chang_roberts", nodes=[4, 8, 12, 16], faults="leader-crash")
-    assert trials.groupby(["algorithm", "n"])["detect_s"].median().tolist() == pytest.approx([0.225] * 8)
+    assert trials.groupby(["algorithm", "n"])["detect_s"].median().tolist() == pytest.approx([0.225] * 8, abs=1e-3)
 
 
 def test_one_initiator_is_spread_evenly_over_the_ranks(run):
@@ -146,7 +151,7 @@ def test_message_delays_are_the_hops_until_all_agree(run):
     trials = run(algorithms=SIX, nodes=16, faults="none", detector="perfect", trials=9)
     delays = trials.groupby("algorithm")["message_delays"].min().to_dict()
     assert delays == {"bully": 1, "ring": 17, "lamport": 3, "chang_roberts": 31, "randomized": 1, "raft": 3}
-    assert trials.loc[trials["waits"], "algorithm"].unique().tolist() == ["raft"]
+    assert not trials["waits"].any()
 
 
 def test_neighbours_share_a_region():

@@ -6,7 +6,6 @@ from pathlib import Path
 import pytest
 
 from bench.runs.settings import apply_profile
-from bench.trial.fault_spec import read_fault
 
 # Each paragraph has some options, and then a line for each grid that they make
 PINNED = [text.splitlines() for text in Path(__file__).with_suffix(".txt").read_text().split("\n\n")]
@@ -15,17 +14,15 @@ PINNED = [text.splitlines() for text in Path(__file__).with_suffix(".txt").read_
 def describe_grids(command):
     options = dict(word.split("=", 1) for word in shlex.split(command)[1:])
     for grid in apply_profile(options, "").grids:
-        faults = [read_fault(fault) for fault in grid.faults]
-        delays = {fault.values["delay"].text for fault in faults if "delay" in fault.values}
         parameters = [f"{owner}.{key}={text}" for owner, own in grid.parameters.items() for key, text in own.items()]
         yield " | ".join(
             [
                 grid.engine,
                 "all" if len(grid.algorithms) > 20 else ",".join(grid.algorithms),
                 ",".join(map(str, grid.nodes)),
-                " ".join(fault.undelayed for fault in faults),
+                " ".join(grid.faults),
                 f"{grid.trials} trials",
-                f"links {grid.latency or min(delays, default='-')}",
+                f"links {grid.latency or '-'}",
                 f"delta {grid.delta}",
                 grid.detector,
                 grid.initiators,

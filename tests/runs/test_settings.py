@@ -10,14 +10,8 @@ from bench.engines.base.interface import Settings
 from bench.engines.base.parse_run_options import OPTIONS, Options
 from bench.regress import main as regress
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import (
-    check_profile_table,
-    check_resumed,
-    choose_settings,
-    make_settings,
-    read_profile,
-    settings_of,
-)
+from bench.runs.profiles import check_profile_table, read_profile
+from bench.runs.settings import check_resumed, choose_settings, make_settings, settings_of
 from bench.runs.storage.manifest import Manifest
 from tests import ROOT
 from tests.helpers.commands import bench
@@ -55,7 +49,7 @@ def test_options_that_are_given_hold_in_every_grid_of_a_profile():
     settings = choose_settings({"trials": "2", "seed": "7"}, "default")
     assert len(settings.grids) > 4
     assert {(grid.trials, grid.seed) for grid in settings.grids} == {(2, 7)}
-    assert len(choose_settings({"nodes": "4"}, "default").grids) == 1
+    assert {grid.nodes for grid in choose_settings({"nodes": "4"}, "default").grids} == {(4,)}
 
 
 def test_a_profile_strikes_only_what_is_there():
@@ -115,7 +109,7 @@ def test_a_wrong_value_in_a_profile_is_named_with_file_key_and_remedy(tmp_path, 
 
 
 def test_each_option_has_a_type_and_an_example_that_it_accepts():
-    stored = set(Settings.__struct_fields__) - {"profile", "parameters", "also", "all_start"}
+    stored = set(Settings.__struct_fields__) - {"profile", "parameters", "also", "all_start", "old_rules"}
     assert stored <= OPTIONS.keys() == Options.__annotations__.keys()
     for name, option in OPTIONS.items():
         check_profile_table(tomllib.loads(f"{name} = {option.example}"), "example")

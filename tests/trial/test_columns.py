@@ -59,6 +59,7 @@ def a_leader_crashes() -> tuple[Columns, Columns]:
         dead=(3,),
         seed=5,
         delta=0.01,
+        latency="20ms",
         detector="heartbeat:period=50ms,timeout=240ms",
         parameters={"victory": "wait", "coordinator": "lower"},
     )
@@ -91,7 +92,8 @@ def a_leader_crashes() -> tuple[Columns, Columns]:
         max_hop=7 * MS,
     )
     return asdict(row), {
-        "schema": 5,
+        "schema": 6,
+        "link_delay": "20ms",
         "run": "written",
         "trial": 7,
         "rep": 2,

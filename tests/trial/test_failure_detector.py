@@ -21,9 +21,9 @@ ALIVE = Heartbeat(0)
     ("text", "period_ms", "timeout_ms"),
     [
         ("heartbeat:period=50ms,timeout=250ms", 50, 250),
-        ("heartbeat", 10, 45),  # four periods and a hop, less half a period
-        ("heartbeat:period=auto, timeout=auto", 10, 45),
-        ("heartbeat:period=4ms", 4, 26),
+        ("heartbeat", 10, 50),  # four periods and a hop
+        ("heartbeat:period=auto, timeout=auto", 10, 50),
+        ("heartbeat:period=4ms", 4, 28),
         ("heartbeat:timeout=30ms", 10, 30),
         ("heartbeat:timeout=10ms", 2, 10),
     ],
@@ -98,8 +98,8 @@ def test_a_predecessor_is_suspected_after_more_than_the_timeout_and_all_others_a
     detector = make_detector()
     detector.hear(0, ALIVE, now=5)
     assert detector.tick(30, None, 0).suspects == []
-    told = [(2, Suspicion(0)), (3, Suspicion(0))]
-    assert detector.tick(31, None, 0) == Reaction([(2, ALIVE), *told, (0, Suspicion(0))], [0], [])
+    assert detector.due == 31, "the timeout does not wait for the next period"
+    assert detector.tick(31, None, 0) == Reaction([(2, Suspicion(0)), (3, Suspicion(0))], [0], [])
     # The timeout of the next predecessor starts when it is first watched
     assert [detector.tick(now, None, 0).suspects for now in (40, 65, 66)] == [[], [], [3]]
 

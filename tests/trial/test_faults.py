@@ -86,7 +86,7 @@ def test_a_cut_is_found_wherever_it_is_written():
 def test_a_timeout_alone_chooses_a_period_that_fits():
     assert parse_detector("heartbeat:timeout=250ms", 0.05) == HeartbeatTiming(0.05, 0.25)
     assert parse_detector("heartbeat:timeout=250ms", 1.0) == HeartbeatTiming(0.05, 0.25)
-    assert parse_detector("heartbeat", 0.05) == HeartbeatTiming(0.05, 0.225)
+    assert parse_detector("heartbeat", 0.05) == HeartbeatTiming(0.05, 0.25)
 
 
 @pytest.mark.parametrize("times", ["timeout=0ms", "period=0s", "period=5ms,timeout=0us"])

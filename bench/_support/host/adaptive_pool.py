@@ -61,18 +61,19 @@ def run_concurrently(
     start_worker: Callable[[Task], PooledWorker[Task, TaskResult]],
     least: int = 1,
     idle: float = MIN_IDLE_PERCENT,
-    most: float = math.inf,
+    most: Callable[[Task], float] = lambda _: math.inf,
 ) -> Iterator[tuple[int, TaskResult]]:
     """Run mostly idle tasks concurrently, and yield (index, result) as each finishes.
 
     Tasks start in order. The pool begins with one worker, and adds one whenever the machine has
-    been `idle` for a while or there are fewer than `least`, until there are `most`.
+    been `idle` for a while or there are fewer than `least`, until there are `most` for the
+    next task.
     """
     workers = AdaptivePool(tasks, start_worker)
     opened = -WORKER_START_INTERVAL_S
     try:
         while workers.waiting or workers.working:
-            has_room = workers.waiting and len(workers.working) < most
+            has_room = workers.waiting and len(workers.working) < most(tasks[workers.waiting[0]])
             may_open = has_room and time.monotonic() >= opened + WORKER_START_INTERVAL_S
             if may_open and (has_spare_capacity(idle) or len(workers.working) < least):
                 opened = workers.open()

@@ -132,6 +132,10 @@ class ClusterControl(Protocol):
     def agreed_leader(self) -> Position | None:
         """Return the live leader that all live nodes agree on, or None."""
 
+    def next_heartbeat(self) -> int:
+        """Return when the leader next sends heartbeats, from which the phase of a fault counts."""
+        return self.clock
+
     def start(self, initiators: tuple[Position, ...]) -> int:
         """Start the initiators, and return the time."""
 
@@ -341,7 +345,8 @@ class FaultInjector:
             if stop == StopReason.QUIESCENT and self.remind_followers():
                 continue
             if needs_agreement and cluster.agreed_leader() is not None:
-                schedule.schedule_next(cluster.clock)
+                has_phase = self.scenario.has_even_phase
+                schedule.schedule_next(cluster.next_heartbeat() if has_phase else cluster.clock)
                 continue
             if due is None:
                 return stop  # an injection that waits in vain for agreement does not fire

@@ -6,7 +6,7 @@ import msgspec
 
 from bench.engines.base.extreme_ids import proven_extreme
 from bench.engines.base.interface import Settings
-from bench.trial.failure_detector import Detector, parse_detector
+from bench.trial.failure_detector import Detector, parse_detector, parse_old_detector
 from bench.trial.fault_plan import Crash
 from bench.trial.faults import list_delays, parse_joined
 from bench.trial.ids_initiators_seed import EXTREMES, SPREAD, choose_by_rank, fault_seed
@@ -42,8 +42,11 @@ def make_grid_scenario(  # noqa: PLR0913
         initiators = str(choose_by_rank(ids, settings.dead, even_phase(rep)))
     if settings.independent_faults:
         seed = fault_seed(seed, fault)
-    has_matrix = bool(read_matrix(settings.latency))
     faults = parse_joined(fault)
+    latency = settings.latency
+    if read_matrix(latency) and latency in list_delays(faults):
+        latency = "0"  # projections and older runs have the matrix among their faults, too
+    parse = parse_old_detector if settings.old_rules else parse_detector
     measurements = collect_measurements([settings.latency, *list_delays(faults)])
     scenario = Scenario(
         algorithm=algorithm,
@@ -53,14 +56,15 @@ def make_grid_scenario(  # noqa: PLR0913
         initiators=initiators,
         dead=settings.dead,
         faults=faults,
-        detector=str(parse_detector(settings.detector, delta) or Detector.PERFECT),
+        detector=str(parse(settings.detector, delta) or Detector.PERFECT),
         delta=delta,
-        latency="0" if has_matrix else settings.latency,  # a matrix is among the faults, as `delay`
+        latency=latency,
         horizon=0 if settings.horizon == "auto" else seconds(settings.horizon),
         seed=seed,
         # A single trial keeps the phase of its seed, as in `trace` and in the gate
         phase=even_phase(rep) if settings.even_phases and settings.trials > 1 else msgspec.UNSET,
         measurements=measurements or msgspec.UNSET,
+        old_rules=settings.old_rules,
     )
     choose_initiators(initiators, scenario.live, seed)
     if settings.horizon != "auto":

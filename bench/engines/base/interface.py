@@ -18,15 +18,13 @@ from bench.trial.events import Event, Log
 from bench.trial.failure_detector import Detector
 from bench.trial.fault_plan import Injection
 from bench.trial.faults import Faults, list_delays, parse_joined
+from bench.trial.ids_initiators_seed import SPREAD
 from bench.trial.loader.resolve import is_users_code
 from bench.trial.row import KindCount, Row
 from bench.trial.scenario import Scenario
 
 if TYPE_CHECKING:
     from bench.engines.base.run_on_dask import Cluster
-
-
-OVERVIEW_PROFILES = ("default", "quick")
 
 
 class Settings(msgspec.Struct, frozen=True, kw_only=True):
@@ -58,6 +56,7 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True):
     costs: str = ""  # the run whose CPU time gives those costs; empty for a calibration
     project: bool = False  # whether the run ends with `store_projections`
     profile: str = ""
+    old_rules: bool = False  # whether it was stored before schema 6: see `Scenario.old_rules`
     also: tuple["Settings", ...] = ()  # more grids of the same run
 
     @property
@@ -68,8 +67,7 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True):
     def is_overview(self) -> bool:
         """Return whether the run has the grids of `make bench`, and so asks no single question."""
         # An option such as `--faults` replaces them by grids that share their initiators
-        has_all_grids = len({grid.initiators for grid in self.grids}) > 1
-        return self.profile in OVERVIEW_PROFILES and has_all_grids
+        return {"all", SPREAD} <= {grid.initiators for grid in self.grids}
 
     @property
     def names(self) -> tuple[str, ...]:
@@ -170,7 +168,7 @@ class Engine(ABC):
     exclusive: ClassVar[bool] = False
     # The same seed always gives the same row
     repeatable: ClassVar[bool] = False
-    # `--latency` replaces the time of a hop instead of adding to it
+    # `--latency` is the whole time of a hop, and does not add to that of a real link
     takes_latency: ClassVar[bool] = False
     # The events of its trials can be kept
     recorded: ClassVar[bool] = True

@@ -5,10 +5,10 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any
 
-from algorithms.model import NEXT, Model, Node, Port, Position, View
+from algorithms.model import NEXT, Id, Model, Node, Port, Position, View
 from algorithms.reelection import Links, Reelection
 from bench.trial.loader.resolve import SHARED_RNGS
-from bench.trial.network.topology import TOPOLOGIES, Distances, Graph, LinkBuilder, get_graph
+from bench.trial.network.topology import TOPOLOGIES, Distances, LinkBuilder
 from bench.trial.scenario import Scenario
 
 NodeFactory = Callable[[Position, int], Node]  # of the node at a position, in an incarnation
@@ -20,22 +20,25 @@ class NetworkView:
 
     def __init__(self, scenario: Scenario, node_class: type[Node]) -> None:
         model = node_class.model
+        self.scenario = scenario
         self.ids = scenario.ids
         self.named = "neighbours" in model.knows
         self.knows_diameter = "diameter" in model.knows
-        self.graph: Graph | None = None
-        self.links_of: LinkBuilder
-        if model.topology == "any":
-            self.graph = get_graph(scenario.topology, scenario.n, scenario.seed)
-            self.links_of = self.graph.links
-        else:
-            self.links_of = TOPOLOGIES[model.topology]
+        self.is_on_graph = model.topology == "any"
+        self.links_of: LinkBuilder = TOPOLOGIES.get(model.topology, self.links_on_graph)
+        if self.is_on_graph:
+            scenario.graph_without(())  # raises ValueError if there is no such graph
+
+    def links_on_graph(
+        self, position: Position, down: tuple[Position, ...], ids: Sequence[Id], named: bool
+    ) -> Links:
+        return self.scenario.graph_without(down).links(position, (), ids, named)
 
     def diameter_without(self, excluded: tuple[Position, ...]) -> int | None:
         """Return the diameter without some nodes, or None if nodes do not know it."""
-        if self.graph is None or not self.knows_diameter:
+        if not self.is_on_graph or not self.knows_diameter:
             return None
-        return self.graph.without(excluded).diameter
+        return self.scenario.graph_without(excluded).diameter
 
     def view_from(
         self,
@@ -85,6 +88,7 @@ def _make_reelected(
     look_around = NetworkView(scenario, node_class).view_from
     anonymous = node_class.model.identity == "anonymous"
     has_heartbeats = scenario.detector_timing is not None
+    is_disconnected = scenario.is_disconnected
 
     def make(position: Position, incarnation: int = 0) -> Node:
         identity = None if anonymous else ids[position]
@@ -93,6 +97,8 @@ def _make_reelected(
         look = partial(look_around, position)
         node = Reelection(view, node_class, position, ids, down, look, **parameters)
         node.has_heartbeats = has_heartbeats
+        node.is_disconnected = is_disconnected
+        node.heartbeats_decide = scenario.old_rules
         return node
 
     return make

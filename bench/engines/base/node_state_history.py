@@ -23,7 +23,7 @@ from algorithms.model import (
     Send,
     SetTimer,
 )
-from algorithms.reelection import Newer, Reelection
+from algorithms.reelection import Reelection
 from bench.engines.base.node_factory import node_maker
 from bench.trial.events import Event, Log, State
 from bench.trial.execution_record import EventKind, name_kinds
@@ -210,7 +210,7 @@ class StateReplayer:
                 self.receive(index, event, track)
 
     def receive(self, index: int, event: Event, track: ReplayedNode) -> None:
-        """Deliver a message. A leader's heartbeat also announces its election."""
+        """Deliver a message, and a leader's heartbeat to `Reelection`."""
         node = track.node
         port, key, msg = self.in_flight[event.message]
         if not isinstance(msg, Heartbeat | Suspicion):
@@ -218,8 +218,7 @@ class StateReplayer:
             return
         node.suspected -= {node.port_to(event.peer)}
         if isinstance(msg, Heartbeat) and msg.leader and isinstance(node, Reelection):
-            news = Newer(msg.leader)
-            track.pending.append((index, lambda: node.deliver(event.peer, port, key, news)))
+            track.pending.append((index, lambda: node.hear_leader(event.peer, key, msg.leader)))
 
     # -- what the node does ------------------------------------------------------------------------
 

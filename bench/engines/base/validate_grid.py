@@ -10,7 +10,7 @@ from types import FunctionType
 
 from msgspec.structs import replace
 
-from algorithms.model import Node
+from algorithms.model import Model, Node
 from bench.engines.base.extreme_ids import check_extreme
 from bench.engines.base.grid_scenario import make_grid_scenario
 from bench.engines.base.interface import Settings
@@ -44,7 +44,7 @@ def check_settings(settings: Settings) -> None:
 def exclusion_reason(settings: Settings, node_class: type[Node], faults: Faults) -> str | None:
     """Return why a grid leaves out an algorithm under these faults, or None if it runs."""
     model = node_class.model
-    if model.start == "all" and settings.detector != Detector.PERFECT:
+    if needs_perfect_detector(model) and settings.detector != Detector.PERFECT:
         return "starts all nodes together, which needs the perfect detector"
     if model.start == "all" and settings.initiators != "all":
         return "starts all nodes together, so it has no initiators"
@@ -58,14 +58,20 @@ def exclusion_reason(settings: Settings, node_class: type[Node], faults: Faults)
     return f"assumes {model.channels} channels"
 
 
+def needs_perfect_detector(model: Model) -> bool:
+    """Return whether all nodes must start together, and rely on the suite's detector for that."""
+    return model.start == "all" and model.pulse is None
+
+
 def check_start(settings: Settings) -> None:
     """Refuse a grid whose algorithms would all be left out for their simultaneous start."""
-    if any(find_algorithm(name).model.start != "all" for name in settings.algorithms):
+    models = [find_algorithm(name).model for name in settings.algorithms]
+    if any(model.start != "all" for model in models):
         return
     nodes = f"all nodes of {settings.algorithms[0]}"
     if settings.initiators != "all":
         raise BadInputError(f"--initiators: {nodes} start at the same time; leave this option out")
-    if settings.detector != Detector.PERFECT:
+    if settings.detector != Detector.PERFECT and all(map(needs_perfect_detector, models)):
         raise BadInputError(f"--detector: {nodes} start together, which needs the perfect detector")
 
 

@@ -44,6 +44,7 @@ from bench.engines.hosts.tcp_links import (
     count_acknowledged,
     count_unacknowledged,
     drain_link,
+    measure_transit,
 )
 from bench.engines.processes.control.launcher import prepare_process
 from bench.engines.processes.control.node_group import (
@@ -119,7 +120,8 @@ class HostGroup(NodeGroup):
         for peer, link in own.items():
             outboxes[peer] = link.fileno()
         links = self.forked[-1]
-        io = FrameIO(links.read, links.write)
+        transit = {peer: measure_transit(link) for peer, link in own.items()}
+        io = FrameIO(links.read, links.write, transit)
         return Worker(position, links.inbox.fileno(), outboxes, self.memory, self.claim[0], io)
 
     def stop(self) -> None:
@@ -134,7 +136,7 @@ class HostGroup(NodeGroup):
             return
         for (position, _), link in self.links.items():
             if position not in self.pids:
-                self.count_drained(b"".join(drain_link(link, before)))
+                self.count_drained(b"".join(drain_link(link, before)), position)
 
     def flush_links(self) -> None:
         """Wait until the other hosts have acknowledged every byte that was written so far."""

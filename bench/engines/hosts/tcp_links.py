@@ -22,6 +22,7 @@ from bench.trial.execution_record import FOREVER
 # Of Linux's `struct tcp_info`: the state, and the bytes that the other end has acknowledged
 TCP_INFO = struct.Struct("B119xQ")
 TCP_ESTABLISHED = 1
+TCP_ROUND_TRIPS = struct.Struct("68xI76xI")  # of the same: the smoothed and the shortest, in µs
 
 
 class CommonClock:
@@ -171,3 +172,10 @@ def count_acknowledged(link: socket.socket) -> int:
     if state != TCP_ESTABLISHED:
         raise ConnectionError("the connection was closed")
     return int(acknowledged)
+
+
+def measure_transit(link: socket.socket) -> int:
+    """Return half of a connection's round trip (ns), to which a link delay adds."""
+    info = link.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, TCP_ROUND_TRIPS.size)
+    round_trip: int = min(TCP_ROUND_TRIPS.unpack(info.ljust(TCP_ROUND_TRIPS.size, b"\xff")))
+    return round_trip * 1000 // 2

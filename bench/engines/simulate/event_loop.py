@@ -10,7 +10,7 @@ from collections.abc import Callable
 from heapq import heappop, heappush, heapreplace
 from itertools import repeat
 from math import floor
-from typing import Any, assert_never
+from typing import Any, assert_never, cast
 
 from algorithms.model import (
     CancelTimer,
@@ -22,6 +22,7 @@ from algorithms.model import (
     Send,
     SetTimer,
 )
+from algorithms.reelection import Reelection
 from bench.engines.base.handler_errors import HANDLER_ERRORS, make_exception
 from bench.engines.simulate.link_and_process_faults import FaultModel
 from bench.engines.simulate.state import (
@@ -307,7 +308,9 @@ class EventLoop(SimulationState):
             self.monitor.fire(now, position)
             node.fire(detail)
         elif what == ON_START:
-            self.monitor.wake(now)
+            # Once a node has crashed, only a suspicion begins the measured election
+            if not self.monitor.down or self.scenario.old_rules:
+                self.monitor.wake(now)
             node.on_start()
         elif what == ON_SUSPECT:
             self.monitor.wake(now)
@@ -321,8 +324,7 @@ class EventLoop(SimulationState):
                 self.epochs[position] = node.epoch
         else:
             assert what == ON_NEWS
-            source, key, msg = detail
-            node.deliver(source, node.port_to(source), key, msg)
+            cast(Reelection, node).hear_leader(*detail)
         return True
 
     def apply_effects_with_faults(self, now: int, node: Node, position: Position) -> None:

@@ -13,7 +13,7 @@ from itertools import chain
 from typing import Any
 
 from algorithms.model import Elect, Id, Message, Node, Periodic, Position
-from algorithms.reelection import Newer, Reelection
+from algorithms.reelection import Reelection
 from bench.engines.base.fault_injector import choose_suspicions
 from bench.engines.simulate.cpu_scheduler import CpuScheduler
 from bench.engines.simulate.state import (
@@ -95,7 +95,9 @@ class FaultModel:
         self.busy_until: dict[Position, int] = defaultdict(int)
         self.served: set[int] = set()  # events that were already deferred at a slow node
         self.detectors: dict[Position, HeartbeatDetector] = {}
+        self.last_beat: dict[Position, int] = defaultdict(int)  # when each node sent one (ns)
         self.saved = False  # whether the node wrote to stable storage in this event
+        self.is_on_timer = False  # whether this event is a timer of the algorithm
         # Time of the last activity other than heartbeats and detector messages (ns)
         self.last_change = 0
         self.max_detector_hop = 0  # ns
@@ -120,6 +122,7 @@ class FaultModel:
         """
         now, mark, target, source, _, key, _, msg, tally, sent = event
         self.saved = False
+        self.is_on_timer = source == ON_TIMEOUT
         if target in self.crash_order and mark <= self.crash_order[target]:
             self.discard(event)
             return True
@@ -226,6 +229,8 @@ class FaultModel:
         tally[0] += 1
         if kind is state.drawn:
             state.note_draw(source, msg)
+        if kind in state.periodic_kinds and self.is_on_timer:
+            self.last_beat[source] = now
         if kind in state.background_kinds:
             # Its tally is a number: one sent before the measured interval does not count in it
             tally = 1 if self.began else 0
@@ -250,6 +255,8 @@ class FaultModel:
         """Count a send that matches the crash point, and return whether it is the fatal one."""
         if crash_point.position not in (None, source):
             return False
+        if isinstance(msg, Heartbeat | Suspicion) and not self.scenario.old_rules:
+            return False  # the detector's messages are not the node's
         if not crash_point.counts(name_kinds(self.state.node_class)[type(msg)]):
             return False
         self.matching_sends[source] += 1
@@ -286,6 +293,8 @@ class FaultModel:
         state = self.state
         faults = self.link_faults
         time = now + self.send_time + state.delay()
+        if state.matrix:
+            time += state.matrix(source, target)
         if faults.delay:
             time += self.links[source].delay(source, target)
         if self.saved:
@@ -321,17 +330,19 @@ class FaultModel:
         if self.timing is None:
             return
         now = self.state.now
-        self.detectors[position] = self.timing.start(position, self.n, set(suspected), now, back)
+        self.detectors[position] = self.scenario.start_detector(position, set(suspected), now, back)
         self.state.schedule(position, ON_TICK)
 
     def tick(self, now: int, position: Position) -> None:
-        """Run a node's failure detector at the end of a heartbeat period."""
+        """Let a node's failure detector begin a period, or act on a timeout."""
         node = self.state.nodes[position]
         if node is None:
             return
         detector = self.detectors[position]
         followed = None if node.leader is None else self.position_by_id[node.leader]
         leader_id = self.scenario.ids[position] if followed == position else 0
+        if now >= detector.next_beat:
+            self.last_beat[position] = now
         reaction = detector.tick(now, followed, leader_id)
         self.state.schedule(position, ON_TICK, time=detector.due)
         self.apply_reaction(now, position, node, reaction)
@@ -344,10 +355,7 @@ class FaultModel:
     def deliver_to_detector(
         self, now: int, position: Position, source: Position, key: Any, msg: Message
     ) -> None:
-        """Deliver a detector message to a live node.
-
-        A leader's heartbeat also announces its election.
-        """
+        """Deliver a detector message to a live node, and a leader's heartbeat to `Reelection`."""
         node = self.state.nodes[position]
         assert node is not None
         reaction = self.detectors[position].hear(source, msg, now)
@@ -358,7 +366,7 @@ class FaultModel:
         if isinstance(node, Reelection):
             is_news = key != node.key or node.leader is None
             if is_news:
-                news = source, key, Newer(msg.leader)
+                news = source, key, msg.leader
                 self.state.schedule(position, ON_NEWS, news, time=now)
 
     def apply_reaction(
@@ -375,10 +383,12 @@ class FaultModel:
                 return
         for other in reaction.trusts:
             self.trust(now, position, node, other)
+        # An election that a timeout starts leaves after the suspicion, also on links of equal delay
+        notified = now + 1 if source is None and not self.scenario.old_rules else now
         for other in reaction.suspects:
             if self.state.nodes[other] is not None and other != source:
                 self.state.false_suspicions += 1
-            self.suspect(now, position, node, other)
+            self.suspect(notified, position, node, other)
 
     def suspect(self, now: int, position: Position, node: Node, other: Position) -> None:
         """Make a node suspect another."""

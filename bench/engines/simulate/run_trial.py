@@ -16,14 +16,14 @@ from bench.trial.scenario import Scenario
 def make_simulation(scenario: Scenario, observer: Observer | None = None) -> Simulation:
     """Create the simulation of a trial.
 
-    It is a `FastSimulation` if there is no fault, no observer, no CPU model, and no
-    node that acts in `init`.
+    It is a `FastSimulation` if there is no fault, no observer, no CPU model, no latency matrix,
+    and no node that acts in `init`.
     """
     if scenario.steady and observer is None and not scenario.cpu:
         fast_class = direct_send_class(scenario)
         if fast_class is not None:
             fast = FastSimulation(scenario, fast_class)
-            if not fast.has_init_effects:
+            if not fast.has_init_effects and not fast.matrix:
                 return fast
     return Simulation(scenario, observer)
 

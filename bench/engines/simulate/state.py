@@ -14,7 +14,13 @@ from bench.engines.base.node_factory import node_maker
 from bench.trial.execution_record import Execution, Monitor, classify, kinds_of
 from bench.trial.fault_plan import Plan
 from bench.trial.loader.handler_timeout import watch_handlers
-from bench.trial.network.latency import default_latency_bound, make_sampler
+from bench.trial.network.latency import (
+    LinkSampler,
+    default_latency_bound,
+    make_link_sampler,
+    make_sampler,
+    read_matrix,
+)
 from bench.trial.scenario import Scenario
 
 encode = msgspec.msgpack.Encoder().encode
@@ -25,8 +31,8 @@ ON_START = -2
 ON_SUSPECT = -3
 ON_TRUST = -4
 ON_RECOVER = -5
-ON_NEWS = -6  # a detector's message also announced an election
-ON_TICK = -7  # a heartbeat period of a detector has passed; invisible to the algorithm
+ON_NEWS = -6  # a heartbeat of a leader has arrived
+ON_TICK = -7  # a detector is due; invisible to the algorithm
 ON_CORE = -8  # a node that has a core continues; only for `CpuScheduler`
 
 # Added to the order of timers: a message that arrives at the same time is handled first
@@ -102,7 +108,12 @@ class SimulationState:
                 node.effects = self.effects
 
         self.network = random.Random(f"{scenario.seed}/network")
-        self.delay = make_sampler(scenario.latency, scenario.delta, self.network)
+        latency = scenario.latency
+        self.matrix: LinkSampler | None = None  # the fault model adds its delays
+        if read_matrix(latency):
+            self.matrix = make_link_sampler(latency, scenario.delta, self.network)
+            latency = "0"
+        self.delay = make_sampler(latency, scenario.delta, self.network)
         self.bound = default_latency_bound(scenario.latency, scenario.delta)
         self.delta = int(scenario.delta * 1e9)
 

@@ -60,6 +60,8 @@ def draw_scenarios(  # noqa: PLR0913
             )
             if len(dead) + count_planned_crashes(scenario) > model.spares(n):
                 scenario = msgspec.structs.replace(scenario, faults=parse_joined("none"))
+            if scenario.may_disconnect(count_planned_crashes(scenario)):
+                scenario = msgspec.structs.replace(scenario, dead=(), faults=parse_joined("none"))
             if len(scenario.live) >= alive:
                 yield scenario
 

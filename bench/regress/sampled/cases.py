@@ -87,6 +87,7 @@ class SampledCase(msgspec.Struct, frozen=True):
     # Non-default parameters of the algorithm, as (name, text)
     parameters: tuple[tuple[str, str], ...] = ()
     variation: str | None = None  # a key of `VARIATIONS`
+    old_rules: bool = False  # of the `Scenario`: an older baseline is compared under its own
 
     @property
     def name(self) -> str:
@@ -113,6 +114,7 @@ class SampledCase(msgspec.Struct, frozen=True):
             parameters=dict(self.parameters),
             faults=parse_joined(self.fault),
             detector=self.detector,
+            old_rules=self.old_rules,
         )
         if self.variation is None:
             return scenario

@@ -232,6 +232,8 @@ def _locate(cell: TypedCell, options: Mapping[str, Axis]) -> Place:
             place[name] = _convert(cell.texts[name], axis, cell.delta_ms)
         elif name in ZERO_IF_ABSENT and name not in cell.fault.names:
             place[name] = 0.0
+        elif name == "latency" and axis.is_numeric and cell.texts["engine"] != "simulate":
+            place[name] = 0.0  # bare pipes
     place["fault"] = _strip_values(cell.fault, options.keys() & cell.fault.values.keys())
     return place
 

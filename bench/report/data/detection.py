@@ -40,7 +40,8 @@ def _read_detector(text: str, period: float, timeout: float) -> HeartbeatTiming 
     timing = parse_detector(text, 1.0) if text else None
     if timing is None or math.isnan(period):  # older runs lack the times
         return timing
-    has_run = math.isclose(period, timing.period) and math.isclose(timeout, timing.checked_timeout)
+    has_timeout = any(math.isclose(timeout, it) for it in (timing.timeout, timing.checked_timeout))
+    has_run = math.isclose(period, timing.period) and has_timeout
     return timing if has_run else None
 
 

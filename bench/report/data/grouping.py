@@ -32,6 +32,7 @@ from bench.trial.ids_initiators_seed import SPREAD
 from bench.trial.loader.resolve import find_variant, select_variant
 from bench.trial.network.topology import GRAPHS
 from bench.trial.parameter_units import join_parameters, normalize_parameters, split_parameters
+from bench.trial.row import NEW_RULES_SCHEMA
 
 CELL_COLUMNS = ["algorithm", "parameters", "n", "fault"]
 # Conditions that are stored only in the settings of a grid
@@ -51,6 +52,7 @@ USUAL_CONDITIONS = {
 }
 # A condition in a run whose other trials have all nodes initiate
 ONE_INITIATOR = "one initiator"
+BARE_PIPES = "bare pipes"  # a condition in a run whose other real processes have a link delay
 
 
 def pick(rows: pd.DataFrame, **values: Any) -> pd.DataFrame:
@@ -99,7 +101,7 @@ class ElectionKind:
     fault: str  # as the command line accepts it
     conditions: tuple[str, ...] = ()  # that distinguish it from others in the run
     beats: bool = False  # whether heartbeats detect the fault
-    # The stored fault, if it also has the link delay of the run: see `separate_link_delay`
+    # The fault of an older run, if it also has the link delay: see `separate_link_delay`
     delayed_fault: str = ""
 
     @property
@@ -223,6 +225,23 @@ def depends_on_delta(trials: pd.DataFrame) -> "pd.Series[bool]":
     return (trials["timeouts"] > 0) | (trials["detector_messages"] > 0) | has_heartbeats(trials)
 
 
+def mark_measured(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the trials of algorithms on real processes."""
+    return trials["wall_s"].notna() & ~trials["real"]
+
+
+def mark_delayed(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the trials on real processes that have a link delay as a condition."""
+    return mark_measured(trials) & (trials["link_delay"] != "")
+
+
+def find_link_delay(trials: pd.DataFrame) -> str:
+    """Return the link delay of a run's first real processes if it is their only one, or else ""."""
+    delays = trials.loc[mark_measured(trials), "link_delay"].unique()
+    is_only = len(delays) > 0 and set(delays) <= {delays[0], ""}
+    return delays[0] if is_only else ""
+
+
 def trial_conditions(trials: pd.DataFrame, manifest: Manifest) -> pd.DataFrame:
     """Return the conditions of each trial other than its fault, as strings."""
     schedule = read_schedule(manifest)
@@ -236,6 +255,7 @@ def trial_conditions(trials: pd.DataFrame, manifest: Manifest) -> pd.DataFrame:
     for name in GRID_CONDITIONS:
         values = [str(getattr(grid, name)) for grid in grids]
         found[name] = np.array(values, dtype=object)[places]
+    found["latency"] = found["latency"].mask(mark_delayed(trials), trials["link_delay"])
     found["detector"] = found["detector"].str.replace("^(perfect|heartbeat):?", "", regex=True)
     is_alone = (trials["starts"] == "one") | (found["initiators"] == SPREAD)
     found["initiators"] = found["initiators"].mask(is_alone, "one")
@@ -298,6 +318,15 @@ def distinguishing_conditions(trials: pd.DataFrame, conditions: pd.DataFrame) ->
     return described
 
 
+def omit_link_delay(trials: pd.DataFrame, described: pd.DataFrame, delay: str) -> pd.DataFrame:
+    """Describe the real processes that lack the link `delay` of a run, and not all the others."""
+    if not delay:
+        return described
+    words = described.get("latency", pd.Series("", trials.index))
+    words = words.mask(mark_measured(trials), BARE_PIPES).mask(mark_delayed(trials), "")
+    return described.assign(latency=words)
+
+
 def _describe_condition(name: str, value: str) -> str:
     """Return a condition in words, or an empty string for its usual value."""
     if name == "topology":
@@ -327,12 +356,15 @@ def name_elections(
 
 
 def separate_link_delay(trials: pd.DataFrame, elections: ElectionKinds) -> ElectionKinds:
-    """Take the link delay of a run out of the faults of its elections, which keep their names.
+    """Take the link delay of an older run out of its faults, which keep their names.
 
-    Real processes store `--latency 20ms` as the fault `delay:20ms`. It is a condition of the run,
-    as in a simulation, if it is the only delay, most trials have it, and every fault ran with it.
+    Before schema 6, real processes stored `--latency 20ms` as the fault `delay:20ms`. It is taken
+    for a condition if it is the only delay, most trials have it, and every fault ran with it.
     """
-    measured = trials.loc[trials["wall_s"].notna() & ~trials["real"], "fault"]
+    is_older = trials["schema"] < NEW_RULES_SCHEMA
+    if not is_older.any():
+        return elections
+    measured = trials.loc[mark_measured(trials), "fault"]
     faults = {name: elections[name].spec for name in measured.unique()}
     delayed = {name: fault for name, fault in faults.items() if "delay" in fault.values}
     delays = {fault.values["delay"].number for fault in delayed.values()}

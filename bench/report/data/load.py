@@ -11,8 +11,10 @@ from bench.report.data.frames import Frames, check_memory, make_frames, stream_f
 from bench.report.data.grouping import (
     count_leader_faults,
     distinguishing_conditions,
+    find_link_delay,
     mark_faults,
     name_elections,
+    omit_link_delay,
     separate_link_delay,
     trial_conditions,
 )
@@ -66,12 +68,16 @@ def load_results(
     trials["cpu_bound"] = _mark_cpu_bound(trials, manifest)
     conditions = trial_conditions(trials, manifest)
     conditions = distinguishing_conditions(trials, conditions)
+    delay = find_link_delay(trials)
+    conditions = omit_link_delay(trials, conditions, delay)
     trials["fault"], elections = name_elections(trials, conditions)
     elections = separate_link_delay(trials, elections)
     trials["finished"] = may_average(trials)
     trials[["void", "away"]] = trials[["invalid_reason", "on_other_host"]]  # their old names
     stored = manifest.as_stored()
-    return Results(folder, stored, trials, kinds, elections=elections, projections=projections)
+    return Results(
+        folder, stored, trials, kinds, elections=elections, projections=projections, run_delay=delay
+    )
 
 
 def _read_frames(folder: Path, manifest: Manifest, complete: bool, compact: bool) -> Frames:

@@ -30,13 +30,14 @@ from bench.report.data.grouping import (
     ElectionKind,
     Variant,
     has_heartbeats,
+    mark_delayed,
     mark_faults,
     name_groups,
 )
 from bench.report.data.summary_frames import make_system_summary
 from bench.runs.project_cluster_latency import Projections
 from bench.runs.storage.manifest import Manifest
-from bench.trial.fault_spec import FaultValue, read_fault
+from bench.trial.fault_spec import read_fault
 from bench.trial.format_names_and_units import (
     BASELINE_FAULTS,
     disambiguating_files,
@@ -112,6 +113,7 @@ class Results:
     elections: Mapping[str, ElectionKind] = field(default_factory=dict)
     variants: Mapping[str, Variant] = field(default_factory=dict)
     projections: Projections | None = None  # of the latency on a cluster, if the run made them
+    run_delay: str = ""  # as `find_link_delay` returns it for the whole run
     # Jupyter's rich display. The figures are a layer above this module, so `bench.api` sets it
     _repr_html_: ClassVar[Callable[["Results"], str]]
 
@@ -190,10 +192,19 @@ class Results:
         return [fault for fault in self.faults if self.election(fault).link_delay_s > 0]
 
     @cached_property
-    def link_delay(self) -> FaultValue | None:
-        """Return the delay of every link between real processes, if the run has one."""
-        delayed = (self.election(fault).delayed_fault for fault in self.faults)
-        return next((read_fault(fault).values["delay"] for fault in delayed if fault), None)
+    def is_delayed(self) -> "pd.Series[bool]":
+        """Mark the trials on real processes that have the link delay of the run."""
+        if self.run_delay:
+            return mark_delayed(self.trials)
+        return self.find_trials(lambda election: bool(election.delayed_fault))
+
+    @cached_property
+    def link_delay(self) -> str | None:
+        """Return the delay of every link between real processes, if these trials have one."""
+        if not self.is_delayed.any():
+            return None
+        fault = self.trials.loc[self.is_delayed, "fault_spec"].iloc[0]
+        return self.run_delay or read_fault(fault).values["delay"].text
 
     @cached_property
     def sizes(self) -> list[int]:
@@ -305,7 +316,7 @@ class Results:
         if self.simulated:
             return self
         if self.link_delay:
-            return self.select(self.find_trials(lambda election: bool(election.delayed_fault)))
+            return self.select(self.is_delayed)
         return self.select(self.trials["wall_s"].notna())
 
     @cached_property

@@ -20,6 +20,7 @@ from typing import Any, NamedTuple
 import numpy as np
 import pandas as pd
 
+from algorithms import ALGORITHMS
 from bench._support.plural import pluralize
 from bench.errors import BadInputError
 from bench.report.data.classification import BROKEN, FAILURES, MarkFailed, Outcome, mark_outcome
@@ -29,6 +30,7 @@ from bench.report.data.grouping import (
 )
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
+from bench.report.diff.changed_rules import select_affected
 from bench.report.diff.paired_cells import (
     CellPair,
     ComparedCell,
@@ -183,9 +185,12 @@ def compare_results(before: Results, after: Results) -> Comparison:
         newly = [it for it in after.metadata.skipped if it not in before.metadata.skipped]
         gaps += [f"{names[1]} skipped trials: {reason}" for reason in newly]
     unpaired = len(_find_unpaired(before, after))
+    affected = shared & find_cells(select_affected(before, after))
+    edited = _list_edited(before, after, aliases)
     omissions = [
+        *_describe_changed_rules(changes, affected, edited),
         *_describe_invalid(before, after, shared),
-        *_describe_inconclusive(changes, elections),
+        *_describe_inconclusive([it for it in changes if it.cell not in affected], elections),
         *_describe_uncounted(before, shared, exact | _find_counted(changes)),
         *_describe_unpaired(before, after, unpaired),
     ]
@@ -198,7 +203,7 @@ def compare_results(before: Results, after: Results) -> Comparison:
         labels[aliases.get(name, name)] = label
     return Comparison(
         *names,
-        changes=changes,
+        changes=[_excuse(it, edited) if it.cell in affected else it for it in changes],
         notes=notes,
         gaps=gaps,
         elections=elections,
@@ -229,6 +234,36 @@ class Omission(NamedTuple):
 
     text: str
     is_gap: bool  # whether it keeps the comparison from passing
+
+
+def _describe_changed_rules(
+    changes: list[ComparedValue], affected: set[ComparedCell], edited: set[str]
+) -> Iterator[Omission]:
+    """Describe the cells that the suite has changed. They cannot clear an algorithm's new code."""
+    if not affected:
+        return
+    what = f"the suite itself has changed {pluralize(len(affected), 'cell')} between these runs"
+    worse = {it.cell for it in changes if it.verdict in (Difference.WORSE, Difference.UNCLEAR)}
+    if names := ", ".join(sorted(edited & {cell.algorithm for cell in affected})):
+        is_gap = any(cell.algorithm in edited for cell in worse & affected)
+        yield Omission(f"{what}, and {names} has changed too; record the older run again", is_gap)
+    else:
+        yield Omission(f"{what}, so a difference there is no regression", is_gap=False)
+
+
+def _excuse(change: ComparedValue, edited: set[str]) -> ComparedValue:
+    """Return a value that the suite has changed, and that is thus neither better nor worse."""
+    # That fails nothing, and new code may be its cause
+    is_slower = change.verdict is Difference.SLOWER and change.cell.algorithm in edited
+    if is_slower or change.verdict is Difference.SAME:
+        return change
+    return replace(change, verdict=Difference.CHANGED)
+
+
+def _list_edited(before: Results, after: Results, aliases: dict[str, str]) -> set[str]:
+    """Return the users' algorithms whose files differ, by their names in the first run."""
+    pairs = [(new, old) for new, old in aliases.items() if old not in ALGORITHMS]
+    return {old for new, old in pairs if _find_changed(before, after, {new: old})}
 
 
 def _describe_invalid(

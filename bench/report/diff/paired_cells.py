@@ -22,6 +22,7 @@ from bench.report.data.grouping import (
     trial_conditions,
 )
 from bench.report.data.results import Results
+from bench.report.diff.changed_rules import restate_link_delay
 from bench.report.diff.paired_trials import PAIRED_COLUMNS
 from bench.trial.fault_spec import read_fault
 from bench.trial.loader.labels import pair
@@ -106,6 +107,7 @@ def align_runs(run: Results, other: Results, aliases: dict[str, str]) -> tuple[R
 
     `other` takes the spelling of `run`, and `aliases` renames its algorithms.
     """
+    run, other = restate_link_delay(run, other), restate_link_delay(other, run)
     own = set(other.trials["fault_spec"].unique())
     # A spelling that both runs have is paired already
     missed = [text for text in run.trials["fault_spec"].unique() if text not in own]

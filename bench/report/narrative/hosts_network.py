@@ -1,4 +1,4 @@
-"""Describe the network of a run: its delayed links, or the hosts that its elections spanned."""
+"""Describe the hosts that the elections of a run spanned, and the network between them."""
 
 from bench.report.data.results import Results
 from bench.runs.storage.manifest import Host
@@ -13,17 +13,6 @@ def list_hosts(results: Results) -> dict[str, Host]:
     spanned = trials.loc[trials["clock_error_s"].notna(), "host"].unique()
     known = results.metadata.parse_hosts()
     return {name: known.get(name, Host()) for names in spanned for name in names.split(",")}
-
-
-def describe_link_delay(results: Results) -> list[str]:
-    """Return the sentences that say how delayed pipes differ from a network, if a run has them."""
-    if results.link_delay is None:
-        return []
-    return [
-        "Nodes and concurrent trials share the cores, which lengthens elections of many nodes.",
-        "A delayed message waits in its sender, so heartbeats detect a crash or a pause about "
-        f"{format_time(results.link_delay.number)} sooner than on a network.",
-    ]
 
 
 def describe_network(results: Results) -> list[str]:

@@ -1,7 +1,7 @@
 """Describe from the manifest what was run, on which machine, and how to repeat it."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
 import pandas as pd
@@ -62,7 +62,7 @@ def list_facts(results: Results) -> list[tuple[str, str]]:
         "Dead from the start": ", ".join(map(str, grids[0].dead)) if grids else "",
         "Failure detector": _join_distinct(grid.detector for grid in grids),
         "Heartbeats": _format_heartbeats(results),
-        "Parameters": _join_distinct(filter(None, map(_format_parameters, grids))),
+        "Parameters": _join_distinct(_list_parameters(grids)),
         "Scheduling policy": manifest.policy,
         "Latency of one hop": f"{hop * 1e6:.1f} µs on a ring of 64" if hop else "",
         "System": f"{machine.system} {machine.release}".strip(),
@@ -108,11 +108,11 @@ def _format_heartbeats(results: Results) -> str:
     return "; ".join(parts)
 
 
-def _format_parameters(settings: Settings) -> str:
-    words = []
-    for algorithm, chosen in settings.parameters.items():
-        words += [f"{algorithm}.{name}={value}" for name, value in chosen.items()]
-    return ", ".join(words)
+def _list_parameters(grids: Iterable[Settings]) -> Iterator[str]:
+    """Yield the parameters of each algorithm in each grid."""
+    for grid in grids:
+        for algorithm, chosen in grid.parameters.items():
+            yield ", ".join(f"{algorithm}.{name}={value}" for name, value in chosen.items())
 
 
 def _format_hosts(results: Results) -> str:

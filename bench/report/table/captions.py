@@ -6,13 +6,11 @@ from dataclasses import replace
 
 from bench.report.data.axes import Axis, CellKey
 from bench.report.data.grouping import Variant
-from bench.report.data.results import Results
 from bench.report.table.by_axis import AxisTable, Point
 from bench.report.table.estimators import ELECTED, FRACTIONS, SPURIOUS, SUCCEEDED, count_split_brain
-from bench.report.table.findings import capitalize, list_caveats, name_some
+from bench.report.table.findings import capitalize, list_caveats
 from bench.report.table.measures import Measure
 from bench.report.table.outcomes import Ending, Outcome
-from bench.report.table.sections import Section
 from bench.report.table.sheets import describe_conditions
 from bench.trial.format_names_and_units import join_names
 
@@ -67,20 +65,7 @@ def describe_trials(table: AxisTable) -> str:
     if followers := table.coordinates.list_followers(table.x):
         names = join_names(axis.words for axis in followers)
         sentences.append(f"Varied together with {table.x.words}: {names}.")
-    if helped := _list_helped_under_loss(table.results, sections):
-        who = name_some(table.results, helped)
-        sentences.append(f"The suite's heartbeats replace the lost announcements of {who}.")
     return " ".join(sentences)
-
-
-def _list_helped_under_loss(results: Results, sections: Sequence[Section]) -> list[str]:
-    """List the one-shot algorithms that ran with heartbeats on lossy links."""
-    names = list[str]()
-    for section in sections:
-        election = section.setup.election
-        if election.beats and "loss" in election.spec.values:
-            names += filter(results.is_one_shot, section.endings)
-    return list(dict.fromkeys(names))
 
 
 def describe_marks(table: AxisTable) -> list[str]:

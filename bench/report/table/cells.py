@@ -77,7 +77,6 @@ class Behaviour(NamedTuple):
     heartbeat_s: float  # the period; NaN if unknown, like the next
     timeout_s: float  # the shortest
     timing: HeartbeatTiming | None  # of the heartbeat detector, as it was set
-    is_one_shot: bool
     waits: bool
     is_cpu_bound: bool
     is_late: bool  # whether the successor came after the end of the fault
@@ -90,8 +89,7 @@ class Behaviour(NamedTuple):
         """Say how the nodes detect a fault, with the values that set it so."""
         if self.timing:
             words = _describe_heartbeats(self.timing.period, self.timing.timeout)
-            probes = f", {PROBE_ALL}" if isinstance(self.timing, ProbingTiming) else ""
-            return f"{words} (checked once a period{probes})"
+            return f"{words}, {PROBE_ALL}" if isinstance(self.timing, ProbingTiming) else words
         if self.uses_heartbeats:
             return f"own {_describe_heartbeats(self.heartbeat_s, self.timeout_s)}"
         return PERFECT_DETECTOR
@@ -105,15 +103,14 @@ class Behaviour(NamedTuple):
 
     def find_caveat(self, measure: Measure, setup: Setup) -> Caveat | None:
         """Return why a measure of these trials says little about the algorithm, if it does."""
-        # Without a failure detector, it is a node's own timer that notices a fault
-        starts_by_timer = self.waits or (self.has_own_heartbeats and not setup.is_first)
+        # Without a failure detector, it is a node's own timer that misses a leader
+        starts_by_timer = self.waits or self.has_own_heartbeats
         starts_at_random = self.has_random_timers and starts_by_timer
         holds = {
             Caveat.CPU_BOUND: self.is_cpu_bound,
             Caveat.TIMEOUT: self.waits,
             Caveat.TIMERS: starts_at_random and setup.initiators != "one",
             Caveat.PERIODIC: self.has_own_heartbeats and self.is_silent,
-            Caveat.ANNOUNCED: self.is_one_shot and bool(self.timing) and setup.is_first,
             Caveat.HEALED: self.is_late,
             Caveat.ONE_BY_ONE: self.is_one_by_one,
             # Under other faults nothing is ranked, and the outcome says what happened
@@ -201,9 +198,6 @@ def _list_settings(results: Results) -> pd.DataFrame:
             "heartbeat_s": trials["heartbeat_s"],
             "timeout_s": trials["timeout_s"],
             "timing": list_detectors(results),
-            "is_one_shot": trials["algorithm"].isin(
-                filter(results.is_one_shot, results.algorithms)
-            ),
         }
     )
 

@@ -16,7 +16,6 @@ class Caveat(Enum):
     PERIODIC = "§", "elects by periodic messages, which do not count"
     DETECTION = "¶", "detects faults differently ({detector})"
     UNPROMISED = "°", "ran outside its model, so one leader is not guaranteed"
-    ANNOUNCED = "!", "the suite's heartbeats may announce the winner sooner than the algorithm"
     HEALED = "#", "no successor before the fault ended"
     ONE_BY_ONE = "‖", "adjacent nodes were detected one by one; use --detector heartbeat:probe=all"
 
@@ -86,16 +85,11 @@ LATENCY = Measure(
     name="Latency",
     column="latency_s",
     unit="ms",
-    note="From the start, or the first suspicion, until the last live node agrees on the leader.",
+    note="From the start or the first suspicion until the last live node agrees on the leader. A "
+    "node with its own heartbeats first waits for a leader, which is detection.",
     stages=(Stage.FIRST_ELECTION,),
     least="Lowest latency",
-    caveats=(
-        Caveat.UNPROMISED,
-        Caveat.PERIODIC,
-        Caveat.TIMEOUT,
-        Caveat.CPU_BOUND,
-        Caveat.ANNOUNCED,
-    ),
+    caveats=(Caveat.UNPROMISED, Caveat.PERIODIC, Caveat.TIMEOUT, Caveat.CPU_BOUND),
 )
 HOPS = Measure(
     name="Hops",

@@ -19,8 +19,14 @@ from bench.report.table.questions import tabulate_sweep
 from bench.report.table.sections import list_sections
 from bench.trial.fault_spec import read_fault
 
-# Other names that users know from the options of `run`. On real processes, latency is a fault
-ALIASES = {"nodes": "n", "algorithms": "algorithm", "faults": "fault", "latency": "delay"}
+# Other names that users know from the options of `run`. Older runs have latency as a fault
+ALIASES = {
+    "nodes": "n",
+    "algorithms": "algorithm",
+    "faults": "fault",
+    "latency": "delay",
+    "delay": "latency",
+}
 
 
 class Question(NamedTuple):
@@ -135,6 +141,8 @@ def make_frame(table: AxisTable) -> pd.DataFrame:
         row = {_name_column(axis): place.get(axis.name) for axis in axes}
         rows.append(row | _list_fields(point))
     frame = pd.DataFrame(rows)
+    if "latency_ms" in frame and "delay_ms" not in frame:
+        frame["delay_ms"] = frame["latency_ms"]  # its name while it was a fault on real processes
     frame.attrs["caption"] = format_whole_caption(table)
     return frame
 

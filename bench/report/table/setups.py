@@ -8,6 +8,7 @@ from typing import NamedTuple
 import pandas as pd
 
 from bench.report.data.grouping import (
+    BARE_PIPES,
     ONE_INITIATOR,
     ElectionKind,
     count_leader_faults,
@@ -59,8 +60,9 @@ def list_setups(results: Results) -> list[Setup]:
         # A title names the failure detector only if its fault ran with both
         detectors = {other.beats for other in elections if other.fault == election.fault}
         setup = _make_setup(str(name), election, own, names_detector=len(detectors) > 1)
-        if name in results.bare_pipes.faults:
-            setup = setup._replace(title=f"{setup.title}, bare pipes")
+        # Older runs do not have it among their conditions
+        if name in results.bare_pipes.faults and BARE_PIPES not in election.conditions:
+            setup = setup._replace(title=f"{setup.title}, {BARE_PIPES}")
         setups.append(setup._replace(scope=_describe_scope(setup, leader_faults[own.index])))
     faults = [election.fault for election in elections]
 

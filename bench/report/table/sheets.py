@@ -34,7 +34,7 @@ from bench.trial.network.topology import GRAPHS
 RESTART_MARK = "↻"
 RESTART_NOTE = (
     f"{RESTART_MARK} Survives a fault only because the suite restarts its election at each new "
-    "suspicion. Heartbeats of the suite also replace its lost announcements."
+    "suspicion."
 )
 MAX_LISTED = 3  # setups that a sheet names as left out
 MAX_DETECTORS = 3  # that the conditions name
@@ -240,9 +240,8 @@ def _describe_shared(conditions: pd.DataFrame, results: Results) -> Iterator[str
         delays = _list_default_delays(conditions, results.trials)
         yield f"link delay {' or '.join(sorted(delays))}"
     elif delay := results.select(is_shown).link_delay:
-        is_delayed = results.find_trials(lambda election: bool(election.delayed_fault))
-        exceptions = "" if is_delayed[is_shown].all() else " unless a title says otherwise"
-        yield f"link delay {delay.text}{exceptions}"
+        exceptions = "" if results.is_delayed[is_shown].all() else " unless a title says otherwise"
+        yield f"link delay {delay}{exceptions}"
     elif not results.simulated and not results.spans_hosts:
         yield "links are pipes"
     if shared.get("dead"):

@@ -5,12 +5,13 @@ from collections.abc import Mapping
 from typing import Annotated, Any
 
 from msgspec import Meta, Struct, convert, field, to_builtins
+from msgspec.structs import replace
 
 from bench._compat.old_members import UsedAsDict
 from bench.engines.base.interface import Settings
 from bench.engines.fit_cpu_costs import FittedCosts
 from bench.trial.network.measurements import Measurement
-from bench.trial.row import SCHEMA
+from bench.trial.row import NEW_RULES_SCHEMA, SCHEMA
 
 Sources = dict[str, dict[str, str]]  # of each algorithm, the SHA-256 of its files
 # Other keys are left out while they are empty
@@ -110,6 +111,8 @@ class Manifest(Struct, UsedAsDict):
         others = {key: stored[key] for key in stored if key not in cls.__struct_fields__}
         manifest = convert({**stored, "other_keys": others}, cls, str_keys=True)
         manifest.parse_hosts()
+        if manifest.settings and manifest.schema < NEW_RULES_SCHEMA:
+            manifest.settings = _with_old_rules(manifest.settings)
         # Earlier versions did not call a run finished if it skipped trials, but counted its trials
         if manifest.skipped and manifest.trials is not None:
             manifest.finished = True
@@ -147,3 +150,8 @@ class Manifest(Struct, UsedAsDict):
         """List the latency files that both store under one name with different contents."""
         theirs = other.measurements
         return [name for name, it in self.measurements.items() if theirs.get(name, it) != it]
+
+
+def _with_old_rules(settings: Settings) -> Settings:
+    """Return the settings of an earlier version, whose trials replay and resume as they ran."""
+    return replace(settings, old_rules=True, also=tuple(map(_with_old_rules, settings.also)))

@@ -108,6 +108,9 @@ class GroupControl:
 
     # -- time --------------------------------------------------------------------------------------
 
+    def next_heartbeat(self) -> int:
+        return self.clock  # those of a real system are not observed
+
     def start(self, initiators: tuple[Position, ...]) -> int:
         return self.group.began
 

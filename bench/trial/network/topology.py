@@ -95,13 +95,13 @@ TOPOLOGIES: dict[str, LinkBuilder] = {
 
 
 class Graph:
-    """An undirected graph, connected and without parallel links.
+    """An undirected graph without parallel links.
 
     Its n positions include those that are down.
     """
 
     def __init__(self, n: int, links: Iterable[tuple[Position, Position]]) -> None:
-        self.views: dict[Down, Graph] = {}  # a cache of `without`, by positions that are down
+        self.views: dict[tuple[Down, bool], Graph] = {}  # a cache of `without`
         peers: list[set[Position]] = [set() for _ in range(n)]
         for one, other in links:
             peers[one].add(other)
@@ -143,32 +143,32 @@ class Graph:
                     found.append((peer, hops + 1))
         return found
 
-    def without(self, down: Down) -> "Graph":
-        """Return the graph without the positions `down`.
+    def without(self, down: Down, close_holes: bool = False) -> "Graph":
+        """Return the graph without the links of the positions `down`. It may be disconnected.
 
-        The neighbours of each hole that they leave are joined in a chain. So a ring closes again,
-        and a connected graph stays connected.
+        With `close_holes`, the neighbours of each hole are joined in a chain, as the old rules did.
         """
         if not down:
             return self
-        if down not in self.views:
-            self.views[down] = self.close_holes(down)
-        return self.views[down]
+        if (down, close_holes) not in self.views:
+            gone = set(down)
+            links = self.list_chains(down) if close_holes else []
+            for position, peers in enumerate(self.neighbours):
+                if position not in gone:
+                    links += [(position, peer) for peer in peers if peer not in gone]
+            self.views[down, close_holes] = Graph(len(self.neighbours), links)
+        return self.views[down, close_holes]
 
-    def close_holes(self, down: Down) -> "Graph":
-        """Make the graph that `without` returns."""
-        gone = set(down)
+    def list_chains(self, down: Down) -> Pairs:
+        """List the links that join the neighbours of each hole that the positions `down` leave."""
         links: Pairs = []
-        for position, peers in enumerate(self.neighbours):
-            if position not in gone:
-                links += [(position, peer) for peer in peers if peer not in gone]
         left = set(down)
         while left:
             hole = {position for position, _ in self.reach(min(left), left)}
             edge = {peer for position in hole for peer in self.neighbours[position]}
-            links += pairwise(sorted(edge - gone))
+            links += pairwise(sorted(edge.difference(down)))
             left -= hole
-        return Graph(len(self.neighbours), links)
+        return links
 
     def links(self, position: Position, down: Down, ids: Sequence[Id], named: bool) -> Links:
         """Return a link to every neighbour, labelled with its id if `named`, else a number."""

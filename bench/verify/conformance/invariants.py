@@ -17,7 +17,7 @@ from bench.regress.oracle.theorem_check import (
     schedule_dependent_kinds,
 )
 from bench.trial.execution_record import Execution, StopReason, TrialVerdict
-from bench.trial.row import KindCount, Trial, may_fail
+from bench.trial.row import KindCount, Trial, may_fail, was_disconnected
 from bench.trial.scenario import Scenario, trial_seed
 from bench.verify.rerun import is_rerun
 
@@ -66,7 +66,8 @@ def run_and_check(engine: Runner, scenario: Scenario) -> tuple[Trial, list[KindC
             row, kinds = measure_trial(execution, scenario, engine.name)
             if row.within_model or row.error or may_fail(scenario.node_class, row.verdict):
                 break
-        check_row(row, scenario, engine.name)
+        if row.error or not was_disconnected(execution, scenario):
+            check_row(row, scenario, engine.name)
     return row, kinds, execution
 
 

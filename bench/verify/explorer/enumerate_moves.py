@@ -193,8 +193,16 @@ class StateSpace:
                 others = self.with_crashes(state, others)
             moves += others
         if may_crash:
-            moves += [self.crash_moves[node_state.position] for node_state in live]
+            victims = [it.position for it in live if self.stays_connected(state, it.position)]
+            moves += [self.crash_moves[position] for position in victims]
         return moves
+
+    def stays_connected(self, state: SystemState, victim: Position) -> bool:
+        """Return whether the graph survives the crash of a node, as every model assumes."""
+        if self.model.topology != "any":
+            return True
+        live = {node_state.position for node_state in self.network.list_live(state)}
+        return not self.scenario.is_disconnected(set(range(self.n)) - live | {victim})
 
     def list_others(
         self, state: SystemState, live: list[NodeState], has_events: bool
@@ -465,7 +473,8 @@ class StateSpace:
             if move not in node_state.crashes:
                 crashes = self.list_crashes(node_state, move)
                 node_state.crashes[move] = [move, *crashes]
-            found += node_state.crashes[move]
+            may_crash = self.stays_connected(state, move.position)
+            found += node_state.crashes[move] if may_crash else [move]
         return found
 
     def list_crashes(self, node_state: NodeState, move: Move) -> list[Move]:

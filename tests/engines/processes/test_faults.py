@@ -156,8 +156,8 @@ def test_who_answers_is_trusted_again() -> None:
 
 def test_detectors_are_read_from_text() -> None:
     assert parse_detector("perfect", 0.05) is None
-    assert str(parse_detector("heartbeat", 0.05)) == "heartbeat:period=50ms,timeout=225ms"
-    assert str(parse_detector("heartbeat:period=10ms,timeout=auto", 0.05)) == "heartbeat:period=10ms,timeout=85ms"
+    assert str(parse_detector("heartbeat", 0.05)) == "heartbeat:period=50ms,timeout=250ms"
+    assert str(parse_detector("heartbeat:period=10ms,timeout=auto", 0.05)) == "heartbeat:period=10ms,timeout=90ms"
     for text in ("heart", "heartbeat:beat=1s", "heartbeat:period=1s,timeout=1s", "perfect:x"):
         with pytest.raises(ValueError, match=r"detector|heartbeat|timeout"):
             parse_detector(text, 0.05)

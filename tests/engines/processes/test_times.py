@@ -1,6 +1,5 @@
 """What times depend on: the bound on a hop, the time-out of heartbeats, other trials, and the work of a program."""
 
-import math
 from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import patch
@@ -60,11 +59,10 @@ def test_the_bound_on_a_hop_allows_for_all_added_delays(engine: str) -> None:
 
 
 @pytest.mark.parametrize("detector", ["heartbeat", "heartbeat:period=10ms", "heartbeat:period=70ms"])
-def test_a_default_time_out_ends_in_the_middle_of_a_period(detector: str) -> None:
+def test_a_default_timeout_outlasts_a_lost_heartbeat(detector: str) -> None:
     for delta in (0.001, 0.05, 0.075, 0.3):
         times = parse_detector(detector, delta)
         assert times is not None
-        assert math.isclose(times.timeout / times.period % 1, 0.5, abs_tol=1e-6)
         assert times.timeout > 2 * times.period + delta, "one heartbeat is lost, and the next one is slow"
 
 

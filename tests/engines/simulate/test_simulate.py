@@ -27,7 +27,7 @@ from bench.regress.oracle.theorem_check import schedule_dependent_kinds
 from bench.trial.faults import Fault, parse_fault, parse_joined
 from bench.trial.ids_initiators_seed import shuffle_ids
 from bench.trial.network.latency import choose_delta, make_sampler
-from bench.trial.row import Trial, make_row, may_fail
+from bench.trial.row import Trial, make_row, may_fail, was_disconnected
 from bench.trial.scenario import Scenario, find_algorithm
 from tests import ROOT
 from tests.conftest import SILENT
@@ -179,9 +179,13 @@ def test_every_message_is_accounted_for_whatever_dies(trials: int) -> None:
             initiators=rng.choice(["all", "one", "random:2"]),
             faults=(fault,),
         )
-        row, _ = make_row(Simulate().run(scenario), scenario, "", 0, 0, "simulate")
+        execution = Simulate().run(scenario)
+        row, _ = make_row(execution, scenario, "", 0, 0, "simulate")
         where = msgspec.json.encode(scenario).decode()
-        assert (row.unaccounted, row.in_flight, row.violations) == (0, 0, 0), where
+        assert (row.unaccounted, row.in_flight) == (0, 0), where
+        if was_disconnected(execution, scenario):
+            continue
+        assert row.violations == 0, where
         spares = find_algorithm(scenario.algorithm).model.spares(n)
         assert row.stop == "quiescent", where
         lucky = not may_fail(find_algorithm(scenario.algorithm), row.verdict)

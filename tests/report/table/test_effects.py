@@ -51,9 +51,9 @@ def test_findings_name_the_case_that_they_omit(tmp_path):
     ("nodes", "size", "has_mark"), [("3,4", (3, 3), False), ("3,4", None, True), (4, (3, 3), True)]
 )
 def test_a_caption_has_only_the_marks_of_its_picture(tmp_path, nodes, size, has_mark):
-    results = simulate(tmp_path, algorithms=["ring", "raft"], nodes=nodes)
+    results = simulate(tmp_path, algorithms=["ring", "lamport"], param="lamport.mode=clock", nodes=nodes)
     caption = export([results.folder], Question("latency", None, "median", {}), [tmp_path / "plot.svg"], size)
-    assert "Raft: includes a timeout" in caption
+    assert "Lamport (clock): includes a timeout" in caption
     assert ("†" in caption) == ("†" in (tmp_path / "plot.svg").read_text(encoding="utf-8")) == has_mark
 
 

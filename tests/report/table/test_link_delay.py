@@ -12,7 +12,7 @@ from bench.report.terminal_summary import summary_table
 from tests import ROOT
 from tests.helpers.written_runs import run_of, trials
 
-SLOW, CRASH = "delay:20ms", "leader-crash+delay:20ms"
+SLOW, CRASH = "delay:20ms", "leader-crash+delay:20ms"  # as schema 5 stored a link delay
 
 
 def simulate(folder, **options):
@@ -21,12 +21,20 @@ def simulate(folder, **options):
 
 
 @pytest.mark.quick
-def test_the_scorecard_has_the_delayed_trials_and_bare_pipes_stand_apart(tmp_path):
-    run = run_of(tmp_path / "run", trials(fault=["none", SLOW, CRASH])).textbook
+@pytest.mark.parametrize(
+    "columns",
+    [
+        {"fault": ["none", "leader-crash", "none"], "link_delay": ["20ms", "20ms", ""]},
+        {"fault": [SLOW, CRASH, "none"], "schema": 5},
+    ],
+    ids=["a condition", "a fault of schema 5"],
+)
+def test_the_scorecard_has_the_delayed_trials_and_bare_pipes_stand_apart(tmp_path, columns):
+    run = run_of(tmp_path / "run", trials(**columns)).textbook
     sheet = default_sheet(list_sheets(run.primary))
     assert [it.setup.title for it in sheet.sections] == ["first election, all start", "leader crash, all notice"]
     assert "; link delay 20ms" in sheet.conditions
-    assert (run.primary.faults, run.bare_pipes.faults, run.simulation.faults) == ([SLOW, CRASH], ["none"], [])
+    assert [part.trials["trial"].tolist() for part in (run.primary, run.bare_pipes)] == [[0, 1], [2]]
 
 
 @pytest.mark.quick
@@ -35,26 +43,32 @@ def test_the_scorecard_has_the_delayed_trials_and_bare_pipes_stand_apart(tmp_pat
     [["none", SLOW], [SLOW, SLOW, "delay:5ms"], [SLOW, CRASH, "cascade:2"], ["delay:exp:1ms"]],
     ids=["a comparison", "a sweep", "a fault on bare pipes only", "a random delay"],
 )
-def test_any_other_delay_stays_a_fault(tmp_path, faults):
-    run = run_of(tmp_path / "run", trials(fault=faults)).textbook
+def test_any_other_delay_of_an_older_run_stays_a_fault(tmp_path, faults):
+    run = run_of(tmp_path / "run", trials(fault=faults, schema=5)).textbook
+    assert (run.link_delay, run.primary.faults) == (None, run.faults)
+
+
+@pytest.mark.quick
+def test_a_delay_that_is_given_as_a_fault_stays_one(tmp_path):
+    run = run_of(tmp_path / "run", trials(fault=["none", SLOW, CRASH])).textbook
     assert (run.link_delay, run.primary.faults) == (None, run.faults)
 
 
 @pytest.mark.costly
 def test_bare_pipes_are_named_beside_delayed_links_and_give_the_cpu_cost(tmp_path):
-    run = run_of(tmp_path / "run", trials(fault=["none", SLOW, SLOW]))
+    run = run_of(tmp_path / "run", trials(link_delay=["20ms", "20ms", ""]))
     sheet = default_sheet(list_sheets(run.textbook))
-    assert {it.setup.name for it in sheet.sections if it.setup.title.endswith("bare pipes")} == {"none"}
+    assert {it.setup.name for it in sheet.sections if it.setup.title.endswith("bare pipes")} == {"none · bare pipes"}
     assert "link delay 20ms unless a title says otherwise" in sheet.conditions
-    assert [part.faults for spec, part in list_figures(run) if spec.stem == "cost_by_n"] == [["none"]]
+    assert [part.faults for spec, part in list_figures(run) if spec.stem == "cost_by_n"] == [["none · bare pipes"]]
     assert sorted(api.table(run, "messages", "delay")["delay_ms"]) == [0, 20]
 
 
 @pytest.mark.costly
-def test_a_first_election_with_heartbeats_names_its_initiator_and_the_suites_help(tmp_path):
+def test_a_first_election_with_heartbeats_names_its_initiator(tmp_path):
     (section,) = simulate(tmp_path, algorithms="bully,ring", faults="none", initiators="one").sections
     assert section.setup.title == "first election, one node starts"
-    assert [cell.caveat for cell in section.columns[LATENCY].values()] == [None, Caveat.ANNOUNCED]
+    assert [cell.caveat for cell in section.columns[LATENCY].values()] == [None, None]
 
 
 @pytest.mark.costly

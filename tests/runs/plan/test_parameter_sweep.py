@@ -129,9 +129,9 @@ def test_sweeps_are_compared_by_value_and_their_values_are_numbers(tmp_path):
 
 @pytest.mark.costly
 def test_each_value_of_a_sweep_is_projected(tmp_path):
-    options = {"algorithms": "ring,raft", "nodes": 3, "faults": "none", "trials": 1, "delta": "20ms", "project": True}
-    results = bench.run(out=tmp_path / "run", param="raft.timeout=50ms,400ms,raft.spread=timeout", **options)
+    options = {"algorithms": "ring,bully", "nodes": 3, "faults": "none", "trials": 1, "delta": "50ms", "project": True}
+    results = bench.run(out=tmp_path / "run", param="bully.victory=immediate,wait", **options)
     cells = {cell.algorithm: cell for cell in results.projections.cells}
     assert list(cells) == results.textbook.algorithms
     _, short, long = cells.values()
-    assert 0.05 <= short.data_centre_s < 0.2 < 0.4 <= long.data_centre_s
+    assert short.data_centre_s < 0.1 <= long.data_centre_s, "only one waits for 2δ"

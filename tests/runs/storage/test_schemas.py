@@ -68,8 +68,8 @@ def test_older_times_of_paused_leaders_are_not_shown(tmp_path):
     found = bench.run(algorithms="bully", nodes=3, out=run, **options)
     assert (found.trials["leaderless_s"] > 0).all()
     rows = (run / "trials.csv").read_text()
-    assert rows.count("\n5,") == 1
-    (run / "trials.csv").write_text(rows.replace("\n5,", "\n4,"))
+    assert rows.count(f"\n{SCHEMA},") == 1
+    (run / "trials.csv").write_text(rows.replace(f"\n{SCHEMA},", "\n4,"))
     assert load_results(run).trials[["leaderless_s", "overlap_s"]].isna().all(axis=None)
 
 

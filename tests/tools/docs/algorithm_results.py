@@ -99,7 +99,7 @@ def format_headline() -> str:
     assert latency["bully"].is_best
     return (
         "- **Without a quorum, a partition means split brain.** Isolate the leader, and all five textbook algorithms "
-        "elect a second one. Raft does, too, but its old leader is stale: it cannot commit.\n"
+        "elect a second one. Raft does, too, but its old leader cannot commit, and steps down.\n"
         f"- **Failover is mostly waiting.** Detecting the crash takes {100 * min(detection):.0f} to "
         f"{math.floor(100 * max(detection))}% of the failover time among {sheet().n} nodes.\n"
         f"- **Few messages can cost time.** If all {sheet().n} nodes start, Chang–Roberts sends "

@@ -11,8 +11,6 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from statistics import median
 
-from msgspec.structs import replace
-
 from bench.engines.processes.node_pool import Processes
 from bench.engines.simulate.run_trial import Simulate
 from bench.report.data.grouping import pick, read_schedule
@@ -32,11 +30,6 @@ REFERENCE = ROOT / "results" / "reference"
 TABLE = ROOT / "results" / "link-delay.md"
 GOAL = 0.05
 Engine = Callable[[Scenario], Execution]
-
-
-def simulate(scenario: Scenario) -> Execution:
-    """Simulate a trial of real processes, with its link delay and no CPU time."""
-    return Simulate().run(replace(scenario, latency="0"))
 
 
 def repeat(results: Results, section: Section, engine: Engine) -> dict[str, float]:
@@ -60,7 +53,7 @@ def list_rows(results: Results, section: Section, alone: Engine) -> Iterator[lis
     """Yield the measured times of a section, and those of both repetitions."""
     cells = section.columns[section.time].values()
     yield [f"**{section.setup.title}**", *(format_ms(cell.value) for cell in cells)]
-    for label, engine in (("alone", alone), ("simulated", simulate)):
+    for label, engine in (("alone", alone), ("simulated", Simulate().run)):
         times = repeat(results, section, engine)
         errors = list_errors(section, times)
         yield [label, *(f"{format_ms(times[name])} ({error:+.0%})" for name, error in errors.items())]
@@ -71,7 +64,7 @@ def describe_sizes(results: Results) -> Iterator[str]:
     for sheet in list_sheets(results):
         errors = []
         for section in sheet.scorecard:
-            errors += map(abs, list_errors(section, repeat(results, section, simulate)).values())
+            errors += map(abs, list_errors(section, repeat(results, section, Simulate().run)).values())
         near = sum(error <= GOAL for error in errors)
         spread = f"median error {median(errors):.1%}, worst {max(errors):.0%}"
         yield f"- {sheet.n} nodes: {near} of {len(errors)} cells are within {GOAL:.0%} of the simulation; {spread}."
@@ -81,7 +74,7 @@ def compare(run: Path) -> str:
     """Return the comparison as Markdown."""
     results = load_results(run).textbook.primary
     sheet = default_sheet(list_sheets(results))
-    with Processes(results.metadata.settings.algorithms) as pool:
+    with Processes(results.metadata.settings.names) as pool:
         rows = [row for section in sheet.scorecard for row in list_rows(results, section, pool.run)]
     heads = [f"{sheet.n} nodes, ms", *map(sheet.label, sheet.list_algorithms(sheet.scorecard))]
     return "\n".join([format_table(heads, rows), "", *describe_sizes(results)])

@@ -70,7 +70,7 @@ def wan_times(down: int, trials: int) -> list[float]:
     """Return the ms from fresh election timers until all live servers know the leader."""
     dead = tuple(range(down))
     rows = simulate(WAN_RAFT, 5, "none", trials, dead=dead, latency="uniform:30ms:40ms")
-    return [1e3 * (row.elect_s + row.agree_s) for row in rows]
+    return [1e3 * (row.detect_s + row.elect_s + row.agree_s) for row in rows]
 
 
 def wan_table() -> list[list[str]]:

@@ -10,22 +10,26 @@ Both tables go to results/rankings.md. It takes a few minutes, and needs an idle
 """
 
 import sys
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
+from msgspec.structs import replace
+
+from bench.engines.base.interface import Settings
 from bench.report.data.load import load_results
 from bench.report.table.cells import Cell
 from bench.report.table.measures import FAILOVER, Caveat
 from bench.report.table.sections import rank
 from bench.report.table.sheets import Sheet, default_sheet, list_sheets
-from bench.runs.settings import make_settings, read_profile
+from bench.runs.profiles import read_profile
+from bench.runs.settings import choose_settings, join_grids
 from bench.runs.start_or_resume import start_run
 from bench.runs.sweep import sweep
 from bench.trial.fault_plan import SIDES, cut_links
 from bench.trial.fault_spec import read_fault
-from bench.trial.faults import format_joined, parse_faults, partition_of
+from bench.trial.faults import partition_of
 from bench.trial.format_names_and_units import fault_title
 from tests import ROOT
 from tests.tools.docs.formatting import format_table
@@ -53,16 +57,16 @@ TOLERANCE = 0.1  # by which a median may differ without counting as changed
 FirstPlaces = dict[tuple[str, str], list[str]]  # labels by measure and setup, the lowest median first
 
 
-def list_grids() -> list[dict[str, Any]]:
-    """List the further grids of the default profile that its report opens with."""
-    grids = [it for it in read_profile("default")["also"] if not it.keys() & {"engine", "latency"}]
-    return [grid | {"nodes": NODES} for grid in grids if NODES[0] in grid["nodes"]]
+def list_grids(options: Mapping[str, Any]) -> list[Settings]:
+    """List the grids of the default profile that its report opens with, under some options."""
+    settings = choose_settings(dict(options), "default")
+    grids = [it for it in settings.grids if it.engine == settings.engine and it.latency and NODES[0] in it.nodes]
+    return [replace(grid, nodes=tuple(NODES)) for grid in grids]
 
 
-def measure(options: Mapping[str, Any]) -> Sheet:
-    """Run the default profile with some options, by default without its further grids."""
-    usual = {**read_profile("default"), "nodes": NODES, "also": [], "even_phases": True}
-    settings = make_settings({**usual, **options}, "default")
+def measure(grids: Sequence[Settings]) -> Sheet:
+    """Run some grids, and return their table."""
+    settings = join_grids(grids, project=False)
     with TemporaryDirectory() as parent:
         folder = Path(parent) / "run"
         run = start_run(settings, str(folder), "make rankings")
@@ -74,8 +78,7 @@ def measure(options: Mapping[str, Any]) -> Sheet:
 
 def find_first_places(options: Mapping[str, Any]) -> FirstPlaces:
     """Run the first elections and the leader crash, and return the first place of each column that has one."""
-    grids = [it for it in list_grids() if it.get("faults", "none") in ("none", "leader-crash")]
-    sheet = measure({**options, "also": [] if "initiators" in options else grids})
+    sheet = measure([it for it in list_grids(options) if {*it.faults} <= {"none", "leader-crash"}])
     found = {}
     for section in sheet.scorecard:
         for it in section.scored:
@@ -119,7 +122,7 @@ def list_placements(fault: str) -> dict[str, str]:
 
 def simulate_failovers(fault: str, detector: str) -> dict[str, Cell]:
     """Return a row of the fault matrix, by label. All rows have the same seeds."""
-    sheet = measure(SIMULATED | {"faults": fault, "detector": detector, "trials": MATRIX_TRIALS})
+    sheet = measure(list_grids(SIMULATED | {"faults": fault, "detector": detector, "trials": MATRIX_TRIALS}))
     (section,) = sheet.sections
     return {sheet.label(name): cell for name, cell in section.columns[FAILOVER].items()}
 
@@ -155,16 +158,20 @@ def vary_fault(fault: str, usual_detector: str) -> tuple[list[list[str]], bool]:
     return rows, holds
 
 
+def list_faults() -> list[str]:
+    """List the failure patterns of the fault matrix."""
+    faults = dict.fromkeys(fault for grid in list_grids({}) for fault in grid.faults)
+    return [fault for fault in faults if read_fault(fault).node_faults]
+
+
 def tabulate_matrix() -> tuple[str, bool]:
     """Vary each fault of the matrix. Return the table, and whether all cells held."""
     rows = []
     all_hold = True
-    for grid in list_grids():
-        for fault in map(format_joined, parse_faults(grid.get("faults", "none"))):
-            if read_fault(fault).node_faults:
-                own, holds = vary_fault(fault, grid["detector"])
-                rows += own
-                all_hold &= holds
+    for fault in list_faults():
+        own, holds = vary_fault(fault, read_profile("default")["detector"])
+        rows += own
+        all_hold &= holds
     return format_table([f"failover of {NODES[0]} nodes", "side", *(f"`{it}`" for it in DETECTORS)], rows), all_hold
 
 

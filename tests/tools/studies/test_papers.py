@@ -29,7 +29,7 @@ def test_a_protocol_does_as_published_or_differs_as_explained(case: Case) -> Non
 
 @pytest.mark.parametrize("case", [case for case in CASES if case.protocol == PAXOS], ids=name)
 def test_what_paxos_does_depends_on_the_seed(case: Case) -> None:
-    rows = papers.run_case(case, 4)
+    rows = papers.run_case(case, 6)
     failure = Progress.LIVELOCK if case.pattern == "chained" else Progress.DEADLOCK
     assert set(map(papers.classify, rows)) == {Progress.STABLE, failure}
 

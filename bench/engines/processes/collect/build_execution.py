@@ -17,6 +17,7 @@ from bench.engines.processes.collect.message_accounting import (
 from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.ipc.launcher_protocol import NodeState, Observation
 from bench.engines.processes.ipc.log_records import (
+    CAUGHT_UP,
     COPIES,
     ELECT,
     EPOCH,
@@ -41,7 +42,7 @@ from bench.trial.execution_record import (
 )
 from bench.trial.scenario import Scenario
 
-MONITORED_RECORDS = (ELECT, EPOCH, STARTED, SUSPECTED, TIMER)
+MONITORED_RECORDS = (CAUGHT_UP, ELECT, EPOCH, STARTED, SUSPECTED, TIMER)
 MESSAGE_RECORDS = (*COPIES, RECEIVE)
 
 
@@ -57,7 +58,7 @@ def merge_monitor_events(
         milestones.append((fired.time, fired.position, fired))
     for position, state in enumerate(observation.nodes):
         for record in select_records(state.log, MONITORED_RECORDS):
-            if record.time <= observation.settled:
+            if record.time <= observation.settled or record.what == CAUGHT_UP:
                 milestones.append((record.time + record.work, position, record))
     milestones.sort(key=itemgetter(0))
     return milestones
@@ -83,22 +84,30 @@ def build_monitor(observation: Observation, scenario: Scenario) -> Monitor:
         if not begun and time >= observation.counted_from:
             monitor.begin()
             begun = True
-        # A timer is logged before its handler runs, and the effects after it. They are one event
-        if monitor.fired_at.get(position) == it.time:
-            monitor.fire(time, position)
-        if it.what == EPOCH:
-            monitor.enter(time, position, it.number)
-        elif it.what == ELECT:
-            monitor.elect(time, position, it.value, it.number, it.check)
-        elif it.what == TIMER:
-            monitor.fire(time, position)
-        elif it.what == wake_record and time >= observation.began:
+        if it.what != wake_record:
+            replay_record(monitor, time, position, it)
+        elif time >= observation.began:
             monitor.wake(time)
     return monitor
 
 
+def replay_record(monitor: Monitor, time: int, position: Position, record: Record) -> None:
+    """Apply one record of a node to a monitor, at the `time` (ns) of its effect."""
+    # A timer is logged before its handler runs, and the effects after it. They are one event
+    if record.what == TIMER or monitor.fired_at.get(position) == record.time:
+        monitor.fire(time, position)
+    if record.what == EPOCH:
+        monitor.enter(time, position, record.number)
+    elif record.what == ELECT:
+        monitor.elect(time, position, record.value, record.number, record.check)
+    elif record.what == CAUGHT_UP:
+        # As in the simulator, what waited for a node happens in the instant in which it wakes.
+        # Otherwise the CPU time of stepping down would count as split brain
+        monitor.resume(time, position)
+
+
 def replay_injection(monitor: Monitor, fired: FiredFault) -> None:
-    """Apply one injection to a monitor."""
+    """Apply one injection to a monitor. The end of a pause is in the log of its node."""
     match fired.what:
         case EventKind.CRASH:
             monitor.die(fired.time, fired.position)
@@ -106,8 +115,6 @@ def replay_injection(monitor: Monitor, fired: FiredFault) -> None:
             monitor.recover(fired.position)
         case EventKind.PAUSE:
             monitor.pause(fired.time, fired.position)
-        case EventKind.RESUME:
-            monitor.resume(fired.time, fired.position)
 
 
 # -- what else the logs say ------------------------------------------------------------------------

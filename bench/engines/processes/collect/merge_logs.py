@@ -43,7 +43,10 @@ def merge_events(observation: Observation | LiveUpdate, scenario: Scenario) -> I
     for fired in observation.fired:
         if fired.what in FAULT_EVENTS:
             time = effective_time(fired, observation.nodes)
-            injections.append(Event(time, fired.position, EventKind(fired.what), text=fired.name))
+            event = Event(time, fired.position, EventKind(fired.what), text=fired.name)
+            if fired.what == EventKind.RESUME:
+                event.work = measure_catching_up(fired, observation.nodes)
+            injections.append(event)
     injections.sort(key=attrgetter("time"))
     nodes: Sequence[NodeState | NewRecords] = observation.nodes
     logs = [read_node_events(position, state, names) for position, state in enumerate(nodes)]
@@ -62,6 +65,14 @@ def effective_time(fired: FiredFault, nodes: Sequence[NodeState | NewRecords]) -
             if record.time <= fired.confirmed:
                 time = max(time, record.time)
     return time
+
+
+def measure_catching_up(resume: FiredFault, nodes: Sequence[NodeState | NewRecords]) -> int:
+    """Return the ns that a node took to handle what had waited for it during a pause."""
+    for record in records_of(nodes[resume.position]):
+        if record.what == records.CAUGHT_UP and record.time >= resume.time:
+            return record.time + record.work - resume.time
+    return 0
 
 
 def read_node_events(

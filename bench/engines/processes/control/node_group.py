@@ -10,6 +10,7 @@ import select
 import signal
 import time
 from abc import ABC, abstractmethod
+from collections import defaultdict
 from collections.abc import Collection, Iterable
 from contextlib import suppress
 from itertools import chain, pairwise
@@ -173,6 +174,8 @@ class NodeGroup(NodeControl):
         outboxes: the write ends of the inboxes.
         claim: a pipe with at most one byte; the node that reads it kills itself.
         dead_inboxes: polls the inboxes of dead nodes, which the launcher drains.
+        in_transit: delayed frames that were drained there, by position. They still arrive if the
+            node recovers before they are due.
         generation: the number of the last trial.
         command_number: the number of the last command.
     """
@@ -195,6 +198,7 @@ class NodeGroup(NodeControl):
         self.claim = os.pipe()
         os.set_blocking(self.claim[0], False)
         self.dead_inboxes = select.poll()
+        self.in_transit = defaultdict[Position, list[bytes]](list)
         self.generation = 1
         self.command_number = 1
         try:
@@ -296,6 +300,10 @@ class NodeGroup(NodeControl):
     def restart(self, position: Position) -> None:
         self.dead_inboxes.unregister(self.inboxes[position])
         self.fork(position)
+        for frame in self.in_transit.pop(position, ()):
+            if self.is_in_transit(frame):
+                self.drained -= self.is_counted(frame)
+                self.write(position, frame)
 
     def pause(self, position: Position) -> None:
         os.kill(self.pids[position], signal.SIGSTOP)
@@ -342,6 +350,7 @@ class NodeGroup(NodeControl):
             elif position not in wanted:
                 self.kill(position)
         self.drain()
+        self.in_transit.clear()
         missing = [position for position in self.positions if position not in self.pids]
         for position in missing:
             self.memory.clear(position)
@@ -355,16 +364,25 @@ class NodeGroup(NodeControl):
     def drain(self) -> None:
         while ready := self.dead_inboxes.poll(0):
             for inbox, _ in ready:
-                self.count_drained(pipe_frames.read_frames(inbox))
+                self.count_drained(pipe_frames.read_frames(inbox), self.inboxes.index(inbox))
 
-    def count_drained(self, frames: bytes) -> None:
-        """Count this trial's election messages among frames that no node will handle."""
-        offset = 0
-        while offset < len(frames):
-            length, flags, _, generation, *_ = pipe_frames.HEADER.unpack_from(frames, offset)
-            if generation == self.generation and not flags & UNCOUNTED:
-                self.drained += 1
-            offset += length
+    def count_drained(self, frames: bytes, position: Position) -> None:
+        """Count the election messages among the frames for a dead node, and keep delayed ones."""
+        in_transit = self.in_transit[position]
+        for frame in pipe_frames.list_frames(frames):
+            self.drained += self.is_counted(frame)
+            in_transit.append(frame)
+        in_transit[:] = filter(self.is_in_transit, in_transit)
+
+    def is_counted(self, frame: bytes) -> bool:
+        """Return whether a frame completes an election message of this trial."""
+        _, flags, _, generation, *_ = pipe_frames.HEADER.unpack_from(frame)
+        return generation == self.generation and not flags & UNCOUNTED
+
+    def is_in_transit(self, frame: bytes) -> bool:
+        """Return whether a frame is delayed, and not due yet."""
+        is_delayed = bool(frame[pipe_frames.FLAGS_OFFSET] & pipe_frames.IS_DELAYED)
+        return is_delayed and pipe_frames.read_due(frame) > self.memory.clock()
 
     def can_drain(self) -> bool:
         return bool(self.dead_inboxes.poll(0))

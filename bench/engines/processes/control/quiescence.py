@@ -17,6 +17,7 @@ from bench.trial.scenario import Scenario
 MAX_WATCHDOG_NODES = 256  # most idle nodes that are signalled while others exchange messages
 CHECK_INTERVAL = 0.02  # seconds between checks that all nodes are alive
 MIN_POLL_INTERVAL = 5e-5  # seconds between two readings
+HELD_POLL_INTERVAL = 0.005  # the same while the last heartbeats arrive
 
 
 class Reading(NamedTuple):
@@ -166,6 +167,16 @@ class QuiescenceDetector:
             stop = wait.stop_reason(now, self.read_counters())
             if stop:
                 return stop
+
+    def await_held_messages(self) -> None:
+        """Wait until no node holds a delayed message, once heartbeats have stopped."""
+        self.nodes.reset_sleep_clock()
+        while self.read_counters().pending == shm.WORKING and time.monotonic() < self.deadline:
+            if self.paused:  # it would hold its messages forever
+                return
+            self.nodes.sleep(HELD_POLL_INTERVAL)
+            self.nodes.check_alive(self.pids)
+            self.nodes.drain()
 
     def await_detectors(self) -> StopReason | None:
         """Wait briefly for the heartbeat detectors, which notice a crash after quiescence.

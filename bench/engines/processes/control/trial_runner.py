@@ -88,6 +88,7 @@ class TrialRunner:
         if stop == StopReason.SETTLED or (detects and stop == StopReason.QUIESCENT):
             self.nodes.run_command(NodeCommand.SILENCE, self.live)
             self.nodes.run_command(NodeCommand.MARKER, self.live)
+            self.quiescence.await_held_messages()
             if detects and self.quiescence.await_quiescence() == StopReason.HORIZON:
                 return StopReason.HORIZON
         return stop
@@ -149,20 +150,20 @@ class TrialRunner:
         self.nodes.send_command(NodeCommand.WAKE, live if has_detectors else initiators)
         return began
 
-    def await_heartbeat(self) -> None:
-        """Sleep until the leader's next heartbeat, from which the phase of a fault counts."""
+    def next_heartbeat(self) -> int:
+        now = self.clock
         timing = self.scenario.heartbeats
         leader = self.agreed_leader()
         if timing is None or leader is None:
-            return
-        since = (self.clock - self.memory.column(shm.LAST_BEAT)[leader]) / 1e9
-        time.sleep(-since % timing.period)
+            return now
+        since = now - self.memory.column(shm.LAST_BEAT)[leader]
+        return now + -since % int(timing.period * 1e9)
 
     def begin(self) -> int:
         self.nodes.run_command(NodeCommand.BEGIN, self.scenario.live)
         # Only now, because on a busy machine the nodes take most of a period to answer
         if self.scenario.phase is not UNSET and self.scenario.plan.crash_point is None:
-            self.await_heartbeat()
+            time.sleep(max(0, self.next_heartbeat() - self.clock) / 1e9)
         self.quiescence.measuring = True
         self.quiet = True
         return self.count_from_now()
@@ -236,6 +237,7 @@ class TrialRunner:
 
     def resume(self, position: Position) -> None:
         self.nodes.resume(position)
+        self.nodes.send_command(NodeCommand.CATCH_UP, (position,))
         self.restore_partitions(position)
 
     def cut(self, partition: str, leader: Position) -> None:

@@ -25,6 +25,7 @@ DUPLICATE = 9
 TRUSTED = 10
 CRASH_POINT = 11  # the node kills itself now
 PARTITIONED = 12
+CAUGHT_UP = 13  # the node has handled all that waited for it during a pause
 
 COPIES = {SEND: 1, DROP: -1, DUPLICATE: 1}  # how each changes the number of copies of a message
 

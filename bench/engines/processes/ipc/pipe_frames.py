@@ -2,13 +2,14 @@
 
 Writes of that size are atomic. A frame is a header, the encoded message and the excluded positions
 of its key (two bytes each). `split_frame` fragments a longer one into frames whose headers differ
-only in length and in the flags `MORE_FOLLOWS` and `CONTINUES`.
+only in length and in the flags `MORE_FOLLOWS` and `CONTINUES`. A delayed frame ends with the time
+at which it is due.
 """
 
 import os
 import select
 import struct
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Mapping
 from enum import IntEnum
 from typing import NamedTuple
 
@@ -21,12 +22,14 @@ READ_BYTES = 1 << 16  # read at once: what most pipes hold
 # port, time sent (ns)
 HEADER = struct.Struct("<HBBIHHIIIqq")
 FLAGS_OFFSET = 2  # where in a header the flags are
+DUE = struct.Struct("<q")  # ns
 
 # Flags of a frame
 MORE_FOLLOWS = 1  # the next frame from this source continues the message
 IS_COMMAND = 2  # from the launcher
 FROM_DETECTOR = 4  # a message of a failure detector, or another periodic one: no election traffic
 CONTINUES = 8  # this frame continues the message of the one before
+IS_DELAYED = 16  # its receiver holds it until it is due
 
 
 class NodeCommand(IntEnum):
@@ -45,6 +48,7 @@ class NodeCommand(IntEnum):
     CUT = 7  # lose links
     HEAL = 8  # get them all back
     SILENCE = 9  # stop heartbeats
+    CATCH_UP = 10  # handle all that became due during a pause
 
 
 # Flags of a command
@@ -83,6 +87,7 @@ class FrameIO(NamedTuple):
 
     read: Callable[[int], bytes]  # waits for input, and returns whole frames
     write: Callable[[int, bytes], object]  # writes a whole frame, or raises BlockingIOError
+    transit: Mapping[int, int] = {}  # how long (ns) a frame takes to a peer on another host
 
 
 PIPES = FrameIO(read_frames, os.write)
@@ -91,7 +96,7 @@ PIPES = FrameIO(read_frames, os.write)
 def split_frame(frame: bytes) -> list[bytes]:
     """Fragment a frame that exceeds PIPE_BUF; the length in its header is ignored."""
     _, flags, *values = HEADER.unpack_from(frame)
-    room = PIPE_BUF - HEADER.size
+    room = PIPE_BUF - HEADER.size - DUE.size
     frames = []
     for start in range(HEADER.size, len(frame), room):
         piece = frame[start : start + room]
@@ -102,3 +107,24 @@ def split_frame(frame: bytes) -> list[bytes]:
             its_flags |= MORE_FOLLOWS
         frames.append(HEADER.pack(HEADER.size + len(piece), its_flags, *values) + piece)
     return frames
+
+
+def delay_frame(frame: bytes, due: int) -> bytes:
+    """Return a frame that its receiver holds until the time `due` (ns)."""
+    length, flags, *values = HEADER.unpack_from(frame)
+    header = HEADER.pack(length + DUE.size, flags | IS_DELAYED, *values)
+    return header + frame[HEADER.size :] + DUE.pack(due)
+
+
+def read_due(frame: bytes) -> int:
+    """Return when (ns) a delayed frame is due."""
+    return int(DUE.unpack_from(frame, len(frame) - DUE.size)[0])
+
+
+def list_frames(data: bytes) -> Iterator[bytes]:
+    """Yield the frames of one read."""
+    offset = 0
+    while offset < len(data):
+        length = HEADER.unpack_from(data, offset)[0]
+        yield data[offset : offset + length]
+        offset += length

@@ -11,12 +11,13 @@ import time
 import zlib
 from array import array
 from collections.abc import Callable
+from functools import partial
 from typing import assert_never
 
 import msgspec
 
 from algorithms.model import CancelTimer, Elect, Key, Message, Node, Position, Save, Send, SetTimer
-from algorithms.reelection import Newer, Reelection
+from algorithms.reelection import Reelection
 from bench.engines.base.fault_injector import choose_suspicions
 from bench.engines.base.handler_errors import HANDLER_ERRORS, format_handler_error
 from bench.engines.base.node_factory import node_maker
@@ -29,6 +30,7 @@ from bench.engines.processes.ipc.pipe_frames import (
     CONTINUES,
     FROM_DETECTOR,
     IS_COMMAND,
+    IS_DELAYED,
     MORE_FOLLOWS,
     PIPE_BUF,
     NodeCommand,
@@ -43,8 +45,9 @@ from bench.engines.processes.ipc.shared_memory import (
     SharedMemory,
 )
 from bench.engines.processes.node.counters_and_log import RECORD_SIZE, Journal
+from bench.engines.processes.node.delay_queue import DelayQueue
 from bench.engines.processes.node.transport import Transport
-from bench.trial.execution_record import FOREVER, name_kinds
+from bench.trial.execution_record import name_kinds
 from bench.trial.failure_detector import Heartbeat, HeartbeatDetector, Reaction
 from bench.trial.fault_plan import cut_links
 from bench.trial.loader.handler_timeout import HandlerTimeoutError
@@ -53,6 +56,7 @@ from bench.trial.scenario import Scenario
 
 FD_SETSIZE = 1024  # select accepts only lower descriptors
 HEADER_SIZE = pipe_frames.HEADER.size
+DUE_SIZE = pipe_frames.DUE.size
 IS_FRAGMENT = MORE_FOLLOWS | CONTINUES
 MAX_DELAY_NS = 2e15  # 23 days, which outlasts any trial; `poll` waits at most 2^31 ms
 ONE_SENT = 1 << 32  # a sent message in the traffic word; a handled one counts 1
@@ -81,6 +85,7 @@ class Worker(Journal):
         "codec": "of the algorithm",
         "decoders": "those of the codec",
         "deepest": "length of the longest chain of messages that ends with one from here",
+        "delayed": "messages that it has read, and that are not due yet",
         "delta_ns": "the bound on one hop",
         "depth": "length of the longest chain that ended here",
         "detector": "the heartbeat detector, while there is one",
@@ -92,6 +97,7 @@ class Worker(Journal):
         "heartbeat_kind": "this kind and the next are for the heartbeat detector, not for the node",
         "inbox": "its descriptor",
         "incarnation": "how often the node came back from a crash",
+        "is_ending": "whether heartbeats have stopped",
         "key": "of the node's election, when it was last looked at",
         "kind_of": "that of the codec",
         "last": "the message that was sent or handled last",
@@ -99,6 +105,7 @@ class Worker(Journal):
         "last_kind": "its kind",
         "max_hop": "the longest time (ns) that a message took to get here",
         "node": "the instance of the algorithm",
+        "noticed": "positions that the detector has come to suspect, before the node is notified",
         "pieces": "what has arrived of long messages, by source",
         "poll": "waits for messages, and for room in full inboxes",
         "read": "returns whole frames from the inbox",
@@ -132,6 +139,10 @@ class Worker(Journal):
         self.generation = -1
         self.traffic = 0
         self.timers: dict[str, int] = {}
+        self.ready: list[Callable[[], None]] = []
+        self.noticed: list[Position] = []
+        self.delayed = DelayQueue()
+        self.is_ending = False
         self.poll = select.poll()
         self.poll.register(inbox, select.POLLIN)
         self.transport = Transport(position, outboxes, self.poll, io)
@@ -157,6 +168,7 @@ class Worker(Journal):
         self.heartbeat_kind = self.kind_of[Heartbeat]
         if incarnation == 0:
             self.memory.clear(self.position)
+            self.delayed.clear()
         self.log_next = self.log_start
 
         # Messages
@@ -169,7 +181,7 @@ class Worker(Journal):
         self.last_body = b""
         self.last_kind = 0
         self.pieces: dict[Position, bytearray] = {}
-        self.transport.reset(self.scenario.seed, self.delta_ns)
+        self.transport.reset(self.scenario, incarnation)
 
         # The node
         self.epoch = 0
@@ -177,7 +189,8 @@ class Worker(Journal):
         self.down = b""
         self.check = 0
         self.timers.clear()
-        self.ready: list[Callable[[], None]] = []
+        self.ready.clear()
+        self.noticed.clear()
         make_node = node_maker(self.scenario, self.scenario.steady)
         self.node: Node = make_node(self.position, incarnation)
 
@@ -189,9 +202,11 @@ class Worker(Journal):
         self.victims: list[Position] = []
         self.detector = None
         self.silenced = False
+        self.is_ending = False
 
         if incarnation > 0:
             self.restore_counters()
+            self.apply_link_faults()
         self.measure_usage()
 
     def restore_counters(self) -> None:
@@ -218,13 +233,17 @@ class Worker(Journal):
         self.depth = 0
         self.deepest = 0
         self.words[shm.DEPTH] = 0
+        self.apply_link_faults()
         plan = self.scenario.plan
-        self.slow = plan.link_faults.slow.get(self.position, 0.0)
-        self.transport.begin(plan.link_faults)
         if plan.crash_point is not None and plan.crash_point.position in (None, self.position):
             self.sends_left = plan.crash_point.nth
             self.dies_after = plan.crash_point.after
         self.measure_usage()
+
+    def apply_link_faults(self) -> None:
+        link_faults = self.scenario.plan.link_faults
+        self.slow = link_faults.slow.get(self.position, 0.0)
+        self.transport.begin(link_faults)
 
     # -- the loop ----------------------------------------------------------------------------------
 
@@ -232,8 +251,9 @@ class Worker(Journal):
         """Handle messages, timers and launcher commands forever."""
         inbox = self.inbox
         transport = self.transport
+        delayed = self.delayed
         while True:
-            if self.timers or transport.queues or transport.held or self.detector is not None:
+            if self.timers or transport.queues or delayed.held or self.detector is not None:
                 self.poll_once()
             else:  # only a message can make a difference
                 self.receive(self.read(inbox))
@@ -243,38 +263,42 @@ class Worker(Journal):
         transport = self.transport
         ready = self.wait()
         has_message = ready.pop(self.inbox, 0)
-        if has_message:  # before timers: it may be what a timer waits for
+        if has_message:
             self.receive(self.read(self.inbox))
-        elif self.timers:
+        # Messages come before timers: one may be what a timer waits for
+        has_delivered = self.deliver_due()
+        if self.timers and not has_message and not has_delivered:
             self.fire(self.clock())
         if self.detector is not None and self.detector.due <= self.clock():
             self.tick_detector(self.clock())
-        # Even if no message is held: sending a heartbeat may just have released the last one
-        if transport.has_link_faults:
-            transport.release(self.clock())
-            self.publish_pending()
         if ready and transport.queues:
             transport.flush()
             self.publish_pending()
 
+    def deliver_due(self) -> bool:
+        """Handle the delayed messages that are due, and return whether there were any."""
+        frames = self.delayed.held and self.delayed.take_due(self.clock())
+        if not frames:
+            return False
+        self.words[shm.PENDING] = shm.WORKING  # they have left the queue, but are not handled yet
+        self.receive(frames, is_due=True)
+        self.publish_pending()
+        return True
+
     def wait(self) -> dict[int, int]:
         """Wait for input or the next deadline, and return the ready descriptors."""
         timeout = self.next_timeout_ms()
-        # `select` can wait for less than a millisecond, `poll` cannot
-        if timeout is not None and self.inbox < FD_SETSIZE:
-            # A delayed message then costs one wake-up instead of two
-            only_holds = self.transport.held and not self.transport.queues
-            if 0 < timeout < 1 or only_holds:
-                select.select([self.inbox], [], [], timeout / 1e3)
-                timeout = 0
-            timeout = int(timeout)
-        return dict(self.poll.poll(timeout))
+        if timeout is None or self.inbox >= FD_SETSIZE or self.transport.queues:
+            return dict(self.poll.poll(timeout))
+        # `select` waits for fractions of a millisecond, `poll` does not
+        select.select([self.inbox], [], [], timeout / 1e3)
+        return dict(self.poll.poll(0))
 
     def next_timeout_ms(self) -> float | None:
         """Return the milliseconds until the next deadline, or None if there is none."""
         due = list(self.timers.values())
-        if self.transport.held:
-            due.append(self.transport.held[0].due)
+        if self.delayed.held:
+            due.append(self.delayed.held[0].due)
         if self.detector is not None:
             due.append(self.detector.due)
         if not due:
@@ -288,15 +312,16 @@ class Worker(Journal):
             return
         del self.timers[name]
         self.words[shm.TIMEOUTS] += 1
-        if self.detector is None:
-            self.words[shm.LAST_BEAT] = now
         self.log(Record(records.TIMER, body=name.encode(), time=now))
+        sequence = self.sequence
         self.run_handler(f"the timer {name!r}", lambda: self.node.fire(name), now)
+        if self.detector is None and self.sequence > sequence:
+            self.words[shm.LAST_BEAT] = now
 
     def publish_pending(self) -> None:
         """Publish whether this node has pending work other than incoming messages."""
-        # A node with heartbeats may always hold a delayed retry to a node that crashed
-        holds = self.transport.pending and self.scenario.own_heartbeat is None
+        # While heartbeats run, a node nearly always holds one
+        holds = self.delayed.held if self.is_ending else self.delayed.election_frames
         if self.ready or self.transport.queues or holds:
             pending = shm.WORKING
         elif self.timers:
@@ -378,33 +403,30 @@ class Worker(Journal):
 
     def start_detector(self) -> None:
         """Start the heartbeat detector, if the scenario has one."""
-        timing = self.scenario.detector_timing
-        if timing is None or self.detector is not None:
+        if self.scenario.detector_timing is None or self.detector is not None:
             return
         now = self.clock()
         self.changed = now
         back = self.incarnation > 0
-        self.detector = timing.start(self.position, self.scenario.n, self.suspected, now, back)
+        self.detector = self.scenario.start_detector(self.position, self.suspected, now, back)
         self.publish_suspects()
 
     def tick_detector(self, now: int) -> None:
-        """Run one period of the heartbeat detector."""
+        """Let the heartbeat detector begin a period, or act on a timeout."""
         assert self.detector is not None
-        self.words[shm.LAST_BEAT] = now
+        if now >= self.detector.next_beat:
+            self.words[shm.LAST_BEAT] = now
         leader = self.scenario.position_of(self.node.leader)
         leader_id = self.scenario.ids[self.position] if leader == self.position else 0
         self.react(self.detector.tick(now, leader, leader_id), now)
+        self.notify_suspicions()
         if now - self.changed > self.detector.timeout:
             for followed in self.suspicions_to_handle():
                 self.changed = now
                 self.suspect(followed, again=True)
 
     def react(self, reaction: Reaction, now: int) -> None:
-        """Execute the detector's output: send its messages, and then notify the node.
-
-        In this order, which the simulator has too, a suspicion reaches the other nodes before the
-        election that it starts. They then start it themselves, instead of only answering.
-        """
+        """Execute the detector's output: send its messages, and note whom it suspects."""
         for target, msg in reaction.sends:
             kind = self.kind_of[type(msg)]
             self.dispatch(target, kind, pipe_frames.encode(msg), ~self.position, 0, now, now)
@@ -412,15 +434,26 @@ class Worker(Journal):
             self.trust(position)
         for position in reaction.suspects:
             self.node.suspected |= {self.node.port_to(position)}
-            chosen = self.suspicions_to_handle(position)
-            if position not in chosen:
-                self.log(Record(records.SUSPECTED, position, time=now))
-            for victim in chosen:
-                self.suspect(victim, again=victim != position)
+            self.noticed.append(position)
         if reaction.trusts or reaction.suspects:
             self.changed = now
             self.publish_suspects()
             self.publish_pending()
+
+    def notify_suspicions(self) -> None:
+        """Notify the node of the suspicions that came together, as the simulator does.
+
+        It knows of all before it handles one, and so opens one election and not one for each. The
+        other nodes get a suspicion before the election that it starts, and start that themselves.
+        """
+        noticed = self.noticed
+        self.noticed = []
+        for position in filter(self.suspected.__contains__, noticed):
+            chosen = self.suspicions_to_handle(position)
+            if position not in chosen:
+                self.log(Record(records.SUSPECTED, position, time=self.clock()))
+            for victim in chosen:
+                self.suspect(victim, again=victim != position)
 
     def publish_suspects(self) -> None:
         """Publish a checksum of the positions that the detector suspects."""
@@ -436,10 +469,9 @@ class Worker(Journal):
         msg = self.decoders[kind](body)
         self.react(self.detector.hear(source, msg, now), now)
         if isinstance(msg, Heartbeat) and msg.leader and isinstance(self.node, Reelection):
-            news = Newer(msg.leader)
-            self.run_handler(
-                "a heartbeat", lambda: self.node.deliver(source, ~source, key, news), now
-            )
+            self.notify_suspicions()
+            hear = partial(self.node.hear_leader, source, key, msg.leader)
+            self.run_handler("a heartbeat", hear, now)
 
     # -- incoming messages -------------------------------------------------------------------------
 
@@ -460,8 +492,8 @@ class Worker(Journal):
 
     # Every message passes through this loop, `apply` and `dispatch`, so they are not split up: with
     # a method for each step, a message took 1.03 times as much CPU time [measured].
-    def receive(self, data: bytes) -> None:  # noqa: C901, PLR0912, PLR0915
-        """Handle every frame of one read."""
+    def receive(self, data: bytes, is_due: bool = False) -> None:  # noqa: C901, PLR0912, PLR0915
+        """Handle every frame of one read, but hold those that are delayed unless `is_due`."""
         words = self.words
         offset = 0
         end = len(data)
@@ -485,6 +517,13 @@ class Worker(Journal):
                 words[TRAFFIC] = self.traffic
                 self.handle_command(NodeCommand(kind), generation, sequence, number, port)
                 continue
+            # Before the generation is checked: a node that recovers gets its own only later
+            if flags & IS_DELAYED:
+                if not is_due:
+                    self.delayed.hold(data[offset - length : offset])
+                    self.publish_pending()
+                    continue
+                body = body[:-DUE_SIZE]
             if generation != self.generation:
                 continue
             if flags & IS_FRAGMENT:
@@ -520,6 +559,8 @@ class Worker(Journal):
             if kind >= self.heartbeat_kind:
                 self.receive_heartbeat(source, kind, (number, down), body, now)
                 continue
+            if self.noticed:
+                self.notify_suspicions()
             try:
                 msg = self.decoders[kind](body)
                 self.last = msg
@@ -534,6 +575,8 @@ class Worker(Journal):
                 self.fail(f"{self.codec.kinds[kind].__name__} from node {source}", error)
             if not flags & FROM_DETECTOR:
                 self.traffic += 1
+        if self.noticed:
+            self.notify_suspicions()
         # Writing it late is safe: handled messages then seem to be in flight
         words[TRAFFIC] = self.traffic
 
@@ -662,7 +705,7 @@ class Worker(Journal):
         if whole <= PIPE_BUF and transport.fast_path:
             transport.transmit(peer, frame)
             return
-        frames = [frame] if whole <= PIPE_BUF else pipe_frames.split_frame(frame)
+        frames = [frame] if whole + DUE_SIZE <= PIPE_BUF else pipe_frames.split_frame(frame)
         for _ in range(copies):
             transport.put(peer, frames, done)
 
@@ -709,7 +752,7 @@ class Worker(Journal):
     # -- commands ---------------------------------------------------------------------------
 
     # One case for each command: splitting the function would hide the list
-    def handle_command(  # noqa: C901
+    def handle_command(  # noqa: C901, PLR0912
         self, command: NodeCommand, generation: int, sequence: int, number: int, flags: int
     ) -> None:
         """Execute a command from the launcher and acknowledge it."""
@@ -737,6 +780,8 @@ class Worker(Journal):
                 self.transport.set_partition(set())
             case NodeCommand.SILENCE:
                 self.stop_heartbeats()
+            case NodeCommand.CATCH_UP:
+                self.catch_up()
             case NodeCommand.COLLECT:
                 self.measure_usage()
             case NodeCommand.MARKER:
@@ -770,10 +815,19 @@ class Worker(Journal):
         self.publish_pending()
 
     def stop_heartbeats(self) -> None:
-        """Stop heartbeats and release all delayed messages."""
+        """Stop heartbeats. Those in flight still arrive."""
         self.detector = None
+        self.is_ending = True
         # Nodes without heartbeats of their own may still finish an election that has just begun
         if self.scenario.own_heartbeat is not None:
             self.silenced = True
             self.timers.clear()
-        self.transport.release(FOREVER)
+        self.publish_pending()
+
+    def catch_up(self) -> None:
+        """Handle the messages and timers that became due during a pause, and log its end."""
+        self.deliver_due()
+        now = self.clock()
+        while self.timers and min(self.timers.values()) <= now:
+            self.fire(self.clock())
+        self.log(Record(records.CAUGHT_UP, time=self.clock()))

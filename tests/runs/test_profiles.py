@@ -1,0 +1,99 @@
+"""A profile is plain data: a flag changes its own option, and nothing else."""
+
+import shutil
+
+import pytest
+from msgspec.structs import replace
+
+from bench.errors import BadInputError
+from bench.runs.plan.trial_numbering import Schedule
+from bench.runs.profiles import PROFILES, read_profile
+from bench.runs.settings import choose_settings
+from tests import ROOT
+
+LCR = f"{ROOT}/bench/docs/programs/lcr.py:LCR"
+CONDITIONS = ("algorithms", "latency", "delta", "detector", "first_election_heartbeats", "param")
+
+
+def list_cells(flags, profile="default"):
+    """Return the number of trials and the conditions of each cell."""
+    return [
+        (name, n, fault, grid.engine, grid.initiators, grid.trials, grid.latency, grid.delta, grid.detector, own)
+        for grid in choose_settings(flags, profile).grids
+        for name, own in ((name, grid.parameters.get(name)) for name in grid.algorithms)
+        for n in grid.nodes
+        for fault in grid.faults
+    ]
+
+
+@pytest.mark.parametrize("profile", ["quick", "full", "faults"])
+def test_all_profiles_of_algorithms_have_the_same_conditions(profile):
+    default, other = read_profile("default"), read_profile(profile)
+    assert {key: other[key] for key in CONDITIONS} == {key: default[key] for key in CONDITIONS}
+
+
+def test_a_grid_with_its_own_parameters_has_those_of_the_profile_too():
+    profile = read_profile("default")
+    assert all({*profile["param"]} <= {*grid.get("param", profile["param"])} for grid in profile["also"])
+
+
+@pytest.mark.parametrize("flags", [{"delta": "50ms"}, {"latency": "20ms"}, {"detector": "heartbeat:probe=all"}])
+def test_repeating_a_value_of_the_profile_changes_nothing(flags):
+    assert list_cells(flags) == list_cells({})
+
+
+@pytest.mark.parametrize("flags", [{}, {"nodes": "5"}, {"algorithms": "lamport"}, {"engine": "simulate"}])
+def test_a_copy_of_a_profile_behaves_like_it(tmp_path, flags):
+    copy = shutil.copy(PROFILES / "default.toml", tmp_path / "copy.toml")
+    assert list_cells(flags, str(copy)) == list_cells(flags)
+
+
+def test_choosing_algorithms_keeps_their_cells():
+    cells = list_cells({"algorithms": f"{LCR},lamport"})
+    of_lamport = [cell for cell in list_cells({}) if cell[0] == "lamport"]
+    assert [cell for cell in cells if cell[0] == "lamport"] == of_lamport
+    assert {cell[1:5] for cell in cells if cell[0] == LCR} == {cell[1:5] for cell in of_lamport}
+
+
+@pytest.mark.parametrize("flags", [{"nodes": "5", "faults": "leader-crash"}, {"engine": "simulate"}, {"seed": "2"}])
+def test_other_flags_keep_the_conditions(flags):
+    grids = [it for it in choose_settings(flags, "default").grids if "leader-crash" in it.faults]
+    assert {(it.latency, it.delta, it.detector) for it in grids} == {("20ms", "50ms", "heartbeat:probe=all")}
+    assert {it.parameters["bully"]["suspects"] for it in grids if "bully" in it.algorithms} == {"skip"}
+
+
+def test_a_parameter_replaces_only_its_own_value():
+    (grid,) = choose_settings({"algorithms": "raft", "faults": "none", "param": "raft.heartbeat=2"}, "default").grids
+    assert grid.parameters == {"raft": {"check_quorum": "on", "heartbeat": "2"}}
+
+
+def test_no_trial_runs_twice():
+    schedule = Schedule(choose_settings({}, "default"), {})
+    trials = [(it.engine, replace(it.scenario, horizon=0)) for it in schedule]
+    assert len({repr(trial) for trial in trials}) == len(trials)
+
+
+def test_fewer_trials_must_name_an_algorithm(tmp_path):
+    path = tmp_path / "mine.toml"
+    path.write_text('algorithms = "bully"\nfewer_trials = { bulyl = 2 }\n')
+    with pytest.raises(BadInputError, match="fewer_trials: no algorithm 'bulyl'"):
+        read_profile(str(path))
+
+
+@pytest.mark.parametrize("flags", [{"detector": "perfect"}, {"ids": "worst"}])
+def test_a_further_grid_that_a_flag_makes_impossible_is_left_out(capsys, flags):
+    assert 0 < len(list_cells(flags, "quick")) < len(list_cells({}, "quick"))
+    assert "a grid of the profile is left out" in capsys.readouterr().err
+
+
+def test_a_further_grid_that_is_impossible_by_itself_is_refused(tmp_path):
+    path = tmp_path / "mine.toml"
+    path.write_text('algorithms = "bully"\nnodes = [4]\n[[also]]\nids = "worst"\ninitiators = "spread"\n')
+    with pytest.raises(BadInputError, match="no single worst case"):
+        choose_settings({"trials": "2"}, str(path))
+
+
+@pytest.mark.parametrize(("latency", "warns"), [("40ms", False), ("100ms", True)])
+def test_links_that_are_slower_than_the_profiles_delta_get_a_warning(capsys, latency, warns):
+    choose_settings({"latency": latency, "nodes": "4"}, "default")
+    assert ("give a longer --delta" in capsys.readouterr().err) == warns
