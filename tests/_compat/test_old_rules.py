@@ -24,6 +24,7 @@ SIMULATED = LINKS | {
 }
 
 
+@pytest.mark.costly
 def test_a_resumed_run_keeps_its_rules(tmp_path):
     run = shutil.copytree(STORED / "simulated", tmp_path / "run")
     header, first, *_ = (run / "trials.csv").read_bytes().splitlines(keepends=True)
@@ -50,6 +51,7 @@ def test_a_delay_that_was_stored_as_a_fault_stays_in_the_fault_of_its_trials():
     assert (scenario.fault, scenario.latency) == ("delay:20ms", "")
 
 
+@pytest.mark.costly
 def test_compare_does_not_blame_an_algorithm_for_a_change_of_the_suite(tmp_path):
     today = api.run(**SIMULATED, out=tmp_path / "today").folder
     verdicts = {it.verdict for it in compare_runs(STORED / "simulated", today).changes}
