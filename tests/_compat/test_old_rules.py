@@ -1,4 +1,4 @@
-"""Schema 6 corrected the rules of a trial. The runs and the baseline in `schema-5` were stored before that."""
+"""Schema 6 corrected the rules of a trial. The runs and the baseline in `old_rules` were stored before that."""
 
 import shutil
 from pathlib import Path
@@ -13,7 +13,7 @@ from bench.runs.storage.reader import read_rows
 from tests import ROOT
 from tests.helpers.commands import bench
 
-STORED = Path(__file__).with_name("schema-5")
+STORED = Path(__file__).with_name("old_rules")
 LINKS = {"latency": "20ms", "delta": "50ms", "trials": 2}
 SIMULATED = LINKS | {
     "algorithms": "randomized,raft,flood_max",

@@ -110,7 +110,7 @@ def a_leader_crashes() -> tuple[Columns, Columns]:
         "seed": 5,
         "delta_s": 0.01,
         "heartbeat_s": 0.05,
-        "timeout_s": 0.25,  # the detector checks once a period
+        "timeout_s": 0.24,
         "verdict": "elected",
         "stop": "settled",
         "leader": 30,

@@ -5,6 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
 import pandas as pd
+from msgspec.structs import replace
 
 import bench.services as services
 from bench._support.shell_commands import format_argument
@@ -108,11 +109,18 @@ def _format_heartbeats(results: Results) -> str:
     return "; ".join(parts)
 
 
+def _format_parameters(settings: Settings) -> str:
+    words = []
+    for algorithm, chosen in settings.parameters.items():
+        words += [f"{algorithm}.{name}={value}" for name, value in chosen.items()]
+    return ", ".join(words)
+
+
 def _list_parameters(grids: Iterable[Settings]) -> Iterator[str]:
     """Yield the parameters of each algorithm in each grid."""
     for grid in grids:
         for algorithm, chosen in grid.parameters.items():
-            yield ", ".join(f"{algorithm}.{name}={value}" for name, value in chosen.items())
+            yield _format_parameters(replace(grid, parameters={algorithm: chosen}))
 
 
 def _format_hosts(results: Results) -> str:

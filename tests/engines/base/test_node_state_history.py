@@ -99,7 +99,7 @@ def spoil(log: Log, index: int, **changes: Any) -> Log:
 
 
 def test_it_claims_nothing_about_a_node_that_did_something_else() -> None:
-    log = read_events(ROOT / "results" / "reference", 3)
+    log = simulated("chang_roberts", 4, "none")
     whole = replay_states(log)
     assert None not in [state.variables for state in whole.values()]
     sends = [index for index, event in enumerate(log.events) if event.what == "send"]

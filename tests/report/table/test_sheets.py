@@ -214,7 +214,7 @@ def test_every_algorithm_says_how_it_works():
 def test_the_findings_of_the_reference_run():
     folder = ROOT / "results" / "reference"
     messages, latency, failover = default_sheet(list_sheets(load_results(folder).textbook.primary)).findings
-    assert (messages.answer, "All start: Chang–Roberts" in messages.detail) == ("Lamport (clock)", True)
+    assert (messages.answer, "All start: Chang–Roberts" in messages.detail) == ("Ring", True)
     assert (latency.topic, latency.answer.split()[0]) == ("Lowest latency", "Bully")
     assert failover.detail.endswith("Leader isolated for 1 s: split brain for all but Raft")
     assert (folder / "report.html").stat().st_size <= 1_500_000

@@ -380,6 +380,9 @@ class Worker(Journal):
         """Run `on_suspect`, perhaps for a suspicion that was already logged."""
         now = self.clock()
         self.log(Record(records.SUSPECTED, position, value=again, time=now))
+        self.run_on_suspect(position, now)
+
+    def run_on_suspect(self, position: Position, now: int) -> None:
         self.run_handler(
             "on_suspect", lambda: self.node.on_suspect(self.node.port_to(position)), now
         )
@@ -398,6 +401,7 @@ class Worker(Journal):
         if data and record_class is not None:
             saved = msgspec.msgpack.decode(data, type=record_class)
         self.run_handler("on_recover", lambda: self.node.on_recover(saved), self.clock())
+        self.start_detector()  # a heartbeat may have woken it, before the command to wake came
 
     # -- the heartbeat detector --------------------------------------------------------------------
 
@@ -446,14 +450,16 @@ class Worker(Journal):
         It knows of all before it handles one, and so opens one election and not one for each. The
         other nodes get a suspicion before the election that it starts, and start that themselves.
         """
-        noticed = self.noticed
-        self.noticed = []
-        for position in filter(self.suspected.__contains__, noticed):
-            chosen = self.suspicions_to_handle(position)
-            if position not in chosen:
-                self.log(Record(records.SUSPECTED, position, time=self.clock()))
-            for victim in chosen:
-                self.suspect(victim, again=victim != position)
+        noticed = [position for position in self.noticed if position in self.suspected]
+        self.noticed.clear()
+        for position in noticed:
+            self.log(Record(records.SUSPECTED, position, time=self.clock()))
+        for position in noticed:
+            for victim in self.suspicions_to_handle(position):
+                if victim == position:
+                    self.run_on_suspect(victim, self.clock())
+                else:
+                    self.suspect(victim, again=True)
 
     def publish_suspects(self) -> None:
         """Publish a checksum of the positions that the detector suspects."""
@@ -469,7 +475,6 @@ class Worker(Journal):
         msg = self.decoders[kind](body)
         self.react(self.detector.hear(source, msg, now), now)
         if isinstance(msg, Heartbeat) and msg.leader and isinstance(self.node, Reelection):
-            self.notify_suspicions()
             hear = partial(self.node.hear_leader, source, key, msg.leader)
             self.run_handler("a heartbeat", hear, now)
 
@@ -540,6 +545,8 @@ class Worker(Journal):
                 body = body[:end_of_body]
             if self.slow:
                 time.sleep(self.slow)
+            if self.noticed and kind <= self.heartbeat_kind:  # it is no further suspicion
+                self.notify_suspicions()
 
             now = self.clock()
             if now - sent_ns > self.max_hop:
@@ -559,8 +566,6 @@ class Worker(Journal):
             if kind >= self.heartbeat_kind:
                 self.receive_heartbeat(source, kind, (number, down), body, now)
                 continue
-            if self.noticed:
-                self.notify_suspicions()
             try:
                 msg = self.decoders[kind](body)
                 self.last = msg
