@@ -138,6 +138,7 @@ class TypedCell(NamedTuple):
     parameters: list[str]  # the keys of `texts` that belong to the algorithm
     fault: FaultSpec
     delta_ms: float
+    has_pipes: bool  # or else it was simulated, where links are never without a delay
 
 
 def find_axes(results: Results, asked: Collection[str] = ()) -> Coordinates:
@@ -169,7 +170,7 @@ def find_axes(results: Results, asked: Collection[str] = ()) -> Coordinates:
 
 
 def _read_cells(typed: pd.DataFrame, conditions: pd.DataFrame) -> list[TypedCell]:
-    columns = typed[["algorithm", "n", "fault", "parameters", "delta_s", "real"]]
+    columns = typed[["algorithm", "n", "fault", "parameters", "delta_s", "real", "wall_s"]]
     rows = read_records(columns.assign(beats=has_heartbeats(typed)))
     return list(map(_read_cell, rows, read_records(conditions)))
 
@@ -195,7 +196,8 @@ def _read_cell(row: Mapping[str, Any], conditions: Mapping[str, str]) -> TypedCe
         is_taken = name in texts or name in FAULTS
         parameters[f"param.{name}" if is_taken else name] = text
     given = {name: text for name, text in (texts | parameters).items() if text not in ("", "auto")}
-    return TypedCell(given, list(parameters), fault, 1e3 * row["delta_s"])
+    has_pipes = pd.notna(row["wall_s"])
+    return TypedCell(given, list(parameters), fault, 1e3 * row["delta_s"], has_pipes)
 
 
 def _add_unit(system: str, name: str, text: str) -> str:
@@ -232,7 +234,7 @@ def _locate(cell: TypedCell, options: Mapping[str, Axis]) -> Place:
             place[name] = _convert(cell.texts[name], axis, cell.delta_ms)
         elif name in ZERO_IF_ABSENT and name not in cell.fault.names:
             place[name] = 0.0
-        elif name == "latency" and axis.is_numeric and cell.texts["engine"] != "simulate":
+        elif name == "latency" and axis.is_numeric and cell.has_pipes:
             place[name] = 0.0  # bare pipes
     place["fault"] = _strip_values(cell.fault, options.keys() & cell.fault.values.keys())
     return place
