@@ -63,13 +63,17 @@ def test_quick_presses_are_not_lost(player: Any) -> None:
     ids=["buttons", "keys"],
 )  # fmt: skip
 def test_it_steps(player: Any, forward: Callable[[Any], None], back: Callable[[Any], None]) -> None:
+    shown = []
     for step in (1, 2, 3):
         forward(player)
         player.wait_for_function("time === goal")
         assert player.evaluate(STEPS) == step
+        shown.append(player.inner_text("li:last-child"))
     back(player)
     assert player.evaluate(STEPS) == 2
-    assert "sends Election(id=2) to 4" in player.inner_text("li:last-child")
+    # The nodes start at once, so their order differs between recordings
+    assert player.inner_text("li:last-child") == shown[1] != shown[2]
+    assert "sends Election(id=" in shown[1]
 
 
 def test_the_slider_leads_to_any_step(player: Any) -> None:
