@@ -194,6 +194,7 @@ CLASSES: dict[str, tuple[Callable[[int], float], ...]] = {
 }
 MIN_SPAN = 4  # the ratio of the largest size of a fit to the smallest
 MIN_SLOPE_ERROR = 0.01  # three points may lie on a line by chance
+MAX_STRAIGHT_BEND = 0.005  # n log n bends by 0.01 between 65,536 and 262,144 nodes
 MAX_SLOPE_DISTANCE = 0.25  # from a class, including the error
 
 
@@ -208,10 +209,34 @@ def find_class(counts: Counts) -> str | None:
         slopes = [_fit_power(sizes, member).slope for member in members]
         distances[name] = max(0, min(slopes) - line.slope, line.slope - max(slopes))
     nearest, second, *_ = sorted(distances, key=distances.__getitem__)
+    if _is_straight(counts, CLASSES[nearest]):
+        return "n"
     error = min(_measure_noise(sizes, counts, member) for member in CLASSES[nearest])
     margin = 2 * max(error, MIN_SLOPE_ERROR)
     is_clear = distances[nearest] + margin < min(distances[second], MAX_SLOPE_DISTANCE)
     return nearest if is_clear else None
+
+
+def _is_straight(counts: Counts, members: Sequence[Callable[[int], float]]) -> bool:
+    """Return whether counts rise along a straight line, more closely than the `members` do.
+
+    On log scales, a line with a large constant term has the slope of another class.
+    """
+    sizes = sorted(n for n in counts if n >= MIN_REGULAR_NODES)
+    if len(sizes) < MIN_SIZES or counts[sizes[-1]] <= counts[sizes[0]]:
+        return False
+    curved = min(_measure_bend(sizes, member) for member in members)
+    return _measure_bend(sizes, counts.__getitem__) < max(curved / 2, MAX_STRAIGHT_BEND)
+
+
+def _measure_bend(sizes: Sequence[int], count: Callable[[int], float]) -> float:
+    """Return how far counts leave the line through their ends, as a fraction of its rise."""
+    first, *between, last = sizes
+    rise = count(last) - count(first)
+    if not rise:
+        return 0.0
+    slope = rise / (last - first)
+    return max(abs(count(first) + slope * (n - first) - count(n)) for n in between) / rise
 
 
 def _choose_largest(sizes: Sequence[int]) -> list[int] | None:

@@ -100,3 +100,8 @@ def test_the_counts_of_built_in_algorithms_give_their_theorems(tmp_path, options
         theorem = getattr(ALGORITHMS[name].claims, options.get("initiators", "all")).worst
         assert found, name
         assert counts_of(found.text, UNSEEN_SIZES) == {n: theorem.value(n, n) for n in UNSEEN_SIZES}, name
+
+
+@pytest.mark.parametrize("counts", [(20, 100, 260, 580), (144, 188, 276, 452), (109, 117, 134, 165)])
+def test_a_straight_line_is_linear(counts):
+    assert find_class(dict(zip((4, 8, 16, 32), counts, strict=True))) == "n"
