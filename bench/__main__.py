@@ -47,13 +47,7 @@ ASCII_FALLBACKS = {
     "δ": "delta",
     "…": "...",
     "─": "-",
-    "†": "+",
-    "‡": "++",
-    "§": "$",
-    "¶": "^",
-    "‖": "=",
-    "↻": "@",
-    "°": "o",
+    "§": "section ",
 }
 # Errors of a disk that is full, read-only or failing
 DISK_ERRNOS = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG, errno.EIO, errno.EROFS)

@@ -81,9 +81,7 @@ def export(
             save_figure(_plot(drop_single_values(table), size), path)
         else:
             replace_file(path, _format_table(table, path).encode())
-    # A mark follows a value, and with a size only a dot plot prints values
-    has_dots = not all(panel.has_lines for panel in drop_single_values(table).panels)
-    return format_whole_caption(table, has_marks=size is None or has_dots)
+    return format_whole_caption(table)
 
 
 def _plot(table: AxisTable, size: Size | None) -> Figure:

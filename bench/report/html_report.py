@@ -29,8 +29,10 @@ from bench.report.systems.failover_matrix import MAX_WATCHED, Matrix, list_matri
 from bench.report.systems.failover_race import BUTTONS
 from bench.report.systems.race_svg import format_race
 from bench.report.table.axis_summary import list_size_grids, summarise_sweep
+from bench.report.table.conditions import list_conditions
 from bench.report.table.growth import GROWTH_NOTE
 from bench.report.table.measures import MEASURES
+from bench.report.table.safety import find_safest
 from bench.report.table.sheets import Sheet, default_sheet, list_sheets
 from bench.report.table.warnings import list_warnings
 from bench.report.terminal_summary import summary_table
@@ -88,6 +90,7 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
     if projections and book.projections:
         projection_notes = describe_projections(book.projections)
     sheets = list_sheets(book.primary)
+    sections = [section for sheet in sheets for section in sheet.sections]
     sweep = summarise_sweep(results)
     lossy, simulated = _list_simulated_sheets(book, [sheet.n for sheet in sheets])
     matrices = list_matrices(results.systems)
@@ -99,6 +102,10 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
         "warnings": list(list_warnings(results)),
         "network": describe_network(results),
         "sweep": sweep,
+        "safest": find_safest(book, default_sheet(sheets))
+        if sheets and not sweep.is_complete
+        else None,
+        "conditions": list_conditions(book.primary, sections) if sections else {},
         # The tables of a sweep replace them, but do not show an older run
         "scorecards": [] if sweep.is_complete and older is None else sheets,
         "size_grids": list_size_grids(default_sheet(sheets))

@@ -7,6 +7,7 @@ from bench._support.text_tables import as_markdown, make_table
 from bench.report.data.results import Results
 from bench.report.narrative.cluster_projection import describe_projections, list_projection_tables
 from bench.report.systems.text_table import LATE_ACTS, SYSTEM_COLUMNS, list_systems
+from bench.report.table.findings import Finding
 from bench.report.table.grids import Entry, Grid, Tone
 from bench.report.text_blocks import list_blocks
 
@@ -16,14 +17,15 @@ def list_markdown_parts(results: Results) -> list[str]:
     book = results.textbook.primary
     blocks = list_blocks(results)
     paragraphs = [block for block in blocks if isinstance(block, Entry)]
-    warnings, findings, notes = (
+    findings = [escape_markdown(block.sentence) for block in blocks if isinstance(block, Finding)]
+    warnings, advice, notes = (
         [escape_markdown(it.text) for it in paragraphs if it.tone is tone]
         for tone in (Tone.FAILURE, Tone.PLAIN, Tone.NOTE)
     )
     parts = [
         "### Leader election benchmark",
         " ".join(warnings),
-        "\n".join(f"- {finding}" for finding in findings),
+        "\n".join(f"- {finding}" for finding in (*findings, *advice)),
         *(format_grid(block) for block in blocks if isinstance(block, Grid)),
         " ".join(notes),
     ]

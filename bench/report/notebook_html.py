@@ -6,6 +6,7 @@ from html import escape
 from bench.report.data.results import Results
 from bench.report.plots.render import list_figures
 from bench.report.systems.text_table import SYSTEM_COLUMNS, list_systems
+from bench.report.table.findings import Finding
 from bench.report.table.grids import Entry, Grid, Tone
 from bench.report.text_blocks import list_blocks
 from bench.trace.figure_style_and_save import format_svg
@@ -22,6 +23,8 @@ def format_notebook_html(results: Results) -> str:
     for block in list_blocks(results):
         if isinstance(block, Grid):
             parts.append(_format_grid(block))
+        elif isinstance(block, Finding):
+            parts.append(f"<p>{escape(block.sentence)}</p>")
         else:
             parts.append(f"<p>{_format_entry(block)}</p>")
     for spec, part in list_figures(results)[:MAX_INLINE_FIGURES]:

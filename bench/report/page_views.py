@@ -19,12 +19,13 @@ from bench.report.systems.failover_matrix import Matrix
 from bench.report.systems.matrix_cells import MatrixCell
 from bench.report.table.baseline import Baseline
 from bench.report.table.cells import Cell
+from bench.report.table.conditions import Conditions, list_conditions
 from bench.report.table.findings import choose_worst
 from bench.report.table.ideas import describe_idea
 from bench.report.table.measures import DETECTION, FAILOVER, MESSAGES
 from bench.report.table.outcomes import Ending, Outcome
 from bench.report.table.sections import Section
-from bench.report.table.sheets import RESTART_NOTE, Sheet
+from bench.report.table.sheets import Sheet
 from bench.trial.failure_detector import Detector
 
 MAX_PANELS_ABREAST = 2
@@ -39,7 +40,6 @@ class Group(NamedTuple):
 
     section: Section
     has_outcome: bool
-    notes: list[str]  # the caveats of these columns
     growth: dict[str, str]  # of the messages, by algorithm
     violators: set[str]
 
@@ -58,7 +58,6 @@ class PatternMatrix(NamedTuple):
     rows: list[Section]
     labels: dict[str, str]  # of the columns, by algorithm
     outcomes: dict[Outcome, str]  # with their meanings
-    notes: list[str]
 
 
 class FailoverBar(NamedTuple):
@@ -117,30 +116,16 @@ def list_groups(sheet: Sheet) -> list[Group]:
         sections.append(worst)
     groups = []
     for section in sections:
-        notes = sheet.list_caveats([section]) if section.is_scored else []
         violators = list_violators(sheet, section)
         has_outcome = bool(violators) or not section.is_uneventful
-        groups.append(Group(section, has_outcome, notes, sheet.list_growth(section), violators))
+        groups.append(Group(section, has_outcome, sheet.list_growth(section), violators))
     return groups
 
 
 def label_rows(sheet: Sheet, groups: list[Group]) -> dict[str, str]:
     """Return the algorithms of the scorecard with their labels."""
     names = sheet.list_algorithms([group.section for group in groups])
-    return _label(sheet, names, sheet.scorecard)
-
-
-def _label(sheet: Sheet, names: Iterable[str], sections: Iterable[Section]) -> dict[str, str]:
-    """Label algorithms. That the suite restarts one matters only under a fault."""
-    has_faults = not all(section.setup.is_first for section in sections)
-    label = sheet.label_under_faults if has_faults else sheet.label
-    return {name: label(name) for name in names}
-
-
-def explain_labels(sheet: Sheet, labels: dict[str, str]) -> list[str]:
-    """Return the note on the mark of a restarted algorithm, if a label has it."""
-    is_marked = any(label != sheet.label(name) for name, label in labels.items())
-    return [RESTART_NOTE] if is_marked else []
+    return {name: sheet.label(name) for name in names}
 
 
 def tooltip_of(cell: Cell) -> str:
@@ -156,9 +141,15 @@ def view_matrix(sheet: Sheet, simulated: Sheet | None) -> PatternMatrix:
     if simulated:
         names += simulated.list_algorithms(simulated.sections)
         shown += simulated.sections
-    labels = _label(sheet, names, shown)
-    notes = explain_labels(sheet, labels) + sheet.list_caveats(shown, is_matrix=True)
-    return PatternMatrix(rows, labels, sheet.list_outcomes(shown), notes)
+    return PatternMatrix(
+        rows, {name: sheet.label(name) for name in names}, sheet.list_outcomes(shown)
+    )
+
+
+def list_differences(sheet: Sheet, usual: Conditions) -> str:
+    """Return those conditions of a sheet that the page's table of conditions does not have."""
+    own = list_conditions(sheet.results, sheet.sections)
+    return f"{'; '.join(text for topic, text in own.items() if usual.get(topic) != text)}."
 
 
 def list_violators(sheet: Sheet, section: Section) -> set[str]:
@@ -270,7 +261,7 @@ def make_helpers(older: Results | None) -> dict[str, Any]:
     """Return the functions and constants that the templates use."""
     functions = [
         *(classes, align, count_columns, shade_of, list_other_failures, list_violators, paint),
-        *(list_groups, label_rows, explain_labels, view_matrix, explain_gap),
+        *(list_groups, label_rows, list_differences, view_matrix, explain_gap),
         *(look_of, tooltip_of, failover_bar),
     ]
     helpers: dict[str, Any] = {function.__name__: function for function in functions}

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from itertools import groupby, islice, zip_longest
+from operator import attrgetter
 from pathlib import Path
 from textwrap import wrap
 
@@ -12,8 +13,9 @@ from bench._support.text_tables import print_rows
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
 from bench.report.narrative.cluster_projection import describe_projections, list_projection_tables
+from bench.report.table.findings import Finding
 from bench.report.table.grids import Entry, Grid, GridColumn, Tone
-from bench.report.text_blocks import list_overview_blocks
+from bench.report.text_blocks import list_blocks
 
 STYLES = {Tone.BEST: "bold", Tone.CAUTION: "yellow", Tone.FAILURE: "red", Tone.NOTE: "dim"}
 MAX_LABEL_WIDTH = 26  # characters; longer labels wrap, and in a narrow terminal at the next
@@ -32,23 +34,41 @@ def summary_table(run: Path | Results, width: int = 80) -> Table:
         BadInputError: if `run` is not the directory of a run, or cannot be read.
     """
     results = run if isinstance(run, Results) else load_results(run.resolve())
-    blocks = list_overview_blocks(results)
-    if any(isinstance(it, Grid) and len(_split(it, width)) > 1 for it in blocks):
-        blocks = list_overview_blocks(results, is_brief=True)
+    blocks = list_blocks(results, is_brief=True)
     table = Table.grid()
     table.width = width
     table.add_column(overflow="fold")
-    caption = list[Text]()
+    findings = []
+    remarks = []
     for block in blocks:
-        if isinstance(block, Entry):
-            caption.append(Text(block.text, STYLES.get(block.tone, "")))
-            continue
-        for groups in _split(block, width):
-            for line in (*_format_lines(block, groups, width), Text()):
-                table.add_row(line)
-    table.caption = Text("\n").join(caption)
+        match block:
+            case Finding():
+                findings.append(block)
+            case Entry(tone=Tone.TITLE):
+                for heading in (*wrap(block.text, width), ""):
+                    table.add_row(Text(heading))
+            case Entry():
+                remarks.append(Text(block.text, STYLES.get(block.tone, "")))
+            case Grid():
+                for groups in _split(block, width):
+                    for line in (*_format_lines(block, groups, width), Text()):
+                        table.add_row(line)
+    paragraphs = [list(_format_findings(findings, width)), remarks]
+    table.caption = Text("\n").join(
+        Text("\n").join([*lines, Text()]) for lines in paragraphs if lines
+    )
     table.caption_justify = "left"
     return table
+
+
+def _format_findings(findings: list[Finding], width: int) -> Iterator[Text]:
+    """Yield the lines of some findings, which begin below one another after their topics."""
+    left = max((len(finding.topic) for finding in findings), default=0) + 2
+    room = max(width - left, MIN_LABEL_WIDTH)
+    for topic, own in groupby(findings, attrgetter("topic")):
+        lines = [line for it in own for line in wrap(it.line, room, break_on_hyphens=False)]
+        for first, line in zip_longest([topic], lines, fillvalue=""):
+            yield Text(first.ljust(left) + line)
 
 
 def _split(grid: Grid, width: int) -> list[list[Group]]:
@@ -84,6 +104,9 @@ def _list_lines(entry: Entry) -> list[str]:
 
 def _format_lines(grid: Grid, groups: list[Group], width: int) -> Iterator[Text]:
     """Yield the headings and rows of some columns of a grid."""
+    if len(grid.title) > MAX_LABEL_WIDTH:
+        yield from map(Text, wrap(grid.title, width))
+        grid = grid._replace(title="")
     columns = [column for group in groups for column in group]
     longest = max(map(len, [grid.title, *grid.labels]))
     room = width - sum(map(_measure_group, groups))
@@ -99,6 +122,7 @@ def _format_lines(grid: Grid, groups: list[Group], width: int) -> Iterator[Text]
     if _measure_row(unwrapped) <= width:
         widths = unwrapped
 
+    _widen_for_titles(widths, groups, width)
     column_widths = iter(widths[1:])
     spans = [_measure_row([*islice(column_widths, len(group))]) for group in groups]
     titles = []
@@ -111,6 +135,20 @@ def _format_lines(grid: Grid, groups: list[Group], width: int) -> Iterator[Text]
         entries = [column.entries[place] for column in columns]
         styles = ["", *(STYLES.get(entry.tone, "") for entry in entries)]
         yield from _join([wrap(label, left), *map(_list_lines, entries)], widths, styles)
+
+
+def _widen_for_titles(widths: list[int], groups: list[Group], width: int) -> None:
+    """Widen the first column of each group, if its title then takes one line, or else two."""
+    first = 1
+    for group in groups:
+        title = group[0].group
+        span = _measure_row(widths[first : first + len(group)])
+        spare = width - _measure_row(widths)
+        fitting = range(span, span + max(0, spare) + 1) if title else [span]
+        # The narrowest of the spans with the fewest lines; other groups need room, too
+        limit = 1 if len(groups) == 1 else 2
+        widths[first] += min(fitting, key=lambda it: max(limit, len(wrap(title, it)))) - span
+        first += len(group)
 
 
 def _join(

@@ -128,7 +128,7 @@ def join_manifests(parts: Sequence[Part]) -> Manifest:
         joined.needs |= manifest.needs
         joined.one_shot = sorted({*joined.one_shot, *manifest.one_shot})
         joined.own_heartbeats = sorted({*joined.own_heartbeats, *manifest.own_heartbeats})
-        joined.random_timers |= manifest.random_timers
+        joined.defaults |= manifest.defaults
         for case, algorithms in manifest.searched.items():
             joined.searched[case] = sorted({*joined.searched.get(case, ()), *algorithms})
         joined.measurements |= manifest.measurements

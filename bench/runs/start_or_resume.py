@@ -25,6 +25,7 @@ from bench.runs.storage.reader import read_manifest, read_rows
 from bench.runs.storage.writer import Run
 from bench.trial.loader.checksums import find_changed, hash_sources
 from bench.trial.loader.labels import (
+    declared_defaults,
     declared_labels,
     declared_needs,
     list_one_shot,
@@ -53,6 +54,7 @@ def start_run(settings: Settings, out: str, command: str) -> Run:
         finished=False,
         labels=declared_labels(settings.names),
         needs=declared_needs(settings.names),
+        defaults=declared_defaults(settings.names),
         one_shot=list_one_shot(settings.names),
         own_heartbeats=list_with_pulse(settings.names),
         searched=list_searched(settings),

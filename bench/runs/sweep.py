@@ -5,7 +5,6 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack
 from typing import TYPE_CHECKING, NamedTuple
 
-from algorithms import ALGORITHMS
 from bench._support.host.other_load import OtherLoad
 from bench.engines.base.interface import Engine, Job, Planned, Session, Settings
 from bench.runs.engine_registry import check_distributable, get_engine
@@ -98,20 +97,7 @@ def run_batch(run: Run, batch: EngineBatch, missing: Schedule) -> Iterator[tuple
         if batch.in_rounds and isinstance(row, Trial):
             row.round = round_of(missing, row.trial)
         run.append(row, kinds, log)
-        planned = missing.make(row.trial)
-        observe_timers(run, planned, row)
-        yield planned, row
-
-
-def observe_timers(run: Run, planned: Planned, row: Row) -> None:
-    """Record whether a user's timers are random, after the first election in which one fired."""
-    if row.algorithm in ALGORITHMS or row.algorithm in run.manifest.random_timers:
-        return
-    if isinstance(row, Trial) and row.is_elected and row.timeouts:
-        from bench.engines.random_timers import has_random_timers  # loads the simulator
-
-        run.manifest.random_timers[row.algorithm] = has_random_timers(planned.scenario)
-        run.write_manifest()
+        yield missing.make(row.trial), row
 
 
 def plan_batch(

@@ -45,6 +45,9 @@ MIN_DISPLAYED_TIME_S = 0.0005  # a shorter time is shown as 0 ms
 # -- names ---------------------------------------------------------------------------------------
 
 
+MAX_NAMED = 5  # in a sentence
+
+
 def algorithm_label(name: str) -> str:
     """Return the display name of an algorithm.
 
@@ -80,6 +83,13 @@ def join_names(names: Iterable[str], word: str = "and") -> str:
     if not others:
         return last
     return f"{', '.join(others)} {word} {last}"
+
+
+def name_some(names: Sequence[str]) -> str:
+    """Join the first few names, and count the others; no names give an empty string."""
+    if len(names) <= MAX_NAMED:
+        return join_names(names) if names else ""
+    return join_names([*names[: MAX_NAMED - 1], f"{len(names) - MAX_NAMED + 1} more"])
 
 
 def fault_label(fault: str) -> str:

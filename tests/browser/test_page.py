@@ -42,11 +42,11 @@ def test_the_size_changes_the_scorecard_and_the_matrix_and_the_address_keeps_it(
     below = page.inner_html("#plots")
     first = page.inner_text(".scorecard:visible thead th")
     assert page.inner_text("#patterns th:visible") == first != "4 nodes"
-    findings = page.inner_text(".findings:visible")
+    findings = page.inner_text(".opening:visible .findings")
     page.get_by_label("4", exact=True).last.check()
     assert page.inner_text(".scorecard:visible thead th") == "4 nodes"
     assert "4 nodes" in page.inner_text("#patterns [data-n]:visible")
-    assert page.inner_text(".findings:visible") != findings
+    assert page.inner_text(".opening:visible .findings") != findings
     assert texts(page, ".sizes input:checked + span") == ["4"] * 3
     assert (texts(page, ".scorecard:visible tbody th"), page.inner_html("#plots")) == (names, below)
     address = page.evaluate("location.href")
@@ -74,7 +74,7 @@ def test_the_parts_of_a_failover_are_as_long_as_its_time(page: Any) -> None:
 
 def test_findings_and_plots_come_before_the_tables(page: Any) -> None:
     plots = ["#messages_by_n", "#latency_by_n", "#failover_by_trial", "#leaders_by_time"]
-    parts = [".findings:visible", *plots, ".scorecard:visible", "#patterns"]
+    parts = ["#safest", ".opening:visible", *plots, ".scorecard:visible", "#patterns"]
     tops = [page.locator(part).bounding_box()["y"] for part in parts]
     assert tops == sorted(tops)
 

@@ -135,4 +135,4 @@ def test_a_run_of_both_cases_tabulates_each_by_size(tmp_path: Path) -> None:
         out=tmp_path / "run",
     )
     _, *grids = (it for it in list_blocks(results) if isinstance(it, Grid))
-    assert [[column.entries[0].text for column in it.columns] for it in grids] == [["5", "10"], ["20", "90"]]
+    assert [[column.entries[0].text for column in it.columns] for it in grids] == [["5", "10", "n"], ["20", "90", "n²"]]

@@ -122,14 +122,14 @@ def test_a_planted_error_in_the_plot_is_found(results, monkeypatch):
         check_values(results, "loss")
 
 
-def test_a_sweep_of_the_loss_asks_how_many_trials_elect(results):
+def test_a_sweep_of_the_loss_asks_how_many_trials_succeed(results):
     frame = api.table(results, algorithm="Ring")
     assert frame[["loss", "value"]].to_numpy().tolist() == [[0, 100], [0.1, 80], [0.3, 20]]
     for row in frame.itertuples():
         interval = stats.binomtest(row.elected, row.trials).proportion_ci(method="wilson")
         assert (row.low, row.high) == pytest.approx(100 * np.array(interval))
     assert "Ring 10 of 20 (loss 10% and 30%)" in frame.attrs["caption"]
-    assert api.draw(results, api.figures(results)[0]).axes[0].get_ylabel() == "elected (% of trials)"
+    assert api.draw(results, api.figures(results)[0]).axes[0].get_ylabel() == "succeeded (% of trials)"
 
 
 def test_a_mean_has_the_interval_of_students_t(results):
@@ -150,7 +150,7 @@ def test_every_output_has_the_same_axis(results):
     for text in outputs:
         words = " ".join(re.findall(r"\w+", re.sub(r"\(.*?\)|\\midrule", "", text)))
         assert re.search("0 10 30 .{,40}Bully 100 100 100 Ring 100 80 20", words)
-    assert "Bully at loss 0% to 30%. Ring at loss 0%." in outputs[0]
+    assert "Bully, at loss 0% to 30%; Ring at loss 0%." in outputs[0]
 
 
 def test_a_plot_takes_the_axes_and_the_style_of_its_caller_and_marks_failures(results):
@@ -188,7 +188,7 @@ def test_each_case_of_the_ids_has_its_theorem(tmp_path):
     frame = api.table(run, "messages", "ids", statistic="mean", n=4).set_index("ids")
     assert frame["theorem"].to_dict() == pytest.approx({"best": 11, "random": 4 + 25 / 3, "worst": 14})
     assert list(frame["value"][["best", "worst"]]) == [11, 14]
-    assert re.findall(r"theorem ([\d.]+) \|$", "\n".join(list_markdown_parts(run)), re.M) == ["23", "29.7", "44"]
+    assert re.findall(r"theorem ([\d.]+) \|[^|]+\|$", "\n".join(list_markdown_parts(run)), re.M) == ["23", "29.7", "44"]
     for axes in api.draw(run, "bounds_by_n").axes:
         assert {23, 44} <= {line.get_ydata()[-1] for line in axes.lines if len(line.get_xdata()) > 2}
 

@@ -57,7 +57,6 @@ def test_a_paper_opens_with_the_sweep_and_blames_those_that_failed(folder):
     captions = dict(pair[::-1] for pair in re.findall(r"\\caption\{(.*)\}\\label\{(.*)\}", floats))
     assert next(iter(captions)) == "fig:elected-by-loss"
     assert FAILED in captions["fig:messages-by-loss"]
-    assert "Ring: ran outside its model" in captions["fig:messages-by-loss"]
 
 
 @pytest.mark.slow

@@ -20,8 +20,9 @@ from bench.regress.oracle.theorem_check import check_trial
 from bench.report.data.results import Results
 from bench.report.diff.compare import compare_results
 from bench.report.plots.drawing.style import FIGURES
-from bench.report.table.sheets import default_sheet, list_sheets
+from bench.report.table.findings import Finding
 from bench.report.terminal_summary import summary_table
+from bench.report.text_blocks import list_blocks
 from bench.runs.engine_registry import get_engine
 from bench.trial.faults import parse_joined
 from bench.trial.scenario import Scenario
@@ -90,9 +91,9 @@ def summary(town: Results, lie: str) -> str:
 
 
 def headline(town: Results, lie: str) -> str:
-    """The findings."""
-    sheet = default_sheet(list_sheets(see(town, lie).textbook))
-    return " ".join(finding.sentence for finding in sheet.findings)
+    """The findings, beside another algorithm."""
+    book = town.select(town.trials["algorithm"].isin([name(lie), name("Honest")])).textbook
+    return " ".join(block.sentence for block in list_blocks(book) if isinstance(block, Finding))
 
 
 def table(_town: Results, lie: str) -> str:
@@ -124,7 +125,7 @@ PLACES = (exit_code, summary, headline, table, compare, regress, notebook)
 ALARMS = {
     exit_code: "1",
     summary: "no leader|split brain",
-    headline: "No leader|Split brain",
+    headline: r"(no leader|split brain)( in some trials)? for",
     table: "✗",
 }
 ALARMS |= {

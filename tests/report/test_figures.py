@@ -74,7 +74,7 @@ def test_the_main_plot_has_only_the_series_and_each_marker_stands_at_its_size(re
 
 def test_latency_stands_beside_its_projection(results: Results) -> None:
     here, there, *_ = api.draw(results, "latency_by_n").axes
-    assert [text.get_text() for text in here.texts] == ["Bully 20.0*", "Lamport 30.0*", "Chang–Roberts 5.00*"]
+    assert [text.get_text() for text in here.texts] == ["Bully 20.0", "Lamport 30.0", "Chang–Roberts 5.00"]
     assert [text.get_text() for text in there.texts] == ["Bully 2.0", "Lamport 4.0", "Chang–Roberts 16"]
     assert here.get_ylim() == there.get_ylim()
 

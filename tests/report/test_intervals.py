@@ -24,23 +24,21 @@ def drifting_trials(seed: int, slowdown: float = 1.0) -> list[Trial]:
     return rows
 
 
-def test_an_interval_over_rounds_is_a_prediction_interval_of_their_logarithms(tmp_path: Path) -> None:
-    """The round medians 1, 2 and 4 ms have the standard deviation ln 2; Student's t is 4.303 with two degrees."""
-    cells = enumerate(product(range(3), (0.9, 1, 1.1)))
-    rows = [make_trial(at, round=k, elect_s=1e-3 * 2**k * noise, agree_s=0.0) for at, (k, noise) in cells]
-    cell = read(tmp_path / "r", rows).summary.iloc[0]
-    factor = 2 ** (4.303 * (2 / 3) ** 0.5)
-    assert (cell["latency_low"], cell["latency_high"]) == pytest.approx((2e-3 / factor, 2e-3 * factor), rel=1e-3)
-    two_rounds = read(tmp_path / "s", rows[:6]).summary.iloc[0]
-    assert (two_rounds["latency_low"], two_rounds["latency_high"]) == pytest.approx((0.9e-3, 2.2e-3))
+def test_the_interval_of_a_latency_in_whole_hops_covers_its_median(tmp_path: Path) -> None:
+    """Six of ten elections take one hop of 20 ms, and the others two or three."""
+    hops = np.random.default_rng(1).choice([1, 2, 3], p=[0.6, 0.3, 0.1], size=(100, 6))
+    cells = [(n, k, float(hops[n - 2, k])) for n, k in product(range(2, 102), range(6))]
+    rows = [make_trial(at, n=n, round=k, elect_s=0.02 * it, agree_s=0.0) for at, (n, k, it) in enumerate(cells)]
+    summary = read(tmp_path / "r", rows).summary
+    assert summary["latency_low"].min() == 0.02
+    assert (summary["latency_low"] == 0.02).mean() >= 0.95
 
 
-def test_intervals_over_rounds_cover_another_run_where_those_over_trials_do_not(tmp_path: Path) -> None:
-    runs = [read(tmp_path / str(seed), drifting_trials(seed)) for seed in (1, 2)]
-    over_rounds = coverage.check_pair(*(coverage.list_intervals(run) for run in runs))
-    over_trials = coverage.check_pair(*(coverage.list_intervals(run, over_rounds=False) for run in runs))
+def test_intervals_over_rounds_cover_the_median_where_those_over_trials_do_not(tmp_path: Path) -> None:
+    run = read(tmp_path / "r", drifting_trials(1))
+    over_rounds, over_trials = (coverage.list_intervals(run, over_rounds=it) for it in (True, False))
     assert len(over_rounds) == 60
-    assert over_trials.mean() < 0.8 < 0.9 <= over_rounds.mean()
+    assert over_trials.eval("low <= 0.01 <= high").mean() < 0.8 < 0.9 <= over_rounds.eval("low <= 0.01 <= high").mean()
 
 
 def test_the_study_fails_if_a_run_is_slower_throughout(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

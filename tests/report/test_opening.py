@@ -12,7 +12,6 @@ from bench.report.plots import render
 from bench.report.plots.drawing.panel import MAX_DOTS
 from bench.report.plots.drawing.style import FIGURES, FOLDED, SPLIT_BRAIN_SHADES
 from bench.report.plots.failover import select_timelines
-from bench.report.table.sheets import RESTART_MARK, RESTART_NOTE
 from bench.runs.storage.reader import read_events
 from tests.helpers.fake_runs import PAUSE, grid, make_trial, noticed, read
 
@@ -99,13 +98,27 @@ def test_simulated_loss_has_its_own_rows_and_split_brain_is_no_success(tmp_path,
 
 
 @pytest.mark.usefixtures("no_figures")
-@pytest.mark.parametrize(("faults", "tables"), [(["none"], 0), (["leader-crash", PAUSE], 2)])
-def test_a_restarted_algorithm_is_marked_in_each_table_of_faults(tmp_path, faults, tables):
+@pytest.mark.parametrize(("faults", "times"), [(["none"], 0), (["leader-crash", PAUSE], 1)])
+def test_the_page_says_once_which_elections_the_suite_restarts(tmp_path, faults, times):
     cells = product(["ring", "raft"], faults)
     rows = [make_trial(number, name, fault=fault) for number, (name, fault) in enumerate(cells)]
     page = build_report(read(tmp_path / "r", rows)).read_text()
-    assert re.findall(rf">(\w+){RESTART_MARK}", page) == ["Ring"] * tables
-    assert page.count(RESTART_NOTE) == tables
+    assert page.count("the suite restarts the one-shot elections of Ring<") == times
+
+
+def test_the_conditions_stand_once_on_the_page_and_in_each_exported_figure(results):
+    page = build_report(results).read_text()
+    captions = " ".join(re.findall("<figcaption>.*?</figcaption>", page, re.S))
+    assert "from 3 to 5 nodes, " in captions
+    assert "multiples of δ" not in captions
+    assert re.search('id="conditions".*multiples of δ.*To repeat it', page, re.S)
+    assert "multiples of δ" in eb.draw(results, "latency_by_n").heading.subtitle
+
+
+def test_a_leader_crash_is_plotted_by_size_beside_first_elections_without_heartbeats(tmp_path):
+    options = {"algorithms": "bully,raft", "nodes": [3, 5], "faults": "none,leader-crash", "trials": 1}
+    run = eb.run(profile="default", engine="simulate", out=tmp_path / "run", **options)
+    assert [axis.get_ylabel() for axis in eb.draw(run, "failover_by_n").axes] == ["messages", "failover (ms)"]
 
 
 @pytest.mark.parametrize(("factor", "is_shown"), [(1, False), (2, True)])

@@ -26,11 +26,13 @@ from bench.report.plots.latex import describe_run, list_algorithm_tables, list_a
 from bench.report.plots.paper import choose_systems
 from bench.report.systems.failover_matrix import list_matrices
 from bench.report.systems.text_table import SYSTEM_COLUMNS, list_systems
+from bench.report.table.findings import Finding
 from bench.report.table.measures import FAILOVER, LEADERLESS
 from bench.report.table.outcomes import Outcome
-from bench.report.table.questions import list_size_tables, list_sweep_tables
+from bench.report.table.questions import count_successes, list_size_tables, list_sweep_tables
 from bench.report.table.system_cells import list_system_cells
 from bench.report.terminal_summary import summary_table
+from bench.report.text_blocks import list_blocks
 from tests.helpers.sampling import slow_except
 from tests.helpers.written_runs import run_of, system_trials, trials
 from tests.tools.docs import system_cells as manual
@@ -76,9 +78,9 @@ def read_html(tables):
 
 
 def number(text):
-    """Return the number that a cell begins with, and its mark."""
-    found = re.match(r"([\d,.]*\d)(?: ms)?([*†‡§¶#°‖!]?)", text)
-    return found[1] + found[2] if found else None
+    """Return the number that a cell begins with."""
+    found = re.match(r"[\d,.]*\d", text)
+    return found[0] if found else None
 
 
 class Markdown:
@@ -114,21 +116,29 @@ class Markdown:
 
 
 def check_terminal(results, said):
+    """It is brief: of a sweep it has one measure, and of the others no hops and no messages in the matrix."""
     console = Console(width=2000, force_terminal=True, color_system="standard")
     with console.capture() as captured:
         console.print(summary_table(results, 2000))
     bold = Counter(map(number, re.findall(r"\x1b\[1m *([^\x1b]+)", captured.get())))
+    assert bold <= Counter(value for _, value in said.bold.elements())
+    if list_sweep_tables(results):
+        return
     text = " ".join(re.sub(r"\x1b\[[\d;]*m", "", captured.get()).split())
-    assert bold == Counter(value for _, value in said.bold.elements())
-    assert all(sentence in text for sentence in (*said.findings, said.warnings, said.notes))
+    assert said.warnings in text
+    findings = [block for block in list_blocks(results) if isinstance(block, Finding)]
+    assert [finding.sentence for finding in findings] == said.findings
+    assert all(f"{finding.answer}: {finding.detail}" in text for finding in findings)
     grids = " ".join(map(str, summary_table(results, 2000).columns[0].cells))
     assert Counter(re.findall(OUTCOME, grids)) == said.outcomes
-    assert said.numbers <= Counter(map(number, grids.replace(" ms", "").split()))
+    shown = [text.removeprefix("<b>") for _, head, text in said.cells if not head.startswith("Hops")]
+    assert Counter(filter(None, map(number, shown))) <= Counter(map(number, grids.replace(" ms", "").split()))
 
 
 def check_notebook(results, said):
     page = results._repr_html_()
-    assert all(sentence in plain(page) for sentence in (*said.findings, said.warnings, said.notes))
+    text = plain(re.sub("<table>.*?</table>", "", page))
+    assert all(sentence in text for sentence in (*said.findings, said.warnings, *said.notes.split(". ")))
     cells = [plain(cell.replace("<br>", ", ")) for row in read_html(page) for cell in row[1:] if "<td>" in cell]
     assert [*filter(None, cells)] == [text.replace("<b>", "") for _, _, text in said.cells]
     assert page.count("<b>") == said.bold.total()
@@ -144,11 +154,11 @@ def check_page(results, said):
     assert " ".join(sorted(warnings, key=said.warnings.index)) == said.warnings
     opening = page.partition("<section")[0]
     tiles = re.findall(r"<strong>(.*?)</strong> (.*?)</small>\s<b>(.*?)</b>\s<span>(.*?)</span>", opening + card)
-    assert [html.unescape("{} ({}): {}. {}.".format(*tile)) for tile in tiles] == said.findings
+    assert [Finding(*map(html.unescape, tile)).sentence for tile in tiles] == said.findings
 
     by_axis = re.findall(r'<div class="wide by-axis".*?</div>', page, re.S)
     rows = read_html("".join([card, *by_axis]))
-    label = r'(?:</i>|"row">)([^<\n↻]+)'
+    label = r'(?:</i>|"row">)([^<\n]+)'
     bold = [(row[0], cell) for row in rows for cell in row[1:] if re.match(r'<td class="(\w+ )?best', cell)]
     assert Counter((html.unescape(re.search(label, th)[1]), number(plain(td))) for th, td in bold) == said.bold
     patterns = read_html(matrix[0]) if matrix and len(said.sheet_tables) > ("<table" in card) else []
@@ -160,7 +170,8 @@ def check_page(results, said):
 def check_latex(results, said):
     assert describe_run(results).startswith(said.warnings)
     tables = [it for it in list_algorithm_tables(results.textbook.primary) if f"-{said.n}-nodes" in it.stem]
-    for by_axis in [*list_sweep_tables(results), *list_size_tables(results.textbook.primary)]:
+    sweeps = list_sweep_tables(results)
+    for by_axis in [*(sweeps and count_successes(sweeps)), *list_size_tables(results.textbook.primary)]:
         titles = tuple(f"{title}." for title in said.titles)
         tables += [table for table in list_axis_tables(by_axis, "") if table.caption.startswith(titles)]
     text = "\n".join(table.tabular for table in tables)

@@ -13,8 +13,7 @@ from matplotlib.text import Text
 from algorithms import ALGORITHMS
 from bench._support.escaping import escape_latex
 from bench.report.data.load import load_results
-from bench.report.plots.latex import caption_figure
-from bench.report.plots.paper import COLUMN_STYLE, choose_styles, plot_column, tabulate_fault, write_paper
+from bench.report.plots.paper import COLUMN_STYLE, choose_styles, plot_column, write_paper
 from tests import ROOT
 from tests.helpers.fake_runs import make_trial, write_run
 from tests.helpers.needs import need
@@ -60,17 +59,16 @@ def test_captions_name_the_error_bars_and_tables_have_intervals_and_trial_counts
     folder = write_paper(load_results(write_run(tmp_path / "run", rows)))
     messages, latency, table = re.findall(r"\\caption.*", (folder / "floats.tex").read_text())
     assert re.search("5 trials.*95.*confidence interval", messages)
-    assert r"Error bars show the distribution-free 95\% confidence interval" in latency
+    assert r"Error bars show 95\% confidence interval" in latency
     assert r"95\% confidence interval" in table
     (bully,) = re.findall("Bully.*", (folder / "table-8-nodes.tex").read_text())
     assert re.findall(r"[\d.]+", bully) == ["5", "5", "62", "60", "64", "9.00", "3.00", "15.0"]
 
 
-def test_a_caption_names_the_interval_over_rounds(tmp_path: Path) -> None:
-    rows = [make_trial(k, round=k % 3) for k in range(6)]
-    caption = caption_figure(tabulate_fault(load_results(write_run(tmp_path / "run", rows)), "none", "latency"))
-    assert "prediction interval" in caption
-    assert "confidence interval" not in caption
+def test_a_table_keeps_the_length_of_a_split_brain(tmp_path: Path) -> None:
+    rows = [make_trial(0, fault="partition:minority,for=3s", failover_s=0.3, overlap_s=2.1)]
+    folder = write_paper(load_results(write_run(tmp_path / "run", rows)))
+    assert "split brain, 2.10 s" in (folder / "table-8-nodes-failover.tex").read_text()
 
 
 def test_equal_series_stand_side_by_side(tmp_path: Path) -> None:

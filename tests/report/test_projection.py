@@ -19,8 +19,8 @@ def test_a_projection_has_two_digits_and_the_range_of_its_error(tmp_path: Path) 
     book = load_results(projected_run(tmp_path / "r", error=0.25)).textbook.primary
     first, after_crash = list_projection_tables(book)
     assert (first.title, first.heads) == ("first election, 8 nodes", ["one zone", "five regions"])
-    assert first.rows[2] == ("Chang–Roberts", [("16", "13–20"), ("1,600", "1,300–2,000")], False)
-    assert [row.waits for row in after_crash.rows] == [True, False, False]
+    assert first.rows[2] == ("Chang–Roberts", [("16", "13–20"), ("1,600", "1,300–2,000")])
+    assert [row.label.endswith("(waits)") for row in after_crash.rows] == [True, False, False]
     assert [format_projected(time) for time in (0.00104, 0.000096, 0.00996, 3.21)] == ["1.0", "0.096", "10", "3,200"]
 
 

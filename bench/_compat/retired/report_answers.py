@@ -27,7 +27,7 @@ from bench.report.data.results import Results
 from bench.report.systems.advice import AnsweredQuestion, answer_service, join_claims
 from bench.report.systems.claims import Claim
 from bench.report.table.findings import capitalize
-from bench.report.table.measures import LATENCY, LEADERLESS, Caveat
+from bench.report.table.measures import LEADERLESS
 from bench.report.table.sections import Section
 from bench.report.table.warnings import describe_livelocks
 from bench.trial.format_names_and_units import link_delay
@@ -117,7 +117,10 @@ def _warn_of_crashes(results: Results, section: Section) -> Iterator[Claim]:
     """Yield warnings on how the same algorithms behave after a leader crash."""
     crash = section.setup.election
     for name, cell in section.columns[LEADERLESS].items():
-        if section.columns[LATENCY][name].caveat is Caveat.TIMEOUT:
+        if (
+            pick(results.finished, algorithm=name, fault=crash.name, n=section.n)["waits"].mean()
+            > 0.5
+        ):
             yield WaitsForTimeout(results.variant(name), crash, section.n, cell.value)
     failed = pick(results.trials, fault=crash.name, n=section.n, invalid=False, elected=False)
     for has_crashed, names in failed.groupby(failed["faults_fired"] > 0)["algorithm"]:

@@ -11,7 +11,6 @@ from bench._support.plural import pluralize
 from bench.report.data.grouping import ElectionKind, Variant
 from bench.report.data.ranking import TOO_FEW
 from bench.report.systems.claims import Claim
-from bench.report.table.findings import Finding
 from bench.report.table.measures import LATENCY, MESSAGES
 from bench.trial.format_names_and_units import (
     format_ms,
@@ -49,7 +48,7 @@ def _format_first_place(
     if claim.others_wait:
         detail += "; not ranked: those that wait for a timeout"
     answer = answer or _name(cost.variant for cost in best)
-    return Finding(measure.least, condition, answer, detail).sentence.removesuffix(".")
+    return f"{measure.least} ({condition}): {answer}. {detail}"
 
 
 # -- textbook algorithms -------------------------------------------------------------------------

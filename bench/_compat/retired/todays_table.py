@@ -18,7 +18,7 @@ from bench.report.table.sections import Column, Section, list_sections, rank
 Columns = dict[measures.Measure, Column]
 # By the names of their columns in a summary
 OLD_MEASURES = {measure.column.removesuffix("_s"): measure for measure in MEASURES}
-OLD_CAVEATS = {"uncounted": Caveat.PERIODIC, "waits": Caveat.TIMEOUT, "cpu_bound": Caveat.CPU_BOUND}
+OLD_CAVEATS = {"uncounted": Caveat.PERIODIC, "cpu_bound": Caveat.CPU_BOUND}
 
 
 class Standings(NamedTuple):
@@ -27,7 +27,7 @@ class Standings(NamedTuple):
     costs: tuple[MedianCost, ...]  # of the algorithms that compete, best first
     tied: int  # how many of them share the first place; 0 if there is no ranking
     obstacle: str  # why there is none
-    others_wait: bool  # whether some do not compete, because they wait for a timeout
+    others_wait: bool = False  # a time that includes a timeout competes like any other
 
 
 def largest_sections(results: Results) -> dict[str, Section]:
@@ -45,8 +45,7 @@ def get_standings(results: Results, section: Section, measure: Measure) -> Stand
         cell = column[name]
         costs.append(MedianCost(results.variant(name), cell.value, cell.low, cell.high))
     tied = 1 if len(costs) == 1 else len(ranking.best)
-    others_wait = any(cell.caveat is Caveat.TIMEOUT for cell in column.values())
-    return Standings(tuple(costs), tied, ranking.obstacle, others_wait)
+    return Standings(tuple(costs), tied, ranking.obstacle)
 
 
 def read_ending(row: Mapping[Any, Any]) -> Ending:
@@ -88,15 +87,11 @@ def read_column(summary: pd.DataFrame, by: str) -> Column:
 def list_rivals(column: Column) -> list[str]:
     """List the cells that compete, for functions that return their values and name no winner.
 
-    So CPU-bound times stay, and those that include a timeout do if there are no others.
+    So CPU-bound times stay.
     """
-    column = _waive(column, Caveat.CPU_BOUND)
-    return rank(column).rivals or rank(_waive(column, Caveat.TIMEOUT)).rivals
-
-
-def _waive(column: Column, caveat: Caveat) -> Column:
-    marked = {name: cell for name, cell in column.items() if cell.caveat is caveat}
-    return column | {name: cell._replace(caveat=None) for name, cell in marked.items()}
+    slow = {name: cell for name, cell in column.items() if cell.caveat is Caveat.CPU_BOUND}
+    rivals = rank(column | {name: cell._replace(caveat=None) for name, cell in slow.items()}).rivals
+    return [name for name in column if name in rivals]
 
 
 def describe_flaw(ending: Ending) -> str:

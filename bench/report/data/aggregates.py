@@ -5,15 +5,15 @@ seconds.
 """
 
 import math
-from collections.abc import Mapping
-from functools import cache
+import re
+from collections.abc import Iterator, Mapping
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 import pandas as pd
 
-from bench._support.stats import median_interval_rank, student_t_critical
+from bench._support.stats import median_interval_rank
 from bench.report.data.grouping import CELL_COLUMNS
 from bench.trial.execution_record import StopReason, TrialVerdict
 from bench.trial.failure_detector import Detector
@@ -24,9 +24,9 @@ if TYPE_CHECKING:
 P99_TRIALS = 100  # with fewer, a 99th percentile is an extrapolation
 NEARLY_ALL = 0.98  # the fraction of a duration that counts as all of it
 MIN_INTERVAL_TRIALS = 5  # with fewer, a median has no confidence interval
-MIN_ROUNDS = 3  # with fewer, an interval is computed over single trials
 PHASES = ("detect", "elect", "agree", "quiet")
 RATES = ("idle_requests_s", "idle_messages_s", "idle_bytes_s", "service_writes_s")  # per second
+SAMPLING = ("round", "clock_error_s", "n", "starts", "ids", "initiators")  # what an interval reads
 SUMMARY_COLUMNS = ["algorithm", "fault", "n"]  # that name a cell of algorithms
 
 
@@ -61,7 +61,32 @@ def estimate(
         else:
             intervals = medians_with_intervals(samples, "value", "value_")
         found = found.assign(low=intervals["value_low"], high=intervals["value_high"])
+        for key in _list_enumerated(finished, keys, column):
+            found.loc[key, ["low", "high"]] = found.loc[key, "value"]
     return found.reindex(columns=Estimate._fields)
+
+
+def _list_enumerated(finished: pd.DataFrame, keys: list[str], column: str) -> Iterator[Any]:
+    """Yield the cells that have no sampling error, because they tried every single initiator.
+
+    Each rank of the initiator ran equally often, at least twice, and always gave the same value.
+    """
+    is_single = (finished["starts"] == "one") & finished["ids"].str.contains(",")
+    single = finished[is_single].dropna(subset=column)
+    for key, cell in single.groupby(keys, sort=False):
+        repeats, rest = divmod(len(cell), cell["n"].iloc[0])
+        if repeats < 2 or rest:
+            continue
+        ranks = list(map(_rank_initiator, cell["ids"], cell["initiators"]))
+        by_rank = cell[column].groupby(ranks)
+        if (by_rank.size() == repeats).all() and (by_rank.nunique() == 1).all():
+            yield key if len(keys) > 1 else key[0]
+
+
+def _rank_initiator(ids: str, initiator: str) -> int:
+    """Count the ids below that of the only initiator, which is given by its position."""
+    by_position = {str(place): int(word) for place, word in enumerate(re.findall(r"\d+", ids))}
+    return sum(other < by_position.get(initiator, 0) for other in by_position.values())
 
 
 def read_estimates(finished: pd.DataFrame, keys: list[str], column: str) -> dict[Any, Estimate]:
@@ -102,13 +127,6 @@ def medians_with_intervals(
     return pd.DataFrame(columns)
 
 
-@cache
-def _prediction_factor(rounds: int) -> float:
-    """Return the half-width of a prediction interval, in standard deviations of one round."""
-    # Both this run and the next one vary, which doubles the variance of their difference
-    return student_t_critical(rounds - 1) * math.sqrt(2 / rounds)
-
-
 def times_with_intervals(
     trials: pd.DataFrame, keys: list[str], column: str, name: str
 ) -> pd.DataFrame:
@@ -129,23 +147,18 @@ def _times_with_sampling_error(
     """Return the table of `times_with_intervals`, for exact clocks.
 
     Consecutive trials on real processes are autocorrelated, but rounds are far apart in time. So
-    if a cell ran in rounds, its interval is the 95% prediction interval for the median of another
-    run: Student's t over the logarithms of the rounds' medians. Other cells, and those with a round
-    whose median is 0, get `median_interval`.
+    if a cell ran in enough rounds, their medians are its samples.
     """
-    samples = trials.groupby(keys, sort=False)[column]
-    cells = medians_with_intervals(samples, name, f"{name}_")
+    cells = medians_with_intervals(trials.groupby(keys, sort=False)[column], name, f"{name}_")
     by_round = trials.groupby([*keys, "round"], sort=False)[column].median().dropna()
     if by_round.empty:
         return cells
-    logs = by_round.where(by_round > 0).transform("log").groupby(level=keys)
-    rounds = logs.size()
-    rounds = rounds[(rounds >= MIN_ROUNDS) & (rounds == logs.count())]
-    half_widths = logs.std() * rounds.map(_prediction_factor).astype(float)
-    factors = half_widths.transform("exp").reindex(cells.index)
-    factors = factors.where(samples.count() >= MIN_INTERVAL_TRIALS)
-    cells[f"{name}_low"] = (cells[name] / factors).fillna(cells[f"{name}_low"])
-    cells[f"{name}_high"] = (cells[name] * factors).fillna(cells[f"{name}_high"])
+    rounds = medians_with_intervals(by_round.groupby(level=keys)).reindex(cells.index)
+    # The median of all trials need not be that of the rounds
+    low = rounds["low"].clip(upper=cells[name])
+    high = rounds["high"].clip(lower=cells[name])
+    cells[f"{name}_low"] = low.fillna(cells[f"{name}_low"])
+    cells[f"{name}_high"] = high.fillna(cells[f"{name}_high"])
     return cells
 
 

@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
+from algorithms import ALGORITHMS
 from bench import services
 from bench.report.data.aggregates import SUMMARY_COLUMNS
 from bench.report.data.grouping import (
@@ -21,13 +22,14 @@ from bench.report.data.grouping import (
     trial_conditions,
 )
 from bench.report.data.results import Results
+from bench.runs.storage.manifest import Manifest
 from bench.trial.failure_detector import Detector
 from bench.trial.fault_spec import FaultSpec, read_fault
 from bench.trial.faults import FAULTS, format_joined, read_fraction
 from bench.trial.format_names_and_units import fault_title
 from bench.trial.network.latency import seconds
 from bench.trial.network.topology import GRAPHS
-from bench.trial.parameter_units import normalize_value, split_parameters
+from bench.trial.parameter_units import join_parameters, normalize_value, split_parameters
 
 Value = float | str
 CellKey = tuple[str, str, int]  # the values of `SUMMARY_COLUMNS`
@@ -150,6 +152,7 @@ def find_axes(results: Results, asked: Collection[str] = ()) -> Coordinates:
     firsts = results.trials.drop_duplicates(SUMMARY_COLUMNS)
     names = [results.variant(name).algorithm for name in firsts["algorithm"]]
     typed = firsts.assign(algorithm=names, fault=firsts["fault_spec"])
+    typed["parameters"] = _add_defaults(typed, results.metadata)
     conditions = trial_conditions(typed, results.metadata)
     keys = firsts[SUMMARY_COLUMNS].itertuples(index=False, name=None)
     cells = dict(zip(keys, _read_cells(typed, conditions), strict=True))
@@ -167,6 +170,26 @@ def find_axes(results: Results, asked: Collection[str] = ()) -> Coordinates:
         if _varies(places.values(), name, () if name in shared else ("algorithm",)):
             axes[name] = axis
     return Coordinates(options, axes, places)
+
+
+def _add_defaults(typed: pd.DataFrame, manifest: Manifest) -> list[str]:
+    """Return the parameters of each cell, with the numeric default of any that only others set."""
+    cells = list(zip(typed["algorithm"], map(split_parameters, typed["parameters"]), strict=True))
+    varied = {(algorithm, name) for algorithm, given in cells for name in given}
+    texts = []
+    for algorithm, given in cells:
+        for name, default in _list_defaults(algorithm, manifest).items():
+            if (algorithm, name) in varied and _read_quantity(default):
+                given.setdefault(name, default)
+        texts.append(join_parameters(given))
+    return texts
+
+
+def _list_defaults(algorithm: str, manifest: Manifest) -> dict[str, str]:
+    """Return the default of each parameter of an algorithm, as far as it is known."""
+    if known := ALGORITHMS.get(algorithm):
+        return {name: parameter.default for name, parameter in known.parameters.items()}
+    return manifest.defaults.get(algorithm, {})
 
 
 def _read_cells(typed: pd.DataFrame, conditions: pd.DataFrame) -> list[TypedCell]:

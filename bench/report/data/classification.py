@@ -99,11 +99,6 @@ def _list_interruptions(trials: pd.DataFrame) -> "pd.Series[float]":
     return map_faults(trials, lambda fault: fault.interruption_s).astype(float)
 
 
-def mark_late_successors(trials: pd.DataFrame) -> "pd.Series[bool]":
-    """Mark the trials in which the fault ended before the nodes replaced the leader."""
-    return trials["failover_s"] >= _list_interruptions(trials)
-
-
 def _mark_too_short(trials: pd.DataFrame) -> "pd.Series[bool]":
     """Mark the trials whose fault ended before a timeout, or before a successor that was due."""
     durations = _list_interruptions(trials)

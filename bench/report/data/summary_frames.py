@@ -7,6 +7,7 @@ import pandas as pd
 
 from bench.report.data.aggregates import (
     PHASES,
+    SAMPLING,
     SUMMARY_COLUMNS,
     estimate,
     tally_systems,
@@ -48,7 +49,7 @@ def make_summary(trials: pd.DataFrame, keys: list[str] = SUMMARY_COLUMNS) -> pd.
             as failing.
     """
     summary = tally_trials(trials, keys)
-    finished = trials.loc[trials["finished"], [*keys, *LAYOUT, "round", "clock_error_s"]]
+    finished = trials.loc[trials["finished"], list(dict.fromkeys([*keys, *LAYOUT, *SAMPLING]))]
     for column, suffixes in LAYOUT.items():
         estimates = estimate(finished, keys, column, with_interval="low" in suffixes)
         for field, suffix in suffixes.items():

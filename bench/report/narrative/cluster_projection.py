@@ -25,7 +25,6 @@ class ProjectionRow(NamedTuple):
 
     label: str
     cells: list[tuple[str, str]]
-    waits: bool  # whether they include a timeout
 
 
 class ProjectionTable(NamedTuple):
@@ -39,9 +38,8 @@ class ProjectionTable(NamedTuple):
         """Return the column heads and the rows, with each interval after its median."""
         lines = []
         for row in self.rows:
-            label = f"{row.label} †" if row.waits else row.label
             cells = [f"{median} ({span})" if span else median for median, span in row.cells]
-            lines.append([label, *cells])
+            lines.append([row.label, *cells])
         return [self.title, *(f"{head} (ms)" for head in self.heads)], lines
 
 
@@ -70,7 +68,8 @@ def list_projection_tables(results: Results) -> list[ProjectionTable]:
         rows = []
         for name, first in columns[0].items():
             cells = [_format_cell(column[name]) for column in columns]
-            rows.append(ProjectionRow(results.variant(name).label, cells, first["waits"]))
+            waits = " (waits)" if first["waits"] else ""
+            rows.append(ProjectionRow(results.variant(name).label + waits, cells))
         heads = [DEPLOYMENT_LABELS[deployment] for deployment in clusters]
         tables.append(ProjectionTable(f"{fault_title(fault)}, {n} nodes", heads, rows))
     return tables
@@ -97,7 +96,9 @@ def describe_projections(projections: Projections) -> list[str]:
         notes.append("This older run lacks the CPU time of TCP, and separates all neighbours.")
     if any(cell.waits for cell in projections.cells):
         deltas = format_range([1e3 * it for it in projections.delta_s.values()], "{:.0f}".format)
-        notes.append(f"† includes a timeout, which grows with the links (δ = {deltas} ms).")
+        notes.append(
+            f"A timeout that an algorithm waits for grows with the links: δ = {deltas} ms."
+        )
     if not projections.is_reliable:
         notes.append("The model fits this run badly, as on a busy machine.")
     return [*notes, "The model was never checked against more than two cores or a real network."]

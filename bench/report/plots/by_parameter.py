@@ -15,7 +15,7 @@ from bench.report.plots.drawing.style import (
     report_figure,
 )
 from bench.report.table.by_axis import AxisTable
-from bench.report.table.questions import tabulate_sweep
+from bench.report.table.questions import count_successes, tabulate_sweep
 
 MAX_OPENING_PANELS = 4  # unless the main measure alone has more
 
@@ -23,7 +23,7 @@ MAX_OPENING_PANELS = 4  # unless the main measure alone has more
 @report_figure("swept", CAPTION, rank=0)
 def plot_by_parameter(results: Results) -> Figure:
     """Plot the main measures against the sweep with the most values."""
-    tables = _choose_opening(tabulate_sweep(results, find_axes(results).main))
+    tables = _choose_opening(count_successes(tabulate_sweep(results, find_axes(results).main)))
     return plot_table(tables[0].keep(panel for table in tables for panel in table.panels))
 
 

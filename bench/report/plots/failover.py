@@ -6,14 +6,17 @@ from matplotlib.figure import Figure
 
 from bench.report.data.aggregates import SUMMARY_COLUMNS
 from bench.report.data.results import Results
-from bench.report.plots.drawing.page_figure import plot_table
+from bench.report.plots.drawing.layout import ReportFigure
+from bench.report.plots.drawing.page_figure import CAPTION, plot_table
 from bench.report.plots.drawing.panel import MAX_DOTS
 from bench.report.plots.drawing.style import report_figure
 from bench.report.plots.timeline import Strip, plot_timelines
 from bench.report.table.by_axis import AxisTable, Curve, Panel, tabulate
-from bench.report.table.captions import describe_marks, describe_trials
+from bench.report.table.captions import describe_caveats, describe_timeouts, describe_trials
 from bench.report.table.estimators import SPLIT_BRAIN, SUCCEEDED
-from bench.report.table.measures import FAILOVER
+from bench.report.table.findings import capitalize, describe_worst
+from bench.report.table.measures import FAILOVER, MESSAGES
+from bench.report.table.sections import list_sections
 from bench.report.table.setups import Stage, choose_plainest, list_setups
 from bench.runs.storage.reader import read_events, stored_events
 from bench.trial.format_names_and_units import ENGINE_LABELS
@@ -35,6 +38,15 @@ def _choose_faults(results: Results) -> list[str]:
     )
     preferred = [*crashes[:1], *others, *crashes[1:]]
     return [setup.name for setup in preferred[:MAX_FAULTS]]
+
+
+def select_crashes(results: Results, main: Results) -> Results:
+    """Return the leader crashes that ran at several sizes, unless the `main` plots have them."""
+    setups = [] if results.trials.empty else list_setups(results)
+    sizes = results.trials.groupby("fault")["n"].nunique()
+    crashes = [setup.name for setup in choose_plainest(setups, Stage.LEADER_CRASH)]
+    faults = [fault for fault in crashes if sizes[fault] > 1 and fault not in main.faults]
+    return results.select(results.trials["fault"].isin(faults))
 
 
 def select_failovers(results: Results) -> Results:
@@ -66,16 +78,21 @@ def select_timelines(results: Results) -> Results:
 # -- figures -------------------------------------------------------------------------------------
 
 
+@report_figure("crashes", CAPTION, rank=3)
+def plot_failover_by_n(results: Results) -> Figure:
+    """Plot the messages and the failover time (ms) after a leader crash against n."""
+    return plot_table(tabulate(results, [MESSAGES, FAILOVER], "n"))
+
+
 @report_figure(
     "failovers",
-    "A dot is a trial that ended with a new leader. Markers and numbers are medians, and whiskers "
-    "their 95% intervals.",
+    "A dot is a trial, a marker the median, and a whisker its 95% interval.",
     rank=3,
 )
 def plot_failover_by_trial(results: Results) -> Figure:
     """Plot the failover time (ms) of each trial, with a row for each algorithm."""
     table = _add_samples(tabulate(results, [FAILOVER], "algorithm"))
-    notes = [describe_trials(table), *describe_marks(table)]
+    notes = [describe_trials(table), *describe_timeouts(table), *describe_caveats(table)]
     if any(len(point.sample) > MAX_DOTS for panel in table.panels for point in panel.points):
         notes.append(f"Of more than {MAX_DOTS} trials, the dots are evenly spaced ranks.")
     return plot_table(table.keep(map(_name_size, table.panels)), "Failover time", " ".join(notes))
@@ -114,14 +131,19 @@ def plot_leaders_by_time(results: Results) -> Figure:
             log = read_events(results.folder, trial)
             strip = Strip(results.variant(name).label, log, has_quorum)
             panels[f"{setup.title}, n = {n:,}"].append(strip)
-    return plot_timelines(panels, f"One trial of each algorithm {ENGINE_LABELS[results.engine]}.")
+    figure = plot_timelines(panels, f"One trial of each algorithm {ENGINE_LABELS[results.engine]}.")
+    assert isinstance(figure, ReportFigure)
+    for section in list_sections(results):
+        outcome = describe_worst(results, section)
+        figure.reading.append(f"{capitalize(section.setup.title)}: {outcome}.")
+    figure.key.append(figure.heading.subtitle)
+    return figure
 
 
 @report_figure(
     "simulated_loss",
-    "An election succeeds if it ends with one leader that all live nodes agree on, and never "
-    "has split brain. Split brain is plotted for the algorithms that had any. Whiskers are "
-    "95% intervals.",
+    "Simulated. An election succeeds if all live nodes agree on one leader, without split brain. "
+    "Split brain is plotted for the algorithms that had any. Whiskers are 95% intervals.",
     rank=5,
 )
 def plot_simulated_succeeded_by_loss(results: Results) -> Figure:

@@ -10,10 +10,10 @@ from matplotlib.patches import Patch, Rectangle
 from bench.report.data.results import Results
 from bench.report.plots.drawing.layout import make_figure
 from bench.report.plots.drawing.style import SPLIT_BRAIN_SHADES, outcome_colour, report_figure
-from bench.report.table.findings import list_caveats
+from bench.report.table.caveats import list_caveats
+from bench.report.table.conditions import describe_conditions
 from bench.report.table.outcomes import Outcome
 from bench.report.table.sections import Section, list_sections
-from bench.report.table.sheets import describe_conditions
 
 CELL_SIZE = (1.15, 0.42)  # inches, like the next
 LABEL_WIDTH = 2.4

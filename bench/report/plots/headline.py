@@ -17,7 +17,7 @@ from bench.report.plots.drawing.style import SIMULATION, report_figure
 from bench.report.table.by_axis import AxisTable, Curve, Panel, Point
 from bench.report.table.captions import format_caption
 from bench.report.table.estimators import TIME
-from bench.report.table.measures import LATENCY, MESSAGES, Caveat
+from bench.report.table.measures import LATENCY, MESSAGES
 from bench.report.table.questions import tabulate_by_size
 from bench.runs.project_cluster_latency import Deployment
 
@@ -53,8 +53,10 @@ def plot_projected_latency_by_n(results: Results) -> Figure:
             words = (*panel.words, DEPLOYMENT_LABELS[cluster])
             panels.append(_project(results, panel, cluster)._replace(words=words))
     title = f"Projected election latency by {table.x.words}"
-    subtitle = " ".join(describe_projections(results.projections))
-    return plot_table(table.keep(panels), title, subtitle, _label)
+    notes = describe_projections(results.projections)
+    figure = plot_table(table.keep(panels), title, " ".join(notes), _label)
+    figure.key += notes
+    return figure
 
 
 def _tabulate_projected_setups(results: Results) -> AxisTable:
@@ -81,8 +83,10 @@ def _plot_beside_cluster(results: Results) -> Figure:
         panels.append(_project(results, panel, cluster)._replace(words=(*setup, there)))
     table = table.keep(panels)
     error = describe_model_error(results.projections)
-    subtitle = f"{format_caption(table)} The projected intervals include the {error}."
-    return plot_table(table, title, subtitle, _label)
+    note = f"The projected intervals include the {error}."
+    figure = plot_table(table, title, f"{format_caption(table)} {note}", _label)
+    figure.key.append(note)
+    return figure
 
 
 def _project(results: Results, panel: Panel, cluster: Deployment) -> Panel:
@@ -92,13 +96,11 @@ def _project(results: Results, panel: Panel, cluster: Deployment) -> Panel:
 
     def project(point: Point) -> Point:
         value = low = high = math.nan
-        caveat = None
         if point.key in projected:
             latency = projected[point.key].project(cluster)
             value, low, high = latency.median, latency.low, latency.high
-            caveat = Caveat.TIMEOUT if latency.waits else None
-        cell = point.cell._replace(value=value, low=low, high=high, caveat=caveat, is_best=False)
-        return point._replace(cell=cell)
+        cell = point.cell._replace(value=value, low=low, high=high, caveat=None, is_best=False)
+        return point._replace(cell=cell._replace(extra=0.0))
 
     curves = [curve._replace(points=[*map(project, curve.points)]) for curve in panel.curves]
     return panel._replace(curves=curves, is_measured=False)
@@ -109,4 +111,4 @@ def _label(panel: Panel, curve: Curve) -> str:
     cells = [point.cell for point in curve.points if point.cell.has_value]
     if panel.is_measured or not cells:
         return label_with_value(panel, curve)
-    return f"{curve.label} {format_projected(cells[-1].value)}{cells[-1].mark}"
+    return f"{curve.label} {format_projected(cells[-1].value)}"

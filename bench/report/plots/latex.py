@@ -8,19 +8,20 @@ import pandas as pd
 
 from bench._support.escaping import escape_latex
 from bench.report.all_cells import EMPTY_CELL, TableLine
-from bench.report.data.aggregates import MIN_INTERVAL_TRIALS, MIN_ROUNDS
 from bench.report.data.classification import Outcome
 from bench.report.data.grouping import read_cells
 from bench.report.data.results import Results
 from bench.report.narrative.hosts_network import describe_network
 from bench.report.table.by_axis import AxisTable
 from bench.report.table.captions import format_caption, name_measure
-from bench.report.table.findings import capitalize, list_caveats
+from bench.report.table.caveats import list_caveats
+from bench.report.table.conditions import describe_conditions
+from bench.report.table.findings import capitalize
 from bench.report.table.grids import Entry, Grid, Tone, make_axis_grid
 from bench.report.table.measures import FAILOVER, LATENCY, MESSAGES, Measure
 from bench.report.table.outcomes import Ending
 from bench.report.table.sections import Section
-from bench.report.table.sheets import Sheet, describe_conditions, list_sheets
+from bench.report.table.sheets import Sheet, list_sheets
 from bench.report.table.system_cells import SystemCell
 from bench.report.table.warnings import list_warnings
 from bench.trial.format_names_and_units import (
@@ -105,13 +106,10 @@ def caption_figure(table: AxisTable) -> str:
     setups = [section.setup.name for section in panel.sections]
     part = results.select(results.trials["fault"].isin(setups))
     subject = SUBJECTS.get(panel.measure) or capitalize(name_measure(panel.measure))
-    bars = "the 95% confidence interval"
-    if panel.measure.is_time:
-        bars = _describe_interval(part)
     sentences = [
         f"{subject} by {table.x.words} ({panel.title}).",
         format_caption(table),
-        f"Error bars show {bars}.",
+        "Error bars show 95% confidence intervals.",
     ]
     if panel.has_lines and len(panel.curves) > 1:
         sentences.append("Series are shifted horizontally so that equal ones stay visible.")
@@ -135,20 +133,6 @@ def caption_systems(fault: str, cells: pd.DataFrame) -> str:
         f"Bars are medians over those of {format_trial_counts(cells['valid'])} that ended with "
         f"one leader; the table of systems gives the ranges. {STALE_NOTE}"
     )
-
-
-def _describe_interval(results: Results) -> str:
-    """Name the interval that `times_with_intervals` gives the times of these trials."""
-    confidence = "the distribution-free 95% confidence interval of the median"
-    text = confidence
-    rounds = results.finished.groupby(["algorithm", "fault", "n"])["round"].nunique()
-    if (rounds >= MIN_ROUNDS).any():
-        text = "the 95% prediction interval for the median of a repeated run"
-        if (rounds < MIN_ROUNDS).any():
-            text += f", or with fewer than {MIN_ROUNDS} rounds {confidence}"
-    if (results.summary["finished"] < MIN_INTERVAL_TRIALS).any():
-        text += f" (none with fewer than {MIN_INTERVAL_TRIALS} trials)"
-    return text
 
 
 # -- tables --------------------------------------------------------------------------------------
@@ -198,11 +182,9 @@ def _make_table(
     is_shown = results.trials["fault"].isin([section.setup.name for section in sections])
     part = results.select(is_shown & (results.trials["n"] == sheet.n))
     what = " and ".join(measure.name.lower() for measure in measures).capitalize()
-    caption = [f"{what} at n = {sheet.n}. Brackets hold 95% intervals."]
-    caption.append(f"That of a time is {_describe_interval(part)}.")
+    caption = [f"{what} at n = {sheet.n}. Brackets hold 95% confidence intervals."]
     caption += [describe_conditions(results, sections), ELECTED_NOTE, "Bold marks the best."]
-    if caveats := list_caveats(results, [it.columns[one] for it in sections for one in measures]):
-        caption.append(f"Not ranked: {'. '.join(caveats)}.")
+    caption += list_caveats(results, [it.columns[one] for it in sections for one in measures])
     if has_outcomes:
         outcomes = sheet.list_outcomes(sections).items()
         caption += [f"{outcome.value.capitalize()}: {meaning}." for outcome, meaning in outcomes]
@@ -216,7 +198,7 @@ def _make_line(sheet: Sheet, section: Section, name: str, measures: Sequence[Mea
         "Algorithm": sheet.label(name),
         "Election": section.setup.title,
         "Elected": f"{ending.elected:,}/{ending.trials:,}",
-        "Outcome": _format_ending(ending),
+        "Outcome": ", ".join(filter(None, [_format_ending(ending), ending.duration])),
     }
     # Beside two measures, a column of a paper has no room for the outcome
     if section.setup.is_first and not ending.is_uneventful:

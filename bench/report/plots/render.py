@@ -33,7 +33,7 @@ from bench.report.plots import (  # noqa: F401 (they register their figures)
     theory,
     trade_off,
 )
-from bench.report.plots.drawing.layout import Heading, ReportFigure, panel_box
+from bench.report.plots.drawing.layout import ReportFigure, panel_box
 from bench.report.plots.drawing.style import FIGURES, FOLDED, ON_REQUEST, SIMULATION, FigureSpec
 from bench.report.plots.drawing.svg_panels import FigurePanel, cut_panels
 from bench.report.table.effects import changes_only_time
@@ -49,7 +49,8 @@ class RenderedFigure(NamedTuple):
     stem: str  # the name of its files
     caption: str  # how to read it
     panels: list[FigurePanel]
-    heading: Heading
+    title: str
+    reading: list[str]  # what it shows
     is_simulation: bool  # whether it shows the simulated trials beside measured ones
     is_folded: bool = False
 
@@ -130,6 +131,7 @@ def _select_part(results: Results, part: str) -> Results:
         "undelayed": lambda: _select_undelayed(results.textbook),
         "idle": lambda: select_idle(contest),
         "failovers": lambda: failover.select_failovers(contest),
+        "crashes": lambda: failover.select_crashes(contest, _select_main(contest)),
         "timelines": lambda: failover.select_timelines(contest),
         "simulation.headline": lambda: _select_other_simulated(results.textbook).headline,
         "simulated_loss": lambda: select_simulated_loss(results.textbook),
@@ -181,7 +183,10 @@ def _draw_figure(folder: Path, spec: FigureSpec, part: Results, every: bool) -> 
     # In the opening plots, that the algorithms do not differ is the answer
     is_telling = figure.compares and not (is_folded and figure.coincides)
     panels = cut_panels(svg, boxes) if spec.rank < ON_REQUEST and is_telling else []
-    return RenderedFigure(spec.stem, spec.caption, panels, figure.heading, is_simulation, is_folded)
+    title, subtitle = figure.heading
+    caption = " ".join([spec.caption, *figure.key])
+    reading = figure.reading or [subtitle]
+    return RenderedFigure(spec.stem, caption, panels, title, reading, is_simulation, is_folded)
 
 
 def _save_formats(folder: Path, stem: str, figure: Figure, every: bool) -> str:

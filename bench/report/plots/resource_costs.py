@@ -40,8 +40,7 @@ def plot_idle_traffic_by_n(results: Results) -> Figure:
     "undelayed",
     "An algorithm with few messages may still make one node send most of them. Memory is the "
     "unique set size (USS) of a newly forked node after one election: what it does not share. "
-    "An algorithm with heartbeats of its own also pays for those, until its trial has settled. "
-    "With a link delay, the sender also pays for holding each message back.",
+    "An algorithm with heartbeats of its own also pays for those, until its trial has settled.",
     rank=FOLDED,
 )
 def plot_cost_by_n(results: Results) -> Figure:
@@ -58,4 +57,6 @@ def _plot_costs(results: Results, subject: str, costs: list[Measure]) -> Figure:
     measured = [panel for panel in table.panels if panel.has_values] or table.panels
     table = table.keep(panel._replace(words=(panel.measure.note,)) for panel in measured)
     subtitle = f"{capitalize(setup)}. {format_caption(table)} Whiskers are 95% intervals."
-    return plot_table(table, f"{subject} by {table.x.words}", subtitle)
+    figure = plot_table(table, f"{subject} by {table.x.words}", subtitle)
+    figure.key.append(f"{capitalize(setup)}.")
+    return figure

@@ -7,14 +7,18 @@ The page, the terminal, Markdown, LaTeX, the notebook and the main plots only re
     measures    what is measured
     cells       a measure of one algorithm, and whether it can be compared
     sections    the cells of one setup and size, and which are best
-    findings    the few statements above the table
-    sheets      all of that for one size, with its conditions
+    caveats     why some are not ranked
+    findings    who is first
+    conditions  under which they ran
+    sheets      all of that for one size
+    safety      who survived which faults, at any size
 
 The same cells along an axis of the run:
 
     estimators    means, fractions and costs, besides the medians
     by_axis       a measure against an axis, in panels and curves
-    captions      what such a table shows, and which trials failed
+    captions      its title and conditions, and which trials failed
+    readings      what its plot shows
     grids         a panel as texts
     questions     the tables with which a report opens
     axis_summary  their grids and findings

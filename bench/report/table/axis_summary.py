@@ -5,50 +5,57 @@ from collections.abc import Sequence
 from itertools import groupby
 from typing import NamedTuple
 
+from bench._support.formula_finder import CANNOT_TELL
 from bench.report.data.axes import Value
 from bench.report.data.results import Results
 from bench.report.table.by_axis import AxisTable, Panel
-from bench.report.table.captions import describe_marks, describe_trials, name_measure
-from bench.report.table.estimators import FRACTIONS
-from bench.report.table.findings import MAX_FINDINGS, Finding, capitalize
-from bench.report.table.grids import Grid, make_axis_grid
-from bench.report.table.questions import list_size_tables, list_sweep_tables
+from bench.report.table.captions import describe_caveats, name_measure
+from bench.report.table.estimators import ELECTED, FRACTIONS
+from bench.report.table.findings import Finding
+from bench.report.table.grids import Entry, Grid, GridColumn, make_axis_grid
+from bench.report.table.outcomes import Outcome
+from bench.report.table.questions import count_successes, list_size_tables, list_sweep_tables
 from bench.report.table.sections import rank
 from bench.report.table.sheets import Sheet
-from bench.trial.format_names_and_units import format_range, join_names
+from bench.trial.format_names_and_units import format_range, join_names, name_some
 
 MAX_GRIDS = 6
-MAX_NAMED = 6  # curves; of more, a finding gives the number
+MAX_FINDINGS = 3
 
 
 class AxisSummary(NamedTuple):
     """What a report says along the main axis of a run."""
 
+    table: AxisTable | None = None  # None if the run has no sweep
     grids: Sequence[Grid] = ()
     findings: Sequence[Finding] = ()
     notes: Sequence[str] = ()
     is_complete: bool = False  # whether it has every cell, so that a sheet would only repeat it
 
 
-def summarise_sweep(results: Results, has_intervals: bool = True) -> AxisSummary:
-    """Summarise the main sweep of a whole run. Without one, the summary is empty."""
+def summarise_sweep(results: Results, is_brief: bool = False) -> AxisSummary:
+    """Summarise the main sweep of a whole run; briefly, in one measure and without intervals."""
     tables = list_sweep_tables(results)
     if not tables:
         return AxisSummary()
+    tables = _lead_with_answer(tables)[: 1 if is_brief else None]
     panels = [panel for table in tables for panel in table.panels]
     shown = tables[0].keep(panels[:MAX_GRIDS])
-    notes = [" ".join([describe_trials(shown), *describe_marks(shown)])]
+    notes = describe_caveats(shown)
     if len(panels) > MAX_GRIDS:
         notes.append(f"Shown: {MAX_GRIDS} of {len(panels)} tables; report --export writes any.")
     # Both fractions give the same finding
     findings = list(dict.fromkeys(filter(None, map(_find, _drop_constant(shown.panels)))))
     cells = {point.key for panel in shown.panels for point in panel.points}
     is_complete = cells == shown.coordinates.places.keys() and not results.trials["real"].any()
-    if not is_complete:
-        notes.insert(0, f"In the tables by {shown.x.words}:")
-    return AxisSummary(
-        _make_grids(shown, has_intervals), findings[:MAX_FINDINGS], notes, is_complete
-    )
+    grids = _make_grids(shown, has_intervals=not is_brief)
+    return AxisSummary(shown, grids, findings[:MAX_FINDINGS], notes, is_complete)
+
+
+def _lead_with_answer(tables: Sequence[AxisTable]) -> list[AxisTable]:
+    """Put the table first that answers a sweep alone. That of a cost also counts the failures."""
+    first, *others = count_successes(tables)
+    return [*others, first] if first.panels[0].measure is ELECTED else [first, *others]
 
 
 def list_size_grids(sheet: Sheet) -> list[Grid]:
@@ -59,7 +66,16 @@ def list_size_grids(sheet: Sheet) -> list[Grid]:
     if sheet.patterns and all(section.setup.has_random_ids for section in sheet.scorecard):
         return []
     tables = list_size_tables(sheet.results)
-    return [grid for table in tables for grid in _make_grids(table, has_intervals=False)]
+    grids = []
+    for table in tables:
+        for panel in table.panels:
+            grid = make_axis_grid(table, panel, has_intervals=False)
+            growth = sheet.list_growth(panel.sections[-1])
+            if set(growth.values()) - {CANNOT_TELL}:
+                orders = [Entry(growth.get(curve.name, "")) for curve in panel.curves]
+                grid.columns.append(GridColumn("", "Growth", orders))
+            grids.append(grid)
+    return grids
 
 
 def _make_grids(table: AxisTable, has_intervals: bool) -> list[Grid]:
@@ -87,7 +103,7 @@ def _find_survivors(panel: Panel) -> Finding:
     """Say at which values no trial of each curve failed."""
     survived = {}
     for curve in panel.curves:
-        tested = [point for point in curve.points if point.cell.has_value]
+        tested = [it for it in curve.points if it.cell.ending.outcome is not Outcome.NOT_TESTED]
         sound = {point.x for point in tested if not point.has_failures}
         if not curve.is_level:
             survived[curve.label] = [x for x in panel.x_values if x in sound]
@@ -97,53 +113,36 @@ def _find_survivors(panel: Panel) -> Finding:
 def _find_best_curves(panel: Panel) -> Finding | None:
     """Say at which values each curve is in the first place, if the ranking tells any apart."""
     leads = defaultdict[str, list[Value]](list)
-    undecided = defaultdict[str, list[Value]](list)
-    unranked = dict[str, None]()
-    for x in panel.x_values:
-        column = {curve.label: point.cell for curve in panel.curves if (point := curve.at(x))}
-        ranking = rank(column)
-        if not ranking.best:
-            undecided["no ranking"].append(x)
-        elif ranking.best == ranking.rivals:
-            undecided["no clear difference"].append(x)
-        else:
-            for label in ranking.best:
-                leads[label].append(x)
-                unranked |= dict.fromkeys(name for name in column if name not in ranking.rivals)
+    undecided = []
+    for x, column in panel.columns.items():
+        rivals, best, _ = rank(column)
+        if best == rivals or len({column[label].text for label in best}) != 1:
+            undecided.append(x)
+            continue
+        for label in best:
+            leads[label].append(x)
     if not leads:
         return None
     finding = _compare_curves(panel, _name_best(panel), leads)
-    details = [finding.detail]
-    details += [f"{why} at {_describe_values(panel, values)}" for why, values in undecided.items()]
-    if unranked:
-        details.append(f"not always ranked: {_join([*unranked])}")
-    return finding._replace(detail="; ".join(details))
+    rest = f"; no clear winner at {_describe_values(panel, undecided)}" if undecided else ""
+    return finding._replace(detail=finding.detail + rest)
 
 
 def _find_best_value(panel: Panel) -> Finding | None:
-    """Say at which values the only curve that depends on the axis is lowest."""
+    """Say at which value the only curve that depends on the axis is lowest."""
     (curve,) = (curve for curve in panel.curves if not curve.is_level)
-    column = {str(point.x): point.cell for point in curve.points}
-    ranking = rank(column)
-    if not ranking.best:
+    column = {panel.x.format(point.x or 0): point.cell for point in curve.points}
+    rivals, best, _ = rank(column)
+    if not best:
         return None
-    best = [x for x in panel.x_values if str(x) in ranking.best]
-    others = [name for name in ranking.rivals if name not in ranking.best]
-
-    def format_values(names: list[str]) -> str:
-        values = [column[name].value for name in names]
-        return f"{format_range(values, panel.measure.format)} {panel.measure.unit}"
-
-    answer = "No clear difference"
-    detail = format_values(ranking.best)
-    if others:
-        answer = f"{curve.label} at {_describe_values(panel, best)}"
-        detail += f"; at the other ranked values {format_values(others)}"
-    return Finding(_name_best(panel), panel.title, answer, detail)
-
-
-def _join(labels: Sequence[str]) -> str:
-    return join_names(labels) if len(labels) <= MAX_NAMED else f"{len(labels)} algorithms"
+    lowest, *tied = best
+    detail = f"{column[lowest].quantity} at {panel.x.words} {lowest}"
+    if tied:
+        detail += f", but no clear difference at {join_names(tied)}"
+    else:
+        others = format_range([column[name].value for name in rivals[1:]], panel.measure.format)
+        detail += f", against {others} {panel.measure.unit} at the other values"
+    return Finding(_name_best(panel), panel.title, curve.label, detail)
 
 
 def _name_best(panel: Panel) -> str:
@@ -155,9 +154,9 @@ def _compare_curves(panel: Panel, topic: str, values: dict[str, list[Value]]) ->
     labels = defaultdict[str, list[str]](list)
     for label in sorted(values, key=lambda label: -len(values[label])):
         labels[_describe_values(panel, values[label])].append(label)
-    answer, *others = (f"{_join(names)} at {where}" for where, names in labels.items())
-    tried = f"tried: {_describe_values(panel, panel.x_values)}"
-    return Finding(topic, panel.title, answer, capitalize("; ".join(others) or tried))
+    (where, names), *others = labels.items()
+    parts = [f"at {where}", *(f"{name_some(names)} at {where}" for where, names in others)]
+    return Finding(topic, panel.title, name_some(names), "; ".join(parts))
 
 
 def _describe_values(panel: Panel, chosen: Sequence[Value]) -> str:

@@ -11,20 +11,18 @@ from dataclasses import replace
 from functools import cache, partial
 from typing import NamedTuple
 
-from bench.report.data.aggregates import SUMMARY_COLUMNS
 from bench.report.data.axes import Axis, CellKey, Coordinates, Place, Value, find_axes
 from bench.report.data.grouping import Variant
 from bench.report.data.results import Results
 from bench.report.data.theory_bounds import predict_cells
-from bench.report.table.cells import Cell
+from bench.report.table.cells import NO_ESTIMATE, Cell
 from bench.report.table.effects import differ
-from bench.report.table.estimators import SPURIOUS, TIME, Estimate, Statistic, estimate, key_of
+from bench.report.table.estimators import SPURIOUS, TIME, Statistic, estimate, key_of
 from bench.report.table.measures import FAILOVER, LATENCY, MESSAGES, Caveat, Measure
 from bench.report.table.sections import Section, list_sections, order_algorithms
 from bench.report.table.setups import describe_initiators
 from bench.trial.format_names_and_units import disambiguating_files, fault_title
 
-NO_ESTIMATE: Estimate = (math.nan, math.nan, math.nan, 0)
 CASE_ORDER: dict[Value, int] = {"best": -1, "worst": 1}  # the average case lies between them
 
 
@@ -82,6 +80,16 @@ class Panel(NamedTuple):
         return sorted(values) if self.x.is_numeric else list(values)
 
     @property
+    def columns(self) -> dict[Value, dict[str, Cell]]:
+        """Return the cells that are compared at each value of the axis, by their curves' labels."""
+        if self.x.name == "algorithm":
+            return {"": {curve.label: curve.points[0].cell for curve in self.curves}}
+        return {
+            x: {curve.label: point.cell for curve in self.curves if (point := curve.at(x))}
+            for x in self.x_values
+        }
+
+    @property
     def has_lines(self) -> bool:
         """Return whether it is drawn as lines. Otherwise it is a dot plot."""
         return self.x.is_numeric and len(self.x_values) > 1
@@ -109,6 +117,10 @@ class AxisTable(NamedTuple):
     def names(self) -> list[str]:
         """Return the names of its curves."""
         return list(dict.fromkeys(curve.name for panel in self.panels for curve in panel.curves))
+
+    @property
+    def sections(self) -> list[Section]:
+        return [section for panel in self.panels for section in panel.sections]
 
     @property
     def measure_key(self) -> str:
@@ -161,7 +173,6 @@ class PanelMaker:
         self.is_median = table.statistic is Statistic.MEDIAN
         self.estimate = cache(partial(estimate, table.results, statistic=table.statistic))
         self.theorems = predict_cells(table.results, self.places)
-        self.outside = _list_failed_outside_model(table.results)
         algorithms = list(map(str, table.coordinates.list_values("algorithm")))
         self.files = disambiguating_files(algorithms, table.results.metadata.labels)
 
@@ -229,24 +240,22 @@ class PanelMaker:
     def _make_point(self, member: Member, measure: Measure) -> Point:
         name, section = member
         key = _key(member)
-        is_in_section = measure in section.columns
-        if is_in_section:
+        if measure in section.columns:
             cell = section.columns[measure][name]
         else:
             cell = section.columns[MESSAGES][name]._replace(measure=measure, caveat=None)
-        if not (is_in_section and self.is_median):
+        is_computed = measure in section.columns and self.is_median
+        if not is_computed and cell.caveat is not Caveat.PERIODIC:
             value, low, high, trials = self.estimate(measure).get(key, NO_ESTIMATE)
-            cell = cell._replace(value=value, low=low, high=high, trials=trials, is_best=False)
+            cell = cell._replace(value=value, low=low, high=high, trials=trials)
+            cell = cell._replace(is_best=False, extra=0.0, sample=None)
         if self.x.name not in ("n", "algorithm"):
             # The scorecard has ranked it among other cells than those of this table
             cell = cell._replace(is_best=False)
         # If the axis sets the timeouts, their effect is the question, and no caveat
-        is_setting = self.x.is_parameter and self.x.name in self.place(member)
-        if is_setting and cell.caveat in (Caveat.DETECTION, Caveat.TIMEOUT):
+        is_setting = self.x.is_parameter or self.x.name.startswith("heartbeat.")
+        if is_setting and cell.caveat is Caveat.DETECTION:
             cell = cell._replace(caveat=None)
-        # A cell without a value has no caveat in a section, but a caption must not spare it
-        if not cell.has_value and key in self.outside and Caveat.UNPROMISED in measure.caveats:
-            cell = cell._replace(caveat=Caveat.UNPROMISED)
         theorem = self.theorems.get(key, math.nan) if measure is MESSAGES else math.nan
         absent = None if self.x.is_numeric else "default"
         return Point(self.place(member).get(self.x.name, absent), cell, key, theorem)
@@ -270,14 +279,6 @@ class PanelMaker:
             unnamed = [axis for axis in self.panel_axes if axis.name not in ("fault", "initiators")]
         words += [axis.describe(place[axis.name]) for axis in unnamed if axis.name in place]
         return tuple(words)
-
-
-def _list_failed_outside_model(results: Results) -> set[CellKey]:
-    """Return the cells in which most trials failed outside of their algorithm's model."""
-    trials = results.trials
-    is_outside = trials["within_model"].isin([False]) & ~trials["elected"]
-    fractions = is_outside.groupby([trials[key] for key in SUMMARY_COLUMNS]).mean()
-    return set(fractions.index[fractions > 0.5])
 
 
 def _choose_time(sections: Sequence[Section]) -> Measure:

@@ -2,17 +2,16 @@
 
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import replace
 
 from bench.report.data.axes import Axis, CellKey
-from bench.report.data.grouping import Variant
 from bench.report.table.by_axis import AxisTable, Point
+from bench.report.table.caveats import list_caveats
+from bench.report.table.conditions import describe_conditions
 from bench.report.table.estimators import ELECTED, FRACTIONS, SPURIOUS, SUCCEEDED, count_split_brain
-from bench.report.table.findings import capitalize, list_caveats
-from bench.report.table.measures import Measure
+from bench.report.table.findings import capitalize
+from bench.report.table.measures import Caveat, Measure
 from bench.report.table.outcomes import Ending, Outcome
-from bench.report.table.sheets import describe_conditions
-from bench.trial.format_names_and_units import join_names
+from bench.trial.format_names_and_units import format_ms, format_range, join_names
 
 MAX_LISTED = 3  # values of an axis; of more, a caption gives the range
 
@@ -41,41 +40,46 @@ def format_title(table: AxisTable) -> str:
     return f"{capitalize(join_names(names))} by {table.x.words}"
 
 
-def format_whole_caption(table: AxisTable, has_marks: bool = True) -> str:
+def format_whole_caption(table: AxisTable) -> str:
     """Return the title and the caption, for a plot that has no heading."""
     setup = f" ({table.panels[0].title})" if len(table.panels) == 1 else ""
-    return f"{format_title(table)}{setup}. {format_caption(table, has_marks)}"
+    return f"{format_title(table)}{setup}. {format_caption(table)}"
 
 
-def format_caption(table: AxisTable, has_marks: bool = True) -> str:
-    """Return the conditions of a table, its failed trials, and what its marks mean."""
-    caveats = describe_marks(table)
-    if not has_marks:  # the caveats still hold, and name their curves
-        caveats = [caveat.partition(" ")[2] for caveat in caveats]
-    return " ".join([describe_trials(table), *describe_failures(table), *caveats])
+def format_caption(table: AxisTable) -> str:
+    """Return the conditions of a table, its failed trials, and what explains its values."""
+    notes = [*describe_failures(table), *describe_timeouts(table), *describe_caveats(table)]
+    return " ".join([describe_trials(table), *notes])
 
 
 def describe_trials(table: AxisTable) -> str:
     """Say which statistic of how many trials a table has, and under which conditions."""
-    sections = [section for panel in table.panels for section in panel.sections]
     averaged = [panel for panel in table.panels if panel.measure not in (*FRACTIONS, SPURIOUS)]
     statistic = f"{table.statistic.capitalize()}s" if averaged else "Cells"
     counts = [point.cell.trials for panel in averaged or table.panels for point in panel.points]
-    sentences = [describe_conditions(table.results, sections, statistic, counts)]
+    sentences = [describe_conditions(table.results, table.sections, statistic, counts)]
     if followers := table.coordinates.list_followers(table.x):
         names = join_names(axis.words for axis in followers)
         sentences.append(f"Varied together with {table.x.words}: {names}.")
     return " ".join(sentences)
 
 
-def describe_marks(table: AxisTable) -> list[str]:
-    """Explain the marks of the values, with the curves that have them."""
-    curves = [curve for panel in table.panels for curve in panel.curves]
-    columns = [{curve.name: point.cell} for curve in curves for point in curve.points]
-    variants = {curve.name: Variant(curve.name, own_label=curve.label) for curve in curves}
-    # A legend has no marks, so every curve is named
-    notes = list_caveats(replace(table.results, variants=variants), columns, len(curves))
-    return [f"{note}." for note in notes]
+def describe_timeouts(table: AxisTable) -> Iterator[str]:
+    """Yield a sentence on the parts of the times in which algorithms waited, if any did."""
+    waits = defaultdict[str, list[float]](list)
+    for curve in (it for panel in table.panels if panel.measure.is_time for it in panel.curves):
+        waits[curve.label] += [it.cell.extra for it in curve.points if it.cell.explanation]
+    parts = [f"{name} {format_range(own, format_ms)} ms" for name, own in waits.items() if own]
+    if parts:
+        yield f"Spent in its own timeout: {'; '.join(parts)}."
+
+
+def describe_caveats(table: AxisTable) -> list[str]:
+    """Say why some values of a table are not ranked."""
+    columns = [column for panel in table.panels for column in panel.columns.values()]
+    points = [point for panel in table.panels for point in panel.points]
+    where = _describe_places(table.x, [it for it in points if it.cell.caveat is Caveat.CPU_BOUND])
+    return list(list_caveats(table.results, columns, str, where))
 
 
 def describe_failures(table: AxisTable) -> Iterator[str]:

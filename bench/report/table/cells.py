@@ -2,28 +2,51 @@
 
 import math
 from collections.abc import Iterator
+from dataclasses import dataclass
 from typing import Any, NamedTuple
 
+import numpy as np
 import pandas as pd
 
-from bench.report.data.aggregates import (
-    SUMMARY_COLUMNS,
-    read_estimates,
-    sends_periodically,
-)
-from bench.report.data.classification import mark_late_successors
-from bench.report.data.detection import has_pulse, list_detectors, mark_one_by_one
+from bench.report.data.aggregates import SUMMARY_COLUMNS, read_estimates, sends_periodically
+from bench.report.data.detection import count_suspicions, has_pulse, list_detectors
 from bench.report.data.grouping import has_heartbeats, mark_faults
 from bench.report.data.results import Results
-from bench.report.table.measures import MEASURES, Caveat, Measure
+from bench.report.table.measures import FAILOVER, HOPS, LATENCY, MEASURES, MESSAGES, Caveat, Measure
 from bench.report.table.outcomes import NO_VALID_TRIAL, Ending, list_endings
-from bench.report.table.setups import Setup, Stage
+from bench.report.table.setups import Setup
 from bench.trial.failure_detector import PROBE_ALL, HeartbeatTiming, ProbingTiming
 from bench.trial.format_names_and_units import format_setting, format_span
 
 PERFECT_DETECTOR = "a perfect detector"
-# What `has_random_timers` observes of the built-in algorithms. A run records it for all others
-RANDOM_TIMERS = ("raft",)
+NO_ESTIMATE = (math.nan, math.nan, math.nan, 0)
+
+
+@dataclass(frozen=True, eq=False)
+class Sample:
+    """The value of each trial of a cell. Trials with the same seed had the same scenario."""
+
+    seeds: "np.ndarray[Any, Any]"
+    values: "np.ndarray[Any, Any]"
+
+    def subtract(self, other: "Sample") -> "pd.Series[float]":
+        """Return the difference in each scenario that both have."""
+        _, own, others = np.intersect1d(self.seeds, other.seeds, return_indices=True)
+        return pd.Series(self.values[own] - other.values[others], dtype=float)
+
+
+class Detection(NamedTuple):
+    """How soon the nodes detect a fault. Both times are NaN with a perfect detector."""
+
+    period_s: float = math.nan  # of the heartbeats
+    timeout_s: float = math.nan  # the shortest
+    owner: str = ""  # the algorithm, if the heartbeats are its own
+    delta_s: float = 1.0
+
+    @property
+    def key(self) -> str:
+        """Return a text that is equal for equal timings."""
+        return f"{self.period_s:.4g} {self.timeout_s:.4g}"
 
 
 class Cell(NamedTuple):
@@ -37,9 +60,12 @@ class Cell(NamedTuple):
     engine: str
     ending: Ending
     detector: str  # how the nodes detect a fault, in words
+    detection: Detection = Detection()
     caveat: Caveat | None = None
     is_best: bool = False
-    detection: str = ""  # equal in cells whose nodes detect a fault equally fast
+    # Of a time, the part in which the algorithm waited; beside messages, those of the detector
+    extra: float = 0.0
+    sample: Sample | None = None
 
     @property
     def has_value(self) -> bool:
@@ -47,42 +73,45 @@ class Cell(NamedTuple):
 
     @property
     def text(self) -> str:
-        """Return the value without its unit, and the mark of its caveat."""
-        return self.measure.format(self.value) + self.mark
+        """Return the value without its unit, or a dash."""
+        return self.measure.format(self.value)
 
     @property
     def quantity(self) -> str:
-        """Return the value with its unit and mark, or an empty string without a value."""
-        if not self.has_value:
-            return ""
-        return f"{self.measure.format(self.value)} {self.measure.unit}{self.mark}"
-
-    @property
-    def mark(self) -> str:
-        return self.caveat.mark if self.caveat else ""
+        """Return the value with its unit, or an empty string without a value."""
+        return self.measure.format_quantity(self.value) if self.has_value else ""
 
     @property
     def interval(self) -> str:
         """Return the interval, or an empty string if it has no width."""
         return format_span(self.low, self.high, self.measure.format)
 
+    @property
+    def explanation(self) -> str:
+        """Return what follows the value in a sentence to explain it, or an empty string."""
+        if not (self.has_value and self.extra > 0):
+            return ""
+        return self.measure.explanation.format(self.measure.format(self.extra))
+
+    @property
+    def aside(self) -> str:
+        """Return the explanation in the few words that fit below the value."""
+        return self.explanation and self.measure.aside.format(self.measure.format(self.extra))
+
 
 class Behaviour(NamedTuple):
-    """What most trials of a cell did, as far as it decides whether the cell can be ranked."""
+    """How the nodes of a cell detect a fault, and what most of its trials did."""
 
     engine: str
-    has_random_timers: bool
+    algorithm: str  # as the command line accepts it
     has_own_heartbeats: bool
     uses_heartbeats: bool  # its own, or those of a failure detector
     heartbeat_s: float  # the period; NaN if unknown, like the next
     timeout_s: float  # the shortest
+    delta_s: float
     timing: HeartbeatTiming | None  # of the heartbeat detector, as it was set
-    waits: bool
     is_cpu_bound: bool
-    is_late: bool  # whether the successor came after the end of the fault
-    is_outside_model: bool
     is_silent: bool  # whether it elected with fewer messages than reach all nodes
-    is_one_by_one: bool  # whether the failover waited for the detector to find adjacent nodes
 
     @property
     def detector(self) -> str:
@@ -95,26 +124,17 @@ class Behaviour(NamedTuple):
         return PERFECT_DETECTOR
 
     @property
-    def detection(self) -> str:
-        """Return a key for how soon the nodes detect a fault, by a timer or a periodic check."""
+    def detection(self) -> Detection:
         if not self.uses_heartbeats:
-            return PERFECT_DETECTOR
-        return f"{self.heartbeat_s:.4g} {self.timeout_s:.4g}"
+            return Detection()
+        owner = "" if self.timing else self.algorithm
+        return Detection(self.heartbeat_s, self.timeout_s, owner, self.delta_s)
 
-    def find_caveat(self, measure: Measure, setup: Setup) -> Caveat | None:
-        """Return why a measure of these trials says little about the algorithm, if it does."""
-        # Without a failure detector, it is a node's own timer that misses a leader
-        starts_by_timer = self.waits or self.has_own_heartbeats
-        starts_at_random = self.has_random_timers and starts_by_timer
+    def find_caveat(self, measure: Measure) -> Caveat | None:
+        """Return why a measure of these trials says nothing about the algorithm, if it does."""
         holds = {
             Caveat.CPU_BOUND: self.is_cpu_bound,
-            Caveat.TIMEOUT: self.waits,
-            Caveat.TIMERS: starts_at_random and setup.initiators != "one",
             Caveat.PERIODIC: self.has_own_heartbeats and self.is_silent,
-            Caveat.HEALED: self.is_late,
-            Caveat.ONE_BY_ONE: self.is_one_by_one,
-            # Under other faults nothing is ranked, and the outcome says what happened
-            Caveat.UNPROMISED: self.is_outside_model and setup.stage is not Stage.OTHER_FAULT,
         }
         return next((caveat for caveat in measure.caveats if holds.get(caveat)), None)
 
@@ -134,25 +154,29 @@ def compute_cells(results: Results, setups: list[Setup]) -> Iterator[tuple[str, 
     by_name = {setup.name: setup for setup in setups}
     endings = list_endings(results, SUMMARY_COLUMNS)
     behaviours = _observe(results)
+    extras = _list_extras(results)
     for measure in MEASURES:
         estimates = estimate_measure(results, measure)
+        samples = list_samples(results, measure)
         for key, behaviour in behaviours.items():
             algorithm, fault, n = key
-            setup = by_name[fault]
-            value, low, high, trials = estimates.get(key, (math.nan, math.nan, math.nan, 0))
+            caveat = behaviour.find_caveat(measure) if key in estimates else None
+            # An election by heartbeats takes time, unless the nodes agree from the start
+            if caveat is Caveat.PERIODIC and measure.is_time and estimates[key][0] > 0:
+                caveat = None
+            has_value = key in estimates and caveat is not Caveat.PERIODIC
             cell = Cell(
-                measure=measure,
-                value=value,
-                low=low,
-                high=high,
-                trials=trials,
+                measure,
+                *(estimates[key] if has_value else NO_ESTIMATE),
                 engine=behaviour.engine,
                 ending=endings.get(key, NO_VALID_TRIAL),
                 detector=behaviour.detector,
                 detection=behaviour.detection,
-                caveat=behaviour.find_caveat(measure, setup) if trials else None,
+                caveat=caveat,
+                extra=extras.get(measure, {}).get(key, 0.0),
+                sample=samples.get(key),
             )
-            yield algorithm, setup, int(n), cell
+            yield algorithm, by_name[fault], int(n), cell
 
 
 def estimate_measure(
@@ -163,6 +187,30 @@ def estimate_measure(
     return {key: estimate[:4] for key, estimate in estimates.items()}
 
 
+def list_samples(results: Results, measure: Measure) -> dict[Any, Sample]:
+    """Return the values of each cell's finished trials."""
+    trials = results.finished[[*SUMMARY_COLUMNS, "seed", measure.column]].dropna()
+    seeds = trials["seed"].to_numpy()
+    values = trials[measure.column].to_numpy(dtype=float)
+    cells = trials.groupby(SUMMARY_COLUMNS).indices
+    return {key: Sample(seeds[rows], values[rows]) for key, rows in cells.items()}
+
+
+def _list_extras(results: Results) -> dict[Measure, dict[Any, float]]:
+    """Return the median of what `Cell.extra` holds, by measure and cell."""
+    trials = results.finished
+    cells = [trials[key] for key in SUMMARY_COLUMNS]
+    waited = trials["waited_s"].astype(float)
+    extras = {
+        MESSAGES: count_suspicions(results),
+        LATENCY: waited,
+        HOPS: waited,
+        # A longer wait belongs to a later election
+        FAILOVER: waited.where(waited <= trials[FAILOVER.column], 0.0),
+    }
+    return {measure: own.groupby(cells).median().to_dict() for measure, own in extras.items()}
+
+
 def _observe(results: Results) -> dict[Any, Behaviour]:
     """Return the behaviour of each cell, in the order of the trials."""
     trials = results.trials
@@ -170,7 +218,7 @@ def _observe(results: Results) -> dict[Any, Behaviour]:
     settings = _list_settings(results).groupby(cells, sort=False).first()
 
     # A mark holds for a cell if it does for most of its finished trials
-    marks = _mark_trials(results).astype(float).where(trials["finished"])
+    marks = _mark_trials(trials).astype(float).where(trials["finished"])
     usual = marks.groupby(cells, sort=False).mean() > 0.5
 
     rows = settings.join(usual).itertuples(name=None)
@@ -181,40 +229,28 @@ def _list_settings(results: Results) -> pd.DataFrame:
     """Return the fields of `Behaviour` that all trials of a cell share."""
     trials = results.trials
     periodic = set(trials.loc[sends_periodically(trials), "algorithm"])
-    randomized = set()
-    for name in results.algorithms:
-        algorithm = results.variant(name).algorithm
-        if has_pulse(results, name):
-            periodic.add(name)
-        if results.metadata.random_timers.get(algorithm, algorithm in RANDOM_TIMERS):
-            randomized.add(name)
+    periodic.update(name for name in results.algorithms if has_pulse(results, name))
+    names = {name: results.variant(name).algorithm for name in results.algorithms}
     has_own_heartbeats = trials["algorithm"].isin(periodic)
     return pd.DataFrame(
         {
             "engine": trials["engine"],
-            "has_random_timers": trials["algorithm"].isin(randomized),
+            "algorithm_name": trials["algorithm"].map(names),
             "has_own_heartbeats": has_own_heartbeats,
             "uses_heartbeats": has_heartbeats(trials) | has_own_heartbeats,
             "heartbeat_s": trials["heartbeat_s"],
             "timeout_s": trials["timeout_s"],
+            "delta_s": trials["delta_s"],
             "timing": list_detectors(results),
         }
     )
 
 
-def _mark_trials(results: Results) -> pd.DataFrame:
+def _mark_trials(trials: pd.DataFrame) -> pd.DataFrame:
     """Return the fields of `Behaviour` in which the trials of a cell may differ."""
-    trials = results.trials
     has_elected = trials["failover_time_s"].notna() | (trials["faults_planned"] == 0)
     has_elected |= mark_faults(trials, lambda fault: not fault.node_faults)
     reaches_all = trials["messages"] >= trials["n"] - 1
     return pd.DataFrame(
-        {
-            "waits": trials["waits"],
-            "is_cpu_bound": trials["cpu_bound"],
-            "is_late": mark_late_successors(trials),
-            "is_outside_model": trials["within_model"].isin([False]),
-            "is_silent": has_elected & ~reaches_all,
-            "is_one_by_one": mark_one_by_one(results),
-        }
+        {"is_cpu_bound": trials["cpu_bound"], "is_silent": has_elected & ~reaches_all}
     )

@@ -1,117 +1,111 @@
-"""State the few findings of a size, each about one measure and with its condition."""
+"""State who is first in the columns of one size, each in one sentence."""
 
-from collections import defaultdict
-from collections.abc import Iterable, Sequence
-from itertools import chain
+from collections.abc import Sequence
+from itertools import product
 from typing import NamedTuple
 
-from bench._support.plural import pluralize
 from bench.report.data.results import Results
-from bench.report.table.effects import changes_only_time, get_family
+from bench.report.table.cells import Cell
 from bench.report.table.measures import HOPS, LATENCY, MEASURES, Caveat, Measure
-from bench.report.table.outcomes import WORST_FIRST, Outcome
-from bench.report.table.sections import Column, Section, list_uncertain, rank
-from bench.report.table.setups import EXTREME_IDS, Stage
-from bench.trial.format_names_and_units import format_range, join_names
+from bench.report.table.outcomes import WORST_FIRST
+from bench.report.table.sections import Section, rank
+from bench.report.table.setups import Stage
+from bench.trial.format_names_and_units import format_range, name_some
 
-MAX_FINDINGS = 3
-MAX_PER_MEASURE = 2  # setups
-MAX_NAMED_IN_NOTE = 3
-MAX_NAMED = 6  # algorithms; a finding counts the others
+TOO_FEW = "but in too few trials to be sure"
 
 
 class Finding(NamedTuple):
-    """A statement such as `Fewest messages`, `first election, all start`, `Ring`, `32 messages`."""
+    """A statement such as `Fewest messages`, `leader crash`, `Raft`, `20, against 25 for Ring`."""
 
     topic: str
-    condition: str
+    condition: str  # an empty string if it is about the whole run
     answer: str
     detail: str
+    more: str = ""  # how the detail goes on where there is room
+
+    @property
+    def line(self) -> str:
+        """Return what follows its topic."""
+        condition = f" ({self.condition})" if self.condition else ""
+        return f"{self.answer}: {self.detail}{condition}"
 
     @property
     def sentence(self) -> str:
-        return f"{self.topic} ({self.condition}): {self.answer}. {self.detail}."
+        condition = f" ({self.condition})" if self.condition else ""
+        return f"{self.topic}{condition}: {self.answer}, {self.detail}{self.more}."
 
-    def adding(self, text: str) -> "Finding":
-        """Return it with one more sentence in its detail."""
-        return self._replace(detail=f"{self.detail}. {capitalize(text)}")
+
+def choose_leading(sections: Sequence[Section]) -> list[Section]:
+    """Return the first election and the leader crash that the findings are about."""
+
+    def order(section: Section) -> tuple[bool, bool, bool]:
+        setup = section.setup
+        return not section.is_comparable, not setup.has_random_ids, setup.initiators != "all"
+
+    scored = sorted((section for section in sections if section.is_scored), key=order)
+    leading = {section.setup.stage: section for section in reversed(scored)}
+    return [leading[stage] for stage in Stage if stage in leading]
 
 
 def list_findings(results: Results, sections: Sequence[Section]) -> list[Finding]:
-    """List the findings of the sections of one size: on measures, and on the worst outcome."""
-    worst = choose_worst(sections)
-    # A failure in the scorecard matters more than a third ranking
-    has_scored_failure = any(it.is_scored and not it.is_uneventful for it in sections)
-    topics = _choose_topics(sections, MAX_FINDINGS - has_scored_failure)
-    # Every measure gets a finding before one gets a second
-    spare = MAX_FINDINGS - len(topics) - (worst is not None)
+    """List the first place of each column of the leading sections, as far as they are ranked."""
     findings = []
-    for measure, (first, *others) in topics.items():
-        findings.append(_find_best(results, first, measure))
-        for section in others:
-            if spare > 0:
-                findings.append(_find_best(results, section, measure))
-                spare -= 1
-            else:
-                findings[-1] = findings[-1].adding(_contrast(results, section, measure, first))
-
-    if omitted := _describe_omitted(sections, list(chain(*topics.values()))):
-        findings[-1] = findings[-1].adding(f"see the table for {omitted}")
-    if worst is None:
-        return findings
-
-    # A failure is always stated
-    if len(findings) < MAX_FINDINGS:
-        return [*findings, _find_outcome(results, worst)]
-    findings[-1] = findings[-1].adding(f"{worst.setup.title}: {_describe_worst(results, worst)}")
+    for measure, section in product(MEASURES, choose_leading(sections)):
+        if measure in list_telling(section) and len(rank(section.columns[measure]).rivals) > 1:
+            finding = _find_best(results, section, measure)
+            # The titles of the others name their ids
+            if section.setup.has_random_ids and not all(it.setup.has_random_ids for it in sections):
+                finding = finding._replace(condition=f"{finding.condition}, random ids")
+            findings.append(finding)
     return findings
 
 
-def _choose_topics(sections: Sequence[Section], limit: int) -> dict[Measure, list[Section]]:
-    """Return the measures that get a finding, each with the sections that it is about."""
-    topics = {}
-    for measure in MEASURES:
-        scored = [section for section in sections if measure in section.scored]
-        if measured := [section for section in scored if section.has_values(measure)]:
-            topics[measure] = measured[:MAX_PER_MEASURE]
-    # Hops stand in for a latency that ranks nothing
-    if any(rank(section.columns[LATENCY]).best for section in topics.get(LATENCY, [])):
-        topics.pop(HOPS, None)
-    time_leads = changes_only_time(sections)
-
-    def order(measure: Measure) -> tuple[bool, Stage]:
-        return time_leads and not measure.is_time, min(measure.stages)
-
-    chosen = sorted(list(topics)[:limit], key=order)
-    return {measure: topics[measure] for measure in chosen}
+def list_telling(section: Section) -> list[Measure]:
+    """List the measures of the scorecard, but hops only if they stand in for the latency."""
+    has_latency = bool(rank(section.columns[LATENCY]).rivals)
+    return [measure for measure in section.scored if not (measure is HOPS and has_latency)]
 
 
-def _contrast(results: Results, section: Section, measure: Measure, stated: Section) -> str:
-    """Name the first place of a further setup, as in `all start: Ring, 32 messages`."""
-    said = stated.setup.title.split(", ")
-    words = [word for word in section.setup.title.split(", ") if word not in said]
-    finding = _find_best(results, section, measure, is_brief=True)
-    is_ranked = bool(rank(section.columns[measure]).best)
-    # After a finding without a ranking, nothing has said that this is a first place
-    if is_ranked and not rank(stated.columns[measure]).best:
-        return finding.sentence.removesuffix(".")
-    detail = finding.detail if is_ranked else "not ranked"
-    return f"{', '.join(words) or finding.condition}: {finding.answer}, {detail}"
+def _find_best(results: Results, section: Section, measure: Measure) -> Finding:
+    """Name the smallest value of a column, and compare it with the next."""
+    column = section.columns[measure]
+    rivals, best, _ = rank(column)
+
+    def name(names: Sequence[str]) -> str:
+        return name_some([results.variant(it).label for it in names])
+
+    unit = " ms" if measure.is_time else ""  # the topic says what is counted
+    smallest = column[rivals[0]]
+    winners = [it for it in rivals if _read_alike(column[it], smallest)]
+    others = [it for it in rivals if it not in winners]
+    tied = [it for it in others if it in best and column[it].text != smallest.text]
+
+    def format_cell(cell: Cell) -> str:
+        # Where the first place needs an explanation, the second gets one in the same words
+        is_explained = cell.explanation and (smallest.explanation or cell.text == smallest.text)
+        return f"{cell.text}{unit} ({cell.aside})" if is_explained else cell.text + unit
+
+    parts = [format_cell(smallest)]
+    if measure.is_time:
+        parts = [smallest.quantity, smallest.explanation]
+    if len(tied) > 1:
+        values = format_range([column[it].value for it in tied], measure.format)
+        parts.append(f"but no clear difference from {name(tied)} at {values}{unit}")
+    elif tied:
+        parts.append(f"but no clear difference from {name(tied)} at {format_cell(column[tied[0]])}")
+    elif others:
+        parts.append(f"against {format_cell(column[others[0]])} for {name(others[:1])}")
+    if not best:
+        parts.append(TOO_FEW)
+    detail = ", ".join(filter(None, parts))
+    if odd := name([it for it, cell in column.items() if cell.caveat is Caveat.DETECTION]):
+        detail += f"; not comparable: {odd}"
+    return Finding(measure.least, section.setup.title, name(winners), detail)
 
 
-def _describe_omitted(sections: Sequence[Section], stated: Sequence[Section]) -> str:
-    """Count the setups that have no finding, although others of the same fault have one."""
-    families = set(map(get_family, stated))
-    covered = {section.setup for section in stated}
-    related = [section.setup for section in sections if get_family(section) in families]
-    omitted = [setup for setup in related if setup not in covered]
-    if not omitted:
-        return ""
-    said = {word for setup in covered for word in setup.election.conditions}
-    words = dict.fromkeys(word for setup in omitted for word in setup.election.conditions)
-    new = [EXTREME_IDS.get(word, word) for word in words if word not in said]
-    count = pluralize(len(omitted), "more setup")
-    return f"{count}, with {join_names(new)}" if new else count
+def _read_alike(cell: Cell, other: Cell) -> bool:
+    return (cell.text, cell.explanation) == (other.text, other.explanation)
 
 
 def choose_worst(sections: Sequence[Section]) -> Section | None:
@@ -129,100 +123,19 @@ def choose_worst(sections: Sequence[Section]) -> Section | None:
     return min(eventful, key=order, default=None)
 
 
-def name_some(results: Results, names: Sequence[str]) -> str:
-    """Join the labels of the first algorithms, and count the others."""
-    labels = [results.variant(name).label for name in names[:MAX_NAMED]]
-    if len(names) > MAX_NAMED:
-        labels.append(f"{len(names) - MAX_NAMED} more")
-    return join_names(labels)
-
-
-def _find_best(
-    results: Results, section: Section, measure: Measure, is_brief: bool = False
-) -> Finding:
-    """Name the first place of a column, or else give the range of its values.
-
-    A brief finding names only those unranked algorithms that seem to win.
-    """
-    column = section.columns[measure]
-    ranking = rank(column)
-    rivals, best, obstacle = ranking
-
-    def format_values(names: Iterable[str]) -> str:
-        values = [column[name].value for name in names]
-        return f"{format_range(values, measure.format)} {measure.unit}"
-
-    if not best:
-        detail = results.join_names(column) if len(column) == 1 else obstacle
-        return Finding(measure.name, section.setup.title, format_values(column), detail)
-
-    uncertain = list_uncertain(column, ranking)
-    ahead = [name for name in best if name not in uncertain]
-
-    answer = name_some(results, ahead) if best != rivals else "No clear difference"
-    details = [format_values(ahead)]
-    if uncertain:
-        who = name_some(results, uncertain)
-        details.append(f"tied only by a wide interval: {who} ({format_values(uncertain)})")
-
-    # A reader would otherwise wonder why a lower value in the table did not win
-    excluded = [name for name in column if name not in rivals]
-    if is_brief:
-        highest = max(column[name].value for name in best)
-        excluded = [name for name in excluded if column[name].value <= highest]
-    if excluded:
-        details.append(f"not ranked: {name_some(results, excluded)} ({format_values(excluded)})")
-    return Finding(measure.least, section.setup.title, answer, "; ".join(details))
-
-
-def _find_outcome(results: Results, section: Section) -> Finding:
-    """Say which algorithms had which outcome, the worst first."""
-    names = defaultdict[Outcome, list[str]](list)
-    for name, ending in section.endings.items():
-        names[ending.outcome].append(name)
-    worst, *others = sorted(names, key=WORST_FIRST.index)
-    answer = f"{capitalize(worst.value)}: {name_some(results, names[worst])}"
-    parts = [f"{outcome.value}: {name_some(results, names[outcome])}" for outcome in others]
-    affected = sum(section.endings[name].affected for name in names[worst])
-    trials = sum(section.endings[name].trials for name in names[worst])
-    if trials:
-        parts.insert(0, f"in {affected:,} of {trials:,} trials")
-    detail = "; ".join(parts) or "no trial is valid"
-    return Finding("Outcome", section.setup.title, answer, capitalize(detail))
-
-
-def _describe_worst(results: Results, section: Section) -> str:
+def describe_worst(results: Results, section: Section) -> str:
     """Say which algorithms had the worst outcome, as in `split brain for all but Raft`."""
     worst = min(section.outcomes, key=WORST_FIRST.index)
-    affected = [name for name, ending in section.endings.items() if ending.outcome is worst]
-    spared = [name for name in section.endings if name not in affected]
+    outcomes = {results.variant(name).label: it.outcome for name, it in section.endings.items()}
+    affected = [label for label, outcome in outcomes.items() if outcome is worst]
+    spared = [label for label in outcomes if label not in affected]
+    is_rare = all(it.share for it in section.endings.values() if it.outcome is worst)
+    what = f"{worst.value} in some trials" if is_rare else worst.value
+    if len(affected) > 2 and not spared:
+        return f"{what} for all"
     if 0 < len(spared) < len(affected):
-        return f"{worst.value} for all but {name_some(results, spared)}"
-    return f"{worst.value} for {name_some(results, affected)}"
-
-
-def list_caveats(
-    results: Results, columns: Sequence[Column], max_named: int = MAX_NAMED_IN_NOTE
-) -> list[str]:
-    """Explain the marks in some columns, as in `† Raft: includes a timeout`."""
-    detectors = defaultdict[tuple[Caveat, str], set[str]](set)
-    for column in columns:
-        for name, cell in column.items():
-            if cell.caveat:
-                detectors[cell.caveat, name].add(cell.detector)
-
-    # An algorithm gets one note for a mark, also if a sweep changes its timing at every value
-    names = defaultdict[tuple[Caveat, str], list[str]](list)
-    for (caveat, name), timings in detectors.items():
-        detector = f"{len(timings)} timings" if len(timings) > 1 else min(timings)
-        names[caveat, caveat.text.format(detector=detector)].append(name)
-
-    notes = []
-    for caveat, text in sorted(names, key=lambda key: list(Caveat).index(key[0])):
-        labels = [results.variant(name).label for name in names[caveat, text]]
-        who = f"{join_names(labels)}: " if len(labels) <= max_named else ""
-        notes.append(f"{caveat.mark} {who}{text}")
-    return notes
+        return f"{what} for all but {name_some(spared)}"
+    return f"{what} for {name_some(affected)}"
 
 
 def capitalize(text: str) -> str:

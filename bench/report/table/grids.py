@@ -7,7 +7,7 @@ from typing import NamedTuple
 from bench.report.data.axes import Value
 from bench.report.table.by_axis import AxisTable, Curve, Panel, Point
 from bench.report.table.captions import count_livelocks, label_measure
-from bench.report.table.estimators import FRACTIONS, SPURIOUS, Statistic
+from bench.report.table.estimators import FRACTIONS, SPURIOUS, SUCCEEDED, Statistic
 from bench.report.table.findings import capitalize
 from bench.report.table.outcomes import Outcome
 
@@ -20,6 +20,7 @@ class Tone(Enum):
     CAUTION = auto()
     FAILURE = auto()
     NOTE = auto()
+    TITLE = auto()
 
 
 class Entry(NamedTuple):
@@ -99,4 +100,6 @@ def _format_point(point: Point, has_interval: bool, has_theorem: bool) -> Entry:
         notes.append(f"theorem {cell.measure.format(point.theorem)}")
     tone = Tone.BEST if cell.is_best else Tone.PLAIN
     text = f"{cell.text} ({cell.interval})" if has_interval and cell.interval else cell.text
-    return Entry(text, Tone.FAILURE if point.has_failures else tone, "\n".join(notes))
+    # The fraction that succeeded already counts every kind of failure
+    second = "" if cell.measure is SUCCEEDED else "\n".join(notes)
+    return Entry(text, Tone.FAILURE if point.has_failures else tone, second)

@@ -8,20 +8,11 @@ from bench.trial.format_names_and_units import format_count, format_ms
 
 
 class Caveat(Enum):
-    """Why a value is not ranked: its mark, and what holds for its algorithm."""
+    """Why a cell is not ranked although its trials succeeded."""
 
-    CPU_BOUND = "*", "CPU-bound, since all nodes share the cores"
-    TIMEOUT = "†", "includes a timeout"
-    TIMERS = "‡", "random timers decide how many nodes start"
-    PERIODIC = "§", "elects by periodic messages, which do not count"
-    DETECTION = "¶", "detects faults differently ({detector})"
-    UNPROMISED = "°", "ran outside its model, so one leader is not guaranteed"
-    HEALED = "#", "no successor before the fault ended"
-    ONE_BY_ONE = "‖", "adjacent nodes were detected one by one; use --detector heartbeat:probe=all"
-
-    def __init__(self, mark: str, text: str) -> None:
-        self.mark = mark
-        self.text = text
+    PERIODIC = "elects by periodic messages, which do not count"
+    DETECTION = "detects faults differently ({detector})"
+    CPU_BOUND = "CPU-bound, since all nodes share the cores"
 
 
 class Measure(NamedTuple):
@@ -33,7 +24,10 @@ class Measure(NamedTuple):
     note: str  # what it is, in a sentence
     stages: tuple[Stage, ...] = ()  # under which the scorecard shows and ranks it
     least: str = ""  # what a finding calls the best
-    caveats: tuple[Caveat, ...] = ()  # that matter for it; a cell names the first that holds
+    caveats: tuple[Caveat, ...] = ()  # that matter for it
+    # What `Cell.extra` means, in a sentence and in a table
+    explanation: str = ""
+    aside: str = ""
 
     @property
     def is_time(self) -> bool:
@@ -53,16 +47,26 @@ class Measure(NamedTuple):
         """Format a value without its unit."""
         return format_ms(value) if self.is_time else format_count(value)
 
+    def format_quantity(self, value: float) -> str:
+        """Format a value with its unit, as in `1 hop` or `21.6 ms`."""
+        text = self.format(value)
+        is_singular = text == "1" and self.unit in ("hops", "messages")
+        return f"{text} {self.unit.removesuffix('s') if is_singular else self.unit}"
 
+
+OWN_TIMEOUT = "of which {} ms are its own timeout"
 MESSAGES = Measure(
     name="Messages",
     column="messages",
     unit="messages",
     note="All messages of an election and its announcement, also those to dead nodes; after "
-    "several crashes, of all elections. Heartbeats do not count.",
+    "several crashes, of all elections. Heartbeats do not count, and what the failure detector "
+    "sends about its suspicions is given beside them.",
     stages=(Stage.FIRST_ELECTION, Stage.LEADER_CRASH),
     least="Fewest messages",
-    caveats=(Caveat.UNPROMISED, Caveat.PERIODIC, Caveat.TIMERS),
+    caveats=(Caveat.PERIODIC,),
+    explanation="plus {} of the failure detector",
+    aside="+ {} detector",
 )
 FAILOVER = Measure(
     name="Failover",
@@ -71,15 +75,10 @@ FAILOVER = Measure(
     note="From the fault until a successor leads, including detection; after several crashes, "
     "the sum.",
     stages=(Stage.LEADER_CRASH,),
-    least="Shortest failover",
-    caveats=(
-        Caveat.ONE_BY_ONE,
-        Caveat.HEALED,
-        Caveat.UNPROMISED,
-        Caveat.DETECTION,
-        Caveat.TIMEOUT,
-        Caveat.CPU_BOUND,
-    ),
+    least="Fastest failover",
+    caveats=(Caveat.DETECTION, Caveat.CPU_BOUND),
+    explanation=OWN_TIMEOUT,
+    aside="{} own timeout",
 )
 LATENCY = Measure(
     name="Latency",
@@ -89,7 +88,9 @@ LATENCY = Measure(
     "node with its own heartbeats first waits for a leader, which is detection.",
     stages=(Stage.FIRST_ELECTION,),
     least="Lowest latency",
-    caveats=(Caveat.UNPROMISED, Caveat.PERIODIC, Caveat.TIMEOUT, Caveat.CPU_BOUND),
+    caveats=(Caveat.PERIODIC, Caveat.CPU_BOUND),
+    explanation=OWN_TIMEOUT,
+    aside="{} own timeout",
 )
 HOPS = Measure(
     name="Hops",
@@ -99,7 +100,9 @@ HOPS = Measure(
     "that are all equally fast. On a network, multiply them by its one-way delay.",
     stages=(Stage.FIRST_ELECTION,),
     least="Fewest hops",
-    caveats=(Caveat.PERIODIC, Caveat.TIMEOUT),
+    caveats=(Caveat.PERIODIC,),
+    explanation="plus its own timeout",
+    aside="+ timeout",
 )
 DETECTION = Measure(
     name="Detection",

@@ -11,8 +11,7 @@ from bench.trial.format_names_and_units import format_time
 MEANINGS = {
     Outcome.SPLIT_BRAIN: "two nodes led at the same time, and nothing stops the old one",
     Outcome.NO_LEADER: "the trial ended without a stable leader that all live nodes agree on",
-    Outcome.STALE_LEADER: "two nodes led, but by the algorithm's model the old one cannot commit "
-    "without a majority",
+    Outcome.STALE_LEADER: "two nodes led, but the old one has no majority and cannot commit",
     Outcome.NOT_TESTED: "the fault was not injected or ended too soon, or the clocks cannot tell",
     Outcome.ONE_LEADER: "no two nodes led at the same time, and all agreed on one in the end",
 }

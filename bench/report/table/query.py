@@ -18,6 +18,7 @@ from bench.report.table.estimators import Statistic, find_measure, key_of
 from bench.report.table.questions import tabulate_sweep
 from bench.report.table.sections import list_sections
 from bench.trial.fault_spec import read_fault
+from bench.trial.parameter_units import split_parameters
 
 # Other names that users know from the options of `run`. Older runs have latency as a fault
 ALIASES = {
@@ -125,6 +126,9 @@ def _matches(
     algorithm, fault, _ = key
     if coordinates.places[key].get(axis.name, "default") == axis.parse(text):
         return True
+    if axis.is_parameter and text == "default":
+        given = split_parameters(results.variant(algorithm).parameters)
+        return axis.name.removeprefix("param.") not in given
     if axis.name == "algorithm":
         return normalize_name(text) == normalize_name(results.variant(algorithm).label)
     spec = results.election(fault).spec
@@ -164,5 +168,5 @@ def _list_fields(point: Point) -> dict[str, Any]:
         "trials": cell.ending.trials,
         "elected": cell.ending.elected,
         "outcome": cell.ending.text,
-        "caveat": cell.caveat.text.format(detector=cell.detector) if cell.caveat else "",
+        "caveat": cell.caveat.value.format(detector=cell.detector) if cell.caveat else "",
     }

@@ -6,7 +6,14 @@ from bench.report.data.axes import Axis, find_axes
 from bench.report.data.figure_subsets import name_settings, select_leases
 from bench.report.data.results import Results
 from bench.report.table.by_axis import AxisTable, tabulate
-from bench.report.table.estimators import ELECTED, FRACTIONS, SPLIT_BRAIN, TIME, Statistic
+from bench.report.table.estimators import (
+    ELECTED,
+    FRACTIONS,
+    SPLIT_BRAIN,
+    SUCCEEDED,
+    TIME,
+    Statistic,
+)
 from bench.report.table.measures import MESSAGES, Measure
 from bench.trial.ids_initiators_seed import EXTREMES
 
@@ -65,6 +72,14 @@ def tabulate_sweep(results: Results, x: Axis) -> list[AxisTable]:
         split = []
     costs = sorted([times, messages], key=lambda own: all(panel.is_flat for panel in own))
     return [table.keep(own) for own in (elected, split, *costs) if own]
+
+
+def count_successes(tables: Sequence[AxisTable]) -> list[AxisTable]:
+    """Let the sweep of a probability open with the successes, since they count every failure."""
+    first, *others = tables
+    if first.x.unit == "%" and first.panels[0].measure is ELECTED:
+        first = drop_single_values(tabulate(first.results, [SUCCEEDED], first.x.name))
+    return [first, *others]
 
 
 def drop_single_values(table: AxisTable) -> AxisTable:

@@ -3,19 +3,21 @@
 import math
 from collections import defaultdict
 from collections.abc import Iterable
-from itertools import chain
-from statistics import multimode
+from itertools import chain, takewhile
+from operator import attrgetter
 from typing import NamedTuple
 
 import pandas as pd
 
-from bench.report.data.ranking import TOO_FEW, has_too_few_trials, tied_for_best
+from bench.report.data.aggregates import median_interval
+from bench.report.data.ranking import TOO_FEW, is_slower
 from bench.report.data.results import Results
 from bench.report.table.cells import Cell, compute_cells
 from bench.report.table.measures import FAILOVER, LATENCY, MEASURES, MESSAGES, Caveat, Measure
 from bench.report.table.outcomes import Ending, Outcome
 from bench.report.table.setups import Setup, Stage, choose_plainest, list_setups
 
+ROUNDING = 1e-6  # a relative difference below this is none
 Column = dict[str, Cell]  # one measure, by algorithm
 
 
@@ -61,11 +63,12 @@ class Section(NamedTuple):
         return self.outcomes == {Outcome.ONE_LEADER}
 
     def describe_messages(self, name: str) -> str:
-        """Return the messages of an algorithm for a matrix, which ranks nothing."""
-        cell = self.columns[MESSAGES][name]
-        if cell.caveat is Caveat.PERIODIC:
-            return "periodic"
-        return cell._replace(caveat=None).quantity
+        return self.columns[MESSAGES][name].quantity
+
+    @property
+    def is_comparable(self) -> bool:
+        """Return whether all algorithms detect its fault equally soon."""
+        return all(cell.caveat is not Caveat.DETECTION for cell in self.columns[FAILOVER].values())
 
     def has_values(self, measure: Measure) -> bool:
         return any(cell.has_value for cell in self.columns[measure].values())
@@ -74,39 +77,42 @@ class Section(NamedTuple):
 class Ranking(NamedTuple):
     """Which cells of a column were compared, and which of them share the first place."""
 
-    rivals: list[str]
-    best: list[str]  # empty if there is no ranking
+    rivals: list[str]  # by ascending value
+    best: list[str]  # the first of the rivals; empty if there is no ranking
     obstacle: str = ""  # why there is none
 
 
 def rank(column: Column) -> Ranking:
     """Rank the cells of a column. This is the only rule that does.
 
-    A cell competes if it has a value and no caveat, and none of its trials failed. Those that no
-    rival clearly beats share the first place. CPU-bound times change their order from run to run,
-    so a single one leaves its whole column without a ranking.
+    A cell competes if it has a value and no caveat, and none of its trials failed. The smallest
+    value is first, with the next ones until one is clearly larger. CPU-bound times change their
+    order from run to run, so a single one leaves its whole column without a ranking.
     """
     if any(cell.caveat is Caveat.CPU_BOUND for cell in column.values()):
         return Ranking([], [], "CPU-bound, so not ranked")
-    rivals = {name: cell for name, cell in column.items() if _competes(cell)}
+    rivals = [name for name, cell in column.items() if _succeeded(cell) and not cell.caveat]
+    rivals.sort(key=lambda name: (column[name].value, column[name].extra))
     if len(rivals) < 2:
-        return Ranking(list(rivals), [], "No two cells are comparable, so none is ranked")
-    rows = [(cell.value, cell.low, cell.high) for cell in rivals.values()]
-    intervals = pd.DataFrame(rows, list(rivals), ["time", "low", "high"])
-    if has_too_few_trials(intervals):
-        return Ranking(list(rivals), [], TOO_FEW)
-    best = tied_for_best(intervals)
-    return Ranking(list(rivals), [name for name in rivals if name in best])
+        return Ranking(rivals, [], "There is nothing to compare")
+    if any(math.isnan(column[name].low) for name in rivals):
+        return Ranking(rivals, [], TOO_FEW)
+    smallest = column[rivals[0]]
+    return Ranking(rivals, [*takewhile(lambda it: not _is_larger(column[it], smallest), rivals)])
 
 
-def list_uncertain(column: Column, ranking: Ranking) -> list[str]:
-    """List the cells that share the first place by a wide interval, above a loser's median."""
-    losers = [column[name].value for name in ranking.rivals if name not in ranking.best]
-    return [name for name in ranking.best if column[name].value > min(losers, default=math.inf)]
+def _succeeded(cell: Cell) -> bool:
+    return cell.has_value and not cell.ending.outcome.is_failure
 
 
-def _competes(cell: Cell) -> bool:
-    return cell.has_value and not cell.caveat and not cell.ending.outcome.is_failure
+def _is_larger(cell: Cell, other: Cell) -> bool:
+    """Return whether the interval of a cell lies above another, or that of their pairs above 0."""
+    if is_slower(cell.low, other.high):
+        return True
+    if not (cell.sample and other.sample):
+        return False
+    low, _ = median_interval(cell.sample.subtract(other.sample))
+    return low > ROUNDING * cell.value
 
 
 def list_sections(results: Results) -> list[Section]:
@@ -145,14 +151,19 @@ def order_algorithms(results: Results) -> list[str]:
 
 
 def _mark_other_detectors(column: Column) -> Column:
-    """Give a caveat to the cells whose failure detector is not the commonest."""
-    commonest = multimode(cell.detection for cell in column.values())
+    """Give a caveat to the cells that detect a fault otherwise than the fastest one."""
+    timed = {
+        name: cell for name, cell in column.items() if Caveat.DETECTION in cell.measure.caveats
+    }
+    fastest = min(filter(_succeeded, timed.values()), key=attrgetter("value"), default=None)
+    if fastest is None:
+        return column
     marked = dict(column)
-    for name, cell in column.items():
-        # If several are equally common, none is the usual one
-        is_usual = commonest == [cell.detection]
-        matters = Caveat.DETECTION in cell.measure.caveats and cell.has_value
-        if matters and not is_usual and not cell.caveat:
+    for name, cell in timed.items():
+        # Between the variants of one algorithm, its timing is the question
+        is_variant = cell.detection.owner and cell.detection.owner == fastest.detection.owner
+        differs = cell.detection.key != fastest.detection.key and not is_variant
+        if differs and cell.has_value and not cell.caveat:
             marked[name] = cell._replace(caveat=Caveat.DETECTION)
     return marked
 
@@ -162,8 +173,7 @@ def _mark_best(column: Column) -> Column:
     ranking = rank(column)
     if ranking.best == ranking.rivals:
         return column
-    ahead = set(ranking.best).difference(list_uncertain(column, ranking))
-    return {name: cell._replace(is_best=name in ahead) for name, cell in column.items()}
+    return {name: cell._replace(is_best=name in ranking.best) for name, cell in column.items()}
 
 
 def tabulate_sizes(sections: Iterable[Section], measure: Measure, name: str) -> pd.DataFrame:

@@ -24,7 +24,7 @@ class RunWarning(NamedTuple):
     is_tally: bool = False  # whether it counts trials, which a matrix of real systems shows too
 
 
-def list_warnings(results: Results) -> Iterator[RunWarning]:
+def list_warnings(results: Results, counts_failures: bool = True) -> Iterator[RunWarning]:
     """Yield the warnings of a run, the gravest first."""
     book = results.textbook
     if book.trials["broken"].any():
@@ -32,7 +32,7 @@ def list_warnings(results: Results) -> Iterator[RunWarning]:
     errors = [error for error in book.trials["error"].unique() if error]
     for error in errors[:MAX_NAMED_CELLS]:
         yield RunWarning(f"A node raised an exception: {error}")
-    failures = explain_no_leader(results) or describe_failures(results)
+    failures = explain_no_leader(results) or (counts_failures and describe_failures(results))
     for text in (failures, describe_livelocks(book), results.left_out):
         if text:
             yield RunWarning(f"{text}.", is_tally=True)
@@ -51,7 +51,7 @@ def describe_searches(results: Results) -> Iterator[str]:
             yield f"{labels}: the {case} found by a search in simulation, not a proved {case} case."
 
 
-def describe_failures(results: Results, names_faults: bool = True) -> str | None:
+def describe_failures(results: Results) -> str | None:
     """Count the trials that did not end with one leader or had split brain, with their faults."""
     valid = results.trials[~results.trials["invalid"]]
     kinds = {
@@ -62,8 +62,7 @@ def describe_failures(results: Results, names_faults: bool = True) -> str | None
     for words, failed in kinds.items():
         elections = map(results.election, failed["fault"].unique())
         if faults := list(dict.fromkeys(fault_title(election.fault) for election in elections)):
-            where = f" ({_list_some(faults)})" if names_faults else ""
-            parts.append(f"{len(failed):,} {words}{where}")
+            parts.append(f"{len(failed):,} {words} ({_list_some(faults)})")
     if not parts:
         return None
     return f"Of the run's {pluralize(len(valid), 'trial')}, {', and '.join(parts)}"

@@ -85,7 +85,7 @@ class Manifest(Struct, UsedAsDict):
     needs: dict[str, list[str]] = {}
     one_shot: list[str] = []  # the algorithms that the suite restarts after a crash
     own_heartbeats: list[str] = []  # the users' algorithms that run no failure detector
-    random_timers: dict[str, bool] = {}  # as observed of the users' algorithms whose timers fired
+    defaults: dict[str, dict[str, str]] = {}  # of the parameters of users' algorithms
     # For `--ids best` and `worst`, the algorithms whose case was found by a search
     searched: dict[str, list[str]] = {}
     measurements: dict[str, Measurement] = {}  # what the latency files held, by name

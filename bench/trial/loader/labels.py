@@ -65,6 +65,16 @@ def declared_labels(names: Iterable[str]) -> dict[str, str]:
     return labels
 
 
+def declared_defaults(names: Iterable[str]) -> dict[str, dict[str, str]]:
+    """Return the default of each parameter, for each user's algorithm that has parameters."""
+    defaults = {}
+    for name in filter(is_users_code, names):
+        with suppress(ValueError):  # a real system
+            if parameters := find_algorithm(name).parameters:
+                defaults[name] = {key: parameter.default for key, parameter in parameters.items()}
+    return defaults
+
+
 def own_label(name: str, parameters: Mapping[str, str]) -> str | None:
     """Return the label of a user's algorithm or of a built-in one's named variant, if any."""
     if name not in ALGORITHMS:

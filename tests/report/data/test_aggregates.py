@@ -120,15 +120,12 @@ def test_the_interval_of_a_time_is_over_rounds_if_there_are_enough(tmp_path) -> 
 
     run = run_of(
         tmp_path / "run",
-        cell("three rounds", "01122", (0.5, 1, 1, 2, 2)),
+        cell("five rounds", "000123444", (1, 2, 9, 3, 4, 5, 6, 7, 20)),
         cell("two rounds", "00111", (1, 2, 3, 4, 5)),
-        cell("a round of 0", "01123", (0, 1, 1, 2, 4)),
         cell("four trials", "0122", (1, 2, 4, 4)),
     )
-    # The logarithms of 0.5, 1 and 2 have the standard deviation ln 2, and Student's t is 4.3027 with two degrees
-    factor = 2 ** (4.3027 * (2 / 3) ** 0.5)
-    assert plain(run.summary["latency_low"]) == [pytest.approx(1 / factor, rel=1e-4), 1, 0, None]
-    assert plain(run.summary["latency_high"]) == [pytest.approx(factor, rel=1e-4), 5, 4, None]
+    assert plain(run.summary["latency_low"]) == [2, 1, None]
+    assert plain(run.summary["latency_high"]) == [7, 5, None]
 
 
 def test_the_summary_of_a_real_system(tmp_path) -> None:

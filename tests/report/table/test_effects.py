@@ -24,7 +24,6 @@ def simulate(folder, **options):
 def test_time_leads_if_the_cores_do_not_change_the_messages(tmp_path):
     results = simulate(tmp_path, cores="1,each", costs=str(ROOT / "results" / "reference"))
     assert [spec.stem for spec, _ in list_figures(results)[:2]] == ["latency_by_n", "messages_by_n"]
-    assert list_sheets(results.textbook)[0].findings[0].topic == "Lowest latency"
     assert set(api.table(results)["measure"]) == {"latency"}
 
 
@@ -38,23 +37,45 @@ def test_a_sweep_names_the_values_without_a_winner(tmp_path):
     ring, other = panel.curves
     other.points[1:] = [ring.points[1]]
     detail = _find_best_curves(panel).detail
-    assert detail.endswith("no clear difference at link latency 2 ms; no ranking at link latency 3 ms")
+    assert detail.endswith("; no clear winner at link latency 2 ms to 3 ms")
 
 
-def test_findings_name_the_case_that_they_omit(tmp_path):
-    results = simulate(tmp_path, algorithms=["chang_roberts"], ids="worst,best,random")
-    assert list_sheets(results.textbook)[0].findings[-1].detail.endswith("1 more setup, with ids for most messages")
+def test_findings_name_the_case_that_they_are_about(tmp_path):
+    results = simulate(tmp_path, ids="worst,best,random")
+    assert list_sheets(results.textbook)[0].findings[0].condition == "first election, all start, random ids"
     assert list_figures(results)[0][0].stem == "messages_by_n"
 
 
-@pytest.mark.parametrize(
-    ("nodes", "size", "has_mark"), [("3,4", (3, 3), False), ("3,4", None, True), (4, (3, 3), True)]
-)
-def test_a_caption_has_only_the_marks_of_its_picture(tmp_path, nodes, size, has_mark):
-    results = simulate(tmp_path, algorithms=["ring", "lamport"], param="lamport.mode=clock", nodes=nodes)
-    caption = export([results.folder], Question("latency", None, "median", {}), [tmp_path / "plot.svg"], size)
-    assert "Lamport (clock): includes a timeout" in caption
-    assert ("†" in caption) == ("†" in (tmp_path / "plot.svg").read_text(encoding="utf-8")) == has_mark
+def test_an_exported_caption_explains_a_timeout(tmp_path):
+    results = simulate(tmp_path, algorithms=["ring", "lamport"], param="lamport.mode=clock", latency="1ms", delta="5ms")
+    caption = export([results.folder], Question("latency", None, "median", {}), [tmp_path / "plot.svg"], None)
+    assert caption.endswith("Spent in its own timeout: Lamport (clock) 10.0 ms.")
+
+
+def test_a_sweep_does_not_count_a_fault_that_was_too_short(tmp_path):
+    options = {"algorithms": "bully", "nodes": 3, "detector": "heartbeat", "faults": "pause:leader,for=2ms,200ms"}
+    assert summarise_sweep(simulate(tmp_path, **options)).findings[0].line.startswith("Bully: at none of the values")
+
+
+def test_a_sweep_prints_the_one_table_that_answers_it(tmp_path):
+    results = simulate(tmp_path, faults="loss:0.01,0.3")
+    (grid,) = summarise_sweep(results, is_brief=True).grids
+    assert grid.title.startswith("Succeeded (% of trials) by loss")
+    assert len(summarise_sweep(results).grids) > 1
+
+
+@pytest.mark.parametrize("algorithm", ["raft", "mine.py:Mine"])
+def test_a_default_value_is_a_point_on_its_axis(tmp_path, monkeypatch, algorithm):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "mine.py").write_text("from algorithms import ALGORITHMS\nclass Mine(ALGORITHMS['raft']): pass\n")
+    options = {"algorithms": algorithm, "nodes": 3, "trials": 1}
+    runs = (
+        simulate(tmp_path / "plain", **options),
+        simulate(tmp_path / "more", param=f"{algorithm}.timeout=10", **options),
+    )
+    merged = api.read(*(run.folder for run in runs))
+    assert list(api.table(merged, "messages", "timeout")["timeout"]) == [5, 10]
+    assert len(api.table(merged, "messages", timeout="default")) == 1
 
 
 def test_runs_with_other_latencies_are_refused_with_advice(tmp_path):

@@ -1,12 +1,11 @@
 """A run's link delay is a condition, and its cells say what belongs to the harness."""
 
 import pytest
-from rich.console import Console
 
 from bench import api
 from bench.report.data.load import load_results
 from bench.report.plots.render import list_figures
-from bench.report.table.measures import FAILOVER, LATENCY, Caveat
+from bench.report.table.measures import LATENCY
 from bench.report.table.sheets import default_sheet, list_sheets
 from bench.report.terminal_summary import summary_table
 from tests import ROOT
@@ -79,14 +78,13 @@ def test_a_row_says_if_it_covers_more_than_one_failover(tmp_path):
         "winner crashes (messages include the first election)",
         "2 cascading crashes (sum of 2 failovers)",
     ]
-    assert {section.columns[FAILOVER]["bully"].caveat for section in sheet.sections} == {Caveat.TIMEOUT}
 
 
 @pytest.mark.costly
-def test_the_algorithms_that_the_suite_restarts_are_marked(tmp_path):
+def test_the_algorithms_that_the_suite_restarts_are_named(tmp_path):
     own = str(ROOT / "bench" / "docs" / "programs" / "lcr.py")
     sheet = simulate(tmp_path, algorithms=["bully", "ring", "raft", own], faults="leader-crash")
-    assert list(map(sheet.label_under_faults, sheet.results.algorithms)) == ["Bully", "Ring↻", "Raft", "LCR↻"]
+    assert sheet.conditions.endswith("the suite restarts the one-shot elections of Ring and LCR.")
 
 
 @pytest.mark.costly
@@ -104,7 +102,10 @@ def test_the_short_summary_keeps_a_livelock():
 
 
 @pytest.mark.costly
-def test_the_summary_of_make_bench_and_its_path_fit_25_lines():
-    table = summary_table(load_results(ROOT / "results" / "reference"), width=100)
-    assert len(Console(width=100).render_lines(table)) + 1 <= 25
-    assert "had split brain" in str(table.caption)
+def test_the_summary_of_make_bench_is_one_table_and_its_findings():
+    table = summary_table(load_results(ROOT / "results" / "reference"), width=80)
+    rows = [*map(str, table.columns[0].cells)]
+    assert rows[0] == "Leader election among 8 real processes, 20 ms per link (medians)"
+    assert sum(row.startswith("Raft") for row in rows) == 1
+    topics = [line[:18].strip() for line in str(table.caption).splitlines()]
+    assert [*filter(None, topics)] == ["Safest", "Fewest messages", "Fastest failover", "Lowest latency"]

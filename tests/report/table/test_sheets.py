@@ -11,7 +11,7 @@ from bench.report.html_report import build_report
 from bench.report.markdown_summary import list_markdown_parts
 from bench.report.table import measures
 from bench.report.table.ideas import IDEAS
-from bench.report.table.measures import FAILOVER, HOPS, LATENCY, MESSAGES, Caveat, Measure
+from bench.report.table.measures import FAILOVER, HOPS, LATENCY, MESSAGES, Measure
 from bench.report.table.setups import Stage
 from bench.report.table.sheets import default_sheet, list_sheets
 from bench.report.table.warnings import list_warnings
@@ -21,7 +21,6 @@ from tests.helpers.fake_runs import HEARTBEAT
 from tests.helpers.written_runs import FAILED, run_of, trials
 
 LOW, NEAR, HIGH = [5, 6, 7, 8, 9], [8, 9, 10, 11, 12], [50, 51, 52, 53, 54]
-TIMERS = {"detector_messages": 70, "waited_s": 0.5}
 
 
 def sheet_of(folder, *groups, **manifest):
@@ -39,24 +38,45 @@ def best(section, measure):
 
 @pytest.mark.quick
 @pytest.mark.parametrize(
-    ("groups", "bold", "answer"),
+    ("groups", "bold", "line"),
     [
-        ({"bully": LOW, "ring": HIGH}, ["bully"], "Bully"),
-        ({"bully": LOW, "ring": NEAR, "lamport": HIGH}, ["bully", "ring"], "Bully and Ring"),
-        ({"bully": LOW, "ring": NEAR}, [], "No clear difference"),
-        ({"bully": [1, 2, 99, 99, 99], "ring": [7] * 5, "lamport": [8] * 5}, ["ring"], "Ring"),
+        ({"ring": HIGH, "bully": LOW}, ["bully"], "Bully: 7, against 52 for Ring"),
         (
-            dict.fromkeys(list(ALGORITHMS)[:4], LOW) | {"paxos": HIGH},
-            list(ALGORITHMS)[:4],
-            "Bully, Ring, Lamport and Chang–Roberts",
+            {"bully": LOW, "ring": NEAR, "lamport": HIGH},
+            ["bully", "ring"],
+            "Bully: 7, but no clear difference from Ring at 10",
         ),
-        ({"bully": [7], "ring": [52]}, [], "7 to 52 messages"),
-        ({"bully": LOW}, [], "7 messages"),
+        ({"bully": LOW, "ring": NEAR}, [], "Bully: 7, but no clear difference from Ring at 10"),
+        (
+            {"bully": [1, 2, 99, 99, 99], "ring": [7] * 5, "lamport": [8] * 5},
+            ["ring"],
+            "Ring: 7, against 8 for Lamport",
+        ),
+        ({"bully": LOW, "ring": LOW, "paxos": HIGH}, ["bully", "ring"], "Bully and Ring: 7, against 52 for Paxos"),
+        ({"bully": [7], "ring": [52]}, [], "Bully: 7, against 52 for Ring, but in too few trials to be sure"),
     ],
 )
-def test_the_best_are_those_that_no_other_clearly_beats(tmp_path, groups, bold, answer):
+def test_a_superlative_names_the_smallest_number(tmp_path, groups, bold, line):
     sheet = sheet_of(tmp_path, *(trials(name, messages=counts) for name, counts in groups.items()))
-    assert (best(sheet.sections[0], MESSAGES), sheet.findings[0].answer) == (bold, answer)
+    assert (best(sheet.sections[0], MESSAGES), sheet.findings[0]._replace(condition="").line) == (bold, line)
+
+
+@pytest.mark.quick
+@pytest.mark.parametrize(
+    ("seeds", "bold"), [([1, 2, 3, 4, 5], ["bully"]), ([5, 4, 3, 2, 1], []), ([6, 7, 8, 9, 0], [])]
+)
+def test_an_algorithm_that_loses_every_pair_of_trials_does_not_tie(tmp_path, seeds, bold):
+    sheet = sheet_of(
+        tmp_path, trials("bully", messages=LOW, seed=[1, 2, 3, 4, 5]), trials("ring", messages=NEAR, seed=seeds)
+    )
+    assert best(sheet.sections[0], MESSAGES) == bold
+
+
+@pytest.mark.parametrize(("count", "is_exact"), [(8, True), (7, False), (4, False)])
+def test_trying_every_initiator_twice_leaves_no_sampling_error(tmp_path, count, is_exact):
+    sheet = simulate(tmp_path, algorithms="bully", nodes=4, initiators="spread", trials=count)
+    cell = sheet.sections[0].columns[MESSAGES]["bully"]
+    assert (cell.low == cell.value == cell.high) == is_exact
 
 
 @pytest.mark.quick
@@ -65,28 +85,31 @@ def test_a_cell_with_a_failed_trial_is_never_best(tmp_path, flaw):
     cheap = [*trials("lamport", 5, messages=1), *trials("lamport", messages=1, **flaw)]
     sheet = sheet_of(tmp_path, trials("bully", messages=LOW), trials("ring", messages=HIGH), cheap)
     assert best(sheet.sections[0], MESSAGES) == ["bully"]
-    assert "; not ranked: Lamport (" in sheet.findings[0].detail
-    assert sheet.findings[-1].answer.endswith(": Lamport")
+    assert sheet.sections[0].endings["lamport"].outcome.is_failure
 
 
 @pytest.mark.quick
-@pytest.mark.parametrize(
-    ("name", "columns", "measure", "caveat"),
-    [
-        ("raft", TIMERS, MESSAGES, Caveat.TIMERS),
-        ("mine.py:Timers", TIMERS, MESSAGES, Caveat.TIMERS),
-        ("raft", TIMERS, LATENCY, Caveat.TIMEOUT),
-        ("raft", TIMERS, HOPS, Caveat.TIMEOUT),
-        ("lamport", {"within_model": False}, MESSAGES, Caveat.UNPROMISED),
-        ("omega", {"messages": 0}, MESSAGES, Caveat.PERIODIC),
-        ("omega", {"messages": 0}, LATENCY, Caveat.PERIODIC),
-    ],
-)
-def test_a_cell_with_a_caveat_does_not_compete(tmp_path, name, columns, measure, caveat):
-    lowest = trials(name, 5, **{"messages": 7, "elect_s": 0.6, "message_delays": 1} | columns)
-    others = [trials(it, 5, messages=9 * k, elect_s=k, message_delays=k) for it, k in (("bully", 2), ("ring", 3))]
-    (section,) = sheet_of(tmp_path, lowest, *others, random_timers={"mine.py:Timers": True}).sections
-    assert (section.columns[measure][name].caveat, best(section, measure)) == (caveat, ["bully"])
+def test_a_time_with_a_timeout_is_ranked_and_explained(tmp_path):
+    sheet = sheet_of(tmp_path, trials("bully", 5, elect_s=0.103, waited_s=0.1), trials("ring", 5, elect_s=0.2))
+    assert best(sheet.sections[0], LATENCY) == ["bully"]
+    assert sheet.findings[1].detail == "103 ms, of which 100 ms are its own timeout, against 200 ms for Ring"
+
+
+@pytest.mark.parametrize("measure", [MESSAGES, LATENCY, HOPS], ids=lambda measure: measure.name)
+def test_an_election_by_heartbeats_has_a_dash(tmp_path, measure):
+    sheet = simulate(tmp_path, algorithms="omega,bully,ring", nodes=4)
+    (section,) = sheet.sections
+    assert (section.columns[measure]["omega"].text, best(section, measure)) == ("—", ["bully"])
+    assert sheet.list_caveats([section]) == ["Heartbeats decide the elections of Omega, and are not counted."]
+
+
+@pytest.mark.costly
+def test_the_messages_of_the_failure_detector_stand_beside_those_of_the_election(tmp_path):
+    sheet = simulate(tmp_path, algorithms="ring,raft", nodes=4, faults="leader-crash", detector="heartbeat")
+    kinds = sheet.results.kinds.merge(sheet.results.trials[["trial", "algorithm"]])
+    suspicions = kinds.query("algorithm == 'ring' and kind == 'Suspicion'")["count"].median()
+    ring, raft = sheet.sections[0].columns[MESSAGES].values()
+    assert (ring.explanation, raft.explanation) == (f"plus {suspicions:g} of the failure detector", "")
 
 
 @pytest.mark.quick
@@ -94,7 +117,9 @@ def test_one_cpu_bound_latency_leaves_its_column_without_a_ranking(tmp_path):
     groups = trials("bully", 5, cpu_s=2.0), trials("ring", 5, elect_s=2.0), trials("lamport", 5, elect_s=3.0)
     sheet = sheet_of(tmp_path, *groups, machine={"cores": 2})
     assert best(sheet.sections[0], LATENCY) == []
-    assert (sheet.findings[1].topic, sheet.findings[1].answer) == ("Latency", "1,000 to 3,000 ms")
+    assert "Lowest latency" not in [finding.topic for finding in sheet.findings]
+    note = "This machine's cores decide the time of Bully; to rank by the network, add --latency 20ms."
+    assert sheet.list_caveats(sheet.sections) == [note]
 
 
 @pytest.mark.quick
@@ -103,27 +128,36 @@ def test_after_a_crash_the_failover_time_is_ranked_among_equal_detectors(tmp_pat
         timing = {"detector": HEARTBEAT, "heartbeat_s": 0.05, "timeout_s": timeout_s}
         return trials(name, 5, fault="leader-crash", failover_s=failover_s, elect_s=elect_s, **timing)
 
-    groups = crashes("bully", 0.3, 0.001), crashes("ring", 0.2, 0.1), crashes("raft", 0.1, 0.001, timeout_s=0.1)
+    groups = crashes("bully", 0.3, 0.001), crashes("ring", 0.2, 0.1), crashes("raft", 0.4, 0.001, timeout_s=0.1)
     sheet = sheet_of(tmp_path, *groups)
     (section,) = sheet.sections
     assert (best(section, FAILOVER), best(section, LATENCY)) == (["ring"], [])
-    assert "¶ Raft: detects faults differently (own heartbeats every 50 ms, timeout 100 ms)" in sheet.list_caveats(
-        [section]
-    )
+    assert sheet.findings[1].detail == "200 ms, against 300 ms for Bully; not comparable: Raft"
 
 
-def test_a_sweep_of_the_timeout_gives_the_range_of_its_failovers(tmp_path):
+@pytest.mark.costly
+@pytest.mark.parametrize("options", [{}, {"delta": "5ms,10ms"}, {"detector": "heartbeat:timeout=70ms", "delta": "5ms"}])
+def test_the_flags_that_a_report_gives_make_the_detection_equal(tmp_path, options):
+    options = {"algorithms": "bully,raft,omega", "nodes": 3, "faults": "leader-crash", "trials": 1} | options
+    unequal = simulate(tmp_path / "before", **options)
+    (note,) = (note for note in unequal.list_caveats(unequal.sections) if "detect" in note)
+    flags = {"param": re.findall(r"--param (\S+\d)", note), "detector": re.search(r"--detector (\w+)", note)[1]}
+    equal = simulate(tmp_path / "after", **options | flags)
+    assert [{section.is_comparable for section in it.sections} for it in (unequal, equal)] == [{False}, {True}]
+
+
+@pytest.mark.costly
+def test_a_comparable_column_comes_first_and_has_the_findings(tmp_path):
+    options = {"algorithms": "ring,bully,raft", "faults": "leader-crash", "param": "raft.heartbeat=1", "nodes": 4}
+    sheet = simulate(tmp_path, detector="perfect,heartbeat", **options)
+    assert [section.is_comparable for section in sheet.sections] == [True, False]
+    assert {finding.condition for finding in sheet.findings} == {"leader crash, heartbeats"}
+
+
+def test_the_timeouts_of_one_algorithm_are_ranked(tmp_path):
     sheet = simulate(tmp_path, algorithms="raft", faults="leader-crash", param="raft.timeout=50ms,300ms", delta="5ms")
-    short, long = (cell.text for cell in sheet.sections[0].columns[FAILOVER].values())
-    assert sheet.findings[1].answer == f"{short.rstrip('¶')} to {long.rstrip('¶')} ms"
-
-
-def test_raft_is_ranked_only_where_one_node_starts(tmp_path):
-    for initiators, winner in (("spread", "Ring"), ("all", "Lamport")):
-        (tmp_path / initiators).mkdir()
-        sheet = simulate(tmp_path / initiators, algorithms="ring,lamport,raft", initiators=initiators)
-        finding = sheet.findings[0]
-        assert (finding.answer, "Raft" in finding.detail) == (winner, initiators == "all")
+    assert best(sheet.sections[0], FAILOVER) == ["raft [timeout=50ms]"]
+    assert sheet.list_caveats(sheet.sections) == []
 
 
 @pytest.mark.parametrize(
@@ -136,7 +170,7 @@ def test_raft_is_ranked_only_where_one_node_starts(tmp_path):
 )
 def test_growth_is_the_theorems_for_the_initiators_that_ran(tmp_path, options, orders):
     sheet = simulate(tmp_path, algorithms="bully,lamport,chang_roberts,peterson,raft", nodes=[4, 8, 16], **options)
-    assert list(sheet.list_growth(sheet.sections[0]).values()) == orders
+    assert list(sheet.list_growth(sheet.sections[0]).values())[: len(orders)] == orders
 
 
 @pytest.mark.quick
@@ -146,13 +180,6 @@ def test_the_scorecard_has_the_plainest_elections_and_the_matrix_the_others(tmp_
     sheet = default_sheet(list_sheets(run))
     assert [it.setup.name for it in sheet.scorecard] == ["delay:1ms", "leader-crash+delay:1ms"]
     assert [it.setup.name for it in sheet.patterns] == ["delay:2ms", "leader-crash+loss:0.1", "churn"]
-    assert sheet.left_out == ["4 nodes", "2 cascading crashes, all notice", "idle cluster for 1 s, all start"]
-
-
-@pytest.mark.quick
-def test_split_brain_at_another_size_is_not_left_out_in_silence(tmp_path):
-    sheet = sheet_of(tmp_path, trials(n=[4, 8], overlap_s=[0.1, 0.0]))
-    assert sheet.left_out == ["4 nodes", "split brain among 4 nodes (first election, all start)"]
 
 
 @pytest.mark.quick
@@ -163,9 +190,8 @@ def test_the_warning_counts_split_brain_although_its_trials_ended_with_one_leade
 
 
 @pytest.mark.quick
-def test_the_only_cell_without_a_caveat_is_not_called_the_winner(tmp_path):
-    finding = sheet_of(tmp_path, trials("bully", messages=HIGH), trials("raft", 5, messages=9, **TIMERS)).findings[0]
-    assert (finding.answer, "Bully" in finding.sentence) == ("9 to 52 messages", False)
+def test_the_only_cell_that_succeeded_is_not_called_the_winner(tmp_path):
+    assert sheet_of(tmp_path, trials("bully", messages=HIGH), trials("ring", 5, overlap_s=0.1)).findings == []
 
 
 def test_conditions_are_named_by_value_in_any_order_of_merged_runs(tmp_path):
@@ -194,14 +220,6 @@ def test_a_new_measure_is_one_entry(tmp_path):
     assert all("777" in text and "Least load" in text for text in outputs)
 
 
-@pytest.mark.quick
-def test_a_winner_after_an_unranked_setup_is_called_one(tmp_path):
-    crash = {"fault": "leader-crash", "failover_s": 0.1}
-    crashes = trials("bully", messages=LOW, **crash), trials("ring", messages=HIGH, **crash)
-    finding = sheet_of(tmp_path, trials(["bully", "ring"]), *crashes).findings[0]
-    assert "Fewest messages (leader crash, all notice): Bully" in finding.detail
-
-
 def test_a_short_horizon_is_not_called_a_bug(tmp_path):
     error, *_ = list_warnings(simulate(tmp_path, algorithms="ring", horizon="2ms").results)
     assert error.text.startswith("5 trials did not terminate within --horizon, which may be too short")
@@ -213,25 +231,10 @@ def test_every_algorithm_says_how_it_works():
 
 def test_the_findings_of_the_reference_run():
     folder = ROOT / "results" / "reference"
-    messages, latency, failover = default_sheet(list_sheets(load_results(folder).textbook.primary)).findings
-    assert (messages.answer, "All start: Chang–Roberts" in messages.detail) == ("Ring", True)
-    assert (latency.topic, latency.answer.split()[0]) == ("Lowest latency", "Bully")
-    assert failover.detail.endswith("Leader isolated for 1 s: split brain for all but Raft")
+    findings = default_sheet(list_sheets(load_results(folder).textbook.primary)).findings
+    assert [finding.topic for finding in findings] == [*["Fewest messages"] * 2, "Fastest failover", "Lowest latency"]
+    assert findings[2].answer == "Bully"
     assert (folder / "report.html").stat().st_size <= 1_500_000
-
-
-@pytest.mark.quick
-def test_a_winner_with_a_higher_median_than_a_loser_is_explained(tmp_path):
-    steady = trials("ring", 5, messages=7), trials("lamport", 5, messages=8)
-    sheet = sheet_of(tmp_path, trials("bully", messages=[1, 2, 99, 99, 99]), *steady)
-    assert sheet.findings[0].detail == "7 messages; tied only by a wide interval: Bully (99 messages)"
-
-
-@pytest.mark.costly
-def test_a_sweep_explains_each_mark_of_an_algorithm_once(tmp_path):
-    sheet = simulate(tmp_path, algorithms="bully,ring,raft", faults="leader-crash", delta="5ms,10ms", trials=1)
-    notes = [note for note in sheet.list_caveats(sheet.sections) if note.startswith("¶")]
-    assert notes == ["¶ Raft: detects faults differently (2 timings)"]
 
 
 @pytest.mark.costly

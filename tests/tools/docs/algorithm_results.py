@@ -12,8 +12,9 @@ from bench._support.escaping import escape_markdown
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
 from bench.report.markdown_summary import format_grid
+from bench.report.table.caveats import list_caveats
 from bench.report.table.cells import Cell
-from bench.report.table.findings import choose_worst, list_caveats
+from bench.report.table.findings import choose_worst
 from bench.report.table.measures import DETECTION, FAILOVER, LATENCY, MESSAGES, Measure
 from bench.report.table.outcomes import Outcome
 from bench.report.table.sections import list_sections, rank
@@ -49,7 +50,7 @@ def format_by_size(measure: Measure, initiators: str) -> str:
         rows.append([reference().variant(name).label, *map(format_cell, cells)])
     table = format_table([sections[0].setup.title, *(f"{it.n} nodes" for it in sections)], rows)
     caveats = list_caveats(reference(), [it.columns[measure] for it in sections])
-    return f"{table}\n\nNot ranked: {escape_markdown('. '.join(caveats))}." if caveats else table
+    return "\n\n".join([table, *map(escape_markdown, caveats)])
 
 
 def format_cell(cell: Cell) -> str:
@@ -82,8 +83,8 @@ def format_loss() -> str:
 
 def format_failover() -> str:
     """Tabulate the leader crash, and the other failure patterns."""
-    crash = sheet()._replace(sections=[it for it in sheet().scorecard if not it.setup.is_first])
-    return "\n\n".join(map(format_grid, [make_scorecard(crash, is_brief=False), make_matrix(sheet(), is_brief=False)]))
+    crash = [it for it in sheet().scorecard if not it.setup.is_first]
+    return "\n\n".join(map(format_grid, [make_scorecard(sheet(), crash), make_matrix(sheet())]))
 
 
 def format_headline() -> str:

@@ -2,11 +2,9 @@
 
 import re
 from collections.abc import Callable, Iterable
-from math import comb, exp, log, sqrt
-from statistics import median, stdev
+from math import comb
+from statistics import median
 from typing import NamedTuple
-
-from scipy.stats import t as student
 
 from bench.report.data.grouping import needs_quorum
 from tests.tools.fuzz_claims.places import (
@@ -119,24 +117,20 @@ def is_interval(text: str, rows: list[Row]) -> bool:
     values = sorted(1e3 * time for time in list_values(keep_elected(rows), *LATENCY))
     if len(values) < 5:
         return text in ("", "—")
-    rank = find_rank(len(values))
-    lowest, highest = values[rank - 1], values[-rank]
-    if factor := find_round_factor(keep_elected(rows)):
-        lowest, highest = median(values) / factor, median(values) * factor
+    samples = list_round_medians(keep_elected(rows)) or values
+    rank = find_rank(len(samples))
+    lowest, highest = min(samples[rank - 1], median(values)), max(samples[-rank], median(values))
     if text in ("", "—"):
         return lowest == highest
     low, _, high = text.partition("–")
     return stands_for(low, lowest) and stands_for(high, highest)
 
 
-def find_round_factor(rows: list[Row]) -> float | None:
-    """Return the factor within which another run's median latency is expected; None without enough rounds."""
+def list_round_medians(rows: list[Row]) -> list[float]:
+    """Return the median latency (ms) of each round, ascending; none without enough rounds."""
     rounds = {row.get("round") for row in rows} - {"", None}
-    medians = [measure([row for row in rows if row["round"] == number], *LATENCY) for number in rounds]
-    if len(medians) < 3 or not all(time > 0 for time in medians):
-        return None
-    spread = stdev(map(log, medians))
-    return exp(student.ppf(0.975, len(medians) - 1) * spread * sqrt(2 / len(medians)))
+    medians = [1e3 * measure([row for row in rows if row["round"] == number], *LATENCY) for number in rounds]
+    return sorted(medians) if len(medians) >= 5 else []
 
 
 def find_rank(size: int) -> int:

@@ -1,13 +1,12 @@
-"""Measure how often one run's 95% intervals cover the medians of the next run.
+"""Measure how often one run's 95% intervals cover the true medians.
 
     python -m tests.tools.studies.coverage RUN RUN [RUN ...]
 
-Each run is paired with the next, so six runs give five pairs. The table is Markdown. The exit code is 1 if fewer than
-90% of all medians are covered, and 2 for bad input.
+The median of the other runs' medians stands in for the true one. The table is Markdown. The exit code is 1 if fewer
+than 90% of all medians are covered, and 2 for bad input.
 """
 
 import sys
-from itertools import pairwise
 from pathlib import Path
 from typing import NamedTuple
 
@@ -20,11 +19,11 @@ from bench.report.data.summary_frames import make_summary
 from bench.trial.format_names_and_units import MIN_DISPLAYED_TIME_S
 
 GOAL = 0.9
-HEADERS = ("Runs", "Election latency", "Failover time", "All", "All, ignoring rounds", "Median half-width")
+HEADERS = ("Run", "Election latency", "Failover time", "All", "All, ignoring rounds", "Median half-width")
 
 
 class Coverage(NamedTuple):
-    """How many medians lie within the other run's interval, of how many."""
+    """How many medians lie within their intervals, of how many."""
 
     covered: int
     cells: int
@@ -53,10 +52,14 @@ def list_intervals(run: Results, over_rounds: bool = True) -> pd.DataFrame:
     return pd.concat(parts, names=["measure"])
 
 
-def check_pair(first: pd.DataFrame, second: pd.DataFrame) -> "pd.Series[bool]":
-    """Return, for each cell of both runs, whether the first one's interval covers the second one's median."""
-    both = first.join(second["median"].rename("later"), how="inner")
-    return both["later"].between(both["low"], both["high"])
+def check_runs(runs: list[pd.DataFrame]) -> list["pd.Series[bool]"]:
+    """Return, for each cell of each run, whether its interval covers the median of the other runs."""
+    covered = []
+    for place, run in enumerate(runs):
+        others = pd.concat([other["median"] for other in runs[:place] + runs[place + 1 :]], axis="columns")
+        both = run.join(others.median(axis="columns").rename("true"), how="inner")
+        covered.append(both["true"].between(both["low"], both["high"]))
+    return covered
 
 
 def count(covered: "pd.Series[bool]", measure: str | None = None) -> Coverage:
@@ -77,16 +80,16 @@ def main(folders: list[Path]) -> int:
         raise BadInputError("name the directories of at least two runs of the same command")
     runs = [load_results(folder) for folder in folders]
     intervals = [list_intervals(run) for run in runs]
-    covered = [check_pair(*pair) for pair in pairwise(intervals)]
-    naive = [check_pair(*pair) for pair in pairwise(list_intervals(run, over_rounds=False) for run in runs)]
-    if any(pair.empty for pair in covered):
-        raise BadInputError("two consecutive runs share no measured cell with an interval; repeat the same command")
+    covered = check_runs(intervals)
+    naive = check_runs([list_intervals(run, over_rounds=False) for run in runs])
+    if any(run.empty for run in covered):
+        raise BadInputError("a run shares no measured cell with the others; repeat the same command")
 
     print("| " + " | ".join(HEADERS) + " |")
     print("| --- |" + " ---: |" * (len(HEADERS) - 1))
-    for index, (first, second) in enumerate(pairwise(folders)):
-        print(format_row(f"{first.name} → {second.name}", covered[index], naive[index], intervals[index]))
-    print(format_row("all pairs", pd.concat(covered), pd.concat(naive), pd.concat(intervals[:-1])))
+    for index, folder in enumerate(folders):
+        print(format_row(folder.name, covered[index], naive[index], intervals[index]))
+    print(format_row("all runs", pd.concat(covered), pd.concat(naive), pd.concat(intervals)))
     return int(pd.concat(covered).mean() < GOAL)
 
 

@@ -20,7 +20,7 @@ from msgspec.structs import replace
 from bench.engines.base.interface import Settings
 from bench.report.data.load import load_results
 from bench.report.table.cells import Cell
-from bench.report.table.measures import FAILOVER, Caveat
+from bench.report.table.measures import FAILOVER
 from bench.report.table.sections import rank
 from bench.report.table.sheets import Sheet, default_sheet, list_sheets
 from bench.runs.profiles import read_profile
@@ -141,7 +141,7 @@ def describe_change(usual: Cell, cell: Cell) -> str:
 
 
 def vary_fault(fault: str, usual_detector: str) -> tuple[list[list[str]], bool]:
-    """Return the table's rows for a fault, and whether only another detector changes cells, each with a mark."""
+    """Return the table's rows for a fault, and whether only another detector changes cells."""
     usual = simulate_failovers(fault, usual_detector)
     rows = []
     holds = True
@@ -152,7 +152,7 @@ def vary_fault(fault: str, usual_detector: str) -> tuple[list[list[str]], bool]:
             for label, cell in simulate_failovers(placed, detector).items():
                 if change := describe_change(usual[label], cell):
                     changes.append(f"{label} {change}")
-                    holds &= detector != usual_detector and cell.caveat is Caveat.ONE_BY_ONE
+                    holds &= detector != usual_detector
             row.append("; ".join(changes) or "same")
         rows.append(row)
     return rows, holds

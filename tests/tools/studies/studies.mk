@@ -41,7 +41,7 @@ study-endurance: setup $(BIN)/patroni # the recipes under continuous faults; nee
 
 ## Accuracy of the suite
 
-study-coverage: setup # how often one run's intervals cover the next run's medians: ARGS='RUN RUN'
+study-coverage: setup # how often one run's intervals cover the other runs' medians: ARGS='RUN RUN'
 	$(BIN)/python -m tests.tools.studies.coverage $(ARGS)
 
 study-link-delay: setup # the times of make bench beside trials that run alone, and beside simulation; needs an idle machine

@@ -67,6 +67,9 @@ class ReportFigure(Figure):
         if not heading.title:
             raise ValueError("a figure needs a title: what it shows")
         self.heading = heading
+        # What it shows, and what its marks mean. On the page, they replace the subtitle
+        self.reading = list[str]()
+        self.key = list[str]()
         self.boxes = dict[Axes, Box]()  # empty if the figure is shown whole
         self.compares = True  # whether it has several values; the page leaves out a single one
         self.coincides = False  # whether most curves of every panel are the same

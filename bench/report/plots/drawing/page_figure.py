@@ -7,7 +7,6 @@ from typing import Any, NamedTuple
 
 import matplotlib as mpl
 from matplotlib.axes import Axes
-from matplotlib.figure import Figure
 
 from bench.report.plots.drawing.layout import (
     ALGORITHM_GID_PREFIX,
@@ -32,8 +31,14 @@ from bench.report.plots.drawing.panel import (
 )
 from bench.report.plots.drawing.style import distinct_styles
 from bench.report.table.by_axis import AxisTable, Curve, Panel
-from bench.report.table.captions import format_caption, format_title
+from bench.report.table.captions import (
+    describe_caveats,
+    describe_timeouts,
+    format_caption,
+    format_title,
+)
 from bench.report.table.estimators import FRACTIONS, Statistic, estimate
+from bench.report.table.readings import list_readings
 from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY
 
 # Two panels fill a page, and on a phone one still has letters of 10 px
@@ -48,10 +53,7 @@ LINE_HEIGHT = 0.19
 ROW_HEIGHT = 0.3  # of a dot plot
 MAX_LINES = 8  # of a panel; more are split by topology
 MAX_PANELS = 24
-CAPTION = (
-    "Whiskers are 95% intervals. A value with a mark, or on a dotted line, cannot be compared with "
-    "the others; a dashed line lies on another, or does not depend on the axis."
-)
+CAPTION = "Whiskers are 95% intervals."
 MARKS = {
     HOLLOW: "Hollow marker: some trials had split brain or no leader.",
     CROSS: f"×: {CROSS}.",
@@ -99,15 +101,19 @@ def plot_table(
     subtitle: str = "",
     label: Label = label_with_value,
     guides: ListGuides | None = None,
-) -> Figure:
+) -> ReportFigure:
     """Draw the panels of a table, two in a row. Those of one measure share their scale."""
     panels = [part for panel in table.panels for part in _split_by_topology(table, panel)]
     drawings = [_prepare(table, panel, label, guides) for panel in panels[:MAX_PANELS]]
-    notes = [subtitle or format_caption(table), *_list_notes(panels)]
+    keys = list(_list_notes(panels))
     if guides is None and _has_theorems(drawings):
-        notes.append("A short bar marks the theorem's value.")
-    heading = Heading(title or format_title(table), " ".join(notes))
+        keys.append("A short bar marks the theorem's value.")
+    heading = Heading(
+        title or format_title(table), " ".join([subtitle or format_caption(table), *keys])
+    )
     figure = _draw(heading, drawings, Look(distinct_styles(table.names), is_on_page=True))
+    figure.reading = [*list_readings(table), *describe_timeouts(table), *describe_caveats(table)]
+    figure.key = keys
     figure.compares = any(map(_has_several_values, panels))
     figure.coincides = all(map(_mostly_coincides, drawings))
     return figure

@@ -21,7 +21,6 @@ from bench.report.plots.drawing.style import Style, line_weight
 from bench.report.table.by_axis import Curve, Panel, Point
 from bench.report.table.captions import label_measure
 from bench.report.table.estimators import ELECTED, FRACTIONS, SUCCEEDED
-from bench.report.table.measures import Caveat
 from bench.trace.figure_style_and_save import GREY
 
 SEE_THROUGH = (0, (3, 3))  # a line that lies on another one
@@ -40,7 +39,7 @@ class Look(NamedTuple):
     """How the panels of one figure are drawn."""
 
     styles: Mapping[str, Style]  # by the name of a curve
-    is_on_page: bool = False  # then marks have tooltips, and a line's style says if it is ranked
+    is_on_page: bool = False  # then marks have tooltips, and a line is solid unless it hides one
     is_shifted: bool = False  # whether curves stand side by side, so that equal ones stay visible
 
 
@@ -134,10 +133,7 @@ def _draw_lines(axes: Axes, panel: Panel, look: Look) -> None:
 
 
 def _choose_line(curve: Curve, below: Sequence[Curve]) -> Any:
-    """Return a dotted line for a curve that is not ranked, and a dashed one if it hides another."""
-    cells = [point.cell for point in curve.points if point.cell.has_value]
-    if cells and cells[-1].caveat not in (None, Caveat.CPU_BOUND):
-        return "dotted"
+    """Return a dashed line for a curve that hides another."""
     values = {point.x: point.cell.value for point in curve.points}
     for other in below:
         pairs = [(values.get(point.x, math.nan), point.cell.value) for point in other.points]
@@ -174,6 +170,8 @@ def _describe(panel: Panel, curve: Curve, point: Point) -> str:
     text = f"{_name_point(panel, curve, point)}: {cell.quantity}"
     if cell.interval:
         text += f" ({cell.interval})"
+    if cell.explanation:
+        text += f", {cell.explanation}"
     return f"{text}; {cell.ending.text}" if point.has_failures else text
 
 
@@ -214,7 +212,7 @@ def _draw_dots(axes: Axes, panel: Panel, look: Look) -> None:
         cell = point.cell
         if not cell.has_value:
             left = axes.get_yaxis_transform()
-            text = "not measured"
+            text = cell.text
             if is_crossed(point):
                 _draw_crosses(axes, [0.03], [row], _ink(curve, style, left))
                 text = cell.ending.text

@@ -1,0 +1,146 @@
+"""Say under which conditions the trials of some sections ran."""
+
+import re
+from collections.abc import Iterator, Sequence
+
+import pandas as pd
+
+from bench.report.data.grouping import trial_conditions
+from bench.report.data.results import Results
+from bench.report.narrative.run_metadata import (
+    format_delta,
+    list_unlabelled_parameters,
+    list_unusual_options,
+)
+from bench.report.table.measures import MESSAGES
+from bench.report.table.sections import Section
+from bench.trial.format_names_and_units import (
+    ENGINE_LABELS,
+    format_count,
+    format_range,
+    format_setting,
+    format_trial_counts,
+    join_names,
+    name_some,
+)
+from bench.trial.network.latency import choose_delta
+from bench.trial.network.topology import GRAPHS
+
+MAX_DETECTORS = 3  # that the conditions name
+
+Conditions = dict[str, str]  # a phrase for each topic
+
+
+def list_conditions(
+    results: Results,
+    sections: Sequence[Section],
+    statistic: str = "Medians",
+    counts: Sequence[int] = (),
+) -> Conditions:
+    """Say where the trials of some sections ran, with which ids, links and failure detector.
+
+    `counts` are the trials behind each value, if they are not those of the messages.
+    """
+    trials = results.trials
+    is_shown = trials["fault"].isin([section.setup.name for section in sections])
+    trials = trials[is_shown & trials["n"].isin([section.n for section in sections])]
+    cells = [cell for section in sections for cell in section.columns[MESSAGES].values()]
+    counts = [*filter(None, counts or (cell.trials or cell.ending.trials for cell in cells))] or [0]
+    values = f"{statistic} of {format_trial_counts(counts)}"
+    if trials["real"].all():  # they have their own ids, links and failure detectors
+        return {"Trials": f"{values} of real systems"}
+    engines = join_names(ENGINE_LABELS[engine] for engine in sorted(set(trials["engine"])))
+    delta = format_delta(trials)
+    conditions = {
+        "Trials": f"{values} {engines}",
+        **dict(_describe_shared(trial_conditions(trials, results.metadata), results)),
+        "Options": "; ".join(list_unusual_options(results, trials)),
+        "Parameters": "; ".join(list_unlabelled_parameters(results, trials)),
+        "Timeouts": f"timeouts are multiples of {delta}" if delta else "",
+        "Detection": _describe_detectors(sections),
+        "Restarts": _describe_restarts(results, sections),
+    }
+    return {topic: text for topic, text in conditions.items() if text}
+
+
+def describe_conditions(
+    results: Results,
+    sections: Sequence[Section],
+    statistic: str = "Medians",
+    counts: Sequence[int] = (),
+) -> str:
+    """Return `list_conditions` as the sentence of a caption."""
+    return f"{'; '.join(list_conditions(results, sections, statistic, counts).values())}."
+
+
+def format_headline(results: Results, sections: Sequence[Section]) -> str:
+    """Return a line such as `Leader election among 8 real processes, 20 ms per link`."""
+    sizes = format_range([section.n for section in sections], format_count)
+    nodes = "simulated nodes" if results.simulated else "real processes"
+    links = list_conditions(results, sections).get("Links", "")
+    # As in `link delay 20ms`
+    links = re.sub(r"^link delay (.*?)( unless .*)?$", r"\1 per link", links)
+    links = "over pipes" if links == "links are pipes" else links
+    links = re.sub(r"^([\d.]+)(m?s) ", r"\1 \2 ", links)
+    return ", ".join(filter(None, [f"Leader election among {sizes} {nodes}", links]))
+
+
+def _describe_detectors(sections: Sequence[Section]) -> str:
+    """Say how the nodes of some sections detect faults; a first election has none to detect."""
+    detectors = set[str]()
+    for section in sections:
+        if not section.setup.is_first:
+            detectors.update(cell.detector for cell in section.columns[MESSAGES].values())
+    if len(detectors) > MAX_DETECTORS:
+        return f"faults are detected with {len(detectors)} different timings"
+    return f"faults are detected by {', or '.join(sorted(detectors))}" if detectors else ""
+
+
+def _describe_restarts(results: Results, sections: Sequence[Section]) -> str:
+    """Name the algorithms that survive a fault only because the suite runs them again."""
+    faulty = [section for section in sections if not section.setup.is_first]
+    names = dict.fromkeys(name for section in faulty for name in section.endings)
+    labels = [results.variant(name).label for name in names if results.is_one_shot(name)]
+    if not labels:
+        return ""
+    return f"after a fault, the suite restarts the one-shot elections of {name_some(labels)}"
+
+
+def _list_default_delays(conditions: pd.DataFrame, trials: pd.DataFrame) -> set[str]:
+    """Describe the link delays of simulated trials that were given none."""
+    # With simulated cores, a hop takes only its CPU time
+    has_cores = conditions["cores"] != ""
+    delays = {"0"} if has_cores.any() else set()
+    bounds = trials.loc[conditions.index[~has_cores], "delta_s"]
+    # A `delay` fault raises an automatic δ, but not the delay to which it adds
+    bounds = bounds.mask(conditions["delta"] == "auto", bounds.clip(upper=choose_delta("")))
+    if len(bounds):
+        delays.add(f"up to {format_range(bounds, format_setting)} ms")
+    return delays
+
+
+def _describe_shared(conditions: pd.DataFrame, results: Results) -> Iterator[tuple[str, str]]:
+    """Yield the conditions that have the same value in all trials, each with its topic."""
+    shared = conditions.iloc[0][conditions.nunique() == 1]
+    is_shown = results.trials.index.to_series().isin(conditions.index)
+    if "ids" in shared:
+        yield "Ids", "random ids" if shared["ids"] == "random" else f"ids {shared['ids']}"
+    if shared.get("latency"):
+        yield "Links", f"link delay {shared['latency']}"
+    elif results.simulated and "latency" in shared:
+        delays = _list_default_delays(conditions, results.trials)
+        yield "Links", f"link delay {' or '.join(sorted(delays))}"
+    elif delay := results.select(is_shown).link_delay:
+        exceptions = "" if results.is_delayed[is_shown].all() else " unless a title says otherwise"
+        yield "Links", f"link delay {delay}{exceptions}"
+    elif not results.simulated and not results.spans_hosts:
+        yield "Links", "links are pipes"
+    if shared.get("dead"):
+        yield "Dead nodes", f"dead from the start: {shared['dead']}"
+    if shared.get("cores"):
+        yield "CPU", f"cores {shared['cores']}"
+    elif results.simulated and "cores" in shared:
+        yield "CPU", "no CPU time"
+    graphs = conditions.loc[conditions["topology"].isin(GRAPHS), "topology"].unique()
+    if len(graphs) == 1:
+        yield "Topology", f"graph {graphs[0]}"

@@ -1,0 +1,118 @@
+"""State who survived which failure patterns, at any size of a run, and at what cost."""
+
+from collections import defaultdict
+from collections.abc import Collection, Sequence
+
+from bench._support.plural import pluralize
+from bench.report.data.aggregates import MIN_INTERVAL_TRIALS
+from bench.report.data.figure_subsets import select_simulated_loss
+from bench.report.data.results import Results
+from bench.report.table.findings import (
+    TOO_FEW,
+    Finding,
+    choose_leading,
+    choose_worst,
+    describe_worst,
+)
+from bench.report.table.measures import FAILOVER, MESSAGES
+from bench.report.table.outcomes import Outcome
+from bench.report.table.sections import Section, list_sections
+from bench.report.table.sheets import Sheet
+from bench.trial.fault_spec import FaultSpec, read_fault
+from bench.trial.format_names_and_units import fault_title, join_names, name_some
+
+NO_FAILURE = "no split brain or failed election"
+MAX_LISTED = 2  # failure patterns; of more, a finding gives the number
+KINDS = {"partition": "partitions", "pause": "pauses", "loss": "message loss", "cascade": "crashes"}
+
+Faults = defaultdict[str, set[str]]  # by algorithm
+
+
+def find_safest(book: Results, sheet: Sheet) -> Finding | None:
+    """Name the algorithms that never failed; return None if no fault ran and nothing failed.
+
+    The faults are those of the page's matrix, so they include a simulated sweep of the loss.
+    """
+    lossy = list_sections(select_simulated_loss(book))
+    sections = [*list_sections(book.primary), *lossy]
+    ran, survived, failed = _tally(sections)
+    worst = choose_worst([it for it in sections if any(end.is_failure for end in it.outcomes)])
+    failure = f"{describe_worst(book, worst)} ({worst.setup.title})" if worst else ""
+    names = [name for name in book.primary.algorithms if not failed[name]]
+    if not names:
+        if len(book.primary.algorithms) == 1:
+            return Finding("Safety", "", "Failed", failure)
+        return Finding("Safest", "", "None", f"each failed in some trial; at worst {failure}")
+
+    # An algorithm that was spared some faults is not as safe as one that met them
+    most = max(len(ran[name]) for name in names)
+    names = [name for name in names if len(ran[name]) == most]
+    patterns = sorted(set.intersection(*(survived[name] for name in names)))
+    if not (patterns or failure):
+        return None
+    is_everyone = 2 < len(names) == len(book.primary.algorithms)
+    answer = f"All {len(names)}" if is_everyone else name_some([*map(sheet.label, names)])
+    detail = f"{NO_FAILURE} {_describe_patterns(patterns)}"
+    counts = [it.endings[name].trials for it in sections for name in names if name in it.endings]
+    if max(counts) < MIN_INTERVAL_TRIALS:
+        detail += f", {TOO_FEW}"
+    if not any(read_fault(fault).partitions for fault in patterns):
+        detail += "; not tested under a network partition"
+
+    # Only surviving what another did not makes an algorithm safer
+    fatal = set[str]().union(*failed.values())
+    if not any(fault in patterns or _is_harmless(read_fault(fault)) for fault in fatal):
+        return Finding("Safety", "", answer, detail, failure and f"; {failure}")
+    kinds = _name_kinds(patterns, is_loss_simulated=bool(lossy))
+    return Finding(
+        "Safest", "", answer, detail, f"{kinds}{_describe_cost(sheet, names)}; {failure}"
+    )
+
+
+def _tally(sections: Sequence[Section]) -> tuple[Faults, Faults, Faults]:
+    """Return the failure patterns that each algorithm met and survived, and where it failed."""
+    ran, survived, failed = Faults(set), Faults(set), Faults(set)
+    for section in sections:
+        election = section.setup.election
+        for name, ending in section.endings.items():
+            if ending.outcome.is_failure:
+                failed[name].add(election.fault)
+            if _is_harmless(election.spec):
+                continue
+            ran[name].add(election.fault)
+            if ending.outcome is not Outcome.NOT_TESTED:
+                survived[name].add(election.fault)
+    return ran, survived, failed
+
+
+def _is_harmless(fault: FaultSpec) -> bool:
+    return fault.is_none or fault.is_idle or fault.is_only_delay
+
+
+def _describe_patterns(faults: Collection[str]) -> str:
+    if not faults:
+        return "in the trials that ran"
+    if len(faults) > MAX_LISTED:
+        return f"in {pluralize(len(faults), 'failure pattern')}"
+    return f"under {join_names(map(fault_title, faults))}"
+
+
+def _name_kinds(faults: Collection[str], is_loss_simulated: bool) -> str:
+    """Name the kinds of the faults that `_describe_patterns` only counts, in brackets."""
+    if len(faults) <= MAX_LISTED:
+        return ""
+    names = {name for fault in faults for name in read_fault(fault).names}
+    words = KINDS | {"loss": "simulated message loss"} if is_loss_simulated else KINDS
+    kinds = {"crashes" if "crash" in name else words.get(name, name) for name in names}
+    return f" ({join_names(sorted(kinds))})"
+
+
+def _describe_cost(sheet: Sheet, names: Sequence[str]) -> str:
+    """Say what a leader crash costs the safest algorithm, if there is only one."""
+    name, *others = names
+    for section in choose_leading(sheet.sections):
+        if not others and not section.setup.is_first and name in section.endings:
+            costs = [section.columns[measure][name].quantity for measure in (FAILOVER, MESSAGES)]
+            if all(costs):
+                return f", at a cost of {join_names(costs)} per failover among {sheet.n:,} nodes"
+    return ""
