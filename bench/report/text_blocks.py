@@ -149,11 +149,8 @@ def _list_columns(
 
 
 def _format_cell(cell: Cell, is_brief: bool) -> Entry:
-    text = cell.text
-    if is_brief and cell.measure.is_time:
-        text = cell.quantity or text
-    elif not is_brief and cell.interval:
-        text += f" ({cell.interval})"
+    has_unit = is_brief and cell.measure.is_time and cell.has_value
+    text = cell.quantity if has_unit else cell.format(has_interval=not is_brief)
     return Entry(text, Tone.BEST if cell.is_best else Tone.PLAIN)
 
 

@@ -125,7 +125,7 @@ PLACES = (exit_code, summary, headline, table, compare, regress, notebook)
 ALARMS = {
     exit_code: "1",
     summary: "no leader|split brain",
-    headline: r"(no leader|split brain)( in some trials)? for",
+    headline: r"(had|:) (no leader|split brain)",
     table: "✗",
 }
 ALARMS |= {

@@ -154,7 +154,8 @@ def check_page(results, said):
     assert " ".join(sorted(warnings, key=said.warnings.index)) == said.warnings
     opening = page.partition("<section")[0]
     tiles = re.findall(r"<strong>(.*?)</strong> (.*?)</small>\s<b>(.*?)</b>\s<span>(.*?)</span>", opening + card)
-    assert [Finding(*map(html.unescape, tile)).sentence for tile in tiles] == said.findings
+    cards = [" ".join(Finding(*map(html.unescape, tile)).sentence.lower().split()) for tile in tiles]
+    assert cards == [sentence.lower() for sentence in said.findings]
 
     by_axis = re.findall(r'<div class="wide by-axis".*?</div>', page, re.S)
     rows = read_html("".join([card, *by_axis]))

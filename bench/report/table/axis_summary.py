@@ -13,7 +13,6 @@ from bench.report.table.captions import describe_caveats, name_measure
 from bench.report.table.estimators import ELECTED, FRACTIONS
 from bench.report.table.findings import Finding
 from bench.report.table.grids import Entry, Grid, GridColumn, make_axis_grid
-from bench.report.table.outcomes import Outcome
 from bench.report.table.questions import count_successes, list_size_tables, list_sweep_tables
 from bench.report.table.sections import rank
 from bench.report.table.sheets import Sheet
@@ -99,15 +98,15 @@ def _find(panel: Panel) -> Finding | None:
     return _find_best_curves(panel)
 
 
-def _find_survivors(panel: Panel) -> Finding:
+def _find_survivors(panel: Panel) -> Finding | None:
     """Say at which values no trial of each curve failed."""
     survived = {}
     for curve in panel.curves:
-        tested = [it for it in curve.points if it.cell.ending.outcome is not Outcome.NOT_TESTED]
+        tested = [it for it in curve.points if it.cell.ending.is_tested]
         sound = {point.x for point in tested if not point.has_failures}
-        if not curve.is_level:
+        if sound and not curve.is_level:
             survived[curve.label] = [x for x in panel.x_values if x in sound]
-    return _compare_curves(panel, "No trial failed", survived)
+    return _compare_curves(panel, "No trial failed", survived) if survived else None
 
 
 def _find_best_curves(panel: Panel) -> Finding | None:
@@ -125,6 +124,8 @@ def _find_best_curves(panel: Panel) -> Finding | None:
         return None
     finding = _compare_curves(panel, _name_best(panel), leads)
     rest = f"; no clear winner at {_describe_values(panel, undecided)}" if undecided else ""
+    if any(point.has_failures and point.cell.has_value for point in panel.points):
+        rest += "; a cell with failed trials does not win"
     return finding._replace(detail=finding.detail + rest)
 
 
@@ -166,4 +167,4 @@ def _describe_values(panel: Panel, chosen: Sequence[Value]) -> str:
         texts = [*map(panel.x.format, group)]
         if is_chosen:
             ranges.append(" to ".join(dict.fromkeys([texts[0], texts[-1]])))
-    return f"{panel.x.words} {join_names(ranges)}" if ranges else "none of the values"
+    return f"{panel.x.words} {join_names(ranges)}"

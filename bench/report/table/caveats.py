@@ -9,7 +9,7 @@ from bench.report.table.cells import Cell, Detection
 from bench.report.table.measures import Caveat
 from bench.report.table.sections import Column
 from bench.trial.failure_detector import choose_times
-from bench.trial.format_names_and_units import name_some
+from bench.trial.format_names_and_units import join_names, name_some
 
 PERIOD_PARAMETERS = ("heartbeat", "period")  # what the built-in algorithms call it
 
@@ -30,8 +30,10 @@ def list_caveats(
         yield f"Heartbeats decide the elections of {names}, and are not counted."
     if names := name_those(labelled, Caveat.CPU_BOUND):
         flag = "raise --latency" if results.link_delay else "add --latency 20ms"
-        cause = f"This machine's cores decide the time of {names}{where}"
-        yield f"{cause}; to rank by the network, {flag}."
+        cells = [cell for column in columns for cell in column.values()]
+        times = {cell.measure.name.lower() for cell in cells if cell.caveat is Caveat.CPU_BOUND}
+        cause = f"This machine's cores decide the {join_names(sorted(times))} of {names}{where}"
+        yield f"{cause}; to let the links decide, {flag}."
     for column in labelled:
         if name_those([column], Caveat.DETECTION):
             yield _describe_detection({name: it for name, it in column.items() if it.has_value})

@@ -86,6 +86,10 @@ class Cell(NamedTuple):
         """Return the interval, or an empty string if it has no width."""
         return format_span(self.low, self.high, self.measure.format)
 
+    def format(self, has_interval: bool) -> str:
+        """Return the value without its unit, and perhaps its interval in brackets."""
+        return f"{self.text} ({self.interval})" if has_interval and self.interval else self.text
+
     @property
     def explanation(self) -> str:
         """Return what follows the value in a sentence to explain it, or an empty string."""

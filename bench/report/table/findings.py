@@ -99,6 +99,9 @@ def _find_best(results: Results, section: Section, measure: Measure) -> Finding:
     if not best:
         parts.append(TOO_FEW)
     detail = ", ".join(filter(None, parts))
+    failed = [it for it, cell in column.items() if cell.ending.outcome.is_failure]
+    if smaller := name([it for it in failed if column[it].value < smallest.value]):
+        detail += f"; less, but with failed trials: {smaller}"
     if odd := name([it for it, cell in column.items() if cell.caveat is Caveat.DETECTION]):
         detail += f"; not comparable: {odd}"
     return Finding(measure.least, section.setup.title, name(winners), detail)

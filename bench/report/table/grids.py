@@ -7,7 +7,8 @@ from typing import NamedTuple
 from bench.report.data.axes import Value
 from bench.report.table.by_axis import AxisTable, Curve, Panel, Point
 from bench.report.table.captions import count_livelocks, label_measure
-from bench.report.table.estimators import FRACTIONS, SPURIOUS, SUCCEEDED, Statistic
+from bench.report.table.cells import Cell
+from bench.report.table.estimators import FRACTIONS, SPLIT_BRAIN, SPURIOUS, SUCCEEDED, Statistic
 from bench.report.table.findings import capitalize
 from bench.report.table.outcomes import Outcome
 
@@ -89,6 +90,8 @@ def _format_point(point: Point, has_interval: bool, has_theorem: bool) -> Entry:
     """Format a value, and below it its failed trials and the theorem's value."""
     cell = point.cell
     ending = cell.ending
+    if cell.measure in (SUCCEEDED, SPLIT_BRAIN):
+        return _format_fraction(cell, has_interval)
     notes = []
     if ending.elected < ending.trials and cell.measure not in FRACTIONS:
         notes.append(f"{ending.trials - ending.elected:,}/{ending.trials:,} failed")
@@ -99,7 +102,13 @@ def _format_point(point: Point, has_interval: bool, has_theorem: bool) -> Entry:
     if has_theorem and not math.isnan(point.theorem):
         notes.append(f"theorem {cell.measure.format(point.theorem)}")
     tone = Tone.BEST if cell.is_best else Tone.PLAIN
-    text = f"{cell.text} ({cell.interval})" if has_interval and cell.interval else cell.text
-    # The fraction that succeeded already counts every kind of failure
-    second = "" if cell.measure is SUCCEEDED else "\n".join(notes)
-    return Entry(text, Tone.FAILURE if point.has_failures else tone, second)
+    text = cell.format(has_interval)
+    return Entry(text, Tone.FAILURE if point.has_failures else tone, "\n".join(notes))
+
+
+def _format_fraction(cell: Cell, has_interval: bool) -> Entry:
+    """Format a percentage of outcomes, which needs no note on them."""
+    if not cell.ending.is_tested:
+        return Entry(Outcome.NOT_TESTED.value)
+    flawless = 100 if cell.measure is SUCCEEDED else 0
+    return Entry(cell.format(has_interval), Tone.PLAIN if cell.value == flawless else Tone.FAILURE)

@@ -16,7 +16,7 @@ from bench.report.table.setups import Setup
 LARGE_SIZES = (1024, 8192)
 ORDERS = {"n": 1.0, "n log n": 1.12, "n²": 2.0, "n² log n": 2.12}
 SLOPE_TOLERANCE = 0.04
-FOUND_NOTE = "Found: that formula in the n live nodes gives every count, but is not proved."
+FOUND_NOTE = "“Found”: the formula gives every count for n live nodes, but is not proved."
 GROWTH_NOTE = (
     "The order in the theorem for the ids and initiators that ran, if the medians lie between its "
     f"best and its worst case. {FOUND_NOTE} “Near” marks the class nearest to the largest sizes."

@@ -53,6 +53,11 @@ class Ending(NamedTuple):
         return self.outcome is Outcome.ONE_LEADER
 
     @property
+    def is_tested(self) -> bool:
+        """Return whether the fault had its effect in some trial."""
+        return self.outcome is not Outcome.NOT_TESTED or self.affected < self.trials
+
+    @property
     def duration(self) -> str:
         """Return for how long two nodes led, or an empty string if they did not."""
         return format_time(self.overlap_s) if self.overlap_s > 0 else ""

@@ -15,7 +15,7 @@ from bench.report.table.findings import (
     describe_worst,
 )
 from bench.report.table.measures import FAILOVER, MESSAGES
-from bench.report.table.outcomes import Outcome
+from bench.report.table.outcomes import WORST_FIRST
 from bench.report.table.sections import Section, list_sections
 from bench.report.table.sheets import Sheet
 from bench.trial.fault_spec import FaultSpec, read_fault
@@ -36,13 +36,12 @@ def find_safest(book: Results, sheet: Sheet) -> Finding | None:
     lossy = list_sections(select_simulated_loss(book))
     sections = [*list_sections(book.primary), *lossy]
     ran, survived, failed = _tally(sections)
+    everyone = book.primary.algorithms
     worst = choose_worst([it for it in sections if any(end.is_failure for end in it.outcomes)])
-    failure = f"{describe_worst(book, worst)} ({worst.setup.title})" if worst else ""
-    names = [name for name in book.primary.algorithms if not failed[name]]
+    failure = f"{worst.setup.title}: {describe_worst(book, worst)}" if worst else ""
+    names = [name for name in everyone if not failed[name]]
     if not names:
-        if len(book.primary.algorithms) == 1:
-            return Finding("Safety", "", "Failed", failure)
-        return Finding("Safest", "", "None", f"each failed in some trial; at worst {failure}")
+        return Finding("Safety", "", "Failed" if len(everyone) == 1 else "All failed", failure)
 
     # An algorithm that was spared some faults is not as safe as one that met them
     most = max(len(ran[name]) for name in names)
@@ -50,23 +49,33 @@ def find_safest(book: Results, sheet: Sheet) -> Finding | None:
     patterns = sorted(set.intersection(*(survived[name] for name in names)))
     if not (patterns or failure):
         return None
-    is_everyone = 2 < len(names) == len(book.primary.algorithms)
-    answer = f"All {len(names)}" if is_everyone else name_some([*map(sheet.label, names)])
+    who = name_some([*map(sheet.label, names)])
     detail = f"{NO_FAILURE} {_describe_patterns(patterns)}"
     counts = [it.endings[name].trials for it in sections for name in names if name in it.endings]
     if max(counts) < MIN_INTERVAL_TRIALS:
         detail += f", {TOO_FEW}"
-    if not any(read_fault(fault).partitions for fault in patterns):
-        detail += "; not tested under a network partition"
+    has_partition = any(read_fault(fault).partitions for fault in patterns)
 
     # Only surviving what another did not makes an algorithm safer
     fatal = set[str]().union(*failed.values())
-    if not any(fault in patterns or _is_harmless(read_fault(fault)) for fault in fatal):
-        return Finding("Safety", "", answer, detail, failure and f"; {failure}")
-    kinds = _name_kinds(patterns, is_loss_simulated=bool(lossy))
-    return Finding(
-        "Safest", "", answer, detail, f"{kinds}{_describe_cost(sheet, names)}; {failure}"
-    )
+    if worst and any(fault in patterns or _is_harmless(read_fault(fault)) for fault in fatal):
+        detail += "" if has_partition else "; not tested under a network partition"
+        more = [_name_kinds(patterns, is_loss_simulated=bool(lossy))]
+        more += [_describe_others(sheet, worst, names), _describe_cost(sheet, names)]
+        return Finding("Safest", "", who, detail, "".join(more))
+    answer = "No failure" if has_partition else "Partitions not tested"
+    if names != everyone:
+        answer = who if has_partition else f"{who}, partitions not tested"
+    return Finding("Safety", "", answer, detail, failure and f"; {failure}")
+
+
+def _describe_others(sheet: Sheet, worst: Section, names: Sequence[str]) -> str:
+    """Say who failed under the worst fault, unlike the algorithms `names`."""
+    outcome = min(worst.outcomes, key=WORST_FIRST.index)
+    others = [name for name, ending in worst.endings.items() if ending.outcome is outcome]
+    are_all = len(others) > 1 and {*others, *names} >= {*sheet.results.algorithms}
+    who = "all others" if are_all else name_some([*map(sheet.label, others)])
+    return f", whereas {who} had {outcome.value} ({worst.setup.title})"
 
 
 def _tally(sections: Sequence[Section]) -> tuple[Faults, Faults, Faults]:
@@ -80,7 +89,7 @@ def _tally(sections: Sequence[Section]) -> tuple[Faults, Faults, Faults]:
             if _is_harmless(election.spec):
                 continue
             ran[name].add(election.fault)
-            if ending.outcome is not Outcome.NOT_TESTED:
+            if ending.is_tested:
                 survived[name].add(election.fault)
     return ran, survived, failed
 
@@ -114,5 +123,5 @@ def _describe_cost(sheet: Sheet, names: Sequence[str]) -> str:
         if not others and not section.setup.is_first and name in section.endings:
             costs = [section.columns[measure][name].quantity for measure in (FAILOVER, MESSAGES)]
             if all(costs):
-                return f", at a cost of {join_names(costs)} per failover among {sheet.n:,} nodes"
+                return f"; its failover takes {join_names(costs)} among {sheet.n:,} nodes"
     return ""

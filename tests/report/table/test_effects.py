@@ -54,7 +54,9 @@ def test_an_exported_caption_explains_a_timeout(tmp_path):
 
 def test_a_sweep_does_not_count_a_fault_that_was_too_short(tmp_path):
     options = {"algorithms": "bully", "nodes": 3, "detector": "heartbeat", "faults": "pause:leader,for=2ms,200ms"}
-    assert summarise_sweep(simulate(tmp_path, **options)).findings[0].line.startswith("Bully: at none of the values")
+    sweep = summarise_sweep(simulate(tmp_path, **options), is_brief=True)
+    assert [column.entries[0].text for column in sweep.grids[0].columns] == ["not tested", "100"]
+    assert sweep.findings == []
 
 
 def test_a_sweep_prints_the_one_table_that_answers_it(tmp_path):

@@ -26,17 +26,17 @@ def find(results):
         (
             [("bully", CRASH), ("ring", CRASH)],
             "Safety",
-            f"Bully and Ring: {CLEAN} under leader crash; not tested under a network partition",
+            f"Partitions not tested: {CLEAN} under leader crash",
         ),
         (
             [("bully", CRASH), ("bully", SPLIT), ("ring", CRASH)],
             "Safety",
-            f"Ring: {CLEAN} under leader crash; not tested under a network partition",
+            f"Ring, partitions not tested: {CLEAN} under leader crash",
         ),
         (
             [("bully", SPLIT), ("ring", ISOLATED | FAILED)],
-            "Safest",
-            "None: each failed in some trial; at worst split brain for Bully (leader isolated for 1 s, all notice)",
+            "Safety",
+            "All failed: leader isolated for 1 s, all notice: split brain for Bully",
         ),
         (
             [("bully", ISOLATED), ("bully", SPLIT | {"n": 4}), ("ring", ISOLATED)],
@@ -64,5 +64,5 @@ def test_without_a_fault_or_a_failure_there_is_no_finding(tmp_path):
 def test_the_reference_run_says_who_survived_what_and_at_what_cost():
     finding = find(load_results(ROOT / "results" / "reference"))
     assert (finding.topic, finding.line) == ("Safest", f"Raft: {CLEAN} in 10 failure patterns")
-    assert finding.more.startswith(" (crashes, partitions, pauses and simulated message loss), at a cost of ")
-    assert finding.more.endswith("; split brain for all but Raft (leader isolated for 1 s)")
+    assert finding.more.startswith(" (crashes, partitions, pauses and simulated message loss), whereas ")
+    assert "all others had split brain (leader isolated for 1 s); its failover takes " in finding.more

@@ -85,7 +85,7 @@ def test_a_cell_with_a_failed_trial_is_never_best(tmp_path, flaw):
     cheap = [*trials("lamport", 5, messages=1), *trials("lamport", messages=1, **flaw)]
     sheet = sheet_of(tmp_path, trials("bully", messages=LOW), trials("ring", messages=HIGH), cheap)
     assert best(sheet.sections[0], MESSAGES) == ["bully"]
-    assert sheet.sections[0].endings["lamport"].outcome.is_failure
+    assert sheet.findings[0].detail.endswith("; less, but with failed trials: Lamport")
 
 
 @pytest.mark.quick
@@ -118,7 +118,7 @@ def test_one_cpu_bound_latency_leaves_its_column_without_a_ranking(tmp_path):
     sheet = sheet_of(tmp_path, *groups, machine={"cores": 2})
     assert best(sheet.sections[0], LATENCY) == []
     assert "Lowest latency" not in [finding.topic for finding in sheet.findings]
-    note = "This machine's cores decide the time of Bully; to rank by the network, add --latency 20ms."
+    note = "This machine's cores decide the latency of Bully; to let the links decide, add --latency 20ms."
     assert sheet.list_caveats(sheet.sections) == [note]
 
 

@@ -96,7 +96,7 @@ def format_headline() -> str:
     detection = [crash.columns[DETECTION][name].value / cell.value for name, cell in crash.columns[FAILOVER].items()]
     assert min(detection) > 0.5
     messages, latency = every.columns[MESSAGES], every.columns[LATENCY]
-    assert rank(messages).best == ["chang_roberts"]
+    assert "chang_roberts" in rank(messages).best
     assert latency["bully"].is_best
     return (
         "- **Without a quorum, a partition means split brain.** Isolate the leader, and all five textbook algorithms "

@@ -53,7 +53,7 @@ LINE_HEIGHT = 0.19
 ROW_HEIGHT = 0.3  # of a dot plot
 MAX_LINES = 8  # of a panel; more are split by topology
 MAX_PANELS = 24
-CAPTION = "Whiskers are 95% intervals."
+CAPTION = "Whiskers are 95% intervals, and a dashed line lies on another or is constant."
 MARKS = {
     HOLLOW: "Hollow marker: some trials had split brain or no leader.",
     CROSS: f"×: {CROSS}.",
