@@ -1,11 +1,11 @@
 """Check whether the rankings of `make bench` survive other seeds, the other engine, another δ, and other conditions.
 
 A ranking is the first place of a column of the scorecard. Each run repeats the cells of the default profile that these
-come from. A ranking holds in a run if the algorithm with the lowest median of the first run is still in the first place.
+come from. A ranking holds in a run if an algorithm that was first in the first run is still in the first place.
 The exit code is 1 if a ranking did not hold under the same conditions; the last two columns show what changes with others.
 
 A second table simulates the fault matrix with each heartbeat detector and each placement of a cut, and names the cells that
-change. The exit code is also 1 if a cell of the profile depends on the placement, or if a changed one has no mark.
+change. The exit code is also 1 if a cell of the profile depends on the placement.
 Both tables go to results/rankings.md. It takes a few minutes, and needs an idle machine.
 """
 
@@ -97,7 +97,8 @@ def tabulate(repeated: Mapping[str, list[FirstPlaces]], others: Mapping[str, Fir
     for (topic, setup), best in next(iter(repeated.values()))[0].items():
         row = [f"{topic}: {setup}", ", ".join(best)]
         for runs in repeated.values():
-            held = sum(best[0] in run.get((topic, setup), ()) for run in runs)
+            # A report claims no order among those that share the first place
+            held = sum(not set(best).isdisjoint(run.get((topic, setup), ())) for run in runs)
             all_hold &= held == len(runs)
             row.append(f"{held} of {len(runs)}")
         for run in others.values():
