@@ -1,16 +1,17 @@
 """State who is first in the columns of one size, each in one sentence."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from itertools import product
 from typing import NamedTuple
 
 from bench.report.data.results import Results
+from bench.report.table.caveats import name_those
 from bench.report.table.cells import Cell
 from bench.report.table.measures import HOPS, LATENCY, MEASURES, Caveat, Measure
 from bench.report.table.outcomes import WORST_FIRST
-from bench.report.table.sections import Section, rank
+from bench.report.table.sections import Column, Section, rank
 from bench.report.table.setups import Stage
-from bench.trial.format_names_and_units import format_range, name_some
+from bench.trial.format_names_and_units import name_some
 
 TOO_FEW = "but in too few trials to be sure"
 
@@ -69,42 +70,49 @@ def list_telling(section: Section) -> list[Measure]:
 
 def _find_best(results: Results, section: Section, measure: Measure) -> Finding:
     """Name the smallest value of a column, and compare it with the next."""
-    column = section.columns[measure]
+    column = {results.variant(name).label: it for name, it in section.columns[measure].items()}
     rivals, best, _ = rank(column)
-
-    def name(names: Sequence[str]) -> str:
-        return name_some([results.variant(it).label for it in names])
-
-    unit = " ms" if measure.is_time else ""  # the topic says what is counted
     smallest = column[rivals[0]]
-    winners = [it for it in rivals if _read_alike(column[it], smallest)]
-    others = [it for it in rivals if it not in winners]
-    tied = [it for it in others if it in best and column[it].text != smallest.text]
+    winners = [name for name in rivals if _read_alike(column[name], smallest)]
+    others = {name: column[name] for name in rivals if name not in winners}
 
-    def format_cell(cell: Cell) -> str:
-        # Where the first place needs an explanation, the second gets one in the same words
-        is_explained = cell.explanation and (smallest.explanation or cell.text == smallest.text)
-        return f"{cell.text}{unit} ({cell.aside})" if is_explained else cell.text + unit
-
-    parts = [format_cell(smallest)]
-    if measure.is_time:
-        parts = [smallest.quantity, smallest.explanation]
-    if len(tied) > 1:
-        values = format_range([column[it].value for it in tied], measure.format)
-        parts.append(f"but no clear difference from {name(tied)} at {values}{unit}")
-    elif tied:
-        parts.append(f"but no clear difference from {name(tied)} at {format_cell(column[tied[0]])}")
-    elif others:
-        parts.append(f"against {format_cell(column[others[0]])} for {name(others[:1])}")
+    parts = [smallest.quantity, smallest.explanation] if measure.is_time else [_format(smallest)]
+    if others:
+        parts.append(_compare(smallest, others, best))
     if not best:
         parts.append(TOO_FEW)
-    detail = ", ".join(filter(None, parts))
-    failed = [it for it, cell in column.items() if cell.ending.outcome.is_failure]
-    if smaller := name([it for it in failed if column[it].value < smallest.value]):
-        detail += f"; less, but with failed trials: {smaller}"
-    if odd := name([it for it, cell in column.items() if cell.caveat is Caveat.DETECTION]):
-        detail += f"; not comparable: {odd}"
-    return Finding(measure.least, section.setup.title, name(winners), detail)
+    detail = "; ".join([", ".join(filter(None, parts)), *_list_excluded(smallest, column)])
+    return Finding(measure.least, section.setup.title, name_some(winners), detail)
+
+
+def _compare(smallest: Cell, others: Column, best: Sequence[str]) -> str:
+    """Name those of the ascending `others` that share the first place, or else the first one."""
+    tied = [name for name, cell in others.items() if name in best and cell.text != smallest.text]
+    if len(tied) > 1:
+        low, high = (_format(others[name], is_explained=False) for name in (tied[0], tied[-1]))
+        values = " to ".join(dict.fromkeys([low, high]))
+        return f"but no clear difference from {name_some(tied)} at {values}"
+    name = next(iter(tied or others))
+    # Where the first place needs an explanation, the second gets one, too
+    value = _format(others[name], bool(smallest.explanation) or others[name].text == smallest.text)
+    return (
+        f"but no clear difference from {name} at {value}" if tied else f"against {value} for {name}"
+    )
+
+
+def _format(cell: Cell, is_explained: bool = True) -> str:
+    """Format a value. Only a time has a unit, since the topic says what is counted."""
+    value = cell.quantity if cell.measure.is_time else cell.text
+    return f"{value} ({cell.aside})" if is_explained and cell.aside else value
+
+
+def _list_excluded(smallest: Cell, column: Column) -> Iterator[str]:
+    """Name the cells that a reader would otherwise miss in a ranking."""
+    failed = [name for name, cell in column.items() if cell.ending.outcome.is_failure]
+    if smaller := [name for name in failed if column[name].value < smallest.value]:
+        yield f"less, but with failed trials: {name_some(smaller)}"
+    if odd := name_those([column], Caveat.DETECTION):
+        yield f"not comparable: {odd}"
 
 
 def _read_alike(cell: Cell, other: Cell) -> bool:

@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Collection, Sequence
+from typing import NamedTuple
 
 from bench._support.plural import pluralize
 from bench.report.data.aggregates import MIN_INTERVAL_TRIALS
@@ -28,6 +29,25 @@ KINDS = {"partition": "partitions", "pause": "pauses", "loss": "message loss", "
 Faults = defaultdict[str, set[str]]  # by algorithm
 
 
+class Tally(NamedTuple):
+    """The failure patterns that each algorithm met and survived, and the faults that it failed."""
+
+    ran: Faults
+    survived: Faults
+    failed: Faults
+
+    def list_safest(self, names: Sequence[str]) -> list[str]:
+        """List those without a failure. One that was spared some faults is not as safe."""
+        sound = [name for name in names if not self.failed[name]]
+        most = max((len(self.ran[name]) for name in sound), default=0)
+        return [name for name in sound if len(self.ran[name]) == most]
+
+    def tells_apart(self, patterns: Collection[str]) -> bool:
+        """Return whether an algorithm failed under one of some patterns, or without any."""
+        fatal = set[str]().union(*self.failed.values())
+        return any(fault in patterns or _is_harmless(read_fault(fault)) for fault in fatal)
+
+
 def find_safest(book: Results, sheet: Sheet) -> Finding | None:
     """Name the algorithms that never failed; return None if no fault ran and nothing failed.
 
@@ -35,30 +55,21 @@ def find_safest(book: Results, sheet: Sheet) -> Finding | None:
     """
     lossy = list_sections(select_simulated_loss(book))
     sections = [*list_sections(book.primary), *lossy]
-    ran, survived, failed = _tally(sections)
+    tally = _tally(sections)
     everyone = book.primary.algorithms
     worst = choose_worst([it for it in sections if any(end.is_failure for end in it.outcomes)])
     failure = f"{worst.setup.title}: {describe_worst(book, worst)}" if worst else ""
-    names = [name for name in everyone if not failed[name]]
+    names = tally.list_safest(everyone)
     if not names:
         return Finding("Safety", "", "Failed" if len(everyone) == 1 else "All failed", failure)
-
-    # An algorithm that was spared some faults is not as safe as one that met them
-    most = max(len(ran[name]) for name in names)
-    names = [name for name in names if len(ran[name]) == most]
-    patterns = sorted(set.intersection(*(survived[name] for name in names)))
+    patterns = sorted(set.intersection(*(tally.survived[name] for name in names)))
     if not (patterns or failure):
         return None
-    who = name_some([*map(sheet.label, names)])
-    detail = f"{NO_FAILURE} {_describe_patterns(patterns)}"
-    counts = [it.endings[name].trials for it in sections for name in names if name in it.endings]
-    if max(counts) < MIN_INTERVAL_TRIALS:
-        detail += f", {TOO_FEW}"
-    has_partition = any(read_fault(fault).partitions for fault in patterns)
 
-    # Only surviving what another did not makes an algorithm safer
-    fatal = set[str]().union(*failed.values())
-    if worst and any(fault in patterns or _is_harmless(read_fault(fault)) for fault in fatal):
+    who = name_some([*map(sheet.label, names)])
+    detail = _describe_survival(sections, names, patterns)
+    has_partition = any(read_fault(fault).partitions for fault in patterns)
+    if worst and tally.tells_apart(patterns):
         detail += "" if has_partition else "; not tested under a network partition"
         more = [_name_kinds(patterns, is_loss_simulated=bool(lossy))]
         more += [_describe_others(sheet, worst, names), _describe_cost(sheet, names)]
@@ -67,6 +78,15 @@ def find_safest(book: Results, sheet: Sheet) -> Finding | None:
     if names != everyone:
         answer = who if has_partition else f"{who}, partitions not tested"
     return Finding("Safety", "", answer, detail, failure and f"; {failure}")
+
+
+def _describe_survival(
+    sections: Sequence[Section], names: Sequence[str], patterns: Sequence[str]
+) -> str:
+    """Say what some algorithms survived, and if that was in only a few trials."""
+    text = f"{NO_FAILURE} {_describe_patterns(patterns)}"
+    counts = [it.endings[name].trials for it in sections for name in names if name in it.endings]
+    return f"{text}, {TOO_FEW}" if max(counts) < MIN_INTERVAL_TRIALS else text
 
 
 def _describe_others(sheet: Sheet, worst: Section, names: Sequence[str]) -> str:
@@ -78,8 +98,7 @@ def _describe_others(sheet: Sheet, worst: Section, names: Sequence[str]) -> str:
     return f", whereas {who} had {outcome.value} ({worst.setup.title})"
 
 
-def _tally(sections: Sequence[Section]) -> tuple[Faults, Faults, Faults]:
-    """Return the failure patterns that each algorithm met and survived, and where it failed."""
+def _tally(sections: Sequence[Section]) -> Tally:
     ran, survived, failed = Faults(set), Faults(set), Faults(set)
     for section in sections:
         election = section.setup.election
@@ -91,7 +110,7 @@ def _tally(sections: Sequence[Section]) -> tuple[Faults, Faults, Faults]:
             ran[name].add(election.fault)
             if ending.is_tested:
                 survived[name].add(election.fault)
-    return ran, survived, failed
+    return Tally(ran, survived, failed)
 
 
 def _is_harmless(fault: FaultSpec) -> bool:
