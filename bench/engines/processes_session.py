@@ -193,9 +193,12 @@ class ProcessesSession:
         """Run trials concurrently, size by size.
 
         The largest go first: they determine how many workers fit, and no worker is stopped later.
-        Workers that start slow the first trials down, so those are the first of every cell.
+        Workers that start slow the first trials down, so those are the first of every cell. Trials
+        that tolerate few others come before more workers have started.
         """
-        planned = sorted(planned, key=lambda it: (-it.scenario.n, it.rep))
+        planned = sorted(
+            planned, key=lambda it: (-it.scenario.n, limit_concurrency(it.scenario), it.rep)
+        )
         is_tolerant = all(timeout_of(it.scenario) >= LONG_TIMEOUT_S for it in planned)
         workers = run_concurrently(
             [one.scenario for one in planned],

@@ -67,13 +67,16 @@ def run_concurrently(
 
     Tasks start in order. The pool begins with one worker, and adds one whenever the machine has
     been `idle` for a while or there are fewer than `least`, until there are `most` for the
-    next task.
+    next task or a running one.
     """
     workers = AdaptivePool(tasks, start_worker)
     opened = -WORKER_START_INTERVAL_S
     try:
         while workers.waiting or workers.working:
-            has_room = workers.waiting and len(workers.working) < most(tasks[workers.waiting[0]])
+            current = [*workers.waiting[:1], *(index for _, index in workers.working.values())]
+            has_room = workers.waiting and len(workers.working) < min(
+                most(tasks[it]) for it in current
+            )
             may_open = has_room and time.monotonic() >= opened + WORKER_START_INTERVAL_S
             if may_open and (has_spare_capacity(idle) or len(workers.working) < least):
                 opened = workers.open()
