@@ -2,12 +2,9 @@
 
 import math
 from collections import defaultdict
-from collections.abc import Iterable
 from itertools import chain, takewhile
 from operator import attrgetter
 from typing import NamedTuple
-
-import pandas as pd
 
 from bench.report.data.aggregates import median_interval
 from bench.report.data.ranking import TOO_FEW, is_slower
@@ -174,13 +171,3 @@ def _mark_best(column: Column) -> Column:
     if ranking.best == ranking.rivals:
         return column
     return {name: cell._replace(is_best=name in ranking.best) for name, cell in column.items()}
-
-
-def tabulate_sizes(sections: Iterable[Section], measure: Measure, name: str) -> pd.DataFrame:
-    """Return the value, low and high of an algorithm by size, for the sections of one setup."""
-    rows = {}
-    for section in sections:
-        cell = section.columns[measure].get(name)
-        if cell and not math.isnan(cell.value):
-            rows[section.n] = (cell.value, cell.low, cell.high)
-    return pd.DataFrame(list(rows.values()), list(rows), ["value", "low", "high"], dtype=float)
