@@ -196,11 +196,11 @@ def test_a_reordered_message_keeps_the_delay_of_its_link(engine: Processes) -> N
 
 @pytest.mark.timing(reason="all followers must time out within a pause of 250 ms")
 def test_a_paused_leader_leads_nobody_until_it_wakes_up(engine: Processes) -> None:
-    """After SIGCONT there are two leaders, of different elections, until the old one gives way or, in Bully, takes over."""
+    """After SIGCONT the old leader gives way or, in Bully, takes over. On bare pipes, that need not overlap at all."""
     for algorithm in ("chang_roberts", "lamport", "bully"):
         row = trial(engine, scene(algorithm, "pause:leader,for=250ms", detector="heartbeat", delta=0.02))
         assert (row.verdict, row.faults_fired) == ("elected", 1)
-        assert 0 < row.overlap_s < 0.25, "less than the pause"
+        assert row.overlap_s < 0.25, "less than the pause"
         assert row.false_suspicions >= 4
         assert row.churn
         assert row.leader != 5 or algorithm == "bully"
