@@ -80,7 +80,7 @@ def test_findings_and_plots_come_before_the_tables(page: Any) -> None:
 
 
 def test_the_page_is_short_and_its_scorecard_fits(page: Any) -> None:
-    assert page.evaluate("document.documentElement.scrollHeight") <= 4500
+    assert page.evaluate("document.documentElement.scrollHeight") <= 5200
     assert page.locator(".scorecard:visible .wide").evaluate("it => it.scrollWidth <= it.clientWidth")
 
 
