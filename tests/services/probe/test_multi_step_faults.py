@@ -4,7 +4,7 @@ import csv
 import json
 import sys
 from contextlib import closing
-from itertools import groupby
+from itertools import dropwhile, groupby
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -110,7 +110,9 @@ def test_the_steps_of_a_long_pause_find_a_leader_that_revives_its_lease(tmp_path
         finding = run_script(replicas, LONG_PAUSE, timeout=30, ttl=0.8)
     assert judge(finding, program, LIMITS).wrong
     # An operation after SIGTERM can give the successor a second interval
-    successor, revived, *_ = (who for who, _ in groupby(it.who for it in finding.leaderships))
+    leaders = (who for who, _ in groupby(it.who for it in finding.leaderships))
+    # The victim's last operation before the pause may be read after the fault began
+    successor, revived, *_ = dropwhile(lambda who: who == finding.victim, leaders)
     assert successor != revived == finding.victim
 
 
