@@ -1,6 +1,6 @@
 """Declare an algorithm's assumptions (`Model`) and guarantees (`Claims`) as data."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache
 from typing import Any, Literal, get_args, get_type_hints
 
@@ -43,7 +43,7 @@ class Pulse(msgspec.Struct, frozen=True):
 
 
 # The words of a model, as types so that mypy finds a misspelling
-Topology = Literal["unidirectional ring", "bidirectional ring", "complete", "any"]
+Topology = Literal["unidirectional ring", "bidirectional ring", "complete", "tree", "any"]
 Timing = Literal["asynchronous", "partially synchronous", "synchronous"]
 Channels = Literal["reliable", "reliable FIFO", "lossy"]
 Failures = Literal["none", "crash", "minority"]
@@ -52,14 +52,15 @@ Starters = Literal["any", "all"]
 Safety = Literal["instant", "ever", "eventual"]
 Result = Literal["explicit", "implicit"]
 Knowledge = Literal["n", "diameter", "neighbours"]
+MIN_MAX_ID = 8  # the checks of an algorithm need this many nodes
 
 
 class Model(msgspec.Struct, frozen=True):
     """What the theorem assumes (the facts of the docstring's `Model` line, as data).
 
     Attributes:
-        topology: a name in `bench.trial.network.topology.TOPOLOGIES`, or any: then the scenario
-            chooses one of the `GRAPHS` there.
+        topology: a name in `bench.trial.network.topology.TOPOLOGIES`; any, which is every
+            connected graph; or tree, which is every connected graph without a cycle.
         timing: asynchronous, partially synchronous or synchronous.
         channels: reliable, reliable FIFO, or lossy: messages may be lost, duplicated and reordered,
             and links cut.
@@ -75,6 +76,8 @@ class Model(msgspec.Struct, frozen=True):
             itself; None for the others.
         election: explicit, or implicit: each node learns only whether it is the leader, and with
             bad luck no node is.
+        max_id: ids range from 1 to this number, which also limits the number of nodes; "n" if they
+            are exactly 1 to n; None if they may have any size.
 
     Raises:
         ValueError: for any other word.
@@ -90,6 +93,7 @@ class Model(msgspec.Struct, frozen=True):
     safety: Safety = "instant"
     pulse: Pulse | None = None
     election: Result = "explicit"
+    max_id: int | Literal["n"] | None = None
 
     def __post_init__(self) -> None:
         # ("n") is not a tuple, but it is clear what is meant
@@ -102,6 +106,25 @@ class Model(msgspec.Struct, frozen=True):
                 if word not in accepted:
                     choices = ", ".join(accepted)
                     raise ValueError(f"{field} cannot be {word!r}; choose from {choices}")
+        is_number = type(self.max_id) is int and self.max_id >= MIN_MAX_ID
+        if not is_number and self.max_id not in (None, "n"):
+            right = f"a whole number of at least {MIN_MAX_ID}, or 'n'"
+            raise ValueError(f"max_id cannot be {self.max_id!r}; write {right}")
+
+    @property
+    def is_on_graph(self) -> bool:
+        """Return whether the scenario chooses the graph."""
+        return self.topology in ("any", "tree")
+
+    def allows_ids(self, ids: Sequence[Id]) -> bool:
+        """Return whether the ids of all nodes lie in the declared range."""
+        if self.max_id is None:
+            return True
+        return max(ids) <= (len(ids) if self.max_id == "n" else self.max_id)
+
+    def possible_sizes(self, sizes: Iterable[int]) -> list[int]:
+        """Return those numbers of nodes for which the declared range has enough ids."""
+        return [n for n in sizes if not isinstance(self.max_id, int) or n <= self.max_id]
 
     @property
     def heartbeats(self) -> Pulse | None:
@@ -120,7 +143,7 @@ def _accepted_words() -> dict[str, tuple[str, ...]]:
     """Return the words that each field of a `Model` accepts."""
     words = dict[str, tuple[str, ...]]()
     for field, kind in get_type_hints(Model).items():
-        if field == "pulse":
+        if field in ("pulse", "max_id"):
             continue
         if field == "knows":
             # A tuple of words, not one of them

@@ -43,7 +43,7 @@ from bench.errors import BadInputError
 @one_option("--bench-json", metavar="FILE", help="Also write JSON for github-action-benchmark.")
 @one_option("--markdown", empty=True, help="Also append a table of changed cases to this file.")
 @json_option("Print the verdict and all cases as a JSON object.")
-@click.option("-q", "--quiet", is_flag=True, help="Print only cases that fail or changed.")
+@click.option("-q", "--quiet", is_flag=True, help="Print only algorithms that fail or changed.")
 @click.option("-v", "--verbose", is_flag=True, help="Print every case, and how counts grow with n.")
 @click.option(
     "-x", "--exitfirst", "exit_first", is_flag=True, help="Stop at the first case that fails."

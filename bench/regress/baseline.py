@@ -73,6 +73,13 @@ class Baseline(msgspec.Struct):
         samples = [case for case, entry in self.entries.items() if isinstance(entry, CountSample)]
         return set(self.labels) - set(map(algorithm_label, samples))
 
+    @property
+    def outdated(self) -> set[str]:
+        """Return the algorithms whose cases an earlier version has chosen."""
+        samples = {case: it for case, it in self.entries.items() if isinstance(it, CountSample)}
+        current = {algorithm_label(case) for case, sample in samples.items() if sample.checked}
+        return set(self.labels) - current
+
     def identity_of(self, label: str) -> Identity:
         """Return the identity of an algorithm, which is empty if an earlier version wrote it."""
         entry = self.entries.get(label + IDENTITY_SUFFIX)

@@ -1,11 +1,13 @@
 """Rewrite the baseline from what the gate measured (`--update`)."""
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 
 import click
 
 from bench._support.plural import pluralize
+from bench._support.text_files import escape_controls
 from bench._support.verdict import Decision, Verdict
 from bench.regress.baseline import (
     IDENTITY_SUFFIX,
@@ -17,11 +19,8 @@ from bench.regress.baseline import (
 )
 from bench.regress.baseline_identity import identify
 from bench.regress.exact_cases import CaseResult
-from bench.regress.gate import baseline_samples, sample_all
-from bench.regress.sampled.cases import format_case_parameters, other_values
-from bench.regress.sampled.mean_comparison import CountSample
+from bench.regress.gate import baseline_samples
 from bench.regress.sampled.unreached_lines import list_unreached
-from bench.trial.scenario import find_algorithm
 
 
 def update_baseline(
@@ -44,33 +43,33 @@ def update_baseline(
     worse = find_worse(results)
     if worse and not because:
         hint = "if that is right, say why: --update --because 'each node now ...'"
-        grown = pluralize(len(worse), "count")
+        grown = pluralize(len(worse), "case")
         reason = f"{path}: not rewritten, because {grown} got worse; {hint}"
         return Verdict(Decision.FAIL, reason)
 
-    counts = measure_entries(labels, results)
+    counts = collect_entries(results)
     entries = retained_entries(stored, labels) | counts
     entries |= {label + IDENTITY_SUFFIX: identify(name, path) for name, label in labels.items()}
     if because:
         entries |= {labels[result.algorithm] + REASON_SUFFIX: because for result in worse}
     is_new = not path.exists()
     write_baseline(path, entries)
-    for gap in list_gaps(labels, entries):
-        click.echo(f"not gated: {gap}")
+    for gap in list_gaps(labels, entries, results):
+        click.echo(escape_controls(f"not gated: {gap}").replace("\n", " "))
     if is_new:
-        return Verdict(Decision.PASS, f"{path}: written, {describe_entries(counts)}")
-    moved = sum(stored.entries.get(case) != entry for case, entry in counts.items())
-    summary = f"{path}: rewritten, {pluralize(moved, 'case')} moved, {len(worse)} worse"
-    dropped = sorted(stored.entries.keys() - entries.keys())
-    if dropped:
-        summary += f", {len(dropped)} dropped, such as {dropped[0]!r}"
-    return Verdict(Decision.PASS, summary)
+        return Verdict(Decision.PASS, f"{path}: written, {pluralize(len(counts), 'case')}")
+    return Verdict(Decision.PASS, f"{path}: rewritten, {describe_update(stored, entries, counts)}")
 
 
-def describe_entries(entries: Mapping[str, Entry]) -> str:
-    """Count the entries by kind. The gate's totals lack the means, which only an update samples."""
-    means = sum(isinstance(entry, CountSample) for entry in entries.values())
-    return f"{pluralize(len(entries) - means, 'count')} and {pluralize(means, 'sampled mean')}"
+def describe_update(stored: Baseline, entries: Mapping[str, Entry], cases: Collection[str]) -> str:
+    """Count the cases that were written, as in `60 cases: 2 changed, 1 added`."""
+    changes = {
+        "changed": sum(stored.entries.get(case, entries[case]) != entries[case] for case in cases),
+        "added": sum(case not in stored.entries for case in cases),
+        "dropped": len(stored.entries.keys() - entries.keys()),
+    }
+    parts = [f"{count:,} {change}" for change, count in changes.items() if count]
+    return f"{pluralize(len(cases), 'case')}: {', '.join(parts) or 'none changed'}"
 
 
 def accept_growth(results: Sequence[CaseResult], because: str | None) -> None:
@@ -85,37 +84,29 @@ def find_worse(results: Iterable[CaseResult]) -> list[CaseResult]:
     return [result for result in results if result.has_grown]
 
 
-def list_gaps(labels: Mapping[str, str], entries: Mapping[str, Entry]) -> Iterator[str]:
-    """Describe the parameter values and the lines of code that the entries do not cover."""
-    for value in unsampled_values(labels, entries):
-        yield f"{value}, with which not every election ends with a leader"
+def list_gaps(
+    labels: Mapping[str, str], entries: Mapping[str, Entry], results: Sequence[CaseResult]
+) -> Iterator[str]:
+    """Describe the cases that are left out, and the lines of code that no other case reaches."""
     for name, label in labels.items():
+        left_out = defaultdict[str, list[str]](list)  # by reason
+        for result in results:
+            if result.left_out and result.algorithm == name:
+                left_out[result.left_out].append(result.name.removeprefix(label).strip())
+        for reason, names in left_out.items():
+            yield f"{label} {'; '.join(names)}: {reason}"
         cases = list(baseline_samples({name: label}, entries))
         for lines in list_unreached(name, cases):
             yield f"{lines}, which no case reaches"
 
 
-def unsampled_values(labels: Mapping[str, str], entries: Mapping[str, Entry]) -> Iterator[str]:
-    """Yield each parameter value without a sampled case, such as `raft[timeout=1]`."""
-    sampled = {case.partition(" under ")[0] for case in entries}
-    for algorithm, label in labels.items():
-        for name, parameter in find_algorithm(algorithm).parameters.items():
-            for text in other_values(parameter):
-                value = label + format_case_parameters({name: text})
-                if value not in sampled:
-                    yield value
-
-
-def measure_entries(
-    labels: Mapping[str, str],
-    results: Iterable[CaseResult],
-) -> dict[str, Entry]:
-    """Return the entries of these algorithms: sampled means, exact counts and worst cases."""
+def collect_entries(results: Iterable[CaseResult]) -> dict[str, Entry]:
+    """Return what a baseline holds of these results: sampled means, worst cases and counts."""
     entries = dict[str, Entry]()
-    for situation, sample in sample_all(list(labels)).items():
-        entries[labels[situation.algorithm] + situation.name] = sample
     for result in results:
-        if result.messages is not None and not result.varies:
+        if result.entry is not None:
+            entries[result.name] = result.entry
+        elif result.messages is not None and not result.varies:
             entries[result.name] = result.worst or result.messages
     return entries
 

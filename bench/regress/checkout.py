@@ -1,10 +1,12 @@
 """Run an algorithm as an earlier commit has it: in a temporary directory, and a fresh process."""
 
 import os
+import re
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from shutil import rmtree
 from tempfile import TemporaryDirectory
 from typing import Any, NamedTuple, TypeVar, cast
 
@@ -49,6 +51,16 @@ def find_tracked(algorithm: str) -> Tracked | None:
     return Tracked(top, origin, Location(path, class_name))
 
 
+def find_submodule(repository: Path, revision: str, path: str) -> Path | None:
+    """Return the clone of a commit's submodule, even if it was moved or removed since."""
+    settings = git_text(repository, "config", "--blob", f"{revision}:.gitmodules", "--list", "-z")
+    modules = Path(git_text(repository, "rev-parse", "--absolute-git-dir"), "modules")
+    for name, place in re.findall(r"submodule\.([^\0]+)\.path\n([^\0]*)", settings):
+        if place == path and (modules / name).is_dir():
+            return Path(modules, name)
+    return repository / path if (repository / path / ".git").exists() else None
+
+
 class Checkout:
     """A second working tree, of which the repository knows nothing."""
 
@@ -59,11 +71,13 @@ class Checkout:
         self.tree = scratch / (tracked.top.name or "tree")
         (self.tree / ".git").mkdir(parents=True)  # marks the top for the search of modules
         self.opened = set[Path]()  # the files that the last run read, relative to the tree
+        self.submodules = list[Path]()  # the directories of those that the last commit had
 
     def run(self, revision: str, location: Location, work: Callable[[str], Result]) -> Result:
         """Call `work` with the name of a commit's algorithm, or raise CannotRunError."""
         try:
-            self.write_tree(self.tracked.top, revision)
+            self.remove_submodules()
+            self.write_tree(self.tracked.top, revision, self.tree)
         except OSError as error:
             raise CannotRunError(f"git cannot check it out: {error}") from None
         process = SpawnedProcess(self.serve, os.getpid(), f"{self.tree}{os.sep}{location}", work)
@@ -89,26 +103,38 @@ class Checkout:
         """Make the temporary paths in a text relative to the top of the repository."""
         return text.replace(f"{self.tree}{os.sep}", "")
 
-    def write_tree(self, repository: Path, revision: str) -> None:
+    def write_tree(self, repository: Path, revision: str, folder: Path) -> None:
         """Write the files of a commit, and of those of its submodules that are cloned.
 
         With an index of its own, git writes only what differs from the last commit. `git archive`
         would leave out whatever is marked `export-ignore`.
         """
-        index = self.scratch / hash_content(os.fsencode(repository))
         call_git(
             repository,
             *("-c", "core.splitIndex=false", "-c", "core.fsmonitor=false"),
             *("-c", "core.sparseCheckout=false", "-c", f"core.hooksPath={os.devnull}"),
-            f"--work-tree={self.relocate(str(repository))}",
+            f"--work-tree={folder}",
             *("read-tree", "--reset", "-u", "--no-recurse-submodules", revision),
-            GIT_INDEX_FILE=str(index),
+            GIT_INDEX_FILE=str(self.index_of(folder)),
             GIT_LFS_SKIP_SMUDGE="1",
         )
         for entry in git_text(repository, "ls-tree", "-rz", revision).split("\0"):
             details, _, path = entry.partition("\t")
-            if details.startswith(SUBMODULE_MODE) and (repository / path / ".git").exists():
-                self.write_tree(repository / path, details.split()[-1])
+            is_submodule = details.startswith(SUBMODULE_MODE)
+            if is_submodule and (clone := find_submodule(repository, revision, path)):
+                self.submodules.append(folder / path)
+                (folder / path).mkdir(parents=True, exist_ok=True)
+                self.write_tree(clone, details.split()[-1], folder / path)
+
+    def index_of(self, folder: Path) -> Path:
+        return self.scratch / hash_content(os.fsencode(folder))
+
+    def remove_submodules(self) -> None:
+        """Delete the files of submodules, which git would keep in a commit that has none."""
+        while self.submodules:
+            folder = self.submodules.pop()
+            rmtree(folder)
+            self.index_of(folder).unlink(missing_ok=True)
 
     def relocate(self, folder: str) -> str:
         """Return what corresponds here to a directory of the working tree; keep any other."""

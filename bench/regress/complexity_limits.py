@@ -83,6 +83,8 @@ def check_scaling(algorithm: str, budget: Budget | None = None) -> Iterator[Case
     for series in list_series(algorithm):
         bounds = claims.all if series.initiators == "all" else claims.one
         declared = declared_class(bounds, series)
+        if (declared is None and budget is None) or not measure(series):
+            continue
         if declared is not None:
             totals = measure(series)
             graphs = {n: measure_graph(make_series_scenario(algorithm, series, n)) for n in totals}
@@ -135,7 +137,7 @@ def measure_series(algorithm: str, series: Series) -> Totals:
     """Count the messages of a series at each size, until they become too many."""
     most = max_series_messages(algorithm)
     totals = dict[int, list[int]]()
-    for n in SCALING_SIZES:
+    for n in find_algorithm(algorithm).model.possible_sizes(SCALING_SIZES):
         if series.graph and series.graph not in graphs_of(n):
             continue
         totals[n] = []

@@ -22,6 +22,7 @@ from bench.regress.oracle.theorem_check import (
 )
 from bench.regress.sampled.cases import format_case_parameters
 from bench.regress.sampled.mean_comparison import (
+    CountSample,
     MeanChange,
     format_count,
     format_percent_change,
@@ -70,7 +71,8 @@ def increase_over_baseline(
 ) -> Increase | None:
     """Return the message type that rose most among `worse`, with its cause among `changes`."""
     types = [it for it in worse if is_message_type(it.kind)]
-    if not types:
+    # A failed election matters more, and its messages may never end
+    if not types or any(it.kind == "failed" for it in worse):
         return None
     largest = max(types, key=lambda it: it.rise)
     prefix = f"{largest.kind} after "
@@ -90,6 +92,7 @@ class Status(StrEnum):
     UNCHANGED = auto()
     NEW = auto()  # the baseline lacks it
     GONE = auto()  # only the baseline has it
+    LEFT_OUT = "left out"  # `--update` does not store it, because it elects no leader
     WITHIN_LIMITS = "within limits"  # no baseline holds it: only claims or a budget are checked
 
 
@@ -125,6 +128,11 @@ class CaseResult(msgspec.Struct):
     invalid: str | None = None  # why real processes could not confirm it
     worst: WorstFound | None = None  # its entry in the baseline, if it is a worst case
     rerun: str | None = None  # the `run` command that repeats its election
+    # If it is sampled: its trials now and in the baseline, and what `--update` stores or why not
+    sample: CountSample | None = None
+    sample_before: CountSample | None = None
+    entry: CountSample | None = None
+    left_out: str | None = None
 
     @property
     def n(self) -> int:
@@ -151,6 +159,8 @@ class CaseResult(msgspec.Struct):
             return Status.ACCEPTED if self.because else Status.WORSE
         if self.invalid:
             return Status.INVALID
+        if self.left_out:
+            return Status.LEFT_OUT
         if self.messages is None:
             return Status.GONE
         if self.better or self.rise < 0:
@@ -198,7 +208,7 @@ def make_cases(algorithm: str) -> Iterator[tuple[str, Scenario]]:
     An algorithm for arbitrary graphs runs on each graph family.
     """
     node_class = find_algorithm(algorithm)
-    sizes = (*CASE_SIZES, *ODD_SIZES, *LARGE_SIZES)
+    sizes = node_class.model.possible_sizes((*CASE_SIZES, *ODD_SIZES, *LARGE_SIZES))
     for parameters, n in product(variants(node_class), sizes):
         if n in LARGE_SIZES and parameters:
             continue

@@ -15,7 +15,7 @@ from typing import Any
 import msgspec
 
 from algorithms import ALGORITHMS
-from algorithms.model import Bounds, Periodic
+from algorithms.model import Bounds
 from bench.regress.exact_cases import (
     CASE_SIZES,
     SEED,
@@ -33,6 +33,7 @@ from bench.regress.oracle.theorem_check import (
     compare_claims,
     measure_graph,
     measure_trial,
+    sends_only_heartbeats,
     variants,
 )
 from bench.regress.sampled.cases import format_case_parameters
@@ -47,6 +48,10 @@ MEAN_TRIALS = 200
 MAX_MEAN_Z_SCORE = 5
 BOUND_TRIALS = 20
 BOUND_SIZES = (5, 12)  # nodes, for heartbeats and bounds
+FORMULA_SIZES = (4, 6, 7)  # more nodes, so that a formula for the heartbeats can be found
+SETTLING_PERIODS = 100.53  # no round number, at which rounding would decide if a message counts
+COUNTED_PERIODS = 10
+HEARTBEATS_CASE = " heartbeats"  # its name, without parameters and size
 
 # Late enough that all nodes agree on a new leader first, also on real processes
 RECOVERY_FAULT = Fault("crash-recover", {"after": "500ms"})
@@ -73,8 +78,7 @@ CASE_DESCRIPTIONS = {  # by the word in the case name
 
 def check_cases(algorithm: str) -> Iterator[tuple[CaseResult, Scenario | None]]:
     """Yield the result of each case, with its scenario if real processes must run it too."""
-    messages = find_algorithm(algorithm).messages
-    has_election = not all(issubclass(message, Periodic) for message in messages)
+    has_election = not sends_only_heartbeats(find_algorithm(algorithm))
     if has_election:
         for name, scenario in make_cases(algorithm):
             on_processes = scenario if scenario.n in CASE_SIZES else None
@@ -128,7 +132,7 @@ def check_parity(
 ) -> Iterator[tuple[CaseResult, Scenario | None]]:
     """Yield a case in which real processes must send as many messages as simulated nodes.
 
-    There is none if the count depends on the schedule.
+    There is none if the count depends on the schedule, or if no leader is elected.
     """
     model = scenario.node_class.model
     if model.start == "all" or model.pulse is not None:
@@ -138,7 +142,10 @@ def check_parity(
     for rep in range(PARITY_SEEDS):
         seed = trial_seed(SEED, n, rep)
         other = msgspec.structs.replace(scenario, seed=seed, limit=RUNAWAY_EVENTS)
-        seen.append(count_by_kind(CheckedSimulator().run(other)))
+        execution = CheckedSimulator().run(other)
+        if compute_outcome(execution, other.ids).verdict != TrialVerdict.ELECTED:
+            return
+        seen.append(count_by_kind(execution))
     counts = seen[0]
     if any(other != counts for other in seen):
         return
@@ -153,14 +160,16 @@ def check_heartbeats(algorithm: str) -> Iterator[CaseResult]:
     pulse = node_class.model.pulse
     if pulse is None:
         return
-    for parameters, n in product(variants(node_class), BOUND_SIZES):
+    cases = [*product(variants(node_class), node_class.model.possible_sizes(BOUND_SIZES))]
+    cases += [({}, n) for n in FORMULA_SIZES]
+    for parameters, n in cases:
         scenario = make_case_scenario(algorithm, n, parameters=parameters, latency="500us")
-        # Both trials settle, and differ only in lasting ten periods longer
-        before = count_heartbeats(scenario, 100.5)
-        found = count_heartbeats(scenario, 110.5) - before
-        name = f"{format_case_parameters(parameters)} heartbeats n={n}"
+        # Both trials settle, and differ only in how long they go on
+        before = count_heartbeats(scenario, SETTLING_PERIODS)
+        found = count_heartbeats(scenario, SETTLING_PERIODS + COUNTED_PERIODS) - before
+        name = f"{format_case_parameters(parameters)}{HEARTBEATS_CASE} n={n}"
         result = CaseResult(name, found, proven=pulse.claims_messages)
-        expected = 10 * pulse.messages(arrangement_of(scenario))
+        expected = COUNTED_PERIODS * pulse.messages(arrangement_of(scenario))
         if pulse.claims_messages and found != expected:
             result.wrong = [f"{found} in ten periods, {expected} by the theorem"]
         yield result
@@ -180,8 +189,9 @@ def check_mean(algorithm: str) -> Iterator[CaseResult]:
     The declared mean holds as long as two hops always take longer than one.
     """
     name = f" mean n={MEAN_SIZE}"
-    declared = claims_of(find_algorithm(algorithm)).all.mean.value
-    if declared is None:
+    node_class = find_algorithm(algorithm)
+    declared = claims_of(node_class).all.mean.value
+    if declared is None or not node_class.model.possible_sizes([MEAN_SIZE]):
         return
     expected = declared(MEAN_SIZE, MEAN_SIZE)
     totals = list[int]()
@@ -209,10 +219,9 @@ def check_mean(algorithm: str) -> Iterator[CaseResult]:
 
 def check_bounds(algorithm: str) -> Iterator[CaseResult]:
     """Check that fault-free elections elect a leader and stay within the bounds."""
-    initiators = ["all"]
-    if find_algorithm(algorithm).model.start == "any":
-        initiators.append("one")
-    for n, starts in product(BOUND_SIZES, initiators):
+    model = find_algorithm(algorithm).model
+    initiators = ["all", "one"] if model.start == "any" else ["all"]
+    for n, starts in product(model.possible_sizes(BOUND_SIZES), initiators):
         yield check_elections(algorithm, n, starts)
 
 

@@ -58,7 +58,9 @@ def has_class(source: bytes, class_name: str) -> bool:
 def list_differences(top: Path, older: str, newer: Revision) -> Iterator[tuple[str, str]]:
     """List the files that differ between two revisions, each with its old and its new path."""
     both = [older] if newer is None else [older, newer]
-    listed = git_text(top, "diff", "--name-status", "--find-renames", "-z", *both, "--")
+    # Neither the configuration nor .gitmodules may hide a change
+    options = ("--name-status", "--find-renames", "--ignore-submodules=none", "-z")
+    listed = git_text(top, "diff", *options, *both, "--")
     fields = iter(listed.split("\0")[:-1])
     for status in fields:
         old = next(fields)

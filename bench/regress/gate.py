@@ -3,7 +3,6 @@
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
-from itertools import chain
 from typing import Any, NamedTuple
 
 from msgspec.structs import replace
@@ -17,22 +16,22 @@ from bench.regress.complexity_limits import Budget, check_scaling
 from bench.regress.exact_cases import CaseResult, WorstFound, increase_over_baseline
 from bench.regress.exact_checks import check_cases
 from bench.regress.sampled.cases import SampledCase, crashes_at_unknown_message, parse_case_name
-from bench.regress.sampled.coverage_selection import choose_sampled_cases
+from bench.regress.sampled.grid import list_cases
 from bench.regress.sampled.mean_comparison import (
-    INITIAL_TRIALS,
     INITIAL_Z_THRESHOLD,
     Counts,
     CountSample,
     compare_means,
     count_messages,
-    count_needed_trials,
     make_sample,
+    mark_certain_failures,
     select_decisive,
     simulate_trials,
     z_threshold,
 )
+from bench.regress.sampled.new_samples import CHECKED_TRIALS, LeftOut, sample_new_case
 from bench.regress.worst_cases import WorstCaseJob, check_worst_cases
-from bench.trial.scenario import Scenario, find_algorithm, parse_parameters
+from bench.trial.scenario import Scenario, check_ids, find_algorithm, parse_parameters
 
 TRIALS_PER_JOB = 50  # of one sampled case, in one worker
 
@@ -46,7 +45,8 @@ def run_gate(
     """Run every case in simulation, then rerun some on real processes to check the engines.
 
     `labels` maps each algorithm to its label in the baseline, whose entries are `known`. With
-    `search`, worst cases are searched again even if the baseline has them.
+    `search`, everything is measured that a new baseline needs: the worst cases are searched again,
+    and the sampled cases that the baseline lacks are added.
     """
     passed = list[tuple[Scenario, CaseResult]]()
     for result, scenario in simulate_cases(labels, known, budget, search):
@@ -71,7 +71,7 @@ def simulate_cases(
 ) -> Iterator[tuple[CaseResult, Scenario | None]]:
     """Yield each simulated result, with its scenario if real processes must run it too."""
     samples = baseline_samples(labels, known)
-    looks = [(situation, range(INITIAL_TRIALS)) for situation in samples]
+    looks = [(case, range(before.first_trials)) for case, before in samples.items()]
     worst = [
         WorstCaseJob(name, stored_worst_cases(label, known), search)
         for name, label in labels.items()
@@ -80,7 +80,8 @@ def simulate_cases(
     for name, label in [*labels.items(), *labels.items()]:  # the exact cases, then the worst ones
         for result, scenario in next(done):
             yield compare_case(result, name, label, known), scenario
-    for result in compare_sampled_cases(labels, samples, done):
+    compared = compare_sampled_cases(labels, samples, done)
+    for result in renew_samples(labels, samples, compared) if search else compared:
         yield result, None
 
 
@@ -146,7 +147,7 @@ def stored_worst_cases(label: str, known: Mapping[str, Entry]) -> dict[str, Wors
 class PartialSample(NamedTuple):
     """A sampled case that needs more trials."""
 
-    look: list[Counts]  # counts of its initial trials
+    look: list[Counts]  # counts of its first trials
     trials: int  # needed in total
 
 
@@ -155,7 +156,7 @@ def baseline_samples(
 ) -> dict[SampledCase, CountSample]:
     """Return the baseline's sampled cases of these algorithms.
 
-    Cases whose parameters or message types no longer exist are left out, and reported as gone.
+    Cases whose parameters, message types or ids no longer exist are left out, and reported as gone.
     """
     samples = dict[SampledCase, CountSample]()
     for name, label in labels.items():
@@ -164,8 +165,14 @@ def baseline_samples(
                 continue
             with suppress(ValueError):
                 situation = parse_case_name(name, case.removeprefix(label))
-                situation = replace(situation, old_rules=has_old_rules(known, label))
+                situation = replace(
+                    situation,
+                    old_rules=has_old_rules(known, label),
+                    has_fixed_ids=not entry.checked,
+                    window=entry.window,
+                )
                 parse_parameters(find_algorithm(name), dict(situation.parameters))
+                check_ids(name, situation.draw_ids(seed=0))
                 if not crashes_at_unknown_message(situation):
                     samples[situation] = entry
     return samples
@@ -178,7 +185,7 @@ def compare_sampled_cases(
 ) -> Iterator[CaseResult]:
     """Yield the result of every sampled case.
 
-    The initial trials suffice if they reproduce the baseline's checksum, or are far worse.
+    The first trials suffice if they reproduce the baseline's checksum, or are far worse.
     """
     again = dict[SampledCase, PartialSample]()
     for (situation, before), look in zip(samples.items(), looks, strict=True):
@@ -188,7 +195,8 @@ def compare_sampled_cases(
         result = compare_sampled_case(
             labels[situation.algorithm], situation, before, now, INITIAL_Z_THRESHOLD
         )
-        if now is before or result.worse:
+        has_enough = before.first_trials >= max(CHECKED_TRIALS)
+        if now is before or (result.worse and has_enough):
             yield result
         else:
             again[situation] = PartialSample(look, before.trials)
@@ -210,8 +218,13 @@ def compare_sampled_case(
     A mean has changed if it moved by more than `limit` standard errors.
     """
     changes = compare_means(before, now)
+    if must_always_elect(situation, before):
+        changes = [mark_certain_failures(change, now.trials) for change in changes]
+    # Student's t has heavier tails than the normal distribution (Cornish-Fisher expansion)
+    limit *= 1 + (limit**2 + 1) / (4 * (before.trials + now.trials))
     decisive = select_decisive(changes, limit)
     worse = [change for change in decisive if change.rise > 0]
+    worse.sort(key=lambda change: change.kind != "failed")
     return CaseResult(
         label + situation.name,
         count_messages(now),
@@ -223,7 +236,15 @@ def compare_sampled_case(
         better=[str(change) for change in decisive if change.rise < 0],
         increase=increase_over_baseline(worse, changes),
         mean_before=count_messages(before),
+        sample=now if now is before else replace(now, window=situation.window),
+        sample_before=before,
     )
+
+
+def must_always_elect(case: SampledCase, before: CountSample) -> bool:
+    """Return whether a failed election in this case is a bug, and not bad luck."""
+    is_explicit = find_algorithm(case.algorithm).model.election == "explicit"
+    return bool(before.checked) and is_explicit and case.is_within_model
 
 
 def complete_samples(
@@ -231,8 +252,8 @@ def complete_samples(
 ) -> dict[SampledCase, CountSample]:
     """Run the remaining trials of each partial sample."""
     parts = list[tuple[SampledCase, range]]()
-    for situation, (_, trials) in partial_samples.items():
-        for start in range(INITIAL_TRIALS, trials, TRIALS_PER_JOB):
+    for situation, (look, trials) in partial_samples.items():
+        for start in range(len(look), trials, TRIALS_PER_JOB):
             end = min(start + TRIALS_PER_JOB, trials)
             parts.append((situation, range(start, end)))
     taken = {situation: [look] for situation, (look, _) in partial_samples.items()}
@@ -241,12 +262,29 @@ def complete_samples(
     return {situation: make_sample(*seen) for situation, seen in taken.items()}
 
 
-def sample_all(names: Sequence[str]) -> dict[SampledCase, CountSample]:
-    """Choose and measure the sampled cases of these algorithms for a new baseline."""
-    cases = list(chain.from_iterable(map_parallel(choose_sampled_cases, names)))
-    looks = map_parallel(simulate_trials, [(case, range(INITIAL_TRIALS)) for case in cases])
-    partial_samples = dict[SampledCase, PartialSample]()
-    for case, look in zip(cases, looks, strict=True):
-        trials = count_needed_trials(make_sample(look), slow=case.is_slow)
-        partial_samples[case] = PartialSample(look, trials)
-    return complete_samples(partial_samples)
+def renew_samples(
+    labels: Mapping[str, str],
+    stored: Mapping[SampledCase, CountSample],
+    compared: Iterable[CaseResult],
+) -> list[CaseResult]:
+    """Give each case of today's grid a result, with the entry that a new baseline holds for it."""
+    results = {result.name: result for result in compared}
+    outdated = list[SampledCase]()
+    for name, label in labels.items():
+        for case in list_cases(name):
+            new = CaseResult(label + case.name, None, proven=False, algorithm=name, when=str(case))
+            result = results.setdefault(new.name, new)
+            if case in stored and result.sample is stored[case]:
+                result.entry = stored[case]
+            else:
+                outdated.append(case)
+    for case, sample in zip(outdated, map_parallel(sample_new_case, outdated), strict=True):
+        result = results[labels[case.algorithm] + case.name]
+        if isinstance(sample, LeftOut):
+            result.left_out = sample.reason
+            continue
+        result.entry = sample
+        if result.sample is None:
+            result.sample = sample
+            result.messages = count_messages(sample)
+    return list(results.values())

@@ -2,7 +2,7 @@
 
 import math
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 
 import msgspec
 
@@ -10,8 +10,6 @@ from bench._support.formula_finder import (
     CANNOT_TELL,
     MIN_SIZES,
     describe_counts,
-    find_class,
-    find_formula,
 )
 from bench._support.stats import fit_line, student_t_critical
 from bench._support.text_tables import console, make_table
@@ -63,37 +61,6 @@ def fit_growth(results: Sequence[CaseResult]) -> list[Growth]:
 
 def counts_now(series: Series) -> dict[int, int]:
     return {live: case.messages or 0 for live, case in series.items()}
-
-
-def describe_worst_cases(results: Iterable[CaseResult]) -> Iterator[str]:
-    """Yield the formula or class of each series of worst cases, and its largest count."""
-    for name, series in group_series(result for result in results if result.worst).items():
-        counts = {n: case.worst.messages for n, case in series.items() if case.worst}
-        n = max(counts)
-        text = f"{name}: {counts[n]:,} messages at n={n}"
-        # The links of a small grid grow faster than n, so a linear count would look like n log n
-        on_grid = find_algorithm(series[n].algorithm).model.topology == "any"
-        if on_grid:
-            text += " on a grid"
-        if formula := find_formula(counts):
-            yield f"{text}; {formula} fits every size, but is not proved"
-        elif not on_grid and (nearest := find_class(counts)):
-            yield f"{text}; no short formula fits, and the nearest class is {nearest}"
-        else:
-            yield f"{text}; these sizes cannot tell its growth"
-
-
-def describe_new_formula(results: Iterable[CaseResult]) -> str | None:
-    """Say how the formula of a series that got worse has changed, if both can be found."""
-    compared = [result for result in results if result.before is not None]
-    for name, series in group_series(compared).items():
-        if not any(case.has_grown for case in series.values()):
-            continue
-        before = find_formula({live: case.before or 0 for live, case in series.items()})
-        now = find_formula(counts_now(series))
-        if before and now and before != now:
-            return f"{name}: was {before}, now {now} (fitted to the counts, not proved)"
-    return None
 
 
 def fit_series(name: str, algorithm: str, points: Sequence[Point]) -> Growth:

@@ -31,6 +31,7 @@ from bench.regress.baseline_update import accept_growth, update_baseline
 from bench.regress.complexity_limits import Budget, list_unchecked_classes, parse_budget
 from bench.regress.exact_cases import CaseResult
 from bench.regress.gate import run_gate, stored_worst_cases
+from bench.regress.oracle.theorem_check import sends_only_heartbeats
 from bench.regress.output import (
     FAILING,
     case_as_json,
@@ -47,6 +48,7 @@ from bench.regress.output import (
 from bench.regress.show_side_by_side import format_side_by_side
 from bench.regress.verdict_output import conclude, note_missing_parity
 from bench.runs.engine_registry import load_algorithms
+from bench.trial.scenario import find_algorithm
 
 Writer = Callable[[Path, Sequence[CaseResult]], None]
 
@@ -95,7 +97,7 @@ def run_and_judge(  # noqa: PLR0913
     # Before any output, because its reader may be gone
     write_gate_files(files, results)
     show_outcome(results, () if quiet else names, verbose)
-    print_notes(notes, names)
+    print_notes(notes, names, budget)
     if update:
         verdict = update_baseline(path, stored, labels, results, because)
     else:
@@ -214,11 +216,13 @@ def find_missing_cases(
     return gone
 
 
-def print_notes(notes: Sequence[str], names: Sequence[str]) -> None:
-    """Print which entries an algorithm was compared with, and the claims that were not checked."""
+def print_notes(notes: Sequence[str], names: Sequence[str], budget: Budget | None) -> None:
+    """Print which entries an algorithm was compared with, and the limits that were not checked."""
     for note in notes:
         click.echo(escape_controls(note))
     for name in names:
+        if budget is not None and sends_only_heartbeats(find_algorithm(name)):
+            click.echo(f"not checked: the budget of {name}, which sends nothing but heartbeats")
         for text in list_unchecked_classes(name):
             click.echo(f"not checked: {text} of {name}, which is not a formula in n, m and D")
 

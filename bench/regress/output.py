@@ -1,33 +1,35 @@
 """Present the gate's results on the terminal and in files for CI."""
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 
 import click
 import msgspec
 
-from algorithms import ALGORITHMS
 from bench._support.ci_output import JUnitCase, append_markdown, write_junit
 from bench._support.escaping import escape_markdown, quote_markdown
 from bench._support.plural import pluralize
 from bench._support.shell_commands import format_command
 from bench._support.text_files import escape_controls
-from bench._support.text_tables import as_markdown, make_table
+from bench._support.text_tables import as_markdown, make_table, print_table
 from bench._support.verdict import Decision
 from bench.regress.baseline import BASELINE, Baseline, algorithm_label
+from bench.regress.election_table import tabulate_elections
 from bench.regress.exact_cases import CaseResult, Status
-from bench.regress.growth import describe_new_formula, describe_worst_cases, fit_growth, show_growth
+from bench.regress.growth import fit_growth, show_growth
 from bench.regress.sampled.mean_comparison import format_count
 from bench.regress.show_side_by_side import list_changes
 
 FAILING = (Status.BROKEN, Status.WORSE)
+NOT_STORED = (Status.LEFT_OUT, Status.WITHIN_LIMITS)
 MARKS = {  # that begin the line of a case
     Status.BROKEN: "FAIL",
     Status.WORSE: "WORSE",
     Status.INVALID: "INVALID",
-    Status.BETTER: "moved",
+    Status.BETTER: "better",
     Status.GONE: "gone",
+    Status.LEFT_OUT: "left out",
 }
 SIGNS = {Decision.PASS: "✅", Decision.FAIL: "❌", Decision.INCONCLUSIVE: "⚠️"}
 MAX_LISTED_CASES = 5  # of one status in Markdown
@@ -48,6 +50,8 @@ def format_reason(result: CaseResult, brief: bool = False) -> str:
         return "only the baseline has it"
     if result.status == Status.INVALID:
         return f"on real processes: {result.invalid}"
+    if result.status == Status.LEFT_OUT:
+        return f"{result.left_out}"
     reasons = result.wrong or result.changes
     if brief:
         reasons = [str(result.increase)] if result.increase else reasons[:1]
@@ -92,48 +96,38 @@ def first_by_algorithm(results: Iterable[CaseResult], *statuses: Status) -> list
 
 
 def format_totals(results: Sequence[CaseResult]) -> str:
-    """Count the cases by status, as in `12 cases: 8 worse, 4 unchanged`."""
-    counts = Counter(result.status for result in results)
+    """Count the cases by status, as in `12 cases: 8 worse, 4 unchanged`.
+
+    Those that no baseline holds count only if they fail, so a gate and its update give one number.
+    """
+    counts = Counter(result.status for result in results if result.status not in NOT_STORED)
     parts = [f"{counts[status]:,} {status}" for status in Status if counts[status]]
-    return f"{pluralize(len(results), 'case')}: {', '.join(parts)}"
+    return f"{pluralize(counts.total(), 'case')}: {', '.join(parts)}".removesuffix(": ")
 
 
 def show_outcome(results: Sequence[CaseResult], names: Iterable[str], verbose: bool) -> None:
-    """Print one case of each algorithm for each way to deviate, and the totals of those named.
+    """Print the table of the algorithms named or changed, and a case for each way to deviate.
 
     If `verbose`, also print every case, and how the counts grow with n.
     """
-    for statuses in (FAILING, [Status.INVALID], [Status.BETTER], [Status.GONE]):
-        for result in first_by_algorithm(results, *statuses):
-            click.echo(describe_case(result, brief=True))
-    for change in list_formula_changes(results):
-        click.echo(escape_controls(change))
     if verbose:
         for result in results:
             click.echo(describe_case(result))
         show_growth(fit_growth(results))
-    print_totals(results, names)
+    if table := tabulate_elections(results, dict.fromkeys([*names, *list_changed(results)])):
+        print_table(table)
+    failing = first_by_algorithm(results, *FAILING)
+    passing = [it for it in results if it.algorithm not in {case.algorithm for case in failing}]
+    for result in failing:
+        click.echo(describe_case(result, brief=True))
+    for status in (Status.INVALID, Status.BETTER, Status.GONE):
+        for result in first_by_algorithm(passing, status):
+            click.echo(describe_case(result, brief=True))
 
 
-def list_formula_changes(results: Sequence[CaseResult]) -> Iterator[str]:
-    """Yield the old and the new formula of each algorithm whose counts have grown."""
-    for name in dict.fromkeys(result.algorithm for result in results if result.has_grown):
-        if change := describe_new_formula(case for case in results if case.algorithm == name):
-            yield change
-
-
-def print_totals(results: Sequence[CaseResult], names: Iterable[str]) -> None:
-    """Print the worst cases of each algorithm, and its cases by status."""
-    for name in names:
-        cases = [result for result in results if result.algorithm == name]
-        if name not in ALGORITHMS:  # whose worst cases are in their theorems
-            for line in describe_worst_cases(cases):
-                click.echo(escape_controls(line))
-        outcome = judge_cases(cases)
-        if outcome != Decision.PASS:
-            click.echo(f"{outcome} {name}: {format_totals(cases)}; -v lists them")
-        elif cases:
-            click.echo(f"ok   {name}: {format_totals(cases)}")
+def list_changed(results: Sequence[CaseResult]) -> list[str]:
+    """List the algorithms that send more or fewer messages than in the baseline."""
+    return list(dict.fromkeys(result.algorithm for result in results if result.changes))
 
 
 def print_baseline_gaps(
@@ -143,13 +137,11 @@ def print_baseline_gaps(
     results: Sequence[CaseResult],
 ) -> None:
     """Print why the baseline should be updated, if it could hide a regression."""
-    old = sorted(stored.totals_only.intersection(labels.values()))
-    if old:
-        lacks = (
-            "kinds, bytes and elections in which something fails are not compared; "
-            "--update adds them"
-        )
-        click.echo(f"{path} has only totals of {', '.join(old)}, from an earlier version: {lacks}")
+    if old := ", ".join(sorted(stored.outdated.intersection(labels.values()))):
+        lacks = f"lacks many cases of {old}; --update adds them"
+        click.echo(f"{path} is from an earlier version, and {lacks}")
+    elif judge_cases(results) == Decision.FAIL:
+        return
     elif outdated := select_cases(results, Status.BETTER, Status.NEW, Status.GONE):
         risk = "that could hide a regression, and --update rewrites it"
         click.echo(f"{path} is out of date in {format_totals(outdated)}; {risk}")
@@ -186,7 +178,7 @@ def case_as_json(result: CaseResult) -> dict[str, object]:
         "algorithm": result.algorithm,
         "verdict": judge_cases([result]),
         "status": result.status,
-        "reason": format_reason(result) if result.fails or result.invalid else None,
+        "reason": format_reason(result) if result.fails or result.invalid else result.left_out,
         "messages": result.messages,
         "baseline": baseline_count(result),
     }
@@ -253,7 +245,8 @@ def format_headline(results: Sequence[CaseResult], baseline: Path) -> str:
             lines.append(f"Run it: {quote_markdown(first.rerun)}")
         elif first.when:
             lines.append(f"See it: {quote_markdown(format_show_command(first, baseline))}")
-    lines += map(escape_markdown, list_formula_changes(results))
+    if table := tabulate_elections(results, list_changed(results)):
+        lines.append(as_markdown(table))
     return "\n\n".join(lines)
 
 

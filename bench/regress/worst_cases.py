@@ -24,7 +24,7 @@ from bench.regress.complexity_limits import (
 from bench.regress.exact_cases import CaseResult, WorstFound, make_case_scenario
 from bench.regress.exact_checks import compare_with_bounds
 from bench.regress.oracle.checked_simulation import replay_command
-from bench.regress.oracle.theorem_check import claims_of, measure_graph
+from bench.regress.oracle.theorem_check import claims_of, measure_graph, sends_only_heartbeats
 from bench.trial.scenario import Scenario, find_algorithm, is_program
 
 WORST_FOUND = " worst found"  # begins the name of each case
@@ -46,9 +46,13 @@ class WorstCaseJob(NamedTuple):
 
 def check_worst_cases(job: WorstCaseJob, budget: Budget | None = None) -> Iterator[CaseResult]:
     """Yield the worst case of each size, and then what the class and the budget say of them."""
+    node_class = find_algorithm(job.algorithm)
+    if sends_only_heartbeats(node_class):
+        return
+    sizes = PROGRAM_WORST_SIZES if is_program(job.algorithm) else WORST_SIZES
     for initiators in list_initiators(job.algorithm):
         worst = WorstBySize()
-        for n in PROGRAM_WORST_SIZES if is_program(job.algorithm) else WORST_SIZES:
+        for n in node_class.model.possible_sizes(sizes):
             result = check_worst_case(job, initiators, n)
             yield result
             if result.wrong:  # larger elections would only take longer to fail
@@ -195,7 +199,7 @@ def check_limits(
 def extend_series(algorithm: str, initiators: str, searched: WorstBySize) -> WorstBySize:
     """Return the worst cases at doubling sizes. Above those searched, only patterns are tried."""
     worst = WorstBySize()
-    for n in SCALING_SIZES:
+    for n in find_algorithm(algorithm).model.possible_sizes(SCALING_SIZES):
         if n in searched:
             worst[n] = searched[n]
         else:

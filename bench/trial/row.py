@@ -323,7 +323,7 @@ def is_within_model(model: Model, execution: Execution, scenario: Scenario) -> b
 def was_disconnected(execution: Execution, scenario: Scenario) -> bool:
     """Return whether the graph ever fell apart, without the nodes that were down or suspected."""
     model = scenario.node_class.model
-    if model.topology != "any":
+    if not model.is_on_graph:
         return False
     # A rerun leaves out whatever node is suspected, and lost heartbeats may hit any
     is_rerun = model.failures == "none" and not scenario.old_rules

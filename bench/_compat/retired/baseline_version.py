@@ -18,5 +18,5 @@ def baseline_version(algorithm: str, baseline: Path) -> Iterator[str | None]:
         yield None
         return
     with temporary_checkout(tracked) as checkout:
-        checkout.write_tree(tracked.top, revision)
+        checkout.write_tree(tracked.top, revision, checkout.tree)
         yield str(checkout.tree / str(tracked.location))

@@ -12,7 +12,14 @@ from bench.trial.faults import list_delays, parse_joined
 from bench.trial.ids_initiators_seed import EXTREMES, SPREAD, choose_by_rank, fault_seed
 from bench.trial.network.latency import collect_measurements, read_matrix, seconds
 from bench.trial.parameter_units import durations
-from bench.trial.scenario import Scenario, choose_ids, choose_initiators, find_algorithm, trial_seed
+from bench.trial.scenario import (
+    Scenario,
+    check_ids,
+    choose_ids,
+    choose_initiators,
+    find_algorithm,
+    trial_seed,
+)
 
 
 # The place of a trial in its grid has so many coordinates
@@ -38,6 +45,7 @@ def make_grid_scenario(  # noqa: PLR0913
     else:
         ids, _ = choose_ids(settings.ids, find_algorithm(algorithm), n, seed)
         initiators = name_initiators(settings, algorithm, n, seed)
+    check_ids(algorithm, ids)
     if initiators == SPREAD:
         initiators = str(choose_by_rank(ids, settings.dead, even_phase(rep)))
     if settings.independent_faults:
@@ -106,7 +114,7 @@ def quorum_at_risk(scenario: Scenario) -> int | msgspec.UnsetType:
 
 def name_initiators(settings: Settings, algorithm: str, n: int, seed: int) -> str:
     """Return the initiator policy; on an arbitrary graph, `one` becomes a random position."""
-    if settings.initiators == "one" and find_algorithm(algorithm).model.topology == "any":
+    if settings.initiators == "one" and find_algorithm(algorithm).model.is_on_graph:
         # The first one is the root of a tree
         live = [position for position in range(n) if position not in settings.dead]
         return str(Random(f"{seed}/one").choice(live))

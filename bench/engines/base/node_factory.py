@@ -24,7 +24,7 @@ class NetworkView:
         self.ids = scenario.ids
         self.named = "neighbours" in model.knows
         self.knows_diameter = "diameter" in model.knows
-        self.is_on_graph = model.topology == "any"
+        self.is_on_graph = model.is_on_graph
         self.links_of: LinkBuilder = TOPOLOGIES.get(model.topology, self.links_on_graph)
         if self.is_on_graph:
             scenario.graph_without(())  # raises ValueError if there is no such graph

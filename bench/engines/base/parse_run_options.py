@@ -123,7 +123,7 @@ def read_topology(options: Mapping[str, Any], node_classes: Mapping[str, type[No
     """Return the name of the graph, which applies only to algorithms for arbitrary graphs."""
     with reading("--topology"):
         topology = _parse_topology(options.get("topology", "grid"))
-    has_use = any(node_class.model.topology == "any" for node_class in node_classes.values())
+    has_use = any(it.model.topology in ("any", topology) for it in node_classes.values())
     if topology != "grid" and not has_use:
         own = f"{next(iter(node_classes))} has its own topology"
         raise BadInputError(f"--topology: {own}; this option is only for algorithms on any graph")

@@ -19,8 +19,9 @@ from bench.trial.failure_detector import Detector
 from bench.trial.fault_plan import ANY_KIND, LinkFaults, NodeAt
 from bench.trial.faults import MAX_FLAPS, MAX_PAUSES, Fault, Faults, is_covered, parse_joined
 from bench.trial.ids_initiators_seed import EXTREMES
+from bench.trial.loader.message_copy import find_uncopied
 from bench.trial.network.partial_connectivity import size_problem
-from bench.trial.network.topology import get_graph
+from bench.trial.network.topology import choose_graph, get_graph
 from bench.trial.parameter_units import max_delta
 from bench.trial.scenario import find_algorithm
 
@@ -63,6 +64,14 @@ def needs_perfect_detector(model: Model) -> bool:
     return model.start == "all" and model.pulse is None
 
 
+def handles_recovery(node_class: type[Node]) -> bool:
+    """Return whether a node that restarts after a crash can take part again."""
+    model = node_class.model
+    if model.failures == "none":
+        return model.start == "any"  # `Reelection` handles it, and nodes then start one by one
+    return find_uncopied(node_class, "on_recover") is not Node.on_recover
+
+
 def check_start(settings: Settings) -> None:
     """Refuse a grid whose algorithms would all be left out for their simultaneous start."""
     models = [find_algorithm(name).model for name in settings.algorithms]
@@ -98,12 +107,13 @@ def check_graph(settings: Settings, n: int) -> None:
         room = f"the limit is {most:,}"
         raise BadInputError(f"--nodes: {n:,} nodes are too many for {on_graph[0]} ({why}); {room}")
     with reading("--topology"):
-        get_graph(settings.topology, n, settings.seed)
+        for name in on_graph:
+            get_graph(choose_graph(find_algorithm(name).model, settings.topology), n, settings.seed)
 
 
 def needs_graph(name: str) -> bool:
-    """Return whether an algorithm runs on arbitrary graphs, so that `--topology` applies."""
-    return find_algorithm(name).model.topology == "any"
+    """Return whether an algorithm runs on a graph that the scenario chooses."""
+    return find_algorithm(name).model.is_on_graph
 
 
 def check_live(settings: Settings, n: int) -> None:
@@ -136,8 +146,13 @@ def check_scenarios(settings: Settings, n: int) -> None:
         try:
             make_grid_scenario(settings, algorithm, n, "none", 0, min(1.0, limit))
         except ValueError as error:
-            option = "initiators" if str(error).startswith("initiator") else "ids"
-            raise BadInputError(f"--{option}: {error}") from None
+            raise BadInputError(f"--{name_option(error, 'ids')}: {error}") from None
+
+
+def name_option(error: ValueError, otherwise: str) -> str:
+    """Return the option that an error of a scenario begins with."""
+    named = (it for it in ("initiators", "nodes", "ids") if str(error).startswith(it[:-1]))
+    return next(named, otherwise)
 
 
 # -- faults ----------------------------------------------------------------------------------------

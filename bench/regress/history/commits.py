@@ -15,13 +15,18 @@ class Commit(NamedTuple):
     short: str  # as git abbreviates it
     date: str
     subject: str
+    is_start: bool = False  # whether it is the A of a range A..B
 
     def __str__(self) -> str:
         return f"{self.short} ({self.subject})"
 
 
 def list_commits(top: Path, span: str) -> list[Commit]:
-    """List a range along first parents, oldest first, after the commit from which it starts."""
+    """List a range A..B along the first parents of B, oldest first.
+
+    A comes before the commits that contain it, and in any case before B. Commits of B's branch that
+    lack A come first, after the commit from which they branch off, and are not compared with A.
+    """
     # The two sides of A...B are not one line of development
     if span.startswith("-") or "..." in span:
         raise BadInputError(f"--history: cannot follow {span!r}; {EXAMPLE}")
@@ -33,11 +38,19 @@ def list_commits(top: Path, span: str) -> list[Commit]:
         raise BadInputError(f"--history: git does not know {span!r}; {hint}") from None
     if not commits:
         raise BadInputError(f"--history: there is no commit in {span!r}; {EXAMPLE}")
-    start = git_text(top, "rev-parse", "--verify", f"{commits[0].revision}^")
-    return read_log(top, "-1", start) + commits if start else commits
+    excluded = [it[1:] for it in git_text(top, "rev-parse", span).split() if it.startswith("^")]
+    if not excluded:
+        return commits
+    (start,) = read_log(top, "-1", excluded[0])
+    after_start = git_text(top, "rev-list", "--ancestry-path", span, "--").split()
+    side = [commit for commit in commits[:-1] if commit.revision not in after_start]
+    fork = git_text(top, "rev-parse", "--verify", f"{commits[0].revision}^")
+    branch = read_log(top, "-1", fork) + side if side and fork else side
+    return [*branch, start._replace(is_start=True), *commits[len(side) :]]
 
 
 def read_log(top: Path, *selection: str) -> list[Commit]:
     options = ("--first-parent", "--reverse", "--no-show-signature", "--format=%H %h %cs %s")
     lines = call_git(top, "log", "-z", *options, *selection, "--").decode(errors="replace")
-    return [Commit(*line.split(" ", 3)) for line in lines.split("\0")[:-1]]
+    fields = (line.split(" ", 3) for line in lines.split("\0")[:-1])
+    return [Commit(revision, short, date, subject) for revision, short, date, subject in fields]

@@ -104,12 +104,12 @@ def choose_algorithm(algorithms: str | None) -> Tracked:
 def collect_steps(
     tracked: Tracked, commits: Sequence[Commit], max_messages: str | None, exit_first: bool
 ) -> list[Step]:
-    """Measure the commits from the first that has the algorithm."""
+    """Measure the commits from the start of the range, or the first that has the algorithm."""
     locations = follow_back(tracked.top, tracked.location, [it.revision for it in commits])
-    commits = list(dropwhile(lambda commit: commit.revision not in locations, commits))
-    if not commits:
+    if locations.keys().isdisjoint(commit.revision for commit in commits):
         hint = "commit it, or choose another range"
         raise BadInputError(f"--history: none of these commits has {tracked.location}; {hint}")
+    commits = list(dropwhile(lambda it: it.revision not in locations and not it.is_start, commits))
     steps = list[Step]()
     with temporary_checkout(tracked) as checkout:
         for step in measure_commits(checkout, commits, locations, max_messages):

@@ -10,21 +10,16 @@ from typing import NamedTuple
 from bench._support.progress_clock import count_progress
 from bench.regress.baseline import IDENTITY_SUFFIX, Baseline
 from bench.regress.baseline_identity import identify, rename_entries, renamed_messages
-from bench.regress.baseline_update import measure_entries
+from bench.regress.baseline_update import collect_entries
 from bench.regress.checkout import CannotRunError, Checkout
 from bench.regress.complexity_limits import parse_budget
+from bench.regress.election_table import count_election
 from bench.regress.exact_cases import CaseResult, Status
 from bench.regress.follow_renames import Location, list_differences
 from bench.regress.gate import simulate_cases
 from bench.regress.history.commits import Commit
 from bench.regress.main import find_missing_cases
 from bench.regress.sampled.cases import SampledCase
-from bench.regress.sampled.mean_comparison import (
-    INITIAL_TRIALS,
-    is_message_type,
-    make_sample,
-    simulate_trials,
-)
 
 LABEL = "algorithm"  # in the baseline, whatever a commit calls it
 SHOWN_NODES = 16
@@ -77,6 +72,8 @@ def measure_commits(
     baseline = Baseline()
     last: Step | None = None  # that was run
     for commit in count_progress(commits, len(commits), "commits"):
+        if commit.is_start:
+            baseline, last = Baseline(), None
         location = locations.get(commit.revision)
         if location is None:
             yield Step(commit, None, Change.NOT_RUN, error="it does not have the algorithm")
@@ -125,7 +122,7 @@ def measure_version(algorithm: str, baseline: Baseline, max_messages: str | None
     # The baseline stays while nothing moves, so that many small rises add up to a significant one
     has_moved = change != Change.UNCHANGED or not statuses.isdisjoint((Status.NEW, Status.GONE))
     if has_moved and change != Change.BROKEN:
-        baseline = Baseline(measure_entries(labels, cases))
+        baseline = Baseline(collect_entries(cases))
         baseline.entries[LABEL + IDENTITY_SUFFIX] = identify(algorithm, Path())
     return Measured(change, count_shown(algorithm, cases), cases, baseline)
 
@@ -141,12 +138,11 @@ def count_shown(algorithm: str, cases: Sequence[CaseResult]) -> dict[str, float]
     """Count the messages of the table, whose cases are the same for every commit."""
     messages = dict[str, float]()
     for column, fault in SHOWN_FAULTS.items():
-        shown = SampledCase(algorithm, SHOWN_NODES, fault)
-        counts = make_sample(simulate_trials((shown, range(INITIAL_TRIALS)))).counts
-        never_elects = "failed" in counts and counts["failed"].mean == 1
-        if not never_elects:
-            total = sum(it.mean for kind, it in counts.items() if is_message_type(kind))
-            messages[column] = round(total, 2)
+        name = LABEL + SampledCase(algorithm, SHOWN_NODES, fault).name
+        for case in cases:
+            count = count_election(case, case.entry) if case.name == name else None
+            if count is not None:
+                messages[column] = count
     for case in cases:
         if case.worst and case.n == SHOWN_NODES:
             messages[WORST] = max(case.worst.messages, messages.get(WORST, 0))

@@ -59,6 +59,7 @@ def find_first_worse(steps: Sequence[Step]) -> Step | None:
     """Return the first commit that fails after a sound one; early drafts are no regression."""
     has_baseline = False
     for step in steps:
+        has_baseline &= not step.commit.is_start
         if step.fails and has_baseline:
             return step
         has_baseline |= step.change == Change.FIRST
@@ -81,8 +82,11 @@ def judge_history(steps: Sequence[Step]) -> Verdict:
     drafts = list(takewhile(lambda step: step.change != Change.FIRST, ran))
     if ran and len(drafts) == len(ran):
         return Verdict(Decision.FAIL, f"{totals}: broken from the start, {ran[0].commit}")
-    if steps[-1].error:
-        return Verdict(Decision.INCONCLUSIVE, f"{totals}: the newest could not be run")
+    for step in steps:
+        if step.error and (step.commit.is_start or step is steps[-1]):
+            end = "start" if step.commit.is_start else "end"
+            reason = f"the {end} of the range, {step.commit.short}, was not run: {step.error}"
+            return Verdict(Decision.INCONCLUSIVE, f"{totals}: {reason}")
     if len(ran) - len(drafts) < 2:
         return Verdict(Decision.INCONCLUSIVE, f"{totals}: a comparison needs two that work")
     return Verdict(Decision.PASS, f"{totals}: none is worse after {ran[len(drafts)].commit.short}")

@@ -38,7 +38,7 @@ def draw_scenarios(  # noqa: PLR0913
     node_class = find_algorithm(algorithm)
     model = node_class.model
     parameters = cycle(variants(node_class))
-    for n in sizes:
+    for n in model.possible_sizes(sizes):
         topologies = cycle(graphs_of(n))
         for _ in range(math.ceil(count / len(sizes))):
             ids = draw_ids(rng, n)

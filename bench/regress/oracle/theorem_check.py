@@ -5,11 +5,11 @@ from typing import TYPE_CHECKING, TypeAlias
 
 import msgspec
 
-from algorithms.model import Arrangement, Claims, Node, Position
+from algorithms.model import Arrangement, Claims, Node, Periodic, Position
 from bench.engines.simulate.run_trial import Simulate
 from bench.regress.oracle.stalls import StalledError, run_watched
 from bench.trial.execution_record import EventKind, Execution, StopReason, TrialVerdict
-from bench.trial.network.topology import get_graph, make_arrangement
+from bench.trial.network.topology import make_arrangement
 from bench.trial.row import KindCount, Trial, make_row, may_fail
 from bench.trial.scenario import Scenario, find_algorithm
 
@@ -29,6 +29,11 @@ NO_CLAIMS = Claims()
 def claims_of(node_class: type[Node]) -> Claims:
     """Return the claims of an algorithm, which are empty if it declares none."""
     return getattr(node_class, "claims", NO_CLAIMS)
+
+
+def sends_only_heartbeats(node_class: type[Node]) -> bool:
+    """Return whether an election has no messages of its own, so that only a rate describes it."""
+    return all(issubclass(message, Periodic) for message in node_class.messages)
 
 
 def delta_of(algorithm: str, engine: str) -> float:
@@ -87,8 +92,8 @@ def measure_graph(scenario: Scenario) -> tuple[int, int]:
             return n, n - 1
         case "bidirectional ring":
             return n, n // 2
-        case "any":
-            graph = get_graph(scenario.topology, n, scenario.seed)
+        case "any" | "tree":
+            graph = scenario.graph_without(())
             return graph.edges, graph.diameter
 
 

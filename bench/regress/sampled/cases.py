@@ -1,35 +1,33 @@
-"""Define sampled cases: elections whose counts depend on the schedule or on random draws.
+"""Define sampled cases: elections that are simulated with many seeds, and their names.
 
-Each runs with many seeds and fixed ids. The candidates cover every fault of the catalogue and every
-parameter; `coverage_selection` chooses among them. The variations cover the other options of `run`.
+The seed of a trial draws its ids, its link delays and the times of its faults, as in `run`.
 """
 
 import random
-import re
-from collections.abc import Iterator, Mapping
-from contextlib import suppress
+from collections.abc import Mapping
+from itertools import combinations, pairwise
 from typing import Any, NamedTuple
 
 import msgspec
 
-from algorithms.model import Id, Node, Parameter, Periodic, ascending
+from algorithms.model import Id, ascending
 from bench.regress.oracle.checked_simulation import RUNAWAY_EVENTS
 from bench.trial.failure_detector import Detector
-from bench.trial.fault_plan import Recover
-from bench.trial.faults import FAULTS, parse_joined
-from bench.trial.network.topology import GRAPHS, get_graph
-from bench.trial.scenario import Scenario, find_algorithm, is_program, trial_seed
+from bench.trial.faults import is_covered, parse_joined
+from bench.trial.ids_initiators_seed import shuffle_ids
+from bench.trial.network.topology import GRAPHS, format_links, get_graph
+from bench.trial.scenario import Scenario, find_algorithm, trial_seed
 
 SAMPLED_DELTA = 0.001  # seconds
-SAMPLED_HORIZON = 0.5  # seconds
-CANDIDATE_SIZES = (5, 6)  # nodes, alternating
-LARGE_VALUE = "100"  # of a parameter
+# Simulated seconds. The limit on events ends a trial sooner, but it does not count a detector's
+LONG_HORIZON = 60.0
+SAMPLED_HORIZON = 0.5
 MAX_SAMPLED_NODES = 1023
 HEARTBEATS = "heartbeat:period=3ms,timeout=11ms"
 SAMPLED_PARTITIONS = ("halves", "leader-alone", "bridge", "one-way")
 VARIATION_NODES = 7
-SMALL_SIZES = (2, 3)  # nodes
-GRAPH_NODES = 16  # every graph exists at this size
+LATE_FAULTS = ("slow", "delay", "write")  # they make a hop take longer than delta
+LARGE_IDS = range(10**6, 10**7)  # they take several bytes
 
 
 class Variation(NamedTuple):
@@ -39,37 +37,48 @@ class Variation(NamedTuple):
     description: str
 
 
+SHAPES = {  # the graphs with the longest path, the busiest node and the most links
+    "path": format_links(pairwise(range(VARIATION_NODES))),
+    "star": format_links((0, leaf) for leaf in range(1, VARIATION_NODES)),
+    "complete": format_links(combinations(range(VARIATION_NODES), 2)),
+}
 VARIATIONS = {  # by their words in the name of a case
     "initiators=one": Variation({"initiators": "one"}, "with one initiator"),
     "initiators=random:3": Variation({"initiators": "random:3"}, "with three initiators"),
     "ids=ascending": Variation({"ids": ascending(VARIATION_NODES)}, "with ascending ids"),
     "ids=descending": Variation({"ids": ascending(VARIATION_NODES)[::-1]}, "with descending ids"),
+    "ids=large": Variation({}, "with large ids"),
+    "ids=fixed": Variation({}, "with the same ids in each trial"),
     "dead=1": Variation({"dead": (1,)}, "with one node down from the start"),
-    "latency=1ms": Variation({"latency": "1ms"}, "with equal link delays"),
+    # The last microsecond draws the order of messages that would arrive together
+    "latency=equal": Variation({"latency": "uniform:999us:1ms"}, "with equal link delays"),
+    "latency=1ms": Variation({"latency": "1ms"}, "with equal link delays"),  # in older baselines
     **{
-        f"topology={graph}": Variation({"topology": graph}, f"on a {graph} graph")
-        for graph in GRAPHS
+        f"topology={graph}": Variation(
+            {"topology": SHAPES.get(graph, graph)}, f"on a {graph} graph"
+        )
+        for graph in (*GRAPHS, *SHAPES)
     },
 }
 
-# For each fault that applies to algorithms: its parameters, and a description. KIND stands for each
-# message type, and CUT for each of `SAMPLED_PARTITIONS`. The faults `strike`, `cut`, `observe` and
-# `random-pauses` are missing, because they only vary the targets and times of others.
+# For each fault that applies to algorithms: its parameters, and a description. `grid` fills in the
+# words in capitals. The faults `strike`, `cut`, `observe` and `random-pauses` are missing, because
+# they only vary the targets and times of others.
 SAMPLED_FAULTS = {
     "none": ("", "nothing fails"),
     "leader-crash": ("", "the leader crashes"),
     "crash": ("rank=1", "the strongest node crashes during the election"),
-    "cascade": ("2", "the leader crashes, and then the next one"),
-    "crash-at": ("KIND,nth=2", "a node crashes while it sends {0}"),
+    "cascade": ("LEADERS", "{0} leaders crash in a row"),
+    "crash-at": ("KIND,nth=NTH", "a node crashes while it sends {0}"),
     "crash-recover": ("after=20ms", "the leader crashes and comes back"),
     "rolling": ("every=3ms", "each node in turn crashes and comes back"),
     "pause": ("leader,for=30ms", "the leader is paused and goes on"),
     "slow": ("node=1,factor=30", "one node is slow"),
     "partition": ("CUT,for=40ms", "the network is split ({0}) and healed"),
-    "loss": ("0.1", "messages are lost"),
+    "loss": ("RATE", "messages are lost"),
     "delay": ("exp:1ms", "messages take longer"),
     "write": ("2ms", "the disk is slow"),
-    "duplicate": ("0.1", "messages are duplicated"),
+    "duplicate": ("RATE", "messages are duplicated"),
     "reorder": ("0.3", "messages overtake one another"),
     "false-suspicion": ("for=9ms", "the leader is wrongly suspected"),
     "churn": ("rate=60,for=50ms", "nodes crash and come back at random"),
@@ -88,6 +97,11 @@ class SampledCase(msgspec.Struct, frozen=True):
     parameters: tuple[tuple[str, str], ...] = ()
     variation: str | None = None  # a key of `VARIATIONS`
     old_rules: bool = False  # of the `Scenario`: an older baseline is compared under its own
+    # Whether it repeats a case of an older baseline: with the same large ids in every trial, and
+    # with sends in the order of the code
+    has_fixed_ids: bool = False
+    # For how long the algorithm's own heartbeats are counted (s); None for the whole trial
+    window: float | None = None
 
     @property
     def name(self) -> str:
@@ -99,17 +113,43 @@ class SampledCase(msgspec.Struct, frozen=True):
 
     @property
     def ids(self) -> tuple[Id, ...]:
-        """Return ids that need several bytes, in an order that depends only on n."""
-        return tuple(random.Random(self.n).sample(range(10**6, 10**7), self.n))
+        """Return the largest ids that the model allows, in an order that depends only on n."""
+        max_id = find_algorithm(self.algorithm).model.max_id
+        pool = LARGE_IDS
+        if isinstance(max_id, int) and not self.has_fixed_ids:
+            pool = range(max_id - self.n + 1, max_id + 1)
+        return tuple(random.Random(self.n).sample(pool, self.n))
+
+    @property
+    def is_within_model(self) -> bool:
+        """Return whether the algorithm promises to survive the fault."""
+        model = self.scenario(0).node_class.model
+        faults = parse_joined(self.fault)
+        is_late = model.timing == "synchronous" and faults[0].name in LATE_FAULTS
+        return not is_late and is_covered(faults, model.timing, model.channels)
+
+    def draw_ids(self, seed: int) -> tuple[Id, ...]:
+        """Return the ids of one trial."""
+        if self.has_fixed_ids or self.variation == "ids=large":
+            return self.ids
+        if self.variation == "ids=fixed":
+            return tuple(sorted(self.ids).index(id_) + 1 for id_ in self.ids)
+        ids = shuffle_ids(self.n, seed)
+        if self.fault == "none" or not find_algorithm(self.algorithm).model.is_on_graph:
+            return ids
+        # The likely leaders take the last positions, whose crash leaves a grid or a tree connected
+        return tuple(sorted(ids, key=lambda id_: id_ in (1, self.n)))
 
     def scenario(self, rep: int) -> Scenario:
         """Build the scenario of trial `rep`; `run -s` takes the same number as its seed."""
+        seed = trial_seed(rep, self.n, 0)
+        is_short = self.has_fixed_ids or self.detector != Detector.PERFECT
         scenario = Scenario(
             algorithm=self.algorithm,
-            ids=self.ids,
-            seed=trial_seed(rep, self.n, 0),
+            ids=self.draw_ids(seed),
+            seed=seed,
             delta=SAMPLED_DELTA,
-            horizon=SAMPLED_HORIZON,
+            horizon=SAMPLED_HORIZON if is_short else LONG_HORIZON,
             limit=RUNAWAY_EVENTS,
             parameters=dict(self.parameters),
             faults=parse_joined(self.fault),
@@ -119,12 +159,6 @@ class SampledCase(msgspec.Struct, frozen=True):
         if self.variation is None:
             return scenario
         return msgspec.structs.replace(scenario, **VARIATIONS[self.variation].fields)
-
-    @property
-    def is_slow(self) -> bool:
-        """Return whether its trials take so long that a sample has fewer of them."""
-        is_large_variation = self.variation is not None and self.n >= GRAPH_NODES
-        return is_large_variation or is_program(self.algorithm)
 
     def __str__(self) -> str:
         """Describe the case, as a phrase that follows "in"."""
@@ -172,117 +206,12 @@ def check_variation(variation: str, n: int) -> None:
         raise ValueError(f"{variation!r} is not one of {', '.join(VARIATIONS)}")
     if graph := VARIATIONS[variation].fields.get("topology"):
         get_graph(graph, n, 0)
-    elif n != VARIATION_NODES:
+    elif VARIATIONS[variation].fields and n != VARIATION_NODES:
         raise ValueError(f"a case with {variation} has n={VARIATION_NODES}")
 
 
 def crashes_at_unknown_message(case: SampledCase) -> bool:
     """Return whether the case crashes a node at a message type that the algorithm does not have."""
-    faults = list_faults(find_algorithm(case.algorithm))
-    return case.fault.startswith("crash-at:") and case.fault not in faults
-
-
-# -- candidates ----------------------------------------------------------------------------------
-
-
-def list_candidates(algorithm: str) -> Iterator[SampledCase]:
-    """Yield each fault, and each parameter value in a first election and after a crash."""
-    node_class = find_algorithm(algorithm)
-    detector = HEARTBEATS
-    rest = "none"
-    if node_class.model.pulse is not None:
-        # It detects crashes itself, and sends heartbeats after the election
-        detector = Detector.PERFECT
-        rest = "none:for=50ms"
-
-    for number, fault in enumerate(list_faults(node_class)):
-        if fault == "none":
-            fault = rest
-        size = CANDIDATE_SIZES[number % len(CANDIDATE_SIZES)]
-        if any(FAULTS[one.name].needs_heartbeats for one in parse_joined(fault)):
-            yield SampledCase(algorithm, size, fault, detector)
-            continue
-        yield SampledCase(algorithm, size, fault)
-        if has_recovery(algorithm, fault):
-            yield SampledCase(algorithm, CANDIDATE_SIZES[1], fault, detector)
-
-    for name, parameter in node_class.parameters.items():
-        for fault in (rest, "leader-crash"):
-            for text in other_values(parameter):
-                given = ((name, text),)
-                case = SampledCase(algorithm, CANDIDATE_SIZES[0], fault, parameters=given)
-                # No leader lasts if its heartbeats are rarer than the timeout
-                timing = case.scenario(0).own_heartbeat
-                if timing is None or timing.period < timing.timeout:
-                    yield case
-
-
-def list_variations(algorithm: str) -> Iterator[SampledCase]:
-    """Yield a case for the smallest clusters, and for each variation that the model permits."""
-    model = find_algorithm(algorithm).model
-    for n in SMALL_SIZES:
-        yield SampledCase(algorithm, n, "none")
-    for words, variation in VARIATIONS.items():
-        n = VARIATION_NODES
-        if "topology" in variation.fields:
-            if model.topology != "any":
-                continue
-            n = GRAPH_NODES
-        if "initiators" in variation.fields and model.start == "all":
-            continue
-        yield SampledCase(algorithm, n, "none", variation=words)
-    if model.start == "any" and model.pulse is None:
-        yield SampledCase(algorithm, VARIATION_NODES, "leader-crash", variation="initiators=one")
-
-
-def list_faults(node_class: type[Node]) -> Iterator[str]:
-    """Yield every sampled fault, as text."""
-    kinds = [kind.__name__ for kind in node_class.messages if not issubclass(kind, Periodic)]
-    for name, (parameters, _) in SAMPLED_FAULTS.items():
-        if "KIND" in parameters:
-            given = [parameters.replace("KIND", kind) for kind in kinds]
-        elif "CUT" in parameters:
-            given = [parameters.replace("CUT", cut) for cut in SAMPLED_PARTITIONS]
-        else:
-            given = [parameters]
-        for text in given:
-            yield f"{name}:{text}" if text else name
-
-
-def has_recovery(algorithm: str, fault: str) -> bool:
-    """Return whether a crashed node recovers under this fault."""
-    plan = SampledCase(algorithm, CANDIDATE_SIZES[1], fault).scenario(0).plan
-    return any(isinstance(injection.action, Recover) for injection in plan.injections)
-
-
-def other_values(parameter: Parameter) -> list[str]:
-    """List non-default values of a parameter: its words, and small and large numbers.
-
-    The words and the smallest number are those that `accepts` names.
-    """
-    texts = list(parameter.variants)
-    for word in re.findall(r"[\w.:+-]+", parameter.accepts):
-        # A form such as random:R takes a number
-        texts += [re.sub(r":[A-Z]\b", f":{number}", word) for number in ("3", LARGE_VALUE)]
-    texts += larger_values(parameter.default)
-
-    values = [parameter.parse(parameter.default)]
-    accepted = list[str]()
-    for text in texts:
-        with suppress(ValueError, LookupError):
-            value = parameter.parse(text)
-            if value not in values:
-                values.append(value)
-                accepted.append(text)
-    return accepted
-
-
-def larger_values(default: str) -> list[str]:
-    """Return a slightly and a much larger number than a default, which may be a word."""
-    try:
-        number = float(default)
-    except ValueError:
-        return [LARGE_VALUE]
-    slightly = next((value for value in (2, 4, 16) if value > number), 2 * number)
-    much = max(float(LARGE_VALUE), 10 * number)
-    return [f"{slightly:.10g}", f"{much:.10g}"]
+    kinds = [kind.__name__ for kind in find_algorithm(case.algorithm).messages]
+    crashes = [fault for fault in parse_joined(case.fault) if fault.name == "crash-at"]
+    return any(fault.parameters[""] not in kinds for fault in crashes)

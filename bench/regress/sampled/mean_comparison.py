@@ -3,11 +3,11 @@
 A case is worse if it sends more messages or bytes, or elects a leader less often. A one-sided Welch
 test compares each mean with the baseline's. With the Bonferroni correction, the whole gate raises a
 false alarm with a probability of at most `FALSE_ALARM_RATE`. An unchanged algorithm gives the same
-counts for the same seeds, so the initial trials suffice; more run only where they differ.
+counts for the same seeds, so a few trials suffice; more run only where they differ.
 """
 
 import math
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from itertools import chain
 from statistics import NormalDist, fmean, pstdev
 from typing import Annotated
@@ -16,16 +16,15 @@ from zlib import crc32
 import msgspec
 
 from bench.regress.sampled.cases import SampledCase
-from bench.regress.sampled.message_attribution import observe_trial
+from bench.regress.sampled.message_attribution import CauseCountingSimulation
 from bench.regress.sampled.payload import PAYLOAD
 
 FALSE_ALARM_RATE = 0.001  # family-wise, for the whole gate
-INITIAL_TRIALS = 20  # trials
-# Standard errors that decide after the initial trials, whose means are not yet normal
+INITIAL_TRIALS = 20  # show whether the counts of a case vary
+# Standard errors that decide after a few trials, whose means are not yet normal
 INITIAL_Z_THRESHOLD = 8.0
-TRIALS = (100, 500)  # minimum and maximum in a baseline
-# The same for a case whose trials take long, such as those of an external program
-SLOW_TRIALS = (INITIAL_TRIALS, 50)
+TRIALS = (50, 500)  # minimum and maximum in a baseline, if counts vary
+SLOW_TRIALS = 50  # the maximum for an external program
 DETECTABLE_GROWTH = 0.05  # relative growth of a mean that the trials should detect
 POWER_Z_SCORE = 2.3  # standard errors beyond the threshold, for a power of 99%
 MAX_ENDLESS_TRIALS = 3  # after this many non-terminating trials, sampling stops
@@ -44,14 +43,22 @@ class Mean(msgspec.Struct, array_like=True, frozen=True, forbid_unknown_fields=T
     spread: NonNegative = 0.0
 
 
-class CountSample(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+class CountSample(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=True):
     """The baseline entry of a sampled case."""
 
     trials: Annotated[int, msgspec.Meta(ge=1, le=100_000)]
     # Messages by type, and by type and cause; `PAYLOAD`; and `failed`, the fraction of trials
     # without exactly one leader
     counts: dict[str, Mean]
-    same: int  # checksum of the initial trials
+    same: int  # checksum of the first trials
+    # How many those are; 0 in an older baseline, whose cases have `has_fixed_ids`
+    checked: Annotated[int, msgspec.Meta(ge=0, le=INITIAL_TRIALS)] = 0
+    window: Annotated[float, msgspec.Meta(gt=0, le=1e6)] | None = None  # of the `SampledCase`
+
+    @property
+    def first_trials(self) -> int:
+        """Return how many trials show that the code behaves as before."""
+        return self.checked or INITIAL_TRIALS
 
 
 class MeanChange(msgspec.Struct, frozen=True):
@@ -99,13 +106,18 @@ def format_percent_change(before: float, now: float) -> str:
 # -- taking a sample -----------------------------------------------------------------------------
 
 
+def make_simulation(case: SampledCase, rep: int) -> CauseCountingSimulation:
+    """Prepare one trial of a sampled case."""
+    return CauseCountingSimulation(case.scenario(rep), case.window, not case.has_fixed_ids)
+
+
 def simulate_trials(part: tuple[SampledCase, range]) -> list[Counts]:
     """Run the given trials of a sampled case."""
     situation, reps = part
     seen = list[Counts]()
     stuck = 0
     for rep in reps:
-        counts, has_ended = observe_trial(situation.scenario(rep))
+        counts, has_ended = make_simulation(situation, rep).observe()
         seen.append(counts)
         if not has_ended:
             stuck += 1
@@ -115,7 +127,7 @@ def simulate_trials(part: tuple[SampledCase, range]) -> list[Counts]:
 
 
 def make_sample(first: list[Counts], *others: list[Counts]) -> CountSample:
-    """Summarize trials as a baseline entry; `first` holds the initial trials."""
+    """Summarize trials as a baseline entry; `first` holds those of the checksum."""
     trials = list(chain(first, *others))
     counts = dict[str, Mean]()
     for kind in sorted(set(chain(*trials))):
@@ -126,8 +138,14 @@ def make_sample(first: list[Counts], *others: list[Counts]) -> CountSample:
 
 
 def count_messages(sample: CountSample) -> int:
-    """Return the mean number of messages per trial."""
-    return round(sum(mean.mean for kind, mean in sample.counts.items() if is_message_type(kind)))
+    """Return the mean number of messages per trial, as a whole number."""
+    return round(sum_means(sample))
+
+
+def sum_means(sample: CountSample, without: Collection[str] = ()) -> float:
+    """Return the mean number of messages per trial, without those of some types."""
+    kinds = [kind for kind in sample.counts if is_message_type(kind) and kind not in without]
+    return round(sum(sample.counts[kind].mean for kind in kinds), 2)
 
 
 def count_needed_trials(look: CountSample, slow: bool) -> int:
@@ -135,7 +153,9 @@ def count_needed_trials(look: CountSample, slow: bool) -> int:
 
     They must detect that all traffic grows by `DETECTABLE_GROWTH`, or that one count doubles.
     """
-    least, most = SLOW_TRIALS if slow else TRIALS
+    if not any(mean.spread for mean in look.counts.values()):
+        return look.trials
+    least, most = TRIALS
     needed: float = least
     for kind, mean in look.counts.items():
         if kind == "failed" or not mean.mean:
@@ -145,7 +165,7 @@ def count_needed_trials(look: CountSample, slow: bool) -> int:
             growth = DETECTABLE_GROWTH * mean.mean
         errors = (5 + POWER_Z_SCORE) * mean.spread
         needed = max(needed, 2 * (errors / growth) ** 2)
-    return round(min(needed, most))
+    return round(min(needed, SLOW_TRIALS if slow else most))
 
 
 # -- comparing two samples -----------------------------------------------------------------------
@@ -159,13 +179,20 @@ def compare_means(before: CountSample, now: CountSample) -> list[MeanChange]:
         new = now.counts.get(kind, Mean())
         if abs(new.mean - old.mean) <= ROUNDING:
             continue
-        spread = new.spread
-        if now.trials < before.trials:
-            # A few trials may happen to have the same count, which would look exact
-            spread = max(old.spread, new.spread)
-        variance = old.spread**2 / before.trials + spread**2 / now.trials
+        # A few trials may happen to have the same count, which would look exact
+        widest = max(old.spread, new.spread)
+        variance = sum(
+            (widest if sample.trials <= INITIAL_TRIALS else mean.spread) ** 2 / sample.trials
+            for sample, mean in ((before, old), (now, new))
+        )
         changes.append(MeanChange(kind, old.mean, new.mean, math.sqrt(variance)))
     return changes
+
+
+def mark_certain_failures(change: MeanChange, trials: int) -> MeanChange:
+    """Take repeated failures as certain. A single one may be a slow election that was cut off."""
+    is_repeated = change.kind == "failed" and round(change.now * trials) >= MAX_ENDLESS_TRIALS
+    return msgspec.structs.replace(change, error=0) if is_repeated else change
 
 
 def select_decisive(changes: Sequence[MeanChange], limit: float) -> list[MeanChange]:
@@ -176,6 +203,9 @@ def select_decisive(changes: Sequence[MeanChange], limit: float) -> list[MeanCha
     """
     total = sum(it.rise for it in changes if is_message_type(it.kind))
     significant = [it for it in changes if abs(it.z_score) > limit]
+    if any(it.kind == "failed" and it.rise > 0 for it in changes):
+        # An election that no longer happens saves messages, but is no improvement
+        significant = [it for it in significant if it.rise > 0]
     decisive = [it for it in significant if it.kind in (PAYLOAD, "failed")]
     types = [it for it in significant if is_message_type(it.kind)]
     causes = [it for it in significant if " after " in it.kind]

@@ -2,17 +2,24 @@
 
 import ast
 import os
-from collections.abc import Collection, Iterator, Sequence
+import sys
+from collections import Counter
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import contextmanager
+from functools import cache
 from pathlib import Path
+from types import FrameType
+from typing import Any
 
-from bench.regress.sampled.cases import GRAPH_NODES, SampledCase
-from bench.regress.sampled.mean_comparison import INITIAL_TRIALS, simulate_trials
-from bench.regress.sampled.message_attribution import trace_lines
+from bench.regress.sampled.cases import VARIATION_NODES, SampledCase
+from bench.regress.sampled.mean_comparison import simulate_trials
 from bench.trial.loader.origin import find_origin, is_built_in
 from bench.trial.scenario import find_algorithm, is_program
 
 # These statements cannot send, or have no line of their own in a trace
 INERT = (ast.Pass, ast.Raise, ast.Global, ast.Nonlocal)
+TRACED_TRIALS = 5  # of a small case
+Jump = tuple[str, int, int]  # in a file, from one line to another
 
 
 def list_users_files(algorithm: str) -> list[str]:
@@ -31,8 +38,8 @@ def list_unreached(algorithm: str, cases: Sequence[SampledCase]) -> list[str]:
     unreached = list[str]()
     # Tracing a large case takes seconds, and the small ones often reach every line
     for case in sorted(cases if trees else (), key=lambda case: case.n):
-        trials = INITIAL_TRIALS if case.n <= GRAPH_NODES else 1
-        with trace_lines(set(trees)) as (jumps, _):
+        trials = TRACED_TRIALS if case.n <= VARIATION_NODES else 1
+        with trace_jumps(set(trees)) as jumps:
             simulate_trials((case, range(trials)))
         for file, _, line in jumps:
             reached[file].add(line)
@@ -44,6 +51,37 @@ def list_unreached(algorithm: str, cases: Sequence[SampledCase]) -> list[str]:
         if not unreached:
             break
     return unreached
+
+
+@contextmanager
+def trace_jumps(files: set[str]) -> Iterator[Counter[Jump]]:
+    """Count which jumps between lines of `files` happen."""
+    jumps = Counter[Jump]()
+    resolve = cache(os.path.realpath)  # code knows its file as the user has typed it
+    files = set(map(resolve, files))
+
+    def enter(frame: FrameType, what: str, _: object) -> Callable[..., Any] | None:
+        """Trace a function call; Python then calls `step` for each of its lines."""
+        file = resolve(frame.f_code.co_filename)
+        if file not in files:
+            return None
+        last = 0
+
+        def step(frame: FrameType, what: str, _: object) -> Any:
+            nonlocal last
+            if what == "line":
+                jumps[file, last, frame.f_lineno] += 1
+                last = frame.f_lineno
+            return step
+
+        return step
+
+    before = sys.gettrace()
+    sys.settrace(enter)
+    try:
+        yield jumps
+    finally:
+        sys.settrace(before)
 
 
 def find_unreached(tree: ast.Module, classes: Collection[str], reached: set[int]) -> Iterator[int]:

@@ -88,6 +88,10 @@ def list_needs(model: Model) -> list[str]:
     needs = []
     if model.topology.endswith("ring"):
         needs.append("a ring")
+    if model.topology == "tree":
+        needs.append("a tree")
+    if model.max_id is not None:
+        needs.append(f"ids up to {model.max_id}")
     if "neighbours" in model.knows:
         needs.append("all ids" if model.topology == "complete" else "neighbours' ids")
     elif "n" in model.knows:

@@ -1,9 +1,10 @@
 """Compute each node's ports and where they lead, leaving out nodes that are down.
 
 An algorithm for rings or complete graphs names its topology. For algorithms on any graph, the
-scenario chooses from `GRAPHS`.
+scenario chooses from `GRAPHS`, or lists the links.
 """
 
+import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import cached_property, lru_cache
@@ -12,7 +13,7 @@ from math import isqrt
 from random import Random
 from typing import Any
 
-from algorithms.model import NEXT, PREVIOUS, Arrangement, Id, Node, Port, Position
+from algorithms.model import NEXT, PREVIOUS, Arrangement, Id, Model, Node, Port, Position
 from algorithms.reelection import Links as Links
 
 Down = tuple[Position, ...]
@@ -20,6 +21,7 @@ LinkBuilder = Callable[[Position, Down, Sequence[Id], bool], Links]
 Pairs = list[tuple[Position, Position]]
 # Larger complete graphs do not store their links, and list them in another order
 MAX_STORED_COMPLETE = 1024
+LINKS = re.compile(r"\d+-\d+(/\d+-\d+)*")  # a graph as pairs of positions, such as 0-1/1-2
 
 
 def nearest_live(position: Position, step: int, down: Down, n: int) -> Position:
@@ -260,9 +262,32 @@ def get_graph(name: str, n: int, seed: int) -> Graph:
 
     The `seed` determines what is random in it.
     """
+    if LINKS.fullmatch(name):
+        return parse_links(name, n)
     if name not in GRAPHS:
         raise ValueError(f"no topology {name!r}; choose from {', '.join(GRAPHS)}")
     return Graph(n, GRAPHS[name](n, seed))
+
+
+def format_links(pairs: Iterable[tuple[Position, Position]]) -> str:
+    """Name a graph by its links."""
+    return "/".join(f"{one}-{other}" for one, other in pairs)
+
+
+def parse_links(text: str, n: int) -> Graph:
+    """Return the graph with these links, or raise ValueError unless it connects n nodes."""
+    pairs = [(int(one), int(other)) for one, other in re.findall(r"(\d+)-(\d+)", text)]
+    if any(one == other or max(one, other) >= n for one, other in pairs):
+        raise ValueError(f"each link of {text} must join two of the positions 0 to {n - 1}")
+    graph = Graph(n, pairs)
+    if len(graph.reach(0)) < n:
+        raise ValueError(f"the links {text} do not connect all {n} nodes")
+    return graph
+
+
+def choose_graph(model: Model, name: str) -> str:
+    """Return the graph on which an algorithm runs when the scenario names this one."""
+    return "tree" if model.topology == "tree" and name in GRAPHS else name
 
 
 def graphs_of(n: int) -> list[str]:
@@ -296,8 +321,8 @@ def make_arrangement(  # noqa: PLR0913
     down = tuple(sorted({*dead, *crashed}))
     edges = 0
     diameter = 0
-    if node_class.model.topology == "any":
-        graph = get_graph(topology, len(ids), seed).without(down)
+    if node_class.model.is_on_graph:
+        graph = get_graph(choose_graph(node_class.model, topology), len(ids), seed).without(down)
         edges = graph.edges
         # It takes long to find, and most theorems do not need it
         if "diameter" in node_class.model.knows:

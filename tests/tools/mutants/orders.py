@@ -29,8 +29,9 @@ def reverse(effects):
 
 
 def postpone(effects):
-    """The same effects, but messages leave last."""
-    return [it for it in effects if type(it) is not Send] + [it for it in effects if type(it) is Send]
+    """The same effects, but messages leave last before the next write, which would delay them on a slow disk."""
+    groups = groupby(effects, lambda effect: type(effect) is Save)
+    return [effect for _, group in groups for effect in sorted(group, key=lambda it: type(it) is Send)]
 
 
 @cache

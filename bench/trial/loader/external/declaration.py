@@ -66,6 +66,7 @@ class Assumptions(msgspec.Struct, forbid_unknown_fields=True):
     safety: str = "instant"
     pulse: Heartbeats | None = None
     election: str = "explicit"
+    max_id: int | str | None = None
 
     def __post_init__(self) -> None:
         self.make_model()  # it raises a ValueError for any other word

@@ -1,0 +1,144 @@
+"""Tabulate the messages of each algorithm's main elections, before and now, with their formulas."""
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from typing import NamedTuple
+
+from rich.table import Column, Table
+
+from algorithms.model import Periodic
+from bench._support.formula_finder import MIN_REGULAR_NODES, find_class, find_formula
+from bench._support.text_files import escape_controls
+from bench._support.text_tables import make_table
+from bench.regress.baseline import algorithm_label
+from bench.regress.exact_cases import CaseResult
+from bench.regress.exact_checks import COUNTED_PERIODS, HEARTBEATS_CASE
+from bench.regress.oracle.theorem_check import sends_only_heartbeats
+from bench.regress.sampled.cases import SampledCase
+from bench.regress.sampled.grid import SERIES_SIZES
+from bench.regress.sampled.mean_comparison import CountSample, sum_means
+from bench.regress.worst_cases import WORST_FOUND
+from bench.trial.scenario import find_algorithm
+
+ELECTIONS = {  # by the name of their cases, without label and size
+    " under none": "first election",
+    " under leader-crash": "after a leader crash",
+    WORST_FOUND: "worst first election found",
+    f"{WORST_FOUND} one": "worst first election found",
+    HEARTBEATS_CASE: "each heartbeat period",
+}
+NO_LEADER = float("inf")  # in place of the count of an election that fails
+Counts = dict[int, float]  # messages, by the number of nodes
+
+
+class Row(NamedTuple):
+    """One kind of election, at the largest usual size."""
+
+    algorithm: str
+    election: str
+    nodes: str
+    before: str
+    now: str
+    formula_before: str
+    formula_now: str
+
+
+def tabulate_elections(results: Sequence[CaseResult], algorithms: Iterable[str]) -> Table | None:
+    """Return the table of these algorithms, without the columns that would say nothing."""
+    rows = [row for name in algorithms for row in list_rows(name, results)]
+    if not rows:
+        return None
+    has_baseline = any(row.before for row in rows)
+    changed = [row for row in rows if row.before not in ("", row.now)]
+    has_new_formula = any(row.formula_before != row.formula_now for row in changed)
+    columns = {"algorithm": Column("algorithm")} if len({it.algorithm for it in rows}) > 1 else {}
+    columns |= {"election": Column("election"), "nodes": Column("nodes", justify="right")}
+    if has_baseline:
+        columns["before"] = Column("messages before", justify="right")
+    columns["now"] = Column("now" if has_baseline else "messages", justify="right")
+    if has_new_formula:
+        columns["formula_before"] = Column("fitted formula before")
+    columns["formula_now"] = Column("now" if has_new_formula else "fitted formula")
+    cells = [[getattr(row, field) or "—" for field in columns] for row in rows]
+    return make_table(list(columns.values()), cells)
+
+
+def list_rows(algorithm: str, results: Sequence[CaseResult]) -> Iterator[Row]:
+    """Yield the rows of one algorithm."""
+    before = defaultdict[str, Counts](dict)
+    now = defaultdict[str, Counts](dict)
+    cases = defaultdict[str, dict[int, CaseResult]](dict)
+    for result in results:
+        label = algorithm_label(result.name)
+        election = ELECTIONS.get(result.name.removeprefix(label).partition(" n=")[0])
+        if result.algorithm != algorithm or election is None:
+            continue
+        cases[election][result.n] = result
+        for series, count in zip((before, now), count_both(result), strict=True):
+            if count is not None:
+                series[election][result.n] = max(count, series[election].get(result.n, 0))
+
+    node_class = find_algorithm(algorithm)
+    has_only_heartbeats = sends_only_heartbeats(node_class)
+    for election in dict.fromkeys(ELECTIONS.values()):
+        sizes = [n for n in now[election] if MIN_REGULAR_NODES <= n <= max(SERIES_SIZES)]
+        if not sizes:
+            continue
+        n = max(sizes)
+        name = election
+        if has_only_heartbeats and election != ELECTIONS[HEARTBEATS_CASE]:
+            name += f", {count_periods(cases[election][n])} periods"
+        # A class would mislead for a few maxima, for a small grid, whose links grow faster than n,
+        # and for a quadratic election followed by linear heartbeats
+        is_mean = cases[election][n].sample is not None
+        has_class = is_mean and not node_class.model.is_on_graph and not has_only_heartbeats
+        counts = (format_mean(it[election].get(n)) for it in (before, now))
+        formulas = (fit(it[election], has_class) for it in (before, now))
+        yield Row(escape_controls(algorithm), name, str(n), *counts, *formulas)
+
+
+def count_both(result: CaseResult) -> tuple[float | None, float | None]:
+    """Return the messages of a case in the baseline, and now."""
+    if result.sample is not None:
+        return count_election(result, result.sample_before), count_election(result, result.sample)
+    periods = COUNTED_PERIODS if f"{HEARTBEATS_CASE} n=" in result.name else 1
+    before, now = (None if it is None else it / periods for it in (result.before, result.messages))
+    return before, now
+
+
+def count_election(result: CaseResult, sample: CountSample | None) -> float | None:
+    """Return the mean messages without heartbeats; if there are no others, those of the window."""
+    if sample is None:
+        return None
+    if "failed" in sample.counts and sample.counts["failed"].mean > 1 / 2:
+        return NO_LEADER
+    node_class = find_algorithm(result.algorithm)
+    if not sends_only_heartbeats(node_class):
+        kinds = [it.__name__ for it in node_class.messages if issubclass(it, Periodic)]
+        return sum_means(sample, without=kinds)
+    return None if sample.window is None else sum_means(sample)
+
+
+def count_periods(result: CaseResult) -> int:
+    """Return for how many periods the heartbeats of a sampled case are counted."""
+    timing = SampledCase(result.algorithm, result.n, "none").scenario(0).own_heartbeat
+    assert timing is not None
+    assert result.sample is not None
+    return round((result.sample.window or 0) / timing.period)
+
+
+def format_mean(count: float | None) -> str:
+    if count == NO_LEADER:
+        return "no leader"
+    return "" if count is None else f"{count:,.1f}".removesuffix(".0")
+
+
+def fit(counts: Counts, has_class: bool) -> str:
+    """Return a formula that gives every count, or else their nearest class, if either is clear."""
+    regular = {n: count for n, count in counts.items() if n >= MIN_REGULAR_NODES}
+    if NO_LEADER in regular.values():
+        return ""
+    if formula := find_formula(regular):
+        return str(formula)
+    nearest = find_class(regular) if has_class else None
+    return f"near {nearest}" if nearest else ""

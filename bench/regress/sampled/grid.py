@@ -1,0 +1,221 @@
+"""List the sampled cases of an algorithm. They follow from what it declares, not from its code.
+
+Which branches today's code takes says nothing about tomorrow's, so no case is dropped as redundant.
+"""
+
+import re
+from collections.abc import Iterator
+from contextlib import suppress
+from itertools import chain, product
+
+from msgspec.structs import replace
+
+from algorithms.model import Model, Node, Parameter, Periodic
+from bench.engines.base.validate_grid import (
+    LINK_FAULT_NAMES,
+    handles_recovery,
+    needs_perfect_detector,
+    undetectable_crash_reason,
+)
+from bench.regress.sampled.cases import (
+    HEARTBEATS,
+    SAMPLED_FAULTS,
+    SAMPLED_PARTITIONS,
+    SHAPES,
+    VARIATION_NODES,
+    SampledCase,
+)
+from bench.trial.faults import FAULTS, parse_joined
+from bench.trial.network.topology import GRAPHS
+from bench.trial.scenario import find_algorithm, is_program
+
+SERIES_FAULTS = ("none", "leader-crash")
+SERIES_SIZES = (2, 3, 4, 5, 6, 8, 11, 16, 32)  # not only powers of two, so a formula can be told
+LARGE_SIZES = (65, 257)  # of a first election
+# Heartbeats and external programs make a trial about ten times as expensive
+MAX_EXPENSIVE_NODES = 16
+FAULT_NODES = 6  # even, so that a partition into halves leaves no majority
+PARAMETER_NODES = 5
+GRAPH_NODES = 16  # every graph exists at this size
+LARGE_HYPERCUBE_NODES = 64
+LARGE_VALUE = "100"  # of a parameter
+WINDOW_TIMEOUTS = 2  # for which heartbeats are counted, beyond the duration of the fault
+
+RECOVERY_FAULTS = {"crash-recover", "rolling", "churn"}
+INNER_NODE_FAULTS = {"cascade", "crash-at", "rolling", "churn"}  # they would disconnect a tree
+
+
+def list_cases(algorithm: str) -> list[SampledCase]:
+    """List the cases that the algorithm's model allows."""
+    node_class = find_algorithm(algorithm)
+    cases = chain(
+        list_series(algorithm),
+        list_fault_cases(algorithm),
+        list_variations(algorithm),
+        list_parameter_cases(algorithm),
+    )
+    return [add_window(case) for case in cases if is_allowed(case, node_class)]
+
+
+def is_allowed(case: SampledCase, node_class: type[Node]) -> bool:
+    """Return whether a case can run at all.
+
+    It may have worse links than the model assumes, because much code is written for just these.
+    """
+    model = node_class.model
+    is_expensive = model.pulse is not None or is_program(case.algorithm)
+    if not model.possible_sizes([case.n]) or (is_expensive and case.n > MAX_EXPENSIVE_NODES):
+        return False
+    if case.detector == HEARTBEATS and needs_perfect_detector(model):
+        return False
+    (fault,) = parse_joined(case.fault)
+    cannot_lose_node = not model.spares(case.n) or undetectable_crash_reason(node_class)
+    if cannot_lose_node and fault.name not in LINK_FAULT_NAMES:
+        return False
+    return fault.name not in list_exempt_faults(node_class)
+
+
+def list_exempt_faults(node_class: type[Node]) -> set[str]:
+    """Return the faults that an algorithm has no way to handle, or to notice."""
+    exempt = set[str]()
+    if not handles_recovery(node_class):
+        exempt |= RECOVERY_FAULTS
+    if node_class.model.topology == "tree":
+        exempt |= INNER_NODE_FAULTS
+    if node_class.record is None:
+        exempt.add("write")
+    return exempt
+
+
+def add_window(case: SampledCase) -> SampledCase:
+    """Fix the time for which the algorithm's own heartbeats are counted, if it has any."""
+    scenario = case.scenario(0)
+    if scenario.own_heartbeat is None:
+        return case
+    times = [injection.at for injection in scenario.plan.injections] or [0]
+    window = times[-1] - times[0] + WINDOW_TIMEOUTS * scenario.own_heartbeat.timeout
+    period = scenario.own_heartbeat.period
+    return replace(case, window=round(max(1, round(window / period)) * period, 9))
+
+
+# -- the four kinds of case ----------------------------------------------------------------------
+
+
+def list_series(algorithm: str) -> Iterator[SampledCase]:
+    """Yield the first election and the election after a leader crash, at growing sizes."""
+    for fault, n in product(SERIES_FAULTS, SERIES_SIZES):
+        yield SampledCase(algorithm, n, fault)
+    # A large complete graph is slow even to build
+    is_complete = find_algorithm(algorithm).model.topology == "complete"
+    for n in LARGE_SIZES[:1] if is_complete else LARGE_SIZES:
+        yield SampledCase(algorithm, n, "none")
+
+
+def list_fault_cases(algorithm: str) -> Iterator[SampledCase]:
+    """Yield a case for each other fault, with the failure detectors that can notice it."""
+    node_class = find_algorithm(algorithm)
+    model = node_class.model
+    for fault in list_faults(node_class):
+        name, _, _ = fault.partition(":")
+        case = SampledCase(algorithm, FAULT_NODES, fault)
+        if name == "cascade":
+            # Any other graph would fall apart
+            graph = "topology=complete" if model.is_on_graph else None
+            case = replace(case, n=VARIATION_NODES, variation=graph)
+        detects_itself = model.pulse is not None
+        needs_heartbeats = FAULTS[name].needs_heartbeats and not detects_itself
+        if not needs_heartbeats and name not in SERIES_FAULTS:
+            yield case
+            if name not in (*LINK_FAULT_NAMES, "cascade") and not model.is_on_graph:
+                # With drawn ids, a branch that needs a certain victim is too rare to be compared
+                yield replace(case, n=FAULT_NODES - 1, variation="ids=fixed")
+        is_detected_late = name in ("leader-crash", *RECOVERY_FAULTS) and not detects_itself
+        if needs_heartbeats or is_detected_late:
+            yield replace(case, detector=HEARTBEATS)
+
+
+def list_faults(node_class: type[Node]) -> Iterator[str]:
+    """Yield every sampled fault, as text."""
+    choices = {
+        "KIND": [kind.__name__ for kind in node_class.messages if not issubclass(kind, Periodic)],
+        "NTH": ["1", "2"],  # before a broadcast, and in the middle of it
+        "RATE": ["0.1", "0.3"],  # some code runs only if two messages are affected
+        "CUT": list(SAMPLED_PARTITIONS),
+        "LEADERS": [str(min(node_class.model.spares(VARIATION_NODES), VARIATION_NODES - 2))],
+    }
+    for name, (parameters, _) in SAMPLED_FAULTS.items():
+        words = [choices.get(word, [word]) for word in re.split("([A-Z]+)", parameters)]
+        for chosen in product(*words):
+            yield f"{name}:{''.join(chosen)}" if parameters else name
+
+
+def list_variations(algorithm: str) -> Iterator[SampledCase]:
+    """Yield a case for each other option of `run` that can change a count."""
+    model = find_algorithm(algorithm).model
+    for variation, n in list_options(model):
+        yield SampledCase(algorithm, n, "none", variation=variation)
+    if model.start == "any" and model.pulse is None:
+        yield SampledCase(algorithm, VARIATION_NODES, "leader-crash", variation="initiators=one")
+
+
+def list_options(model: Model) -> list[tuple[str, int]]:
+    """List the `VARIATIONS` that a model allows, each with its number of nodes."""
+    small = ["ids=ascending", "ids=descending", "latency=equal"]
+    if model.max_id != "n":
+        small.append("ids=large")
+    if model.start == "any":
+        small += ["initiators=one", "initiators=random:3"]
+    if model.topology == "tree":
+        small += ["topology=path", "topology=star"]
+    else:
+        small.append("dead=1")
+    options = [(variation, VARIATION_NODES) for variation in small]
+    if model.topology == "any":
+        options += [(f"topology={shape}", VARIATION_NODES) for shape in SHAPES]
+        options += [(f"topology={graph}", GRAPH_NODES) for graph in GRAPHS if graph != "grid"]
+        options.append(("topology=hypercube", LARGE_HYPERCUBE_NODES))
+    return options
+
+
+def list_parameter_cases(algorithm: str) -> Iterator[SampledCase]:
+    """Yield each other value of each parameter, in a first election and after a crash."""
+    for name, parameter in find_algorithm(algorithm).parameters.items():
+        for text, fault in product(other_values(parameter), SERIES_FAULTS):
+            case = SampledCase(algorithm, PARAMETER_NODES, fault, parameters=((name, text),))
+            # No leader lasts if its heartbeats are rarer than the timeout
+            timing = case.scenario(0).own_heartbeat
+            if timing is None or timing.period < timing.timeout:
+                yield case
+
+
+def other_values(parameter: Parameter) -> list[str]:
+    """List non-default values of a parameter: its words, and small and large numbers.
+
+    The words and the smallest number are those that `accepts` names.
+    """
+    texts = list(parameter.variants)
+    for word in re.findall(r"[\w.:+-]+", parameter.accepts):
+        # A form such as random:R takes a number
+        texts += [re.sub(r":[A-Z]\b", f":{number}", word) for number in ("3", LARGE_VALUE)]
+    texts += larger_values(parameter.default)
+
+    values = [parameter.parse(parameter.default)]
+    accepted = list[str]()
+    for text in texts:
+        with suppress(ValueError, LookupError):
+            value = parameter.parse(text)
+            if value not in values:
+                values.append(value)
+                accepted.append(text)
+    return accepted
+
+
+def larger_values(default: str) -> list[str]:
+    """Return a slightly and a much larger number than a default, which may be a word."""
+    try:
+        number = float(default)
+    except ValueError:
+        return [LARGE_VALUE]
+    slightly = next((value for value in (2, 4, 16) if value > number), 2 * number)
+    much = max(float(LARGE_VALUE), 10 * number)
+    return [f"{slightly:.10g}", f"{much:.10g}"]
