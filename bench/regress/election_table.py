@@ -78,6 +78,8 @@ def list_rows(algorithm: str, results: Sequence[CaseResult]) -> Iterator[Row]:
             if count is not None:
                 series[election][result.n] = max(count, series[election].get(result.n, 0))
 
+    if not cases:
+        return
     node_class = find_algorithm(algorithm)
     has_only_heartbeats = sends_only_heartbeats(node_class)
     for election in dict.fromkeys(ELECTIONS.values()):

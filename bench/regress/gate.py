@@ -27,6 +27,7 @@ from bench.regress.sampled.mean_comparison import (
     mark_certain_failures,
     select_decisive,
     simulate_trials,
+    widen_threshold,
     z_threshold,
 )
 from bench.regress.sampled.new_samples import CHECKED_TRIALS, LeftOut, sample_new_case
@@ -220,9 +221,7 @@ def compare_sampled_case(
     changes = compare_means(before, now)
     if must_always_elect(situation, before):
         changes = [mark_certain_failures(change, now.trials) for change in changes]
-    # Student's t has heavier tails than the normal distribution (Cornish-Fisher expansion)
-    limit *= 1 + (limit**2 + 1) / (4 * (before.trials + now.trials))
-    decisive = select_decisive(changes, limit)
+    decisive = select_decisive(changes, widen_threshold(limit, before.trials + now.trials))
     worse = [change for change in decisive if change.rise > 0]
     worse.sort(key=lambda change: change.kind != "failed")
     return CaseResult(

@@ -27,7 +27,7 @@ MARKS = {  # that begin the line of a case
     Status.BROKEN: "FAIL",
     Status.WORSE: "WORSE",
     Status.INVALID: "INVALID",
-    Status.BETTER: "better",
+    Status.BETTER: "moved",
     Status.GONE: "gone",
     Status.LEFT_OUT: "left out",
 }

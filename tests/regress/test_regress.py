@@ -31,7 +31,8 @@ from bench.regress.output import (
     write_gate_junit,
     write_gate_summary,
 )
-from bench.regress.sampled.cases import SAMPLED_FAULTS, SampledCase, list_candidates, parse_case_name
+from bench.regress.sampled.cases import SAMPLED_FAULTS, SampledCase, parse_case_name
+from bench.regress.sampled.grid import list_cases
 from bench.regress.sampled.mean_comparison import (
     INITIAL_TRIALS,
     CountSample,
@@ -105,7 +106,7 @@ def test_every_case_is_counted_once_and_only_worse_ones_fail(tmp_path: Path) -> 
     assert judge_cases([*passing, stalled]) == "INCONCLUSIVE"
     failing = [CaseResult("ring all n=4", 12, before=8), CaseResult("ring all n=5", 12, ["wrong"], before=8)]
     assert judge_cases([stalled, *failing]) == "FAIL"
-    totals = "8 cases: 1 broken, 1 worse, 1 invalid, 1 better, 1 unchanged, 1 new, 1 gone, 1 within limits"
+    totals = "7 cases: 1 broken, 1 worse, 1 invalid, 1 better, 1 unchanged, 1 new, 1 gone"
     assert format_totals([*passing, stalled, *failing]) == totals
     write_gate_junit(tmp_path / "gate.xml", passing + failing)
     assert ElementTree.parse(tmp_path / "gate.xml").getroot().get("failures") == "2"
@@ -218,12 +219,12 @@ def test_what_got_worse_needs_a_word(
 ) -> None:
     path = tmp_path / "baseline.json"
     write_baseline(path, {"omega heartbeats n=5": 160, "omega odd n=7": 3, "ring all n=4": 8})
-    monkeypatch.setattr(gates, "choose_sampled_cases", lambda name: [SampledCase(name, 5, "none")])
+    monkeypatch.setattr(gates, "list_cases", lambda name: [SampledCase(name, 5, "none")])
     words = ("omega", str(path), True, None, None, None, True, False)
     assert regress.run_and_judge(*words) == 1
     said = capsys.readouterr().out
     assert "WORSE omega heartbeats n=5: 160 -> 200, +25.0 %" in said
-    assert re.search("1 count got worse.*--update --because", said)
+    assert re.search("1 case got worse.*--update --because", said)
     assert regress.run_and_judge(*words, because="each node now says so twice") == 0
     entries = read_baseline(path).entries
     assert entries["omega rose because"] == "each node now says so twice"
@@ -258,7 +259,7 @@ def test_a_baseline_of_an_earlier_version_still_fits(tmp_path: Path) -> None:
     assert done.returncode == 1
     assert "WORSE omega heartbeats n=5: 160 -> 200, +25.0 %" in done.stdout
     assert "slow:node" not in done.stdout
-    assert "only totals of omega" in done.stdout
+    assert "lacks many cases of omega" in done.stdout
 
 
 @pytest.mark.parametrize(
@@ -299,12 +300,12 @@ def test_the_algorithm_of_a_case() -> None:
 def test_every_fault_and_parameter_is_tried() -> None:
     faults = {name for name, fault in FAULTS.items() if "algorithms" in fault.applies_to}
     assert {*SAMPLED_FAULTS, "strike", "cut", "observe", "random-pauses"} == faults, (
-        "see TRIED in bench/regress/sampled/cases.py"
+        "see SAMPLED_FAULTS in bench/regress/sampled/cases.py"
     )
     for name, node_class in ALGORITHMS.items():
-        candidates = list(list_candidates(name))
+        candidates = list(list_cases(name))
         assert {key for it in candidates for key, _ in it.parameters} == set(node_class.parameters), name
-        assert all(parse_case_name(name, it.name) == it for it in candidates)
+        assert all(parse_case_name(name, it.name) == msgspec.structs.replace(it, window=None) for it in candidates)
 
 
 def test_a_mean_that_moved_shows_and_one_that_did_not_stays_silent() -> None:
@@ -448,8 +449,5 @@ def test_real_nodes_that_hear_of_a_return_twice_are_seen(tmp_path: Path) -> None
 def test_the_first_update_prints_one_number_of_cases(tmp_path: Path) -> None:
     algorithm = Path(__file__).parents[2] / "bench/docs/programs/lcr.py"
     command = ("regress", "-a", str(algorithm), "--baseline", str(tmp_path / "baseline.json"))
-    printed = bench(*command, "--update").stdout
-    [new] = re.findall(r"\d+ cases(?:: (\d+) new)?", printed)
-    [(counts, means)] = re.findall(r"written, (\d+) counts and (\d+) sampled means", printed)
-    assert counts == new
-    assert f"{int(counts) + int(means)} unchanged" in bench(*command).stdout
+    [written] = re.findall(r"(\d+) cases", bench(*command, "--update").stdout)
+    assert bench(*command).stdout.endswith(f"PASS: {written} cases: {written} unchanged\n")

@@ -6,8 +6,8 @@ from shutil import copytree
 import pytest
 
 from bench.regress import gate
-from bench.regress.sampled.cases import SampledCase, list_variations, parse_case_name
-from bench.regress.sampled.coverage_selection import list_largest_cases
+from bench.regress.sampled.cases import SampledCase, parse_case_name
+from bench.regress.sampled.grid import list_cases
 from bench.regress.sampled.unreached_lines import list_unreached
 from tests.helpers.commands import run_command
 from tests.helpers.user_algorithms import DIRECTORY, USER_ALGORITHMS
@@ -55,9 +55,8 @@ def test_no_schedule_of_real_processes_decides_a_verdict(monkeypatch):
     assert "mine return n=4" in [result.name for result in results]
 
 
-@pytest.mark.costly
 def test_the_cases_vary_all_that_a_run_can():
-    cases = [*list_variations(ECHO), *list_largest_cases(ECHO)]
+    cases = list_cases(ECHO)
     assert [parse_case_name(ECHO, case.name) for case in cases] == cases
     scenarios = [case.scenario(0) for case in cases]
     for option in ("n", "initiators", "dead", "latency", "topology"):

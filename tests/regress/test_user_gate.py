@@ -2,6 +2,7 @@
 
 import io
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -26,7 +27,8 @@ from bench.regress.exact_cases import make_case_scenario
 from bench.regress.exact_checks import check_bounds
 from bench.regress.oracle.checked_simulation import CheckedSimulator
 from bench.regress.oracle.theorem_check import check_trial
-from bench.regress.sampled.cases import SampledCase, other_values
+from bench.regress.sampled.cases import SampledCase
+from bench.regress.sampled.grid import other_values
 from bench.trial.loader.external.declaration import make_claims, make_kinds, read_declaration
 from tests import ROOT
 
@@ -50,7 +52,7 @@ def test_a_baseline_alone_is_a_gate(
 ) -> None:
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("CI", "")
-    monkeypatch.setattr(gate, "choose_sampled_cases", lambda name: [SampledCase(name, 5, "leader-crash")])
+    monkeypatch.setattr(gate, "list_cases", lambda name: [SampledCase(name, 5, "leader-crash")])
     monkeypatch.setattr(gate, "map_parallel", map)
 
     def regress(file: str, update: bool = False) -> tuple[int, str]:
@@ -69,14 +71,18 @@ def test_a_baseline_alone_is_a_gate(
     write_roll_call(tmp_path / "later/mine.py", None, CALL_AGAIN + WAKE)
     code, said = regress("later/mine.py")
     assert code == 1
-    assert said.startswith("WORSE mine.py:RollCall worst found")
-    assert said.endswith("FAIL: 22 cases: 18 worse, 4 within limits\n")
+    assert re.search(r"worst first election found +32 +992 +1,984 +n² − n +2n² − 2n", said)
+    assert "\nWORSE mine.py:RollCall worst found" in said
+    assert said.endswith("FAIL: 18 cases: 18 worse\n")
     assert said.count("WORSE") == 1
     (tmp_path / "mine.py").unlink()
     assert regress("later/mine.py", update=True)[0] == 1
 
 
-def test_an_update_writes_nothing_while_a_case_is_broken(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_an_update_writes_nothing_while_a_case_is_broken(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setattr(gate, "list_cases", lambda name: [SampledCase(name, 5, "leader-crash")])
     name = write_roll_call(tmp_path / "mine.py", 'all=Bounds("≤ 3n")')
     path = tmp_path / "baseline.json"
     assert main.run_and_judge(name, str(path), True, None, None, None, True, False, because="so") == 1
@@ -272,8 +278,8 @@ def test_a_message_that_only_a_large_parameter_causes_fails(tmp_path: Path) -> N
     labels = {f"{tmp_path}/loud.py:Lamport": "lamport"}
     known = read_baseline(ROOT / BASELINE).entries
     samples = gate.baseline_samples(labels, {case: known[case] for case in known if "[clock=" in case})
-    looks = [gate.run_job((case, range(20))) for case in samples]
-    (failed,) = (it for it in gate.compare_sampled_cases(labels, samples, looks) if it.fails)
+    looks = [gate.run_job((case, range(before.first_trials))) for case, before in samples.items()]
+    failed, *_ = (it for it in gate.compare_sampled_cases(labels, samples, looks) if it.fails)
     assert failed.name.startswith("lamport[clock=random:100]")
     assert failed.increase
     assert failed.increase.kind == "Coordinator"
@@ -315,7 +321,7 @@ def test_an_entry_that_cannot_be_read_is_an_error(tmp_path: Path, key: str, entr
 
 def test_an_accepted_update_passes_in_every_output(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(gate, "choose_sampled_cases", lambda name: [SampledCase(name, 5, "leader-crash")])
+    monkeypatch.setattr(gate, "list_cases", lambda name: [SampledCase(name, 5, "leader-crash")])
     monkeypatch.setattr(gate, "map_parallel", map)
     (tmp_path / "changed").mkdir()
     before = write_roll_call(tmp_path / "mine.py", None)

@@ -6,7 +6,8 @@ import pytest
 
 from bench.regress import worst_cases
 from bench.regress.complexity_limits import parse_budget
-from bench.regress.growth import describe_new_formula, describe_worst_cases
+from bench.regress.election_table import list_rows
+from bench.regress.gate import compare_case
 from bench.regress.worst_cases import WorstCaseJob, check_worst_case, check_worst_cases
 from tests import ROOT
 
@@ -71,8 +72,9 @@ def test_a_regression_is_told_as_two_formulas(tmp_path):
     (tmp_path / "lcr.py").write_text(LCR)
     (tmp_path / "loud.py").write_text(re.sub(r"( +self.send\(NEXT, Token\(self.id\)\)\n)", r"\1\1", LCR))
     before = check(f"{tmp_path}/lcr.py:LCR")
-    assert "(n² + 3n)/2 fits every size" in next(describe_worst_cases(before))
-    assert "was (n² + 3n)/2, now n² + 3n" in describe_new_formula(check(f"{tmp_path}/loud.py:LCR", before))
+    name = f"{tmp_path}/loud.py:LCR"
+    (row,) = list_rows(name, [compare_case(result, name, "lcr", {}) for result in check(name, before)])
+    assert row[1:] == ("worst first election found", "11", "77", "154", "(n² + 3n)/2", "n² + 3n")
 
 
 def test_another_search_or_another_schedule_changes_nothing():

@@ -221,3 +221,8 @@ def z_threshold(samples: Sequence[CountSample]) -> float:
     """Return the Bonferroni-corrected threshold for these samples, in standard errors."""
     tests = sum(len(sample.counts) + 1 for sample in samples)  # plus one for new message types
     return NormalDist().inv_cdf(1 - FALSE_ALARM_RATE / max(1, tests))
+
+
+def widen_threshold(limit: float, trials: int) -> float:
+    """Turn a quantile of the normal distribution into that of Student's t (Cornish-Fisher)."""
+    return limit * (1 + (limit**2 + 1) / (4 * trials))

@@ -127,3 +127,45 @@ def test_a_regression_in_a_module_is_found_after_an_improvement_and_renames(tmp_
     assert "not committed yet" in (tmp_path / "summary.md").read_text()
     assert (tmp_path / "plot.png").read_bytes().startswith(b"\x89PNG")
     assert git(top, "status", "--porcelain", "--ignored") == "M proj/common.py"
+
+
+def test_the_start_is_measured_although_a_merge_brought_it_in(tmp_path: Path) -> None:
+    base = commit(tmp_path, "base", {})
+    release = commit(tmp_path, "release", {})
+    git(tmp_path, "reset", base)
+    commit(tmp_path, "work", {})
+    commit(tmp_path, "more work", {})
+
+    def subjects() -> list[str]:
+        return [it.subject.upper() if it.is_start else it.subject for it in list_commits(tmp_path, f"{release}..HEAD")]
+
+    assert subjects() == ["base", "work", "RELEASE", "more work"]
+    git(tmp_path, "merge", "--no-ff", "-m", "the merge", release)
+    assert subjects() == ["base", "work", "more work", "RELEASE", "the merge"]
+
+
+def test_a_start_that_cannot_be_run_is_no_pass() -> None:
+    start, *later = make_steps("not run,first,unchanged")
+    start = start._replace(commit=start.commit._replace(is_start=True))
+    said = judge_history([start, *later]).format_line()
+    assert said == "INCONCLUSIVE: 3 commits, 1 not run: the start of the range, c0, was not run: why"
+
+
+@pytest.mark.costly
+def test_a_submodule_is_followed_even_if_it_is_ignored_or_removed(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(measure, "measure_version", measure_one_election)
+    top, library = tmp_path / "top", tmp_path / "library"
+    commit(library, "once", {"knobs.py": "def copies(): return 1"})
+    commit(top, "no algorithm yet", {"README": ""})
+    git(top, "-c", "protocol.file.allow=always", "submodule", "add", str(library), "shared")
+    commit(top, "first", {"call.py": CALLER.format("from shared.knobs import copies")})
+    commit(top / "shared", "twice", {"knobs.py": "def copies(): return 2"})
+    commit(top, "bump", {})
+    git(top, "config", "diff.ignoreSubmodules", "all")
+    git(top, "rm", "-rf", "shared")
+    commit(top, "removed", {})
+    commit(top, "inlined", {"call.py": CALLER.format("def copies(): return 3")})
+    steps = collect_steps(choose_algorithm(str(top / "call.py")), list_commits(top, "HEAD"), None, False)
+    assert [step.messages.get("calls") for step in steps] == [2, 4, None, 6]

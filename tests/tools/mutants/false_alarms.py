@@ -15,8 +15,15 @@ from algorithms import ALGORITHMS
 from bench._support.host.worker_pool import map_in_order
 from bench.regress.baseline import read_baseline
 from bench.regress.gate import baseline_samples
-from bench.regress.sampled.mean_comparison import FALSE_ALARM_RATE, INITIAL_TRIALS, INITIAL_Z_THRESHOLD, z_threshold
-from bench.regress.sampled.message_attribution import observe_trial
+from bench.regress.sampled.mean_comparison import (
+    FALSE_ALARM_RATE,
+    INITIAL_TRIALS,
+    INITIAL_Z_THRESHOLD,
+    simulate_trials,
+    widen_threshold,
+    z_threshold,
+)
+from bench.regress.sampled.new_samples import CHECKED_TRIALS
 from tests.tools.mutants.plants import BASELINE
 
 GATES = 5000  # with 2 million comparisons of means, some 5 alarms are expected
@@ -30,8 +37,10 @@ def summarise(trials):
 def exceeds(before, now, most, limit):
     """In which gates a mean has grown by more than `limit` standard errors, as `samples.compare` counts them."""
     (old, old_spread), (new, new_spread) = summarise(before), summarise(now)
-    spread = np.maximum(old_spread, new_spread) if now.shape[1] < most else new_spread
-    error = np.sqrt(old_spread**2 / most + spread**2 / now.shape[1])
+    widest = np.maximum(old_spread, new_spread)
+    sides = ((old_spread, most), (new_spread, now.shape[1]))
+    error = np.sqrt(sum((widest if trials <= INITIAL_TRIALS else spread) ** 2 / trials for spread, trials in sides))
+    limit = widen_threshold(limit, most + now.shape[1])
     moved = new - old
     return ((moved > 1e-3) & (moved > limit * error)).any(axis=1)
 
@@ -39,13 +48,13 @@ def exceeds(before, now, most, limit):
 def count_alarms(given):
     """In how many of `GATES` gates a situation raises a false alarm."""
     situation, most, limit = given
-    seen = [observe_trial(situation.scenario(rep))[0] for rep in range(most)]
+    seen = simulate_trials((situation, range(most)))
     kinds = sorted({kind for one in seen for kind in one})
     table = np.array([[one.get(kind, 0) for kind in kinds] for one in seen], float)
     rng, alarms = np.random.default_rng(situation.n), 0
     for _ in range(GATES // 50):  # 50 gates at a time fit into the cache
         before, now = (table[rng.integers(most, size=(50, most))] for _ in range(2))
-        look = now[:, : min(INITIAL_TRIALS, most)]
+        look = now[:, : max(CHECKED_TRIALS)]
         alarms += np.sum(exceeds(before, look, most, INITIAL_Z_THRESHOLD) | exceeds(before, now, most, limit))
     return int(alarms)
 
@@ -56,7 +65,11 @@ def main():
     known, every = read_baseline(BASELINE).entries, {name: name for name in ALGORITHMS}
     limit = z_threshold([*baseline_samples(every, known).values()])
     samples = baseline_samples({name: name for name in names}, known)
-    things = [(situation, before.trials, limit) for situation, before in samples.items()]
+    things = [
+        (situation, before.trials, limit)
+        for situation, before in samples.items()
+        if any(it.spread for it in before.counts.values())
+    ]
     alarms = 0
     for (situation, *_), found in zip(things, map_in_order(count_alarms, things), strict=True):
         alarms += found

@@ -1,0 +1,112 @@
+"""The gate's cases follow from the model, and see what only a failover or a heartbeat shows."""
+
+import pytest
+from election_bench import run
+from msgspec.structs import replace
+
+from algorithms.model import Model
+from bench.errors import BadInputError
+from bench.regress.gate import compare_sampled_case
+from bench.regress.sampled.cases import SampledCase
+from bench.regress.sampled.grid import add_window, list_cases
+from bench.regress.sampled.mean_comparison import INITIAL_TRIALS, count_messages, make_sample, simulate_trials
+from bench.regress.sampled.new_samples import LeftOut, sample_new_case
+from tests.helpers.literature import write_edited
+
+
+def sample(case):
+    return make_sample(simulate_trials((case, range(INITIAL_TRIALS))))
+
+
+def test_algorithms_with_the_same_model_get_the_same_cases():
+    names = [
+        {case.name for case in list_cases(name) if "crash-at" not in case.fault} for name in ("peterson", "lelann")
+    ]
+    assert names[0] == names[1]
+    assert {" under leader-crash n=32", " under none n=257", " under cascade:5 n=7"} <= names[0]
+    assert " under cascade:3 n=7" in {case.name for case in list_cases("paxos")}, "a majority must be left"
+
+
+def test_identical_trials_are_not_repeated_and_varying_ones_are():
+    assert sample_new_case(SampledCase("lelann", 5, "leader-crash")).trials == INITIAL_TRIALS
+    assert sample_new_case(SampledCase("chang_roberts", 5, "leader-crash")).trials > INITIAL_TRIALS
+
+
+@pytest.mark.parametrize("fault", ["crash-at:Coordinator,nth=2", "none"])
+def test_the_order_of_sends_changes_no_trial(fault):
+    case = SampledCase("bully", 7, fault, variation="latency=equal")
+    assert sample(case) == sample(replace(case, algorithm="tests.tools.mutants.orders:Reversed_bully"))
+
+
+def test_a_case_without_a_leader_is_left_out_with_its_reason(tmp_path):
+    name = write_edited(tmp_path, "time_slice", ', max_id="n"', "")
+    assert "declare max_id" in sample_new_case(SampledCase(name, 7, "none", variation="ids=large")).reason
+    assert sample_new_case(SampledCase("lelann", 6, "loss:0.3")) == LeftOut(
+        "its model excludes such faults, and it does not survive them"
+    )
+
+
+def test_heartbeats_count_for_a_fixed_time_whatever_the_timeout(tmp_path):
+    case = add_window(SampledCase(write_edited(tmp_path, "vrrp"), 2, "leader-crash"))
+    assert count_messages(sample(case)) == 8  # one Advert in each period of two timeouts
+    patient = write_edited(tmp_path / "patient", "vrrp", "(3 + skew)", "(9 + skew)", "4 * INTERVAL", "10 * INTERVAL")
+    assert sample(replace(case, algorithm=patient)) == sample(case)
+    hasty = write_edited(tmp_path / "hasty", "vrrp", "INTERVAL = 2", "INTERVAL = 1")
+    assert count_messages(sample(replace(case, algorithm=hasty))) == 16
+
+
+def test_fewer_messages_are_not_better_without_a_leader():
+    before = make_sample([{"Ask": 100, "failed": 0}] * 100)
+    now = make_sample([{"Ask": 50, "failed": 0}] * 99, [{"Ask": 50, "failed": 1}])
+    assert not compare_sampled_case("ring", SampledCase("ring", 6, "leader-crash"), before, now, 5).better
+
+
+@pytest.mark.parametrize(("fault", "status"), [("leader-crash", "worse"), ("loss:0.1", "unchanged")])
+def test_a_few_failed_elections_are_worse_within_the_model(fault, status):
+    elected, failed = [{"Ask": 9, "failed": 0}], [{"Ask": 9, "failed": 1}]
+    before = replace(make_sample(elected * 100), checked=10)
+    now = make_sample(elected * 97, failed * 3)
+    assert compare_sampled_case("ring", SampledCase("ring", 6, fault), before, now, 5).status == status
+
+
+# -- what a model declares -----------------------------------------------------------------------
+
+
+def test_a_tree_gets_only_trees_and_keeps_connected(tmp_path):
+    cases = list_cases(write_edited(tmp_path, "saturation"))
+    assert {case.scenario(0).graph_without(()).edges - case.n for case in cases} == {-1}
+    (crash,) = (case for case in cases if case.name == " under leader-crash n=8")
+    assert count_messages(sample_new_case(crash)) == 4 * 7 - 4
+
+
+def test_every_case_keeps_to_the_range_of_ids(tmp_path):
+    cases = list_cases(write_edited(tmp_path, "time_slice", 'max_id="n"', "max_id=12"))
+    assert max(max(case.scenario(0).ids) for case in cases) == 12
+    assert max(case.n for case in cases) == 11
+
+
+@pytest.mark.parametrize(
+    ("options", "says"),
+    [
+        ({"nodes": 13}, "--nodes: nodes cannot be 13: .* declares max_id=12; use at most 12"),
+        ({"nodes": 2, "ids": "1,13"}, "--ids: ids cannot include 13"),
+    ],
+)
+def test_a_run_keeps_to_the_range_of_ids(tmp_path, options, says):
+    name = write_edited(tmp_path, "time_slice", 'max_id="n"', "max_id=12")
+    with pytest.raises(BadInputError, match=says):
+        run(algorithms=name, engine="simulate", **options)
+
+
+def test_a_run_gives_a_tree_its_own_graph(tmp_path):
+    name = write_edited(tmp_path, "saturation")
+    trials = run(algorithms=name, nodes=9, engine="simulate", faults="none", trials=1).trials
+    assert (trials["topology"].item(), trials["messages"].item()) == ("tree", 4 * 9 - 4)
+    with pytest.raises(BadInputError, match="has its own topology"):
+        run(algorithms=name, nodes=9, topology="torus")
+
+
+@pytest.mark.parametrize("max_id", [3, "m", 9.5, True])
+def test_a_range_of_ids_is_a_number_or_n(max_id):
+    with pytest.raises(ValueError, match="max_id cannot be"):
+        Model("complete", "synchronous", "reliable", "none", max_id=max_id)
