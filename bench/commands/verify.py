@@ -43,7 +43,9 @@ budget_option = partial(one_option, default="0")
 @list_option(
     "--initiators", default="any", help="Which nodes start: any (every set), or as in run."
 )
-@one_option("--topology", default="grid", help="Graph for algorithms on any graph, as in run.")
+@one_option(
+    "--topology", default="all", help="The graph: all (every one, up to 5 nodes), or as in run."
+)
 @param_option("bully.coordinator=lower")
 @budget_option("--draws", default="1", help="Vary the first N random numbers of each node.")
 @one_option("--hunt", metavar="N", help="Try N random executions instead of searching all.")

@@ -37,7 +37,7 @@ from bench.trial.execution_record import (
 )
 from bench.trial.faults import Faults, is_covered
 from bench.trial.parameter_units import join_parameters
-from bench.trial.scenario import Scenario
+from bench.trial.scenario import Scenario, allows_recovery
 
 SCHEMA = 6
 NEW_RULES_SCHEMA = 6  # what is older ran under `Scenario.old_rules`
@@ -304,8 +304,8 @@ def is_within_model(model: Model, execution: Execution, scenario: Scenario) -> b
         return False
     if was_disconnected(execution, scenario):
         return False
-    # If all nodes must start at the same time, a node that recovers is late
-    if model.start == "all" and any(fired.what == EventKind.RECOVER for fired in execution.fired):
+    has_recovery = any(fired.what == EventKind.RECOVER for fired in execution.fired)
+    if has_recovery and not allows_recovery(scenario.node_class):
         return False
 
     timely = execution.max_hop <= round(scenario.delta * 1e9) and not execution.false_suspicions

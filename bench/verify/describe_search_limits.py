@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from algorithms.model import Node, Periodic
 from bench._support.plural import pluralize
 from bench.trial.loader.external.node import ProgramNode
+from bench.trial.scenario import allows_recovery
 from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.explorer.model.random_choices import MAX_SEEDED_DRAWS
 
@@ -131,7 +132,7 @@ def list_fixed_inputs(system: StateSpace, ids: str, initiators: str) -> dict[str
         "random delays (-s)": has_delays and system.randomness.drawn,
         later_draws: not has_delays and system.randomness.drew_later,
         "random numbers (-s)": has_external_rng(system.node_class),
-        "the graph (--topology)": model.topology == "any",
+        "the graph (--topology)": model.is_on_graph,
     }
 
 
@@ -140,7 +141,7 @@ def list_fixed_faults(system: StateSpace) -> dict[str, bool]:
     model = system.model
     rules = system.rules
     is_lossy = model.channels == "lossy"
-    may_recover = rules.crashes > 0 and model.start != "all"
+    may_recover = rules.crashes > 0 and allows_recovery(system.node_class)
     early_timers = f"early timers, but for {SAMPLE_WALKS} random walks (--late-timers)"
     return {
         early_timers: omits_early_timers(system),

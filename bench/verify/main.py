@@ -18,9 +18,10 @@ from bench._support.plural import pluralize
 from bench._support.verdict import Decision, Verdict
 from bench.engines.searched_ids import arrange_ids
 from bench.errors import BadInputError, reading
+from bench.regress.oracle.checked_simulation import DECLARE_IDS
 from bench.regress.verdict_output import conclude
 from bench.trial.ids_initiators_seed import EXTREMES
-from bench.trial.scenario import find_algorithm
+from bench.trial.scenario import allows_recovery, find_algorithm
 from bench.verify.counterexample import format_counterexample, make_counterexample_log
 from bench.verify.describe_search_limits import (
     describe_fixed,
@@ -29,6 +30,7 @@ from bench.verify.describe_search_limits import (
     find_unreached,
 )
 from bench.verify.explorer.enumerate_moves import StateSpace
+from bench.verify.explorer.growing_attributes import describe_growth
 from bench.verify.explorer.model.local_transitions import FAILURE_HANDLERS
 from bench.verify.explorer.model.states import MAX_ON_LINK
 from bench.verify.explorer.search import SearchResult
@@ -45,6 +47,7 @@ from bench.verify.options import VerifyOptions, choose_arrangements, command_for
 from bench.verify.replay_walk_shrink import Walk, find_by_random_walks, follow_schedule
 from bench.verify.rerun import CANNOT_RERUN, list_crash_free
 from bench.verify.simulation_checks import FailedElection
+from bench.verify.small_graphs import searches_every_graph
 
 LINE_WIDTH = 80  # of the output; commands to copy are never folded
 INDENT = "      "  # of all lines about a system but the first
@@ -153,6 +156,8 @@ def search_arrangements(
         return judge_without_crashes(options, result, write)
     if isinstance(result, Violation):
         finding = report_counterexample(result, write)
+        if result.needs_large_ids and result.is_within_model:
+            return blame_large_ids(result, finding)
         if result.is_within_model:
             return finding
         # That counterexample ended the search, and says nothing about the algorithm's own model
@@ -169,7 +174,30 @@ def search_arrangements(
     gap = gap or report_unreached(options, system, result.reached, write)
     if gap:
         return SizeResult(Decision.INCONCLUSIVE, gap)
-    return SizeResult(Decision.PASS, describe_pass(result))
+    return SizeResult(Decision.PASS, describe_pass(result, name_graphs(options, system)))
+
+
+def blame_large_ids(violation: Violation, finding: SizeResult) -> SizeResult:
+    """Name the declaration that would exclude the ids of a violation.
+
+    An id that is too large for a number or a list shows only that the algorithm has a range.
+    """
+    ids = ",".join(map(str, violation.system.ids))
+    is_too_large = any(error.__name__ in violation.what for error in (OverflowError, IndexError))
+    outcome = Decision.INCONCLUSIVE if is_too_large else Decision.FAIL
+    hint = (
+        DECLARE_IDS
+        if violation.system.model.max_id is None
+        else "lower max_id if ids must be smaller"
+    )
+    return finding._replace(outcome=outcome, reason=f"with ids {ids}, {finding.reason}; {hint}")
+
+
+def name_graphs(options: VerifyOptions, system: StateSpace) -> str | None:
+    """Name the graphs that were searched, if they are all that the model allows."""
+    if not searches_every_graph(system.model, system.n, options.topology):
+        return None
+    return "every tree" if system.model.topology == "tree" else "every connected graph"
 
 
 def judge_without_crashes(
@@ -179,7 +207,7 @@ def judge_without_crashes(
     algorithm = failure.system.scenario.algorithm
     findings = list[SizeResult]()
     lines = list[str]()
-    for crash_free, n in list_crash_free(options, failure.system.ids):
+    for crash_free, n in list_crash_free(options, failure.system):
         said = list[str]()
         finding = examine_size(crash_free, algorithm, n, said.append)
         if finding.outcome == Decision.FAIL:
@@ -206,10 +234,14 @@ def report_failed_election(failed: FailedElection, write: Write) -> SizeResult:
     return SizeResult(Decision.FAIL, reason, failed.again)
 
 
-def describe_pass(summary: SearchSummary) -> str:
+def describe_pass(summary: SearchSummary, graphs: str | None = None) -> str:
     """Describe what a PASS covers, and which combinations of faults it does not."""
     states = sum(found.states for _, found in summary.results)
     reason = f"no violation in all {states:,} states of {summary.system.n} nodes"
+    if graphs:
+        reason += f" on {graphs}"
+    elif summary.system.model.is_on_graph:
+        reason += " on one graph"
     if summary.further:
         reason += ", nor with further faults, added one kind at a time"
     if summary.sampled:
@@ -252,6 +284,8 @@ def describe_truncation(
     options: VerifyOptions, found: SearchResult, never_recurs: bool = False
 ) -> str | None:
     """Describe why a search did not see every state; None if it did."""
+    if found.growing:
+        return describe_growth(found.growing)
     if found.out_of_memory:
         return f"stopped at {MAX_MEMORY / 1e9:g} GB of memory; use fewer nodes or --hunt"
     if not found.exhausted and never_recurs:
@@ -323,7 +357,7 @@ def list_neighbouring_systems(
         "--crashes 1": {"crashes": crashes},
         "--late-timers": {"late": True, "epochs": 2},
     }
-    if system.model.start != "all":
+    if allows_recovery(system.node_class):
         others["--recoveries 1"] = {"crashes": crashes, "recoveries": 1}
     if system.model.channels == "lossy":
         others["--losses 1"] = {"losses": 1}
@@ -350,6 +384,8 @@ def report_coverage(
         words = ", ".join(variation.words for variation in further)
         covered += "\n" + fold(f"{INDENT}searched separately: {words}")
     flags = " ".join(variation.flags for variation in further)
+    if not options.walks and name_graphs(options, system):
+        flags += " --topology"
     fixed = describe_fixed(system, options.ids, options.initiators, flags)
     if fixed:
         covered += "\n" + fold(f"{INDENT}not varied: {fixed}")

@@ -16,8 +16,11 @@ from bench._support.progress_clock import note_progress
 from bench.engines.simulate.nontermination import diagnose_nontermination
 from bench.trace.narration import name_by_ids
 from bench.trial.execution_record import EventKind
+from bench.trial.network.topology import LINKS
+from bench.trial.scenario import find_algorithm
 from bench.verify.describe_search_limits import SAMPLE_WALKS
 from bench.verify.explorer.enumerate_moves import StateSpace
+from bench.verify.explorer.growing_attributes import describe_growth
 from bench.verify.explorer.model.states import MAX_STEPS
 from bench.verify.explorer.search import NONTERMINATION, SearchResult, explore
 from bench.verify.model_variations import (
@@ -34,6 +37,7 @@ from bench.verify.model_variations import (
 from bench.verify.options import VerifyOptions, command_for, make_system
 from bench.verify.replay_walk_shrink import Walk, find_by_random_walks, follow_schedule, shrink
 from bench.verify.simulation_checks import FailedElection, find_failed_election
+from bench.verify.small_graphs import list_graphs
 
 MAX_MEMORY = 4e9  # bytes of this process, after which a search is given up
 # A search with so many states is given up if a simulated election fails. If terms rise forever, it
@@ -41,6 +45,7 @@ MAX_MEMORY = 4e9  # bytes of this process, after which a search is given up
 STATES_BEFORE_SIMULATION = 8_000
 MAX_SIMULATED_NODES = 8  # with more, a correct election may exceed the limits of a simulated one
 VALUE_WALKS = 3  # random walks for each sampled arrangement of ids
+GROWING_WALK_STEPS = 100  # where no state recurs, each step runs a handler and takes far longer
 NEVER_ELECTS = "no execution elects a leader"
 
 
@@ -61,6 +66,11 @@ class Violation(NamedTuple):
     def is_within_model(self) -> bool:
         """Return whether the algorithm's model allows the execution."""
         return not self.variation.options.late or self.system.model.timing != "synchronous"
+
+    @property
+    def needs_large_ids(self) -> bool:
+        """Return whether the search chose these ids, after it had found nothing with 1 to n."""
+        return self.variation.options.ids == "all" and max(self.system.ids) > self.system.n
 
     @property
     def is_in_rerun(self) -> bool:
@@ -85,6 +95,14 @@ class SearchSummary(msgspec.Struct):
     sampled: list[str] = []  # what no search could exhaust, and got random walks instead
     missing: list[str] = []  # why that is not all that the model allows
 
+    def add(self, other: "SearchSummary") -> None:
+        """Add the searches of another graph. A variation counts as searched if it was on both."""
+        self.results += other.results
+        self.reached |= other.reached
+        self.further = [it for it in self.further if it.words not in other.sampled]
+        self.sampled += [it for it in other.sampled if it not in self.sampled]
+        self.missing += [it for it in other.missing if it not in self.missing]
+
     @property
     def is_exhaustive(self) -> bool:
         """Return whether every state of every arrangement was explored."""
@@ -100,6 +118,28 @@ ModelCheckResult = Violation | FailedElection | SearchSummary
 
 
 def model_check(
+    options: VerifyOptions,
+    algorithm: str,
+    arrangements: Sequence[tuple[Id, ...]],
+) -> ModelCheckResult:
+    """Search each graph that the model and the options allow, until one has a violation."""
+    summaries = list[SearchSummary]()
+    for graph in list_graphs(
+        find_algorithm(algorithm).model, len(arrangements[0]), options.topology
+    ):
+        result = check_graph(
+            msgspec.structs.replace(options, topology=graph), algorithm, arrangements
+        )
+        if not isinstance(result, SearchSummary):
+            return result
+        summaries.append(result)
+    first, *others = summaries
+    for other in others:
+        first.add(other)
+    return first
+
+
+def check_graph(
     options: VerifyOptions,
     algorithm: str,
     arrangements: Sequence[tuple[Id, ...]],
@@ -140,7 +180,8 @@ def search_or_simulate(options: VerifyOptions, system: StateSpace) -> SearchResu
     found = explore(system, options.limit)
     if found.violation:
         return found
-    return find_failure(found.states) or found
+    # A term that rises forever is more often a bug than a reason to give up
+    return find_failure(STATES_BEFORE_SIMULATION if found.growing else found.states) or found
 
 
 def search_one(options: VerifyOptions, system: StateSpace) -> SearchResult:
@@ -166,6 +207,7 @@ def search_variations(options: VerifyOptions, summary: SearchSummary) -> ModelCh
     """Search what the model allows beyond the options, and add it to the summary."""
     system = summary.system
     samples = list(list_samples(options, system))
+    walk_steps = MAX_STEPS
     for variation in list_variations(options, system):
         other = make_system(variation.options, system.scenario.algorithm, system.ids)
         found = search_one(variation.options, other)
@@ -175,9 +217,14 @@ def search_variations(options: VerifyOptions, summary: SearchSummary) -> ModelCh
             summary.further.append(variation)
             continue
         samples.append(variation)
+        if found.growing:
+            walk_steps = GROWING_WALK_STEPS
         if variation.is_needed:
             why = f"only {found.states:,} states with {variation.words} were searched"
-            summary.missing.append(f"{why}; use a --limit above {variation.options.limit:,}")
+            hint = f"use a --limit above {variation.options.limit:,}"
+            summary.missing.append(
+                describe_growth(found.growing) if found.growing else f"{why}; {hint}"
+            )
         else:
             summary.sampled.append(variation.words)
     if system.randomness.draws_truncated and not any(found.ends for _, found in summary.results):
@@ -189,7 +236,7 @@ def search_variations(options: VerifyOptions, summary: SearchSummary) -> ModelCh
     # Simulations come first, because they end soon if an election never does
     failed = find_failed_election(options, system)
     algorithm = system.scenario.algorithm
-    wrong = failed or sample_variations(samples, algorithm, system.ids, SAMPLE_WALKS)
+    wrong = failed or sample_variations(samples, algorithm, system.ids, SAMPLE_WALKS, walk_steps)
     return wrong or sample_values(options, summary) or summary
 
 
@@ -201,10 +248,11 @@ def sample_values(options: VerifyOptions, summary: SearchSummary) -> Violation |
     summary.sampled += filter(None, (draws, ids))
     if not (draws or ids):
         return None
-    for number, drawn in enumerate(sample_ids(system.n, SAMPLE_WALKS, options.seed)):
+    walks = 1 if system.rules.has_heartbeats else VALUE_WALKS  # with those, a walk never ends early
+    for number, drawn in enumerate(sample_ids(system.model, system.n, SAMPLE_WALKS, options.seed)):
         sample = Variation("", msgspec.structs.replace(options, seed=options.seed + number))
         arrangement = drawn if ids else system.ids
-        violation = sample_variations([sample], system.scenario.algorithm, arrangement, VALUE_WALKS)
+        violation = sample_variations([sample], system.scenario.algorithm, arrangement, walks)
         if violation:
             return violation
     return None
@@ -228,7 +276,9 @@ def sample_variations(
 
 def format_heading(system: StateSpace) -> str:
     """Format what was examined: the algorithm, the size and the ids."""
-    return f"{system.scenario.algorithm}  n={system.n}  ids {','.join(map(str, system.ids))}"
+    scenario = system.scenario
+    links = f"  links {scenario.topology}" if LINKS.fullmatch(scenario.topology) else ""
+    return f"{scenario.algorithm}  n={system.n}{links}  ids {','.join(map(str, system.ids))}"
 
 
 class ProgressMonitor:

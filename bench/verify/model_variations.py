@@ -18,9 +18,10 @@ from typing import Any, NamedTuple
 import msgspec
 
 from algorithms import ALGORITHMS
-from algorithms.model import Id, Model
+from algorithms.model import Id, Model, Node
 from bench._support.plural import pluralize
 from bench.trial.loader.resolve import is_program
+from bench.trial.scenario import allows_recovery, handles_recovery
 from bench.verify.describe_search_limits import omits_early_timers, omits_false_suspicions
 from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.explorer.model.random_choices import is_redirectable, tried_values
@@ -110,11 +111,22 @@ def list_further_faults(options: VerifyOptions, system: StateSpace) -> Iterator[
     if model.channels == "lossy" and not (rules.losses and rules.duplicates):
         unreliable = change(losses=1, duplicates=1)
         yield Variation("a lost or duplicated message", unreliable, "--losses --duplicates")
-    has_terms = system.node_class.record is not None and model.timing == "partially synchronous"
-    is_searched = rules.recoveries and rules.late
-    if has_terms and rules.crashes and model.spares(system.n) and not is_searched:
-        back = change(crashes=1, recoveries=1, **early)
-        yield Variation("a crash and a recovery", back, "--recoveries --late-timers", False)
+    if rules.crashes and model.spares(system.n) and has_own_recovery(system):
+        # A node that forgets its vote does harm only while that election is still open
+        is_hasty = model.timing == "partially synchronous" and model.safety != "eventual"
+        if not rules.recoveries or (is_hasty and not rules.late):
+            back = change(crashes=1, recoveries=1, **(early if is_hasty else {}))
+            flags = "--recoveries --late-timers" if is_hasty else "--recoveries"
+            yield Variation("a crash and a recovery", back, flags, False)
+
+
+def has_own_recovery(system: StateSpace) -> bool:
+    """Return whether the algorithm handles a recovery itself."""
+    model = system.model
+    if is_program(system.scenario.algorithm):
+        # Its handlers cannot be seen, so this is a guess from the kind of algorithm
+        return model.timing == "partially synchronous" and model.safety != "eventual"
+    return model.failures != "none" and handles_recovery(system.node_class)
 
 
 def list_samples(options: VerifyOptions, system: StateSpace) -> Iterator[Variation]:
@@ -127,18 +139,19 @@ def list_samples(options: VerifyOptions, system: StateSpace) -> Iterator[Variati
         yield Variation("", options)
 
 
-def list_quorum_samples(options: VerifyOptions, model: Model) -> Iterator[Variation]:
+def list_quorum_samples(options: VerifyOptions, node_class: type[Node]) -> Iterator[Variation]:
     """Yield the faults under which a miscounted majority of five nodes elects two leaders.
 
     Among three nodes one vote besides a node's own is a majority, so no count can be wrong.
     """
+    model = node_class.model
     if model.failures != "minority" or model.timing == "synchronous":
         return
     early = msgspec.structs.replace(options, late=True, epochs=1, crashes=0, initiators="all")
     if model.channels == "lossy":
         yield Variation("duplicated messages", msgspec.structs.replace(early, duplicates=3))
     restarts = msgspec.structs.replace(early, epochs=2, crashes=2)
-    if model.start != "all":
+    if allows_recovery(node_class):
         restarts.recoveries = 2
     yield Variation("crashes in two elections", restarts)
 
@@ -158,8 +171,7 @@ def list_asymmetric_ids(options: VerifyOptions, system: StateSpace) -> Iterator[
         return  # it is such an arrangement itself
     algorithm = system.scenario.algorithm
     if computes_with_ids(options, system):
-        yield rename(ids, OTHER_IDS)
-        yield rename(ids, SIMILAR_IDS)
+        yield from list_renamed(system, (OTHER_IDS, SIMILAR_IDS))
     if system.model.topology != "complete" or ids != tuple(sorted(ids)):
         return
 
@@ -179,20 +191,28 @@ def rename(ids: Sequence[Id], others: Sequence[Id]) -> tuple[Id, ...]:
     return tuple(others[it - 1] for it in ids)
 
 
+def list_renamed(system: StateSpace, choices: Sequence[Sequence[Id]]) -> list[tuple[Id, ...]]:
+    """Rename the ids to those choices that lie in the declared range, and to its largest ids."""
+    max_id = system.model.max_id
+    if isinstance(max_id, int):
+        choices = [*choices, range(max_id - system.n + 1, max_id + 1)]
+    renamed = [rename(system.ids, others) for others in choices]
+    return [ids for ids in renamed if system.model.allows_ids(ids)]
+
+
 def find_id_dependence(options: VerifyOptions, system: StateSpace) -> str | None:
     """Name the ids that need a sample, or return None if the searched ones stand for all."""
     if options.ids != "all" or system.model.identity == "anonymous":
         return None
-    if computes_with_ids(options, system, has_late_timers=not system.rules.timed):
-        return "other ids"
-    return None
+    return "other ids" if computes_with_ids(options, system) else None
 
 
-def sample_ids(n: int, count: int, seed: int) -> Iterator[tuple[Id, ...]]:
-    """Yield random arrangements of random ids."""
+def sample_ids(model: Model, n: int, count: int, seed: int) -> Iterator[tuple[Id, ...]]:
+    """Yield random arrangements of random ids from the declared range."""
+    ends = [model.max_id + 1] if isinstance(model.max_id, int) else ID_RANGES
     rng = random.Random(f"{seed}/ids")
     for _ in range(count):
-        yield tuple(rng.sample(range(1, rng.choice(ID_RANGES)), n))
+        yield tuple(rng.sample(range(1, rng.choice(ends)), n))
 
 
 def computes_with_ids(
@@ -204,8 +224,8 @@ def computes_with_ids(
     """
     if system.n > len(OTHER_IDS):
         return False
-    for ids in (OTHER_IDS, LARGE_IDS):
-        other = make_system(options, system.scenario.algorithm, rename(system.ids, ids))
+    for ids in list_renamed(system, (OTHER_IDS, LARGE_IDS, SIMILAR_IDS)):
+        other = make_system(options, system.scenario.algorithm, ids)
         if not Bisimulation(system, other, has_late_timers).holds:
             return True
     return False

@@ -16,12 +16,20 @@ from bench.engines.base.parse_run_options import (
     read_topology,
     split_words,
 )
-from bench.engines.base.validate_grid import undetectable_crash_reason
+from bench.engines.base.validate_grid import name_option, undetectable_crash_reason
 from bench.errors import BadInputError
 from bench.runs.engine_registry import load_algorithms
-from bench.trial.scenario import Scenario, choose_ids, find_variant, trial_seed
+from bench.trial.scenario import (
+    Scenario,
+    allows_recovery,
+    check_ids,
+    choose_ids,
+    find_variant,
+    trial_seed,
+)
 from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.explorer.model.states import Scope
+from bench.verify.small_graphs import DEFAULT_GRAPH, EVERY_GRAPH
 
 MAX_VERIFIED_NODES = 3_000  # to start more takes so many steps that it counts as endless
 SEARCH_LIMIT = 20_000_000  # states after which a search is given up
@@ -37,7 +45,7 @@ class VerifyOptions(Scope, kw_only=True):
     initiators: str = "any"  # each choice of nodes, or as in `run`
     seed: int = 1
     parameters: dict[str, dict[str, str]] = {}
-    topology: str = "grid"
+    topology: str = EVERY_GRAPH  # or as in `run`
     limit: int = SEARCH_LIMIT  # states after which a search is given up
     walks: int = 0  # how many random walks to take instead of a search; 0 means search
     schedule: str | None = None  # steps to replay instead
@@ -63,7 +71,8 @@ def parse_verify_options(given: Mapping[str, Any]) -> VerifyOptions:
     epochs = 2 if is_late else 0
     if given["epochs"]:
         epochs = parse_int("epochs", given["epochs"], 1)
-    topology = read_topology(given, node_classes)
+    is_every_graph = given.get("topology", EVERY_GRAPH) == EVERY_GRAPH
+    topology = EVERY_GRAPH if is_every_graph else read_topology(given, node_classes)
     limit = LATE_SEARCH_LIMIT if is_late else SEARCH_LIMIT
     if given["limit"]:
         limit = parse_int("limit", given["limit"], 1)
@@ -147,10 +156,10 @@ def check_initiators(options: VerifyOptions, node_classes: Mapping[str, type[Nod
 
 
 def check_recoveries(node_classes: Mapping[str, type[Node]]) -> None:
-    """Refuse algorithms whose nodes must all start at the same time, because one would be late."""
+    """Refuse algorithms whose nodes must all start together, and that handle no late return."""
     for name, node_class in node_classes.items():
-        if node_class.model.start == "all":
-            why = f"all nodes of {name} must start at the same time, and one that recovers is late"
+        if not allows_recovery(node_class):
+            why = f"all nodes of {name} must start at the same time, and it has no on_recover"
             raise BadInputError(f"--recoveries: {why}; leave it out")
 
 
@@ -200,7 +209,7 @@ def choose_arrangements(
     if model.identity == "anonymous" or (sees_ids and not only_some_start):
         yield tuple(range(1, n + 1))
         return
-    if model.topology == "any" or only_some_start:
+    if model.is_on_graph or only_some_start:
         yield from permutations(range(1, n + 1))
         return
     # Each node sees the others by their distance, as on a ring, so that rotations do not differ
@@ -214,7 +223,7 @@ def make_system(options: VerifyOptions, algorithm: str, ids: Sequence[Id]) -> St
     scenario = Scenario(
         algorithm=algorithm,
         parameters=options.parameters.get(algorithm, {}),
-        topology=options.topology,
+        topology=DEFAULT_GRAPH if options.topology == EVERY_GRAPH else options.topology,
         ids=ids,
         initiators="all" if anyone else options.initiators,
         seed=trial_seed(options.seed, len(ids), 0),
@@ -222,10 +231,10 @@ def make_system(options: VerifyOptions, algorithm: str, ids: Sequence[Id]) -> St
         horizon=1.0,
     )
     try:
+        check_ids(algorithm, ids)
         return StateSpace(scenario, options, anyone)
-    except ValueError as error:  # of the initiators or the graph
-        option = "initiators" if "initiator" in str(error) else "topology"
-        raise BadInputError(f"--{option}: {error}") from None
+    except ValueError as error:
+        raise BadInputError(f"--{name_option(error, 'topology')}: {error}") from None
 
 
 def command_for(
@@ -255,7 +264,7 @@ def command_for(
     add("--epochs", options.epochs, 0)
     add("--initiators", options.initiators, "all" if plays else "any")
     add("--draws", options.draws, 1)
-    add("--topology", options.topology, "grid")
+    add("--topology", scenario.topology, DEFAULT_GRAPH)
     add("-s", options.seed, 1)
     for name, text in scenario.parameters.items():
         words += ["--param", f"{scenario.algorithm}.{name}={text}"]

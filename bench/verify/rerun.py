@@ -4,16 +4,17 @@ With `failures="none"` a crash is outside the algorithm's model, and the suite r
 among the survivors. If only that fails, it is reported beside the verdict.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from itertools import combinations
 
 from msgspec.structs import replace
 
-from algorithms.model import Id
 from bench.regress.oracle.random_scenarios import count_planned_crashes
 from bench.trial.network.topology import graphs_of
 from bench.trial.scenario import Scenario
+from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.options import VerifyOptions
+from bench.verify.small_graphs import EVERY_GRAPH
 
 CANNOT_RERUN = "the suite cannot always rerun it after a crash"
 
@@ -25,17 +26,17 @@ def is_rerun(scenario: Scenario) -> bool:
 
 
 def list_crash_free(
-    options: VerifyOptions, ids: Sequence[Id]
+    options: VerifyOptions, system: StateSpace
 ) -> Iterator[tuple[VerifyOptions, int]]:
-    """Yield the options and sizes of the elections that a rerun among these ids consists of.
+    """Yield the options and sizes of the elections that a rerun in this system consists of.
 
     The first has all nodes, and the others have the possible survivors.
     """
-    n = len(ids)
+    n = system.n
     crash_free = replace(options, crashes=0, recoveries=0)
     yield crash_free, n
     for size in range(max(2, n - options.crashes), n):
-        topology = options.topology if options.topology in graphs_of(size) else "grid"
-        for survivors in combinations(ids, size):
+        topology = options.topology if options.topology in graphs_of(size) else EVERY_GRAPH
+        for survivors in filter(system.model.allows_ids, combinations(system.ids, size)):
             named = ",".join(map(str, survivors))
             yield replace(crash_free, ids=named, initiators="any", topology=topology), size

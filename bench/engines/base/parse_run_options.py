@@ -18,7 +18,7 @@ from bench.trial.faults import Faults, format_joined, list_delays, parse_fault, 
 from bench.trial.loader.infer_class_name import add_class_name, split_name
 from bench.trial.loader.resolve import Configurable
 from bench.trial.network.latency import collect_measurements, make_link_sampler, seconds
-from bench.trial.network.topology import GRAPHS
+from bench.trial.network.topology import GRAPHS, names_graph
 from bench.trial.scenario import is_program, parse_parameters
 
 # -- words -----------------------------------------------------------------------------------------
@@ -123,7 +123,8 @@ def read_topology(options: Mapping[str, Any], node_classes: Mapping[str, type[No
     """Return the name of the graph, which applies only to algorithms for arbitrary graphs."""
     with reading("--topology"):
         topology = _parse_topology(options.get("topology", "grid"))
-    has_use = any(it.model.topology in ("any", topology) for it in node_classes.values())
+    users = ("any", "tree") if topology == "tree" or topology not in GRAPHS else ("any",)
+    has_use = any(node_class.model.topology in users for node_class in node_classes.values())
     if topology != "grid" and not has_use:
         own = f"{next(iter(node_classes))} has its own topology"
         raise BadInputError(f"--topology: {own}; this option is only for algorithms on any graph")
@@ -280,8 +281,9 @@ def _parse_plans(value: Any) -> tuple[Faults, ...]:
 
 
 def _parse_topology(value: Any) -> str:
-    if str(value) not in GRAPHS:
-        raise ValueError(f"no topology {str(value)!r}; choose from {', '.join(GRAPHS)}")
+    if not names_graph(str(value)):
+        known = f"{', '.join(GRAPHS)}, or list the links, as in 0-1/1-2/0-2"
+        raise ValueError(f"no topology {str(value)!r}; choose from {known}")
     return str(value)
 
 

@@ -19,7 +19,6 @@ from bench.trial.failure_detector import Detector
 from bench.trial.fault_plan import ANY_KIND, LinkFaults, NodeAt
 from bench.trial.faults import MAX_FLAPS, MAX_PAUSES, Fault, Faults, is_covered, parse_joined
 from bench.trial.ids_initiators_seed import EXTREMES
-from bench.trial.loader.message_copy import find_uncopied
 from bench.trial.network.partial_connectivity import size_problem
 from bench.trial.network.topology import choose_graph, get_graph
 from bench.trial.parameter_units import max_delta
@@ -62,14 +61,6 @@ def exclusion_reason(settings: Settings, node_class: type[Node], faults: Faults)
 def needs_perfect_detector(model: Model) -> bool:
     """Return whether all nodes must start together, and rely on the suite's detector for that."""
     return model.start == "all" and model.pulse is None
-
-
-def handles_recovery(node_class: type[Node]) -> bool:
-    """Return whether a node that restarts after a crash can take part again."""
-    model = node_class.model
-    if model.failures == "none":
-        return model.start == "any"  # `Reelection` handles it, and nodes then start one by one
-    return find_uncopied(node_class, "on_recover") is not Node.on_recover
 
 
 def check_start(settings: Settings) -> None:

@@ -4,6 +4,7 @@ import random
 from collections import defaultdict
 from collections.abc import Hashable, Iterator
 from contextlib import contextmanager
+from traceback import walk_tb
 from typing import Any, NoReturn
 
 import msgspec
@@ -11,15 +12,18 @@ import msgspec
 from algorithms.model import Id, Node, Port, Position
 from bench._support.shell_commands import format_command
 from bench.engines.base.handler_errors import name_error
-from bench.engines.simulate.event_loop import Observer
+from bench.engines.simulate.event_loop import EventLoop, Observer
 from bench.engines.simulate.run_trial import Simulate
 from bench.engines.simulate.simulation import Simulation
 from bench.errors import AlgorithmError, BadInputError, ElectionBenchError, HarnessError
 from bench.regress.oracle.random_scenarios import SEEDS
 from bench.trial.execution_record import Execution, Monitor, StopReason
+from bench.trial.loader.tracebacks import find_user_line
+from bench.trial.network.topology import choose_graph
 from bench.trial.scenario import Scenario, trial_seed
 
 RUNAWAY_EVENTS = 20_000  # after this many events, a simulated trial counts as non-terminating
+DECLARE_IDS = "if ids must be small, declare max_id in the Model"
 
 
 class NonconformingError(ElectionBenchError, AssertionError):
@@ -61,8 +65,8 @@ def replay_command(scenario: Scenario, engine: str) -> str:
         words += ["--detector", scenario.detector]
     if scenario.latency:
         words += ["--latency", scenario.latency]
-    if scenario.node_class.model.topology == "any":
-        words += ["--topology", scenario.topology]
+    if scenario.node_class.model.is_on_graph:
+        words += ["--topology", choose_graph(scenario.node_class.model, scenario.topology)]
     for key, value in scenario.parameters.items():
         words += ["--param", f"{name}.{key}={value}"]
     return format_command("run", *words)
@@ -105,9 +109,18 @@ def blame_algorithm(scenario: Scenario, engine: str) -> Iterator[None]:
         what = "it does not end, even after thousands of events"
         raise_nonconforming(what, "end the election, or send less", scenario, engine)
     except (Exception, SystemExit) as error:
+        if not is_from_algorithm(error):
+            raise
         what = str(error) if isinstance(error, AlgorithmError) else f"it raised {name_error(error)}"
         hint = "let every handler cope with every message in every state"
         raise_nonconforming(what, hint, scenario, engine)
+
+
+def is_from_algorithm(error: BaseException) -> bool:
+    """Return whether an exception arose in an algorithm's code or effects, and not in the suite."""
+    modules = [frame.f_globals["__name__"] for frame, _ in walk_tb(error.__traceback__)]
+    in_handler = any(name.startswith((EventLoop.__module__, "algorithms.")) for name in modules)
+    return in_handler or isinstance(error, AlgorithmError) or bool(find_user_line(error))
 
 
 # -- the checked simulation ----------------------------------------------------------------------
@@ -154,6 +167,8 @@ class CheckedSimulation(Simulation):
             if isinstance(error, RunawayError):
                 self.execution.stop = StopReason.HORIZON
                 self.execution.error = ""
+            elif not is_from_algorithm(error):
+                raise
             else:
                 self.execution.stop = StopReason.ERROR
                 self.execution.error = name_error(error)
@@ -185,10 +200,12 @@ def relabel_ports(scenario: Scenario) -> Simulation:
         links = {}
         for port, label in labels[position].items():
             peer, port_there = node.links[port]
-            links[label] = (peer, labels[peer][port_there])
+            # A node that is down has no labels, and receives nothing
+            links[label] = (peer, labels[peer][port_there] if peer in labels else port_there)
         view = msgspec.structs.replace(node.view, ports=tuple(links))
         other = simulation.node_class(view, **scenario.values)
         other.links = links
+        other.suspected = frozenset(labels[position][port] for port in node.suspected)
         other.key = node.key
         other.circle = node.circle
         other.place = node.place

@@ -13,7 +13,6 @@ from msgspec.structs import replace
 from algorithms.model import Model, Node, Parameter, Periodic
 from bench.engines.base.validate_grid import (
     LINK_FAULT_NAMES,
-    handles_recovery,
     needs_perfect_detector,
     undetectable_crash_reason,
 )
@@ -27,7 +26,7 @@ from bench.regress.sampled.cases import (
 )
 from bench.trial.faults import FAULTS, parse_joined
 from bench.trial.network.topology import GRAPHS
-from bench.trial.scenario import find_algorithm, is_program
+from bench.trial.scenario import find_algorithm, handles_recovery, is_program
 
 SERIES_FAULTS = ("none", "leader-crash")
 SERIES_SIZES = (2, 3, 4, 5, 6, 8, 11, 16, 32)  # not only powers of two, so a formula can be told

@@ -4,6 +4,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
+from bench.regress.oracle.checked_simulation import DECLARE_IDS
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.mean_comparison import (
     INITIAL_TRIALS,
@@ -85,7 +86,7 @@ def explain_failure(case: SampledCase, execution: Execution, scenario: Scenario)
         limits = f"{scenario.limit:,} events or {scenario.horizon / scenario.delta:,.0f} δ"
         reason = f"an election takes more than {limits}"
     if case.variation == "ids=large":
-        reason += "; if ids must be small, declare max_id in the Model"
+        reason += f"; {DECLARE_IDS}"
     return reason
 
 

@@ -28,7 +28,7 @@ from bench.trial.fault_spec import FaultSpec, read_fault
 from bench.trial.faults import FAULTS, format_joined, read_fraction
 from bench.trial.format_names_and_units import fault_title
 from bench.trial.network.latency import seconds
-from bench.trial.network.topology import GRAPHS
+from bench.trial.network.topology import names_graph
 from bench.trial.parameter_units import join_parameters, normalize_value, split_parameters
 
 Value = float | str
@@ -204,7 +204,7 @@ def _read_cell(row: Mapping[str, Any], conditions: Mapping[str, str]) -> TypedCe
     texts["fault"] = _strip_values(fault, fault.values)
     texts |= {name: value.text for name, value in fault.values.items()}
     texts |= conditions
-    if texts["topology"] not in GRAPHS:
+    if not names_graph(texts["topology"]):
         texts["topology"] = ""
     # Under such a fault, a grid has no detector if all its algorithms have their own heartbeats
     beats = row["beats"] or any(FAULTS[name].needs_heartbeats for name in fault.names)

@@ -30,7 +30,7 @@ from bench.trial.format_names_and_units import (
 )
 from bench.trial.ids_initiators_seed import SPREAD
 from bench.trial.loader.resolve import find_variant, select_variant
-from bench.trial.network.topology import GRAPHS
+from bench.trial.network.topology import names_graph
 from bench.trial.parameter_units import join_parameters, normalize_parameters, split_parameters
 from bench.trial.row import NEW_RULES_SCHEMA
 
@@ -280,7 +280,7 @@ def name_comparable_elections(
         words = f"{name} " + found[name]
         described[name] = words.mask(found[name].isin(USUAL_CONDITIONS[name]), "")
     topology = found["topology"]
-    described["topology"] = topology.where(topology.isin(GRAPHS), "")
+    described["topology"] = topology.where(is_graph(topology), "")
     return name_elections(trials, described)
 
 
@@ -330,7 +330,7 @@ def omit_link_delay(trials: pd.DataFrame, described: pd.DataFrame, delay: str) -
 def _describe_condition(name: str, value: str) -> str:
     """Return a condition in words, or an empty string for its usual value."""
     if name == "topology":
-        return f"topology {value}" if value in GRAPHS and value != "grid" else ""
+        return f"topology {value}" if names_graph(value) and value != "grid" else ""
     if value in USUAL_CONDITIONS[name]:
         return ""
     return ONE_INITIATOR if (name, value) == ("initiators", "one") else f"{name} {value}"
@@ -399,3 +399,8 @@ def needs_quorum(name: str) -> bool:
         return ALGORITHMS[name].model.failures == "minority"
     adapter = services.get_adapter(name)
     return adapter is not None and adapter.needs_quorum
+
+
+def is_graph(topologies: "pd.Series[str]") -> "pd.Series[bool]":
+    """Return which of the topologies are graphs that `--topology` has chosen."""
+    return topologies.isin([name for name in topologies.unique() if names_graph(str(name))])

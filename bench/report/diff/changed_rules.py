@@ -9,9 +9,14 @@ from dataclasses import replace
 import pandas as pd
 
 from bench.report.data.detection import has_pulse, list_detectors
-from bench.report.data.grouping import map_faults, mark_faults, mark_measured, trial_conditions
+from bench.report.data.grouping import (
+    is_graph,
+    map_faults,
+    mark_faults,
+    mark_measured,
+    trial_conditions,
+)
 from bench.report.data.results import Results
-from bench.trial.network.topology import GRAPHS
 
 
 def has_old_rules(run: Results) -> bool:
@@ -45,7 +50,7 @@ def select_affected(before: Results, after: Results) -> pd.DataFrame:
         return trials.iloc[:0]
     hits_nodes = mark_faults(trials, lambda fault: bool(fault.node_faults))
     has_own_heartbeats = trials["algorithm"].map(lambda name: has_pulse(before, name))
-    loses_links = trials["topology"].isin(GRAPHS) & (hits_nodes | (trials["dead"] != ""))
+    loses_links = is_graph(trials["topology"]) & (hits_nodes | (trials["dead"] != ""))
     has_link_faults = mark_faults(trials, lambda fault: bool(fault.link_faults))
     is_delayed = has_link_faults | (trials["link_delay"] != "")
     is_paused = mark_faults(trials, lambda fault: fault.pauses)

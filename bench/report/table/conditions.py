@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 
 import pandas as pd
 
-from bench.report.data.grouping import trial_conditions
+from bench.report.data.grouping import is_graph, trial_conditions
 from bench.report.data.results import Results
 from bench.report.narrative.run_metadata import (
     format_delta,
@@ -24,7 +24,6 @@ from bench.trial.format_names_and_units import (
     name_some,
 )
 from bench.trial.network.latency import choose_delta
-from bench.trial.network.topology import GRAPHS
 
 MAX_DETECTORS = 3  # that the conditions name
 
@@ -141,6 +140,6 @@ def _describe_shared(conditions: pd.DataFrame, results: Results) -> Iterator[tup
         yield "CPU", f"cores {shared['cores']}"
     elif results.simulated and "cores" in shared:
         yield "CPU", "no CPU time"
-    graphs = conditions.loc[conditions["topology"].isin(GRAPHS), "topology"].unique()
+    graphs = conditions.loc[is_graph(conditions["topology"]), "topology"].unique()
     if len(graphs) == 1:
         yield "Topology", f"graph {graphs[0]}"

@@ -419,7 +419,7 @@ def explain_cause(finding: FaultFinding, program: Program, split_brain: SplitBra
         return f"If it stepped down, it did so silently: {sign}."
     if finding.waited > split_brain.since:
         waited = f"{finding.waited:.1f} s"
-        free = f"the lock expires after {split_brain.since:.1f} s"
+        free = f"another replica led after {split_brain.since:.1f} s"
         return f"Its client waits {waited} for a reply, but {free}."
     if finding.ended is None or finding.fault in (RESTART, *faults.CLOCK_FAULTS):
         return None

@@ -32,13 +32,13 @@ from bench.services.probe.at_requests.parallel_runner import (
     POINT_MISSED,
     PointResult,
     ProbeSettings,
-    find_suspects,
 )
 from bench.services.probe.at_requests.search import search_points
 from bench.services.probe.at_requests.summary import (
     format_coverage,
     format_longer_search,
     format_reproduction,
+    judge_point,
     summarize_points,
 )
 from bench.services.probe.failover_measurements import (
@@ -49,7 +49,13 @@ from bench.services.probe.failover_measurements import (
     missing_evidence,
 )
 from bench.services.probe.fault_names import CLOCK_FAULTS, NO_FAULT, REQUEST_FAULTS, name_fault
-from bench.services.probe.fault_sequence import ASSUMED_FAILOVER, FaultRunner, Work, run_all_faults
+from bench.services.probe.fault_sequence import (
+    ASSUMED_FAILOVER,
+    FaultRunner,
+    Work,
+    list_inapplicable,
+    run_all_faults,
+)
 from bench.services.probe.judge_findings import (
     Judged,
     Judgement,
@@ -162,9 +168,6 @@ class ProbeReport(msgspec.Struct, frozen=True):
 
     def find_open_question(self) -> str | None:
         """Return why the injection points allow no pass even without a violation, or None."""
-        for result in self.points:
-            if result.is_unresolved:
-                return f"a failure was not rerun before --for ran out: {result.point.describe()}"
         # A request that is sent only once, as in a handshake, is no point that could be tested
         required = [it for it in self.points if it.is_required]
         recurring = [it for it in required if it.skip_reason != POINT_MISSED]
@@ -224,12 +227,17 @@ class ProbeReport(msgspec.Struct, frozen=True):
             yield f"a store must reject {pluralize(outdated, 'operation')} with an outdated token"
         if any(finding.pace.takes_turns for finding in findings):
             yield "the replicas took turns"
-        if flukes := find_suspects(self.points):
-            yield f"{pluralize(len(flukes), 'failure')} did not reproduce"
         if exits := [end for finding, _ in self.faults for end in finding.unconfirmed_exits]:
             yield f"{pluralize(len(exits), 'unexpected exit')} did not reproduce"
-        if self.evidence.skipped:
-            yield f"not tested: {', '.join(name_fault(it.fault) for it in self.evidence.skipped)}"
+        if untested := [it.fault for it in self.evidence.skipped] + self.list_unchosen():
+            yield f"not tested: {', '.join(map(name_fault, untested))}"
+
+    def list_unchosen(self) -> list[str]:
+        """List the faults that apply to the program, and that `-f` or `--at` has left out."""
+        inapplicable = list_inapplicable(self.trial.program, bool(self.trial.through))
+        known = {it.fault for it in (*inapplicable, *self.evidence.skipped)}
+        known |= {*self.trial.faults, *(finding.fault for finding, _ in self.faults)}
+        return [fault for fault in fault_names.FAULTS if fault not in known]
 
     def list_caveats(self) -> list[str]:
         """List what a PASS does not cover; other verdicts have no caveats."""
@@ -273,7 +281,7 @@ class ProbeReport(msgspec.Struct, frozen=True):
         points = [
             {
                 "at": result.point.describe(),
-                **make_entry(*result.worst()).as_json(),
+                **make_entry(*judge_point(result)).as_json(),
                 "attempts": len(result.judged),
                 "failures": result.count_suspect(),
                 "confirmed": result.is_confirmed,

@@ -286,8 +286,23 @@ def parse_links(text: str, n: int) -> Graph:
 
 
 def choose_graph(model: Model, name: str) -> str:
-    """Return the graph on which an algorithm runs when the scenario names this one."""
-    return "tree" if model.topology == "tree" and name in GRAPHS else name
+    """Return the graph on which an algorithm runs when the scenario names this one.
+
+    Raises:
+        ValueError: if the algorithm needs a tree, and these links have a cycle.
+    """
+    if model.topology != "tree":
+        return name
+    if name in GRAPHS:
+        return "tree"
+    if name.count("-") >= len(set(re.findall(r"\d+", name))):
+        raise ValueError(f"the links {name} have a cycle, and the model declares a tree")
+    return name
+
+
+def names_graph(text: str) -> bool:
+    """Return whether a text is a value of `--topology`, and not a model's own topology."""
+    return text in GRAPHS or bool(LINKS.fullmatch(text))
 
 
 def graphs_of(n: int) -> list[str]:

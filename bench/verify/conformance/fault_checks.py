@@ -10,7 +10,7 @@ from bench.regress.oracle.random_scenarios import DRAWN_SIZES, draw_scenarios
 from bench.regress.oracle.theorem_check import Runner, delta_of
 from bench.trial.failure_detector import Detector, parse_detector
 from bench.trial.faults import is_covered, parse_joined
-from bench.trial.scenario import find_algorithm, parse_parameters
+from bench.trial.scenario import allows_recovery, find_algorithm, parse_parameters
 from bench.verify.conformance.invariants import make_check_scenario, reruns_last, run_and_check
 
 CRASH_TRIALS = 400  # simulated trials with crashes at random times
@@ -121,6 +121,8 @@ def list_tolerated_faults(algorithm: str, delta: float, hop: float) -> list[str]
     for time in (hop, long / 10):
         span = min(8 * long, 100 * time)  # for twenty crashes or so
         faults.append(f"churn:rate={0.2 / time:g},for={format_fault_duration(span)}")
+    if not allows_recovery(node_class):
+        faults = [it for it in faults if not it.startswith(("crash-recover", "rolling", "churn"))]
     model = node_class.model
     return [it for it in faults if is_covered(parse_joined(it), model.timing, model.channels)]
 

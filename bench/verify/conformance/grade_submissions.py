@@ -23,12 +23,15 @@ from bench._support.host.info import count_cores
 from bench._support.host.platforms import IS_WINDOWS
 from bench._support.progress_clock import count_progress
 from bench._support.text_files import read_text
+from bench._support.verdict import Decision
 from bench.errors import BadInputError
 from bench.trial.loader.handler_timeout import HandlerTimeoutError
 from bench.trial.loader.infer_class_name import add_class_name, split_name
 from bench.trial.loader.tracebacks import name_error
 from bench.trial.scenario import find_algorithm
 
+HARNESS_FAILED = "the harness failed"
+MARKS = {Decision.PASS: "ok", Decision.FAIL: "FAILED", Decision.ERROR: "ERROR"}
 GRADING_TIMEOUT = 300  # seconds for one file; a correct majority algorithm needs up to a minute
 # CPU seconds to load a file; numerical libraries need a few
 LOAD_CPU_LIMIT = 20
@@ -63,11 +66,19 @@ def grade(pattern: str, engine: str, find_failure: FailureFinder) -> dict[str, s
         verdicts = pool.map(lambda it: grade_algorithm(it, engine, find_failure), algorithms)
         for path, failure in zip(found, count_progress(verdicts, len(found), "files"), strict=True):
             failures[path] = failure
-            line = f"FAILED  {path}: {failure}" if failure else f"ok      {path}"
+            mark = MARKS[judge_failure(failure)]
+            line = f"{mark:8}{path}: {failure}" if failure else f"{mark:8}{path}"
             if path in duplicates:
                 line += f" (the same program as {duplicates[path]})"
             print(line, flush=True)
     return failures
+
+
+def judge_failure(failure: str | None) -> Decision:
+    """Return the verdict on a check or a file. An error of the suite is not its author's."""
+    if not failure:
+        return Decision.PASS
+    return Decision.ERROR if failure.startswith(HARNESS_FAILED) else Decision.FAIL
 
 
 def find_duplicates(paths: Sequence[str]) -> dict[str, str]:
@@ -137,7 +148,7 @@ def run_checks_in_child(
     except (BadInputError, ValueError) as error:
         failure = str(error)
     except Exception as error:
-        failure = f"the harness failed: {name_error(error)}"
+        failure = f"{HARNESS_FAILED}: {name_error(error)}"
     pipe.send(Assessment(failure))
 
 

@@ -33,7 +33,7 @@ from bench.verify.conformance.fault_checks import (
     check_minority,
     check_resilience,
 )
-from bench.verify.conformance.grade_submissions import grade
+from bench.verify.conformance.grade_submissions import HARNESS_FAILED, grade, judge_failure
 from bench.verify.conformance.invariants import RerunError
 from bench.verify.conformance.model_checks import check_interleavings
 from bench.verify.conformance.schedule_checks import (
@@ -94,7 +94,9 @@ def list_checks(node_class: type[Node]) -> dict[CheckFunction, str | None]:
         reasons[check_late] = f"the model is {model.timing}"
     if model.identity != "unique":
         reasons[check_order] = "nodes have no ids"
-    if model.topology not in ("complete", "any") or "neighbours" in model.knows:
+    if model.max_id == "n":
+        reasons[check_order] = "its ids are 1 to n"
+    if model.topology.endswith("ring") or "neighbours" in model.knows:
         reasons[check_labels] = "port labels carry meaning in this model"
     if not (claims.claims_counts or claims.claims_epochs or claims.leader or claims.depth):
         reasons[check_claims] = "it claims no counts"
@@ -159,15 +161,19 @@ def report_failures(
 
     `rerun` is what goes wrong when the suite reruns the algorithm after a crash.
     """
-    failed = [name for name, failure in failures.items() if failure]
+    outcomes = {name: judge_failure(failure) for name, failure in failures.items()}
+    failed = [name for name, outcome in outcomes.items() if outcome == Decision.FAIL]
+    unchecked = [name for name, outcome in outcomes.items() if outcome == Decision.ERROR]
     total = pluralize(len(failures), noun)
     verdict = Verdict(Decision.PASS, f"{total} passed")
     if failed:
         verdict = Verdict(Decision.FAIL, f"{len(failed)} of {total} failed: {', '.join(failed)}")
+    elif unchecked:
+        verdict = Verdict(Decision.ERROR, f"{HARNESS_FAILED} in {', '.join(unchecked)}")
     elif rerun:
         verdict = Verdict(Decision.PASS, f"{total} passed, but {CANNOT_RERUN}: {rerun}")
     entries = [
-        {noun: name, "verdict": Decision.FAIL if failure else Decision.PASS, "reason": failure}
+        {noun: name, "verdict": outcomes[name], "reason": failure}
         for name, failure in failures.items()
     ]
     return conclude(note_missing_parity(verdict), as_json, rerun=rerun, **{f"{noun}s": entries})

@@ -2,7 +2,7 @@
 
 from bench._support.shell_commands import format_command
 from bench.errors import BadInputError
-from bench.regress.oracle.checked_simulation import NonconformingError
+from bench.regress.oracle.checked_simulation import DECLARE_IDS, NonconformingError
 from bench.regress.oracle.theorem_check import Runner
 from bench.trial.scenario import find_algorithm
 from bench.verify.conformance.invariants import RerunError
@@ -68,7 +68,7 @@ def search_bounded(algorithm: str) -> Violation | None:
 def sample_quorums(algorithm: str) -> Violation | None:
     """Take random walks through five nodes that elect by majority, and return a violation."""
     options = VerifyOptions(algorithms=(algorithm,), nodes=(len(QUORUM_IDS),))
-    samples = list(list_quorum_samples(options, find_algorithm(algorithm).model))
+    samples = list(list_quorum_samples(options, find_algorithm(algorithm)))
     return sample_variations(samples, algorithm, QUORUM_IDS, QUORUM_WALKS, QUORUM_WALK_STEPS)
 
 
@@ -78,7 +78,7 @@ def verify_by_default(algorithm: str) -> None:
     verdict = search_all(options, algorithm, 3)
     if isinstance(verdict, SearchSummary):
         return
-    for crash_free, n in list_crash_free(options, verdict.system.ids):
+    for crash_free, n in list_crash_free(options, verdict.system):
         search_all(crash_free, algorithm, n)
     raise RerunError(verdict.what, again=verdict.again)
 
@@ -90,7 +90,9 @@ def search_all(options: VerifyOptions, algorithm: str, n: int) -> ModelCheckResu
     if not isinstance(verdict, SearchSummary):
         if verdict.is_in_rerun:
             return verdict
-        raise NonconformingError(verdict.what, REPLAY_HINT, verdict.again)
+        is_id_failure = isinstance(verdict, Violation) and verdict.needs_large_ids
+        hint = DECLARE_IDS if is_id_failure else REPLAY_HINT
+        raise NonconformingError(verdict.what, hint, verdict.again)
     if verdict.never_elects:
         again = format_command("verify", "-a", algorithm)
         raise NonconformingError(NEVER_ELECTS, "call self.elect", again)

@@ -13,8 +13,10 @@ from algorithms import ALGORITHMS
 from algorithms.model import Id
 from bench.engines.processes import open_processes
 from bench.regress.oracle.checked_simulation import (
+    DECLARE_IDS,
     CheckedSimulator,
     HistoryMonitor,
+    NonconformingError,
     blame_algorithm,
     raise_nonconforming,
     relabel_ports,
@@ -91,12 +93,20 @@ def check_late(algorithm: str, engine: Runner) -> None:
 
 def check_order(algorithm: str, engine: Runner) -> None:
     """Check that ids other than 1 to n elect one leader, too, and that the claims hold for them."""
+    model = find_algorithm(algorithm).model
+    simulator = CheckedSimulator()
     for scenario in reruns_last(draw_scenarios(algorithm, 20, 6, "simulate")):
+        changed = [tuple(map(change, scenario.ids)) for change in ID_CHANGES]
+        if isinstance(model.max_id, int):
+            changed.append(tuple(it + model.max_id - scenario.n for it in scenario.ids))
         others = [
-            msgspec.structs.replace(scenario, ids=tuple(map(change, scenario.ids)))
-            for change in ID_CHANGES
+            msgspec.structs.replace(scenario, ids=it) for it in filter(model.allows_ids, changed)
         ]
-        check_like(scenario, CheckedSimulator(), others)
+        run_and_check(simulator, scenario)
+        try:
+            check_like(scenario, simulator, others)
+        except NonconformingError as wrong:
+            raise type(wrong)(f"with other ids, {wrong.what}", DECLARE_IDS, wrong.again) from None
 
 
 def check_like(usual: Scenario, engine: Runner, others: Iterable[Scenario]) -> None:

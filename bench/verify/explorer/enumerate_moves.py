@@ -199,7 +199,7 @@ class StateSpace:
 
     def stays_connected(self, state: SystemState, victim: Position) -> bool:
         """Return whether the graph survives the crash of a node, as every model assumes."""
-        if self.model.topology != "any":
+        if not self.model.is_on_graph:
             return True
         live = {node_state.position for node_state in self.network.list_live(state)}
         return not self.scenario.is_disconnected(set(range(self.n)) - live | {victim})

@@ -17,6 +17,7 @@ from bench.verify.explorer.fair_cycles import (
     keep_within,
     shortest_path,
 )
+from bench.verify.explorer.growing_attributes import ENDLESS_VALUES, SUSPICIOUS_VALUES, GrowthWatch
 from bench.verify.explorer.model.states import (
     MAX_STEPS,
     START_EVENT,
@@ -55,6 +56,7 @@ class SearchResult(msgspec.Struct, kw_only=True):
     exhausted: bool = True  # every state was explored
     truncated: bool = False  # except those with more than `MAX_ON_LINK` messages on a link
     out_of_memory: bool = False  # `may_continue` ended the search early
+    growing: str | None = None  # the attribute that kept it from ending
 
     @property
     def is_complete(self) -> bool:
@@ -133,6 +135,7 @@ class _Search:
         moves = system.moves(system.initial)
         self.path = [_Visit(system.initial, iter(moves))]
         self.path_moves: list[Move] = []  # the steps between the states of the path
+        self.growth = GrowthWatch(system.nodes)
         self.has_cycle = False  # whether a step led back to the current path
         # Depth at which to check whether the execution diverges
         self.depth_limit = MAX_STEPS if system.rules.must_end else inf
@@ -245,7 +248,9 @@ class _Search:
         states = len(self.lengths)
         if states % PROGRESS_STATES == 0:
             self.found.out_of_memory = not self.system.may_continue(states)
-        if states > self.limit or self.found.out_of_memory:
+            self.found.growing = self.growth.find_growing(ENDLESS_VALUES)
+        if states > self.limit or self.found.out_of_memory or self.found.growing:
+            self.found.growing = self.growth.find_growing(SUSPICIOUS_VALUES)
             self.found.states = states
             self.found.exhausted = False
 

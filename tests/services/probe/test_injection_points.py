@@ -117,7 +117,6 @@ def make_strike(*overlaps: float, strike: str = RequestFault.LOST_REPLY) -> Poin
     [
         ([make_strike(0), make_strike(1, 3, 2), make_strike(4, 0, 0)], [3]),  # what came once may come from the machine
         ([make_strike(0, 5, 5)], [5]),
-        ([make_strike(4, 0, 0)], []),
         ([make_strike(0), make_strike(2, 2, 2, strike=RequestFault.LATE_REPLY)], [2, 0]),
         ([make_strike()], []),
     ],
@@ -130,10 +129,11 @@ def test_the_worst_that_came_again_stands_in_the_table(strikes: Sequence[PointRe
 
 
 @pytest.mark.quick
-@pytest.mark.parametrize(("overlaps", "is_open"), [((2,), True), ((2, 0), True), ((2, 2), False), ((2, 0, 0), False)])
-def test_what_had_no_time_to_come_again_is_open(overlaps: tuple, is_open: bool) -> None:
-    assert make_strike(*overlaps).is_unresolved == is_open
-    assert not make_strike(0).is_unresolved
+@pytest.mark.parametrize("overlaps", [(2,), (2, 0), (0, 0, 2)])
+def test_a_failure_that_did_not_reproduce_is_no_pass(overlaps: tuple) -> None:
+    ((finding, verdict),) = summarize_points([make_strike(0), make_strike(*overlaps)])
+    assert (finding.overlap, verdict.outcome) == (2, "INCONCLUSIVE")
+    assert verdict.doubt.startswith(f"Two led.\nSeen only 1/{len(overlaps)}: the reply to GET")
 
 
 @pytest.mark.quick

@@ -102,7 +102,7 @@ def test_a_worker_whose_client_waits_longer_than_its_lock_holds_leads_beside_ano
     with (tmp_path / "timeline.csv").open() as file:
         assert [row["event"] for row in csv.DictReader(file)][:4] == ["lead", "inject", "lead", "stop"]
     assert re.search(r"\npartition .* \d\.\d s\n", told)
-    assert re.search(r"waits 2\.[5-9] s .* expires after [01]\.\d s", told)
+    assert re.search(r"waits 2\.[5-9] s .* another replica led after [01]\.\d s", told)
     assert re.search(r"replica \d was partitioned\n(.*\n)*.*became leader\n(.*\n)*.*lost leadership", told)
 
 

@@ -287,8 +287,10 @@ def inject_once(
     if point.fault == RequestFault.SPLIT_CLUSTER:
         replicas.isolate_server()
 
-    # A late release does most harm right after the successor has checked its lock
-    stable_time = 0 if point.role == Role.TERMINATING else SUCCESSOR_STABLE
+    # A late release does most harm right after the successor has checked its lock. And any wait
+    # would leave too little of a successor's job to overlap with
+    is_urgent = point.role == Role.TERMINATING or replicas.program.logs_jobs
+    stable_time = 0 if is_urgent else SUCCESSOR_STABLE
 
     def has_successor() -> bool:
         if victim in replicas.terminating:  # the grace period must not run while it is paused

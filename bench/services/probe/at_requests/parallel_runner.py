@@ -104,10 +104,8 @@ class PointResult(msgspec.Struct):
 
     @property
     def is_unresolved(self) -> bool:
-        """Return whether an attempt failed and there was no time to confirm it."""
-        if self.is_confirmed or len(self.judged) >= ATTEMPTS_TO_CONFIRM:
-            return False
-        return self.count_suspect() > 0
+        """Return whether an attempt failed, and the others have not confirmed that."""
+        return self.count_suspect() > 0 and not self.is_confirmed
 
     def worst(self) -> tuple[FaultFinding, Judgement]:
         """Return the most severe outcome."""

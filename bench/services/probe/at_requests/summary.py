@@ -14,6 +14,7 @@ from bench.services.probe.at_requests.parallel_runner import (
     find_suspects,
     severity,
 )
+from bench.services.probe.failover_measurements import FaultFinding
 from bench.services.probe.injection_points import TEMPLATES
 from bench.services.probe.judge_findings import Judged, Judgement
 
@@ -22,24 +23,30 @@ MAX_LISTED_POINTS = 5  # for each skip reason
 
 
 def summarize_points(results: Sequence[PointResult]) -> Judged:
-    """Return a row for each kind of fault, with its worst outcome.
-
-    Failures that did not reproduce are omitted, since a busy machine may have caused them.
-    """
+    """Return a row for each kind of fault, with its worst outcome."""
     tested = [result for result in results if result.judged]
-    settled = [result for result in tested if result.is_confirmed or not result.count_suspect()]
     rows = []
     for kind in TEMPLATES:
-        if own := [result for result in settled if result.point.fault == kind]:
-            worst = max(own, key=lambda result: severity(result.worst()))
-            finding, verdict = worst.worst()
-            rows.append((finding, add_reproduction(verdict, worst)))
+        if own := [judge_point(result) for result in tested if result.point.fault == kind]:
+            rows.append(max(own, key=severity))
     return rows
+
+
+def judge_point(result: PointResult) -> tuple[FaultFinding, Judgement]:
+    """Return the worst attempt at a point.
+
+    A failure that did not reproduce is inconclusive, since a busy machine may have caused it.
+    """
+    finding, verdict = result.worst()
+    if verdict.wrong and result.is_unresolved:
+        verdict = Judgement(doubt=verdict.wrong, advice=verdict.advice)
+    return finding, add_reproduction(verdict, result)
 
 
 def add_reproduction(verdict: Judgement, result: PointResult) -> Judgement:
     """Append the injection point and its reproduction rate to a verdict."""
-    when = f"Reproduced {result.count_suspect()}/{len(result.judged)}: {result.point.describe()}."
+    seen = "Seen only" if result.is_unresolved else "Reproduced"
+    when = f"{seen} {result.count_suspect()}/{len(result.judged)}: {result.point.describe()}."
     wrong, doubt = (f"{text}\n{when}" if text else "" for text in (verdict.wrong, verdict.doubt))
     return msgspec.structs.replace(verdict, wrong=wrong, doubt=doubt)
 
