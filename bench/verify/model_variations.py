@@ -116,6 +116,8 @@ def list_further_faults(options: VerifyOptions, system: StateSpace) -> Iterator[
         is_hasty = model.timing == "partially synchronous" and model.safety != "eventual"
         if not rules.recoveries or (is_hasty and not rules.late):
             back = change(crashes=1, recoveries=1, **(early if is_hasty else {}))
+            if not is_hasty:
+                back.limit = min(back.limit, CRASH_SEARCH_LIMIT)
             flags = "--recoveries --late-timers" if is_hasty else "--recoveries"
             yield Variation("a crash and a recovery", back, flags, False)
 

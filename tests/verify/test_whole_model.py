@@ -5,6 +5,7 @@ import pytest
 from algorithms.model import Model
 from bench.errors import BadInputError
 from bench.regress.oracle.checked_simulation import CheckedSimulator, NonconformingError
+from bench.verify.conformance import fault_checks
 from bench.verify.conformance.grade_submissions import HARNESS_FAILED
 from bench.verify.conformance.main import report_failures
 from bench.verify.conformance.schedule_checks import check_labels, check_order
@@ -92,3 +93,12 @@ def test_an_exception_of_the_suite_is_not_the_algorithms(tmp_path, monkeypatch, 
         check_labels(write_edited(tmp_path, "vrrp"), CheckedSimulator())
     assert report_failures({"a.py": None, "b.py": f"{HARNESS_FAILED}: KeyError"}, "file", None) == 3
     assert capsys.readouterr().out == "ERROR: the harness failed in b.py\n"
+
+
+def test_no_lasting_crash_of_conformance_disconnects_the_graph(tmp_path, monkeypatch):
+    scenarios = []
+    monkeypatch.setattr(fault_checks, "run_and_check", lambda _, scenario: scenarios.append(scenario))
+    fault_checks.check_adversity(write_edited(tmp_path, "stp"), CheckedSimulator())
+    crashes = [scenario for scenario in scenarios if scenario.fault.startswith("leader-crash")]
+    assert crashes
+    assert not any(scenario.is_disconnected([victim]) for scenario in crashes for victim in scenario.live)

@@ -20,6 +20,8 @@ from bench.regress.gate import simulate_cases
 from bench.regress.history.commits import Commit
 from bench.regress.main import find_missing_cases
 from bench.regress.sampled.cases import SampledCase
+from bench.regress.sampled.grid import FAULT_NODES
+from bench.regress.sampled.mean_comparison import simulate_trials
 
 LABEL = "algorithm"  # in the baseline, whatever a commit calls it
 SHOWN_NODES = 16
@@ -112,6 +114,9 @@ def has_same_code(checkout: Checkout, measured: Commit, commit: Commit) -> bool:
 
 def measure_version(algorithm: str, baseline: Baseline, max_messages: str | None) -> Measured:
     """Run the gate's simulated cases, and update the baseline as a user would."""
+    # Only this process notes which files are read, and the gate's cases run in others
+    for fault in SHOWN_FAULTS.values():
+        simulate_trials((SampledCase(algorithm, FAULT_NODES, fault), range(1)))
     labels = {algorithm: LABEL}
     budget = None if max_messages is None else parse_budget(max_messages)
     known = rename_entries(baseline, LABEL, LABEL, renamed_messages(baseline, LABEL, algorithm))

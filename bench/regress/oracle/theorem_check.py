@@ -300,10 +300,10 @@ def violated_timing(row: Trial, scenario: Scenario) -> bool:
     """Return whether messages were too slow for the algorithm's timing model.
 
     They were if a hop exceeded delta and the algorithm needs synchrony, or if late heartbeats
-    caused a live leader to be replaced.
+    caused a live leader to be replaced. With eventual safety, any election may replace some.
     """
     model = scenario.node_class.model
-    if model.pulse is not None and row.churn:
+    if model.pulse is not None and row.churn and model.safety != "eventual":
         return True
     return model.timing == "partially synchronous" and row.max_hop_s > row.delta_s
 

@@ -95,7 +95,9 @@ def check_adversity(algorithm: str, engine: Runner) -> None:
             faults=parse_joined(chosen),
             detector=detector,
         )
-        scenarios.append(faulty)
+        is_lasting = chosen.startswith("leader-crash")
+        if not (is_lasting and faulty.may_disconnect(crashes=1)):
+            scenarios.append(faulty)
     for scenario in reruns_last(scenarios):
         run_and_check(engine, scenario)
 

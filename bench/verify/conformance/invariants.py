@@ -61,7 +61,7 @@ def make_check_scenario(
 def run_and_check(engine: Runner, scenario: Scenario) -> tuple[Trial, list[KindCount], Execution]:
     """Run a trial inside the model and check it, whatever the algorithm claims."""
     with blame_rerun(scenario), blame_algorithm(scenario, engine.name):
-        for _ in range(MAX_ATTEMPTS):
+        for _ in range(1 if engine.deterministic else MAX_ATTEMPTS):
             execution = engine.run(scenario)
             row, kinds = measure_trial(execution, scenario, engine.name)
             if row.within_model or row.error or may_fail(scenario.node_class, row.verdict):

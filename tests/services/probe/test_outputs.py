@@ -29,6 +29,7 @@ EXITS = replace(SOUND, fault=SHUTDOWN, exits=[Exit(2, 0, "with exit code 1", "pa
 POINT = InjectionPoint(RequestFault.LOST_REPLY, Role.LEADER, "GET")
 AT_POINT = replace(WORKS, fault=POINT.fault)
 CONFIRMED = PointResult(POINT, [(AT_POINT, judge(AT_POINT, PROGRAM, LIMITS))] * 3)
+SEEN_ONCE = PointResult(POINT, [CONFIRMED.judged[0], *[(SOUND, judge(SOUND, PROGRAM, LIMITS))] * 2])
 JUNIT_TAGS = {"PASS": [], "FAIL": ["failure"], "INCONCLUSIVE": ["failure"], None: ["skipped"]}
 
 
@@ -48,6 +49,7 @@ def make_report(found: list[FaultFinding | SkippedFault | PointResult]) -> main.
         ([SLEEPS, replace(SLEEPS, fault=CRASH)], {"pause": "INCONCLUSIVE", "crash": "INCONCLUSIVE"}, 3),
         ([SkippedFault(CUT, "no replica led; it printed: secret")], {"partition": "INCONCLUSIVE"}, 3),
         ([SOUND, CONFIRMED], {"lost reply": "FAIL", "partition": "PASS"}, 1),
+        ([SOUND, SEEN_ONCE], {"partition": "PASS", "lost reply": "INCONCLUSIVE"}, 3),
         ([SOUND, PointResult(POINT, skip_reason=OUT_OF_TIME)], {"partition": "PASS", "requests": "INCONCLUSIVE"}, 3),
     ],
 )
@@ -103,6 +105,13 @@ def test_a_pass_says_how_long_the_old_leader_was_watched() -> None:
     report = make_report([crash, SOUND, replace(SOUND, fault=PAUSE, observed=5.0)])
     assert "watched for only 1.7 s" in report.verdict.reason
     assert "watched" not in make_report([crash]).verdict.reason
+
+
+def test_a_pass_names_the_faults_that_were_not_chosen() -> None:
+    trial = ProbeSettings(PROGRAM, 3, {"URL": "redis"}, LIMITS, end=0, faults=(CUT,))
+    untested = replace(make_report([SOUND]), trial=trial).verdict.reason.partition("not tested: ")[2].split(", ")
+    assert {"crash", "pause", "requests"} <= set(untested)
+    assert {"partition", "majority-loss"}.isdisjoint(untested), "it was tested, or does not apply"
 
 
 def test_a_pass_does_not_deny_an_overlap_that_its_table_shows() -> None:
