@@ -56,9 +56,11 @@ def match_algorithms(stored: Baseline, path: Path, names: Sequence[str], update:
     taken = set(stored.labels) - set(renamed.values())
     labels = kept | choose_new_labels([name for name in names if name not in kept], taken)
     for name, former in matcher.found.items():
-        stored = rename_entries(
-            stored, former, labels[name], renamed_messages(stored, former, name)
-        )
+        kinds = renamed_messages(stored, former, name)
+        if len(kinds) > 1:
+            pairs = ", ".join(f"{new} with {old}" for old, new in kinds.items())
+            matcher.notes.append(f"renamed messages are compared in their order: {pairs}")
+        stored = rename_entries(stored, former, labels[name], kinds)
     return Matched(stored, {name: labels[name] for name in names}, matcher.notes)
 
 

@@ -45,7 +45,12 @@ class Row(NamedTuple):
 
 def tabulate_elections(results: Sequence[CaseResult], algorithms: Iterable[str]) -> Table | None:
     """Return the table of these algorithms, without the columns that would say nothing."""
-    rows = [row for name in algorithms for row in list_rows(name, results)]
+    rows = list[Row]()
+    for name in algorithms:
+        own = list(list_rows(name, results))
+        if all(row.before == row.now for row in own):
+            own += list_worst_rise(name, results)  # or the table would hide why the gate fails
+        rows += own
     if not rows:
         return None
     has_baseline = any(row.before for row in rows)
@@ -71,7 +76,7 @@ def list_rows(algorithm: str, results: Sequence[CaseResult]) -> Iterator[Row]:
     for result in results:
         label = algorithm_label(result.name)
         election = ELECTIONS.get(result.name.removeprefix(label).partition(" n=")[0])
-        if result.algorithm != algorithm or election is None:
+        if result.algorithm != algorithm or election is None or result.wrong:
             continue
         cases[election][result.n] = result
         for series, count in zip((before, now), count_both(result), strict=True):
@@ -97,6 +102,18 @@ def list_rows(algorithm: str, results: Sequence[CaseResult]) -> Iterator[Row]:
         counts = (format_mean(it[election].get(n)) for it in (before, now))
         formulas = (fit(it[election], has_class) for it in (before, now))
         yield Row(escape_controls(algorithm), name, str(n), *counts, *formulas)
+
+
+def list_worst_rise(algorithm: str, results: Sequence[CaseResult]) -> list[Row]:
+    """Return a row for the case that has got worse by the most messages, if any has."""
+    worse = [it for it in results if it.algorithm == algorithm and it.has_grown]
+    counted = [(it, *count_both(it)) for it in worse]
+    if not counted:
+        return []
+    result, before, now = max(counted, key=lambda it: (it[2] or 0) - (it[1] or 0))
+    case = result.name.removeprefix(algorithm_label(result.name)).rpartition(" n=")[0].strip()
+    counts = format_mean(before), format_mean(now)
+    return [Row(escape_controls(algorithm), escape_controls(case), str(result.n), *counts, "", "")]
 
 
 def count_both(result: CaseResult) -> tuple[float | None, float | None]:

@@ -47,7 +47,7 @@ from bench.verify.options import VerifyOptions, choose_arrangements, command_for
 from bench.verify.replay_walk_shrink import Walk, find_by_random_walks, follow_schedule
 from bench.verify.rerun import CANNOT_RERUN, list_crash_free
 from bench.verify.simulation_checks import FailedElection
-from bench.verify.small_graphs import searches_every_graph
+from bench.verify.small_graphs import list_graphs, searches_every_graph
 
 LINE_WIDTH = 80  # of the output; commands to copy are never folded
 INDENT = "      "  # of all lines about a system but the first
@@ -174,7 +174,7 @@ def search_arrangements(
     gap = gap or report_unreached(options, system, result.reached, write)
     if gap:
         return SizeResult(Decision.INCONCLUSIVE, gap)
-    return SizeResult(Decision.PASS, describe_pass(result, name_graphs(options, system)))
+    return SizeResult(Decision.PASS, describe_pass(result, describe_inputs(options, system)))
 
 
 def blame_large_ids(violation: Violation, finding: SizeResult) -> SizeResult:
@@ -185,19 +185,19 @@ def blame_large_ids(violation: Violation, finding: SizeResult) -> SizeResult:
     ids = ",".join(map(str, violation.system.ids))
     is_too_large = any(error.__name__ in violation.what for error in (OverflowError, IndexError))
     outcome = Decision.INCONCLUSIVE if is_too_large else Decision.FAIL
-    hint = (
-        DECLARE_IDS
-        if violation.system.model.max_id is None
-        else "lower max_id if ids must be smaller"
-    )
-    return finding._replace(outcome=outcome, reason=f"with ids {ids}, {finding.reason}; {hint}")
+    reason = f"with ids {ids}, {finding.reason}; {DECLARE_IDS}"
+    return finding._replace(outcome=outcome, reason=reason)
 
 
-def name_graphs(options: VerifyOptions, system: StateSpace) -> str | None:
-    """Name the graphs that were searched, if they are all that the model allows."""
-    if not searches_every_graph(system.model, system.n, options.topology):
-        return None
-    return "every tree" if system.model.topology == "tree" else "every connected graph"
+def describe_inputs(options: VerifyOptions, system: StateSpace) -> str:
+    """Say which graphs and orders of ids a PASS covers, unless there was no choice."""
+    model = system.model
+    words = " on one graph" if model.is_on_graph else ""
+    if searches_every_graph(model, system.n, options.topology):
+        words = " on every tree" if model.topology == "tree" else " on every connected graph"
+    if model.identity == "unique" and (options.ids != "all" or options.walks):
+        words += f", with only the ids {','.join(map(str, system.ids))}"
+    return words
 
 
 def judge_without_crashes(
@@ -234,14 +234,10 @@ def report_failed_election(failed: FailedElection, write: Write) -> SizeResult:
     return SizeResult(Decision.FAIL, reason, failed.again)
 
 
-def describe_pass(summary: SearchSummary, graphs: str | None = None) -> str:
+def describe_pass(summary: SearchSummary, inputs: str = "") -> str:
     """Describe what a PASS covers, and which combinations of faults it does not."""
     states = sum(found.states for _, found in summary.results)
-    reason = f"no violation in all {states:,} states of {summary.system.n} nodes"
-    if graphs:
-        reason += f" on {graphs}"
-    elif summary.system.model.is_on_graph:
-        reason += " on one graph"
+    reason = f"no violation in all {states:,} states of {summary.system.n} nodes{inputs}"
     if summary.further:
         reason += ", nor with further faults, added one kind at a time"
     if summary.sampled:
@@ -384,7 +380,7 @@ def report_coverage(
         words = ", ".join(variation.words for variation in further)
         covered += "\n" + fold(f"{INDENT}searched separately: {words}")
     flags = " ".join(variation.flags for variation in further)
-    if not options.walks and name_graphs(options, system):
+    if searches_every_graph(system.model, system.n, options.topology):
         flags += " --topology"
     fixed = describe_fixed(system, options.ids, options.initiators, flags)
     if fixed:
@@ -414,16 +410,19 @@ def walk_randomly(
     arrangements: list[tuple[Id, ...]],
     write: Write,
 ) -> SizeResult:
-    """Take random walks in the first arrangement."""
+    """Take random walks in the first arrangement, on each graph."""
     seed = options.seed
-    system = make_system(options, algorithm, arrangements[0])
-    head = format_heading(system)
-    number, walk = find_by_random_walks(system, options.walks, seed)
-    if walk is None:
+    ids = arrangements[0]
+    for graph in list_graphs(find_algorithm(algorithm).model, len(ids), options.topology):
+        system = make_system(msgspec.structs.replace(options, topology=graph), algorithm, ids)
+        number, walk = find_by_random_walks(system, options.walks, seed)
+        if walk is not None:
+            break
         reason = f"no violation in {options.walks:,} random walks (seed {seed})"
-        write(fold(f"{head}: {reason}"))
+        write(fold(f"{format_heading(system)}: {reason}"))
+    else:
         report_coverage(options, "covered: a sample of", system, write)
-        return SizeResult(Decision.PASS, reason)
+        return SizeResult(Decision.PASS, reason + describe_inputs(options, system))
     found = f"seed {seed}, execution {number}, shrunk to {pluralize(len(walk.steps), 'step')}"
     violation = Violation(Variation("", options), system, walk)
     if violation.is_in_rerun:

@@ -69,8 +69,9 @@ class Violation(NamedTuple):
 
     @property
     def needs_large_ids(self) -> bool:
-        """Return whether the search chose these ids, after it had found nothing with 1 to n."""
-        return self.variation.options.ids == "all" and max(self.system.ids) > self.system.n
+        """Return whether the search chose these ids, beyond 1 to n and without a declared range."""
+        is_chosen = self.variation.options.ids == "all" and self.system.model.max_id is None
+        return is_chosen and max(self.system.ids) > self.system.n
 
     @property
     def is_in_rerun(self) -> bool:

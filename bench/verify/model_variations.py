@@ -194,10 +194,14 @@ def rename(ids: Sequence[Id], others: Sequence[Id]) -> tuple[Id, ...]:
 
 
 def list_renamed(system: StateSpace, choices: Sequence[Sequence[Id]]) -> list[tuple[Id, ...]]:
-    """Rename the ids to those choices that lie in the declared range, and to its largest ids."""
+    """Rename the ids to those choices that lie in the declared range, and to its ends."""
     max_id = system.model.max_id
     if isinstance(max_id, int):
-        choices = [*choices, range(max_id - system.n + 1, max_id + 1)]
+        choices = [
+            *choices,
+            range(max_id - system.n + 1, max_id + 1),
+            (*range(1, system.n), max_id),
+        ]
     renamed = [rename(system.ids, others) for others in choices]
     return [ids for ids in renamed if system.model.allows_ids(ids)]
 

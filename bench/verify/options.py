@@ -159,8 +159,9 @@ def check_recoveries(node_classes: Mapping[str, type[Node]]) -> None:
     """Refuse algorithms whose nodes must all start together, and that handle no late return."""
     for name, node_class in node_classes.items():
         if not allows_recovery(node_class):
-            why = f"all nodes of {name} must start at the same time, and it has no on_recover"
-            raise BadInputError(f"--recoveries: {why}; leave it out")
+            why = f"all nodes of {name} must start at the same time, and one that recovers is late"
+            how = 'leave it out, or handle on_recover with failures="crash"'
+            raise BadInputError(f"--recoveries: {why}; {how}")
 
 
 def check_channels(option: str, node_classes: Mapping[str, type[Node]]) -> None:

@@ -5,7 +5,9 @@ from election_bench import run
 from msgspec.structs import replace
 
 from algorithms.model import Model
+from bench._support.text_tables import list_rows
 from bench.errors import BadInputError
+from bench.regress.election_table import tabulate_elections
 from bench.regress.gate import compare_sampled_case
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.grid import add_window, list_cases
@@ -25,6 +27,18 @@ def test_algorithms_with_the_same_model_get_the_same_cases():
     assert names[0] == names[1]
     assert {" under leader-crash n=32", " under none n=257", " under cascade:5 n=7"} <= names[0]
     assert " under cascade:3 n=7" in {case.name for case in list_cases("paxos")}, "a majority must be left"
+
+
+def test_a_follower_crashes_too():
+    names = {case.name for case in list_cases("bully")}
+    assert " under leader-crash with dead=second-highest n=7" in names
+    assert " under crash-at:Ok,nth=1,node=3 with ids=ascending n=7" in names
+
+
+def test_the_table_shows_a_worse_case_if_the_main_elections_are_unchanged():
+    case = SampledCase("ring", 6, "rolling:every=3ms")
+    result = compare_sampled_case("ring", case, make_sample([{"Election": 9}]), make_sample([{"Election": 12}]), 5)
+    assert list(list_rows(tabulate_elections([result], ["ring"]))) == [("under rolling:every=3ms", "6", "9", "12", "—")]
 
 
 def test_identical_trials_are_not_repeated_and_varying_ones_are():

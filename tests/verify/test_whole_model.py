@@ -36,8 +36,11 @@ def test_every_graph_is_listed_once(topology, counts):
 def test_an_algorithm_for_trees_fails_on_the_triangle_unless_it_declares_them(tmp_path):
     declared = examine(write_edited(tmp_path, "saturation"), tmp_path, crashes=0)
     assert (declared.outcome, declared.reason.endswith("on every tree")) == ("PASS", True)
+    fixed = examine(write_edited(tmp_path, "saturation"), tmp_path, crashes=0, ids="ascending")
+    assert fixed.reason.endswith("with only the ids 1,2,3")
     name = write_edited(tmp_path / "any", "saturation", 'Model("tree"', 'Model("any"')
     assert examine(name, tmp_path, crashes=0, topology="grid").reason.endswith("on one graph")
+    assert examine(name, tmp_path, crashes=0, walks=3).outcome == "FAIL"
     failed = examine(name, tmp_path, crashes=0)
     assert failed.outcome == "FAIL"
     options, _, schedule = failed.replay.partition(" verify ")[2].partition(" --replay ")

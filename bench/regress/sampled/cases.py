@@ -50,6 +50,12 @@ VARIATIONS = {  # by their words in the name of a case
     "ids=large": Variation({}, "with large ids"),
     "ids=fixed": Variation({}, "with the same ids in each trial"),
     "dead=1": Variation({"dead": (1,)}, "with one node down from the start"),
+    "dead=second-lowest": Variation(
+        {"dead": (1,), "ids": ascending(VARIATION_NODES)}, "with the second lowest id down"
+    ),
+    "dead=second-highest": Variation(
+        {"dead": (1,), "ids": ascending(VARIATION_NODES)[::-1]}, "with the second highest id down"
+    ),
     # The last microsecond draws the order of messages that would arrive together
     "latency=equal": Variation({"latency": "uniform:999us:1ms"}, "with equal link delays"),
     "latency=1ms": Variation({"latency": "1ms"}, "with equal link delays"),  # in older baselines
@@ -67,7 +73,7 @@ VARIATIONS = {  # by their words in the name of a case
 SAMPLED_FAULTS = {
     "none": ("", "nothing fails"),
     "leader-crash": ("", "the leader crashes"),
-    "crash": ("rank=1", "the strongest node crashes during the election"),
+    "crash": ("rank=1", "a node crashes at a random time"),
     "cascade": ("LEADERS", "{0} leaders crash in a row"),
     "crash-at": ("KIND,nth=NTH", "a node crashes while it sends {0}"),
     "crash-recover": ("after=20ms", "the leader crashes and comes back"),

@@ -50,6 +50,7 @@ def list_cases(algorithm: str) -> list[SampledCase]:
     cases = chain(
         list_series(algorithm),
         list_fault_cases(algorithm),
+        list_follower_crashes(algorithm),
         list_variations(algorithm),
         list_parameter_cases(algorithm),
     )
@@ -97,7 +98,7 @@ def add_window(case: SampledCase) -> SampledCase:
     return replace(case, window=round(max(1, round(window / period)) * period, 9))
 
 
-# -- the four kinds of case ----------------------------------------------------------------------
+# -- the kinds of case ----------------------------------------------------------------------
 
 
 def list_series(algorithm: str) -> Iterator[SampledCase]:
@@ -133,10 +134,29 @@ def list_fault_cases(algorithm: str) -> Iterator[SampledCase]:
             yield replace(case, detector=HEARTBEATS)
 
 
+def list_follower_crashes(algorithm: str) -> Iterator[SampledCase]:
+    """Yield crashes of other nodes than the leader: after the election, of its heir, and midway."""
+    node_class = find_algorithm(algorithm)
+    if node_class.model.topology == "tree":
+        return
+    yield SampledCase(algorithm, FAULT_NODES, "crash:random=1,within=30ms")
+    for heir in ("dead=second-lowest", "dead=second-highest"):
+        yield SampledCase(algorithm, VARIATION_NODES, "leader-crash", variation=heir)
+    if node_class.model.is_on_graph:
+        return  # the middle node holds a grid together
+    for kind in list_election_kinds(node_class):
+        fault = f"crash-at:{kind},nth=1,node={VARIATION_NODES // 2}"
+        yield SampledCase(algorithm, VARIATION_NODES, fault, variation="ids=ascending")
+
+
+def list_election_kinds(node_class: type[Node]) -> list[str]:
+    return [kind.__name__ for kind in node_class.messages if not issubclass(kind, Periodic)]
+
+
 def list_faults(node_class: type[Node]) -> Iterator[str]:
     """Yield every sampled fault, as text."""
     choices = {
-        "KIND": [kind.__name__ for kind in node_class.messages if not issubclass(kind, Periodic)],
+        "KIND": list_election_kinds(node_class),
         "NTH": ["1", "2"],  # before a broadcast, and in the middle of it
         "RATE": ["0.1", "0.3"],  # some code runs only if two messages are affected
         "CUT": list(SAMPLED_PARTITIONS),
