@@ -96,9 +96,9 @@ def list_rows(algorithm: str, results: Sequence[CaseResult]) -> Iterator[Row]:
         if has_only_heartbeats and election != ELECTIONS[HEARTBEATS_CASE]:
             name += f", {count_periods(cases[election][n])} periods"
         # A class would mislead for a few maxima, for a small grid, whose links grow faster than n,
-        # and for a quadratic election followed by linear heartbeats
+        # and for the few small sizes that run with heartbeats
         is_mean = cases[election][n].sample is not None
-        has_class = is_mean and not node_class.model.is_on_graph and not has_only_heartbeats
+        has_class = is_mean and not node_class.model.is_on_graph and node_class.model.pulse is None
         counts = (format_mean(it[election].get(n)) for it in (before, now))
         formulas = (fit(it[election], has_class) for it in (before, now))
         yield Row(escape_controls(algorithm), name, str(n), *counts, *formulas)

@@ -37,6 +37,7 @@ from bench.regress.oracle.theorem_check import (
     variants,
 )
 from bench.regress.sampled.cases import format_case_parameters
+from bench.regress.sampled.mean_comparison import MAX_ENDLESS_TRIALS
 from bench.trial.execution_record import Execution, StopReason, TrialVerdict
 from bench.trial.faults import Fault, parse_joined
 from bench.trial.row import compute_outcome
@@ -173,6 +174,8 @@ def check_heartbeats(algorithm: str) -> Iterator[CaseResult]:
         if pulse.claims_messages and found != expected:
             result.wrong = [f"{found} in ten periods, {expected} by the theorem"]
         yield result
+        if not found:
+            return  # both trials were cut off without a stable leader, and more would take as long
 
 
 def count_heartbeats(scenario: Scenario, periods: float) -> int:
@@ -241,13 +244,15 @@ def check_elections(algorithm: str, n: int, starts: str) -> CaseResult:
         verdicts.append(compute_outcome(execution, scenario.ids, is_implicit).verdict)
         violations += execution.monitor.violations
         false_claims += check_inexact_claims(scenario, execution)
+        if not is_implicit and verdicts.count(TrialVerdict.UNKNOWN) == MAX_ENDLESS_TRIALS:
+            break
 
     wrong = list[str]()
     elected = verdicts.count(TrialVerdict.ELECTED)
     # An implicit election fails with a small probability
     least = BOUND_TRIALS / 2 if is_implicit else BOUND_TRIALS
     if elected < least:
-        failed = f"{BOUND_TRIALS - elected} of {BOUND_TRIALS} elections"
+        failed = f"{len(verdicts) - elected} of {len(verdicts)} elections"
         wrong.append(f"{failed} end without a leader, though nothing fails")
     if violations and node_class.model.safety != "eventual":
         wrong.append("split brain: two leaders in one election")

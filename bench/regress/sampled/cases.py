@@ -19,9 +19,9 @@ from bench.trial.network.topology import GRAPHS, format_links, get_graph
 from bench.trial.scenario import Scenario, find_algorithm, trial_seed
 
 SAMPLED_DELTA = 0.001  # seconds
-# Simulated seconds. The limit on events ends a trial sooner, but it does not count a detector's
-LONG_HORIZON = 60.0
-SAMPLED_HORIZON = 0.5
+LONG_HORIZON = 60.0  # simulated seconds; waiting costs nothing unless heartbeats are sent
+SAMPLED_HORIZON = 0.5  # with heartbeats, unless their timeout is long
+HORIZON_TIMEOUTS = 45
 MAX_SAMPLED_NODES = 1023
 HEARTBEATS = "heartbeat:period=3ms,timeout=11ms"
 SAMPLED_PARTITIONS = ("halves", "leader-alone", "bridge", "one-way")
@@ -149,22 +149,21 @@ class SampledCase(msgspec.Struct, frozen=True):
     def scenario(self, rep: int) -> Scenario:
         """Build the scenario of trial `rep`; `run -s` takes the same number as its seed."""
         seed = trial_seed(rep, self.n, 0)
-        is_short = self.has_fixed_ids or self.detector != Detector.PERFECT
         scenario = Scenario(
             algorithm=self.algorithm,
             ids=self.draw_ids(seed),
             seed=seed,
             delta=SAMPLED_DELTA,
-            horizon=SAMPLED_HORIZON if is_short else LONG_HORIZON,
+            horizon=SAMPLED_HORIZON,
             limit=RUNAWAY_EVENTS,
             parameters=dict(self.parameters),
             faults=parse_joined(self.fault),
             detector=self.detector,
             old_rules=self.old_rules,
         )
-        if self.variation is None:
-            return scenario
-        return msgspec.structs.replace(scenario, **VARIATIONS[self.variation].fields)
+        fields = VARIATIONS[self.variation].fields if self.variation else {}
+        horizon = SAMPLED_HORIZON if self.has_fixed_ids else choose_horizon(scenario)
+        return msgspec.structs.replace(scenario, horizon=horizon, **fields)
 
     def __str__(self) -> str:
         """Describe the case, as a phrase that follows "in"."""
@@ -178,6 +177,13 @@ class SampledCase(msgspec.Struct, frozen=True):
             return words
         chosen = ", ".join(f"{name}={text}" for name, text in self.parameters)
         return f"{words}, with {chosen}"
+
+
+def choose_horizon(scenario: Scenario) -> float:
+    """Return after how many simulated seconds an election counts as endless."""
+    if scenario.heartbeats is None:
+        return LONG_HORIZON
+    return max(SAMPLED_HORIZON, HORIZON_TIMEOUTS * scenario.heartbeats.timeout)
 
 
 def format_case_parameters(parameters: Mapping[str, str]) -> str:
