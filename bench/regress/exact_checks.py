@@ -173,7 +173,8 @@ def check_heartbeats(algorithm: str) -> Iterator[CaseResult]:
         expected = COUNTED_PERIODS * pulse.messages(arrangement_of(scenario))
         if pulse.claims_messages and found != expected:
             result.wrong = [f"{found} in ten periods, {expected} by the theorem"]
-        yield result
+        if found or result.wrong:
+            yield result
         if not found:
             return  # both trials were cut off without a stable leader, and more would take as long
 
