@@ -111,8 +111,8 @@ IDS_HELP = (
     "A run also takes several, such as best,worst.  [default: random]"
 )
 TOPOLOGY_HELP = (
-    "Graph for algorithms that run on any graph: grid, torus, hypercube, random regular, tree, or "
-    "its links, such as 0-1/1-2/0-2.  [default: grid]"
+    "For algorithms on any graph: grid, torus, hypercube, random regular, tree, or links such as "
+    "0-1/1-2.  [default: grid]"
 )
 RESULTS_HELP = "Directory of the results.  [default: results/<time>]"
 port_option = one_option(

@@ -1,6 +1,5 @@
 """Tabulate the messages of each algorithm's main elections, before and now, with their formulas."""
 
-from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
@@ -70,38 +69,42 @@ def tabulate_elections(results: Sequence[CaseResult], algorithms: Iterable[str])
 
 def list_rows(algorithm: str, results: Sequence[CaseResult]) -> Iterator[Row]:
     """Yield the rows of one algorithm."""
-    before = defaultdict[str, Counts](dict)
-    now = defaultdict[str, Counts](dict)
-    cases = defaultdict[str, dict[int, CaseResult]](dict)
+    elections = {election: list[CaseResult]() for election in ELECTIONS.values()}
     for result in results:
-        label = algorithm_label(result.name)
-        election = ELECTIONS.get(result.name.removeprefix(label).partition(" n=")[0])
-        if result.algorithm != algorithm or election is None or result.wrong:
-            continue
-        cases[election][result.n] = result
-        for series, count in zip((before, now), count_both(result), strict=True):
-            if count is not None:
-                series[election][result.n] = max(count, series[election].get(result.n, 0))
+        is_own = result.algorithm == algorithm and not result.wrong
+        if is_own and (election := ELECTIONS.get(name_without_size(result))):
+            elections[election].append(result)
+    for election, cases in elections.items():
+        if row := make_row(algorithm, election, cases):
+            yield row
 
-    if not cases:
-        return
+
+def name_without_size(result: CaseResult) -> str:
+    """Return the name of a case without its label and size, such as ` under none`."""
+    return result.name.removeprefix(algorithm_label(result.name)).partition(" n=")[0]
+
+
+def make_row(algorithm: str, election: str, cases: Sequence[CaseResult]) -> Row | None:
+    """Return the row of one kind of election, or None if it has no count at a usual size."""
+    before, now = Counts(), Counts()
+    for case in cases:
+        for series, count in zip((before, now), count_both(case), strict=True):
+            if count is not None:
+                series[case.n] = max(count, series.get(case.n, 0))
+    usual = [it for it in cases if it.n in now and MIN_REGULAR_NODES <= it.n <= max(SERIES_SIZES)]
+    if not usual:
+        return None
+    shown = max(usual, key=lambda case: case.n)
     node_class = find_algorithm(algorithm)
-    has_only_heartbeats = sends_only_heartbeats(node_class)
-    for election in dict.fromkeys(ELECTIONS.values()):
-        sizes = [n for n in now[election] if MIN_REGULAR_NODES <= n <= max(SERIES_SIZES)]
-        if not sizes:
-            continue
-        n = max(sizes)
-        name = election
-        if has_only_heartbeats and election != ELECTIONS[HEARTBEATS_CASE]:
-            name += f", {count_periods(cases[election][n])} periods"
-        # A class would mislead for a few maxima, for a small grid, whose links grow faster than n,
-        # and for the few small sizes that run with heartbeats
-        is_mean = cases[election][n].sample is not None
-        has_class = is_mean and not node_class.model.is_on_graph and node_class.model.pulse is None
-        counts = (format_mean(it[election].get(n)) for it in (before, now))
-        formulas = (fit(it[election], has_class) for it in (before, now))
-        yield Row(escape_controls(algorithm), name, str(n), *counts, *formulas)
+    is_mean = shown.sample is not None
+    if is_mean and sends_only_heartbeats(node_class):
+        election += f", {count_periods(shown)} periods"
+    # A class would mislead for a few maxima, for a small grid, whose links grow faster than n, and
+    # for the few small sizes that run with heartbeats
+    has_class = is_mean and not node_class.model.is_on_graph and node_class.model.pulse is None
+    counts = format_mean(before.get(shown.n)), format_mean(now[shown.n])
+    formulas = fit(before, has_class), fit(now, has_class)
+    return Row(escape_controls(algorithm), election, str(shown.n), *counts, *formulas)
 
 
 def list_worst_rise(algorithm: str, results: Sequence[CaseResult]) -> list[Row]:
@@ -111,7 +114,7 @@ def list_worst_rise(algorithm: str, results: Sequence[CaseResult]) -> list[Row]:
     if not counted:
         return []
     result, before, now = max(counted, key=lambda it: (it[2] or 0) - (it[1] or 0))
-    case = result.name.removeprefix(algorithm_label(result.name)).rpartition(" n=")[0].strip()
+    case = name_without_size(result).strip()
     counts = format_mean(before), format_mean(now)
     return [Row(escape_controls(algorithm), escape_controls(case), str(result.n), *counts, "", "")]
 

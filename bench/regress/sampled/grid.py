@@ -98,7 +98,7 @@ def add_window(case: SampledCase) -> SampledCase:
     return replace(case, window=round(max(1, round(window / period)) * period, 9))
 
 
-# -- the kinds of case ----------------------------------------------------------------------
+# -- the kinds of case ---------------------------------------------------------------------------
 
 
 def list_series(algorithm: str) -> Iterator[SampledCase]:
