@@ -16,6 +16,11 @@ from bench.regress.sampled.new_samples import LeftOut, sample_new_case
 from tests.helpers.literature import write_edited
 
 
+@pytest.fixture(autouse=True)
+def runs_stay_out_of_the_project(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
 def sample(case):
     return make_sample(simulate_trials((case, range(INITIAL_TRIALS))))
 
