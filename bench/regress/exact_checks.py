@@ -176,7 +176,7 @@ def check_heartbeats(algorithm: str) -> Iterator[CaseResult]:
         if found or result.wrong:
             yield result
         if not found:
-            return  # both trials were cut off without a stable leader, and more would take as long
+            return  # no leader became stable within the limits, and more sizes would take as long
 
 
 def count_heartbeats(scenario: Scenario, periods: float) -> int:

@@ -190,7 +190,7 @@ def compare_means(before: CountSample, now: CountSample) -> list[MeanChange]:
 
 
 def mark_certain_failures(change: MeanChange, trials: int) -> MeanChange:
-    """Take repeated failures as certain. A single one may be a slow election that was cut off."""
+    """Take repeated failures as certain. A single one may have hit the limit on events."""
     is_repeated = change.kind == "failed" and round(change.now * trials) >= MAX_ENDLESS_TRIALS
     return msgspec.structs.replace(change, error=0) if is_repeated else change
 
