@@ -154,7 +154,7 @@ test-package: setup # build the wheel, install it elsewhere and run every comman
 test-windows: package # run the commands of the wheel with a Windows Python under Wine; needs root, wine and micromamba
 	$(BIN)/python -m tests.tools.wine dist/*.whl $(TESTS)
 
-test-browser: $(BIN)/playwright # the report and the other web pages in a browser; needs Chromium
+test-browser: $(BIN)/playwright # the web pages in a browser, and a notebook in a Jupyter kernel; needs Chromium
 	$(BIN)/pytest tests/browser -m 'not slow' $(TESTS)
 
 test-browser-slow: $(BIN)/playwright # the exhaustive browser tests, which CI runs every night

@@ -19,7 +19,7 @@ from bench.engines.processes.control.prestart_launcher import (
     needs_nodes,
     prestarted,
 )
-from bench.errors import AlgorithmError, BadInputError, HarnessError, UnrepeatableWarning
+from bench.errors import AlgorithmError, BadInputError, ElectionBenchWarning, HarnessError
 
 # Windows lacks the last two
 SIGNALS = ("SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT")
@@ -122,7 +122,7 @@ def format_warning(
     message: Warning | str, category: type[Warning], *where: Any, **more: Any
 ) -> str:
     """Format the suite's own warnings as one line."""
-    if category is UnrepeatableWarning:
+    if issubclass(category, ElectionBenchWarning):
         return f"election-bench: {message}\n"
     return default_format_warning(message, category, *where, **more)
 

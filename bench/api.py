@@ -40,8 +40,9 @@ from bench.runs.start_or_resume import start_run
 from bench.runs.storage.reader import find_run
 from bench.runs.sweep import sweep
 from bench.services import probe_program
+from bench.trial.loader.caller import loading_anew
 from bench.trial.loader.name_classes import name_class
-from bench.trial.loader.resolve import SHARED_RNGS, refresh
+from bench.trial.loader.resolve import SHARED_RNGS
 from bench.trial.row import Trial
 
 if TYPE_CHECKING:
@@ -137,18 +138,25 @@ def run(  # noqa: PLR0913 (the options of the command)
         BadInputError: if an option is invalid; nothing is written then.
     """
     given = {name: value for name, value in locals().items() if name in OPTIONS}
-    refresh()
+    if isinstance(algorithms, Iterator):
+        given["algorithms"] = list(algorithms)
     words = format_options(given | options)
     budget = parse_time_budget(for_, words, report=False)
     added = budget.options if budget else {}
-    settings = choose_settings(words | added, profile)
-    started = start_run(settings, expand_home(str(out)), "bench.run")
-    with closing(started), preserve_global_rng(settings.names):
-        for _ in sweep(started, settings, lambda missing: None, None, budget):
-            pass
-        if settings.project:
-            store_projections(started, settings)
+    with loading_anew(_list_classes(given["algorithms"])):
+        settings = choose_settings(words | added, profile)
+        started = start_run(settings, expand_home(str(out)), "bench.run")
+        with closing(started), preserve_global_rng(settings.names):
+            for _ in sweep(started, settings, lambda missing: None, None, budget):
+                pass
+            if settings.project:
+                store_projections(started, settings)
     return load_results(started.folder)
+
+
+def _list_classes(algorithms: object) -> list[type]:
+    several = algorithms if isinstance(algorithms, Iterable) else [algorithms]
+    return [it for it in several if isinstance(it, type)]
 
 
 def benchmark_election(benchmark: Any, algorithm: str | type, **options: object) -> list[Trial]:
@@ -167,9 +175,9 @@ def benchmark_election(benchmark: Any, algorithm: str | type, **options: object)
         BadInputError: if an option is wrong.
         AssertionError: if a trial elects no leader, or no new one, or violates a safety property.
     """
-    refresh()
     words = format_options({"trials": 20, **options, "algorithms": algorithm})
-    return benchmark_trials(benchmark, words)
+    with loading_anew(_list_classes(algorithm)):
+        return benchmark_trials(benchmark, words)
 
 
 def read(folder: str | Path = "results/latest", *more: str | Path) -> Results:
@@ -231,6 +239,7 @@ def table(
             that of the report's first plot.
         statistic: `median` or `mean`.
         where: the values to keep of any option, such as `n=16` or `algorithm=["ring", "raft"]`.
+            An algorithm may have any name that `run` takes, or be a class.
 
     Raises:
         BadInputError: if the run has no such measure, axis or value.
@@ -246,7 +255,7 @@ def plot(  # noqa: PLR0913 (those of `table`, and where and how to draw)
     *,
     statistic: str = "median",
     ax: Axes | None = None,
-    palette: Sequence[Any] | Mapping[str, Any] | None = None,
+    palette: Sequence[Any] | Mapping[Any, Any] | None = None,
     **where: object,
 ) -> Axes:
     """Draw what `table` returns, in the style of your `rcParams`, and return the first axes.
@@ -256,9 +265,10 @@ def plot(  # noqa: PLR0913 (those of `table`, and where and how to draw)
 
     Parameters:
         results, measure, x, statistic, where: as in `table`.
-        ax: the axes to draw into; a further axis of the run then gives line styles. By default a
-            new pyplot figure, in which a further axis gives panels.
-        palette: colours, as a list or by algorithm.
+        ax: the axes to draw into; a further axis of the run then gives line styles. They keep the
+            scales, limits and labels that you have set. By default a new pyplot figure, in which a
+            further axis gives panels.
+        palette: colours, as a list in the order of `algorithm`, or as a dict by algorithm or label.
 
     Raises:
         BadInputError: as `table` does, or if more than four panels would share `ax`.
@@ -266,7 +276,11 @@ def plot(  # noqa: PLR0913 (those of `table`, and where and how to draw)
     question = Question(measure, x, statistic, _format_selection(where))
     found = drop_single_values(query(results, question))
     with obeying_rc_params():
-        styles = recolour(distinct_styles(found.names), found, palette)
+        styles = distinct_styles(found.names)
+    if palette is not None:
+        if isinstance(palette, Mapping):
+            palette = {format_option(key): colour for key, colour in palette.items()}
+        styles = recolour(styles, found, palette, question.algorithms)
     if ax is not None:
         fill_axes(ax, found, styles)
         return ax
@@ -274,7 +288,7 @@ def plot(  # noqa: PLR0913 (those of `table`, and where and how to draw)
     from matplotlib import pyplot as plt
 
     figure = plt.figure(figsize=choose_size(found.panels), layout="constrained")
-    return fill_figure(figure, found.panels, Look(styles))[0]
+    return fill_figure(figure, found.panels, Look(styles, is_guest=True))[0]
 
 
 def _format_selection(where: Mapping[str, object]) -> dict[str, list[str]]:

@@ -49,7 +49,11 @@ class AlgorithmError(ElectionBenchError):
     """
 
 
-class UnrepeatableWarning(UserWarning):
+class ElectionBenchWarning(UserWarning):
+    """The base class of all warnings that the suite gives."""
+
+
+class UnrepeatableWarning(ElectionBenchWarning):
     """An algorithm may give another result with the same seed."""
 
 

@@ -6,6 +6,7 @@ from typing import Any
 import msgspec
 
 from bench.engines.base.interface import Job
+from bench.engines.undeclared_values import warn_of_changed_values
 from bench.errors import BadInputError
 from bench.runs.choose_cpu_costs import find_costs
 from bench.runs.engine_registry import get_engine
@@ -53,6 +54,8 @@ def run_cell(options: dict[str, str]) -> list[Trial]:
         planned = Schedule(settings, {**manifest, **session.measure()})
         finished = session.run(Job("benchmark", frozenset()), planned)
         rows = [row for row, _, _ in finished if isinstance(row, Trial)]
+    for row in rows:
+        warn_of_changed_values(planned.make(row.trial).scenario, row)
     return sorted(rows, key=lambda row: row.trial)
 
 

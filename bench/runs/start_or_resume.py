@@ -23,7 +23,7 @@ from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.storage.manifest import Earlier, Machine, Manifest
 from bench.runs.storage.reader import read_manifest, read_rows
 from bench.runs.storage.writer import Run
-from bench.trial.loader.checksums import find_changed, hash_sources
+from bench.trial.loader.checksums import Checksums, find_changed, hash_sources
 from bench.trial.loader.labels import (
     declared_defaults,
     declared_labels,
@@ -105,6 +105,8 @@ def resume_run(settings: Settings, folder: Path, mixed: bool = False) -> Run:
     before = read_manifest(folder).sources
     now = {name: hash_sources(name) for name in settings.names}
     changed = find_changed(before, now)
+    if settings.old_rules and has_all_checksums(now, before):
+        changed = []
     # Without rows, nothing can be mixed
     if changed and not read_rows(folder):
         changed = []
@@ -124,6 +126,12 @@ def resume_run(settings: Settings, folder: Path, mixed: bool = False) -> Run:
     if find_changed(before, now):
         run.manifest.revisions = list_revisions(settings)
     return run
+
+
+def has_all_checksums(now: Checksums, before: Checksums) -> bool:
+    """Return whether all files are unchanged for an older run, which had checksums of fewer."""
+    known = before.keys() & now.keys()
+    return all(set(before[name].values()) <= set(now[name].values()) for name in known)
 
 
 def warn_of_changed_files(run: Run) -> None:

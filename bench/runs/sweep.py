@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from bench._support.host.other_load import OtherLoad
 from bench.engines.base.interface import Engine, Job, Planned, Session, Settings
+from bench.engines.undeclared_values import warn_of_changed_values
 from bench.runs.engine_registry import check_distributable, get_engine
 from bench.runs.plan.shuffled_rounds import ROUNDS, round_of, shuffle
 from bench.runs.plan.time_budget import TimeBudget
@@ -97,7 +98,9 @@ def run_batch(run: Run, batch: EngineBatch, missing: Schedule) -> Iterator[tuple
         if batch.in_rounds and isinstance(row, Trial):
             row.round = round_of(missing, row.trial)
         run.append(row, kinds, log)
-        yield missing.make(row.trial), row
+        planned = missing.make(row.trial)
+        warn_of_changed_values(planned.scenario, row)
+        yield planned, row
 
 
 def plan_batch(

@@ -5,8 +5,9 @@
 
 import os
 import re
-from collections.abc import Callable, Container, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Container, Iterable, Mapping, Sequence
 from functools import partial
+from pathlib import PurePath
 from random import Random
 from typing import Any, NamedTuple, TypedDict, cast
 
@@ -16,7 +17,8 @@ from bench.errors import BadInputError, reading
 from bench.trial.failure_detector import parse_detector, split_detectors
 from bench.trial.faults import Faults, format_joined, list_delays, parse_fault, parse_faults
 from bench.trial.loader.infer_class_name import add_class_name, split_name
-from bench.trial.loader.resolve import Configurable
+from bench.trial.loader.origin import is_path
+from bench.trial.loader.resolve import Configurable, is_users_code
 from bench.trial.network.latency import collect_measurements, make_link_sampler, seconds
 from bench.trial.network.topology import GRAPHS, names_graph
 from bench.trial.scenario import is_program, parse_parameters
@@ -97,6 +99,36 @@ def canonical_name(name: str) -> str:
 
 def canonical_names(names: Iterable[str]) -> set[str]:
     return {canonical_name(name) for name in names}
+
+
+def select_algorithms(word: str, names: Collection[str]) -> list[str]:
+    """Return those `names` of a stored run that a word of `--algorithms` means.
+
+    The run may come from another directory, and its files may be gone. So if no path is the same,
+    it is enough that one ends as the other does.
+    """
+    if word == "all":
+        return [name for name in names if name in ALGORITHMS]
+    spelled = canonical_name(canonical_spelling(word, names))
+    same = [name for name in names if canonical_name(name) == spelled]
+    if same or not (is_users_code(word) or word.endswith(".py")):
+        return same
+    return [name for name in names if is_users_code(name) and _ends_alike(word, name)]
+
+
+def _ends_alike(word: str, name: str) -> bool:
+    """Return whether two files or modules end alike, and have one class unless `word` has none."""
+    place, its_class = split_name(word)
+    other, other_class = split_name(name)
+    pairs = zip(reversed(_split_place(place)), reversed(_split_place(other)), strict=False)
+    return its_class in ("", other_class) and all(ours == theirs for ours, theirs in pairs)
+
+
+def _split_place(place: str) -> list[str]:
+    """Split `proj/ring.py` and `proj.ring` into the same parts."""
+    if not is_path(place):
+        return place.split(".")
+    return [part for part in PurePath(place.removesuffix(".py")).parts if part != os.pardir]
 
 
 def read_algorithms(value: Any, known: Iterable[str] = ALGORITHMS) -> tuple[str, ...]:

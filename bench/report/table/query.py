@@ -5,7 +5,7 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
-from bench.engines.base.parse_run_options import normalize_name
+from bench.engines.base.parse_run_options import normalize_name, select_algorithms
 from bench.errors import BadInputError
 from bench.report.data.aggregates import SUMMARY_COLUMNS
 from bench.report.data.axes import Axis, CellKey, Coordinates, find_axes
@@ -38,6 +38,28 @@ class Question(NamedTuple):
     statistic: str
     where: Mapping[str, Sequence[str]]  # the values to keep, by option
 
+    @property
+    def algorithms(self) -> Sequence[str]:
+        """Return the algorithms to keep, as the user has named and ordered them."""
+        texts = self.where.get("algorithm") or self.where.get("algorithms") or ()
+        return [word for text in texts for word in _split_names(text)]
+
+
+def _split_names(text: str) -> list[str]:
+    """Split a list as `--algorithms` does. A label may have commas in its parentheses."""
+    return [word.strip() for word in text.split(",")] if "(" not in text else [text]
+
+
+def find_variants(results: Results, word: str) -> list[str]:
+    """Return the values of column `algorithm` that a user means by a name or a label."""
+    variants = {name: results.variant(name) for name in results.trials["algorithm"].unique()}
+    algorithms = select_algorithms(word, {variant.algorithm for variant in variants.values()})
+    return [
+        name
+        for name, variant in variants.items()
+        if variant.algorithm in algorithms or normalize_name(word) == normalize_name(variant.label)
+    ]
+
 
 def query(results: Results, question: Question) -> AxisTable:
     """Tabulate what a question asks for.
@@ -52,7 +74,7 @@ def query(results: Results, question: Question) -> AxisTable:
     asked = []
     for word, texts in where.items():
         asked.append(_find_option(part, word))
-        part = _select(part, asked[-1], texts)
+        part = _select(part, asked[-1], question.algorithms if asked[-1] == "algorithm" else texts)
     coordinates = find_axes(part)
     name = find_axes(part.primary).main.name if x is None else _find_option(part, x)
     if measure is None:
@@ -74,7 +96,8 @@ def _choose_part(results: Results, where: Mapping[str, Sequence[str]]) -> Result
     if results.trials.empty:
         raise BadInputError("this run has no trials; go on with run --resume")
     named = {text for texts in where.values() for text in texts}
-    if results.textbook.trials.empty or named & {"systems", *results.systems.algorithms}:
+    has_system = "systems" in named or any(find_variants(results.systems, it) for it in named)
+    if results.textbook.trials.empty or has_system:
         return results.textbook if results.systems.trials.empty else name_settings(results.systems)
     return results.textbook
 
@@ -108,7 +131,11 @@ def _select(results: Results, name: str, texts: Sequence[str]) -> Results:
     places = coordinates.places
     kept = []
     for text in texts or [""]:
-        matches = [key for key in places if _matches(results, coordinates, key, axis, text)]
+        if name == "algorithm":
+            variants = find_variants(results, text)
+            matches = [key for key in places if key[0] in variants]
+        else:
+            matches = [key for key in places if _matches(results, coordinates, key, axis, text)]
         if not matches:
             values = ", ".join(map(axis.format, coordinates.list_values(name)))
             raise BadInputError(f"no trial has {name} {text!r}; choose from {values}")
@@ -129,8 +156,6 @@ def _matches(
     if axis.is_parameter and text == "default":
         given = split_parameters(results.variant(algorithm).parameters)
         return axis.name.removeprefix("param.") not in given
-    if axis.name == "algorithm":
-        return normalize_name(text) == normalize_name(results.variant(algorithm).label)
     spec = results.election(fault).spec
     return axis.name == "fault" and text in (spec.text, spec.kind)
 

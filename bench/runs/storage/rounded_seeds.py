@@ -3,11 +3,13 @@
 Trials are paired and replayed by their seeds, so a rounded one would silently be another trial.
 """
 
+import warnings
 from collections.abc import Iterable, Sequence
 from typing import TypeVar
 
 from msgspec.structs import replace
 
+from bench.errors import ElectionBenchWarning
 from bench.runs.storage.manifest import Manifest
 from bench.trial.ids_initiators_seed import trial_seed
 from bench.trial.row import Row
@@ -28,11 +30,12 @@ def look_rounded(seeds: Iterable[int]) -> bool:
 
 
 def restore_seeds(rows: Sequence[AnyRow], manifest: Manifest) -> list[AnyRow]:
-    """Return the rows with their true seeds; raise ValueError if a rounded one cannot be found."""
+    """Return the rows with their true seeds, and warn if a rounded one cannot be found."""
     grids = manifest.settings.grids if manifest.settings else ()
     run_seeds = {grid.seed for grid in grids}
     is_rounded = all(row.seed % SURELY_ROUNDED == 0 for row in rows if row.seed >= MIN_ROUNDED)
     restored = list(rows)
+    lost = []
     for index, row in enumerate(rows):
         if not may_be_rounded(row.seed):
             continue
@@ -42,8 +45,12 @@ def restore_seeds(rows: Sequence[AnyRow], manifest: Manifest) -> list[AnyRow]:
         if len(fitting) == 1:
             restored[index] = replace(row, seed=fitting[0])
         elif is_rounded:
-            hint = "use the original file, or import that column as text"
-            raise ValueError(f"the seed of trial {row.trial} is rounded to {row.seed:G}; {hint}")
+            lost.append(row)
+    if lost:
+        what = f"the seed of trial {lost[0].trial} is rounded to {lost[0].seed:G}"
+        hint = "use the original file, or import that column as text"
+        why = "so it cannot be replayed or paired"
+        warnings.warn(f"{what}, {why}; {hint}", ElectionBenchWarning, 2)
     return restored
 
 

@@ -9,9 +9,10 @@ from pathlib import Path
 
 from algorithms import ALGORITHMS
 from bench._support.import_path import SUITE_ROOT
-from bench.trial.loader.origin import find_origin, hash_content, read_content
+from bench.trial.loader.origin import find_origin, hash_content, origins, read_content
 
 Checksums = Mapping[str, Mapping[str, str]]  # by algorithm and file
+MAX_SHOWN = 60  # characters of a constant's value
 
 
 def find_sources(algorithm: str) -> dict[str, Path]:
@@ -29,9 +30,12 @@ def find_sources(algorithm: str) -> dict[str, Path]:
 
 
 def hash_sources(algorithm: str) -> dict[str, str]:
-    """Return the SHA-256 that each file of an algorithm has now."""
-    sources = find_sources(algorithm)
-    return {name: hash_content(read_content(path)) for name, path in sources.items()}
+    """Return the SHA-256 of each file of an algorithm now, and of each constant set in Python."""
+    contents = {name: read_content(path) for name, path in find_sources(algorithm).items()}
+    if algorithm in origins:
+        for label, literal in origins[algorithm].constants.items():
+            contents[f"{label} = {literal[:MAX_SHOWN]}"] = literal.encode()
+    return {name: hash_content(content) for name, content in contents.items()}
 
 
 def find_changed(before: Checksums, now: Checksums) -> list[str]:

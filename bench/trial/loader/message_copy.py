@@ -7,6 +7,7 @@ share a list that a message carries.
 import inspect
 import os
 import sys
+import warnings
 from collections.abc import Callable
 from reprlib import repr as brief
 from typing import Any
@@ -16,7 +17,7 @@ from msgspec import inspect as types
 from msgspec.msgpack import Decoder, Encoder
 
 from algorithms.model import Message, Node, Port
-from bench.errors import LoadError
+from bench.errors import ElectionBenchWarning, LoadError
 from bench.trial.loader.import_graph import OURS
 from bench.trial.loader.tracebacks import describe_exception
 from bench.trial.loader.user_modules import package_of
@@ -70,6 +71,7 @@ def make_copier(kind: type[Message]) -> Arrive:
     its declared type.
     """
     decode = Decoder(kind).decode
+    warned = set[str]()  # the names of fields
 
     def copy(msg: Any) -> Any:
         try:
@@ -77,7 +79,7 @@ def make_copier(kind: type[Message]) -> Arrive:
         except (TypeError, ValueError, OverflowError) as error:
             raise TypeError(explain_unsent(msg, error)) from None
         if arrived != msg:
-            check_unchanged(msg, arrived)
+            warn_if_changed(msg, arrived, warned)
         return arrived
 
     fields = types.type_info(kind).fields  # type: ignore[attr-defined]
@@ -95,12 +97,19 @@ def make_copier(kind: type[Message]) -> Arrive:
     return check
 
 
-def check_unchanged(sent: Any, arrived: Any) -> None:
-    """Raise a TypeError if a value was changed on the way because its type is not declared.
+def has_undeclared_parts(kind: type[Message]) -> bool:
+    """Return whether a field may hold anything, as a bare `list` does."""
+    return "AnyType()" in repr(types.type_info(kind))
+
+
+def warn_if_changed(sent: Any, arrived: Any, warned: set[str]) -> None:
+    """Warn once for each field whose value changes on the way, because its type is not declared.
 
     The encoding has one kind of sequence, so only a declaration tells a tuple from a list or a set.
     """
     for field in structs.fields(sent):
+        if field.name in warned:
+            continue
         value = getattr(sent, field.name)
         result = getattr(arrived, field.name)
         try:
@@ -109,9 +118,10 @@ def check_unchanged(sent: Any, arrived: Any) -> None:
             continue  # the decoder has made the declared type of it
         # NaN differs from itself
         if result != declared and repr(result) != repr(declared):
-            what = f"{type(sent).__name__}.{field.name} cannot be sent"
-            hint = "declare the type of each part, as in tuple[int, tuple[int, int]]"
-            raise TypeError(f"{what}: {brief(value)} would arrive as {brief(result)}; {hint}")
+            warned.add(field.name)
+            what = f"{type(sent).__name__}.{field.name}: {brief(value)} arrives as {brief(result)}"
+            hint = "to keep tuples and sets, declare each part, as in list[tuple[int, int]]"
+            warnings.warn(f"{what}; {hint}", ElectionBenchWarning, 2)
 
 
 def explain_unsent(msg: Any, error: Exception) -> str:

@@ -31,6 +31,8 @@ class Origin(msgspec.Struct, frozen=True):
     root: str  # the import root: the file's directory, or the one that holds its top package
     folders: tuple[str, ...]  # where its imports are looked up, in order
     checksums: dict[str, str]  # the SHA-256 of `file`, then of the user's modules that it loads
+    # The literals that a calling program has set, by labels such as `Circle.copies`
+    constants: dict[str, str] = {}
 
     @property
     def class_name(self) -> str:
@@ -67,7 +69,8 @@ class Origin(msgspec.Struct, frozen=True):
         folders = tuple(map(strip_anchor, self.folders))
         checksums = {strip_anchor(path): it for path, it in self.checksums.items()}
         file = strip_anchor(self.file)
-        return Origin(self.name, file, strip_anchor(self.root), folders, checksums)
+        root = strip_anchor(self.root)
+        return Origin(self.name, file, root, folders, checksums, self.constants)
 
 
 # By name, the user's code that this process has loaded, or that its parent has

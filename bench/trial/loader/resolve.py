@@ -1,5 +1,6 @@
 """Resolve an algorithm's name to its class, and parse its parameters."""
 
+import importlib
 import sys
 from collections.abc import Iterable, Mapping
 from functools import cache
@@ -18,6 +19,8 @@ from bench.trial.loader.user_classes import forget_changed, load_class
 
 # What a user's algorithm draws from beside `rng`, such as `random`; by the name of the algorithm
 SHARED_RNGS: dict[str, list[Any]] = {}
+# The names of users' algorithms in whose messages a tuple or a set could arrive as a list
+LOOSELY_TYPED = set[str]()
 
 
 def is_users_code(name: str) -> bool:
@@ -117,12 +120,15 @@ def prepare_class(name: str) -> type[Node]:
         raise ValueError(f"{name!r} declares no system model; add: model = Model(...)")
     from bench.trial.loader.detect_nondeterminism import check_determinism  # most runs need none
     from bench.trial.loader.forbid_shared_state import isolate_nodes
+    from bench.trial.loader.message_copy import has_undeclared_parts
 
     check_pulse(name, found)
     isolate_nodes(found)
     rngs = check_determinism(found)
     if rngs:
         SHARED_RNGS[name] = rngs
+    if any(map(has_undeclared_parts, filter(None, (*found.messages, found.record)))):
+        LOOSELY_TYPED.add(name)
     return found
 
 
@@ -137,8 +143,16 @@ def check_pulse(name: str, node_class: type[Node]) -> None:
 
 def refresh() -> None:
     """Let the next run use the code of users' algorithms as it is now."""
-    if not forget_changed():
-        return
+    if forget_changed():
+        forget_loaded()
+
+
+def forget_loaded() -> None:
+    """Let each name be resolved again when it is next used."""
+    importlib.invalidate_caches()
+    load_class.cache_clear()
+    SHARED_RNGS.clear()
+    LOOSELY_TYPED.clear()
     find_algorithm.cache_clear()
     _derive_variant.cache_clear()
     programs = sys.modules.get("bench.trial.loader.external.node")

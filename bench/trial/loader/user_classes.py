@@ -8,12 +8,15 @@ from functools import cache
 from pathlib import Path
 from types import FunctionType, ModuleType
 
+from msgspec.structs import replace
+
 from bench.errors import LoadError
 from bench.trial.loader.import_graph import INIT
 from bench.trial.loader.infer_class_name import has_directory, split_name
 from bench.trial.loader.origin import (
     Origin,
     find_file,
+    find_origin,
     is_built_in,
     locate,
     make_origin,
@@ -21,10 +24,49 @@ from bench.trial.loader.origin import (
     resolve_folder,
     trace_imports,
 )
-from bench.trial.loader.tracebacks import explain_class_file, explain_loading, find_user_line
+from bench.trial.loader.tracebacks import (
+    explain_class_file,
+    explain_loading,
+    find_user_line,
+    is_users_file,
+)
 from bench.trial.loader.user_modules import UserModuleFinder, UserPackage, package_of
 
 Annotated = type | FunctionType | ModuleType
+
+
+class CallersModules:
+    """The modules of a program that calls the suite. Those of its algorithms are hidden."""
+
+    def __init__(self) -> None:
+        self.all: dict[str, ModuleType] = {}  # by name; empty outside such a call
+        self.hidden: dict[str, ModuleType] = {}
+
+    def note(self) -> None:
+        self.all = dict(sys.modules)
+
+    def hide(self, algorithm: str) -> None:
+        """Make Python import the files of an algorithm anew, although the caller has done so."""
+        origin = find_origin(algorithm) if self.all and not is_built_in(algorithm) else None
+        if origin is None:
+            return
+        origins[algorithm] = origin
+        for name in find_modules(origin):
+            if sys.modules[name] is self.all.get(name):
+                self.hidden[name] = unimport(name)
+
+    def restore(self) -> None:
+        """Put the hidden modules back, each also as an attribute of its package."""
+        sys.modules.update(self.hidden)
+        for name, module in self.hidden.items():
+            parent, _, child = name.rpartition(".")
+            if parent in sys.modules:
+                vars(sys.modules[parent]).setdefault(child, module)
+        self.all = {}
+        self.hidden = {}
+
+
+callers_modules = CallersModules()
 
 
 def list_annotated(it: Annotated, module: str, seen: set[int]) -> Iterator[Annotated]:
@@ -74,6 +116,8 @@ def load_class(name: str) -> type:
     is_named = has_directory(place) or "." in place
     if is_named and unfit and os.path.isfile(place):
         raise LoadError(unfit)
+    callers_modules.hide(name)
+    constants = origins[name].constants if name in origins else {}
     given = find_given(name)
     if given is None and (has_directory(place) or place.endswith(".py")):
         check_file(place)
@@ -87,6 +131,11 @@ def load_class(name: str) -> type:
     for word in attribute.split("."):
         found = getattr(found, word, None)
     if isinstance(found, type):
+        if constants:
+            from bench.trial.loader.given_class import set_constants  # most runs need none
+
+            set_constants(found, constants)
+            origins[name] = replace(origins[name], constants=constants)
         return found
     # Python takes any folder for a package
     if unfit and module.__file__ is None:
@@ -169,26 +218,42 @@ def forget_changed() -> bool:
     if not outdated:
         return False
     for origin in outdated:
-        forget_modules(origin)
+        # A module that is unchanged may hold values from the edited one
+        if not set(find_modules(origin).values()).isdisjoint(origin.list_edited()):
+            forget_modules(origin)
         del origins[origin.name]
     load_class.cache_clear()
     importlib.invalidate_caches()
     return True
 
 
-def forget_modules(origin: Origin) -> None:
-    """Make Python import the modules of an origin again, if it has imported one that was edited."""
+def find_modules(origin: Origin) -> dict[str, str]:
+    """Return the files of an origin that Python has imported, by the names of their modules."""
     stems = {file.parent.name if file.name == INIT else file.stem for file in origin.files}
-    imported = {}
+    files = {}
     for name, module in list(sys.modules.items()):
         if name.rpartition(".")[2] in stems and package_of(name) not in UserModuleFinder.packages:
-            imported[name] = str(resolve_folder(getattr(module, "__file__", None) or ""))
-    if set(imported.values()).isdisjoint(origin.list_edited()):
-        return
-    # A module that is unchanged may hold values from the edited one
-    for name, file in imported.items():
-        if file in origin.checksums:
-            del sys.modules[name]
+            file = str(resolve_folder(getattr(module, "__file__", None) or ""))
+            # The rest of an installed package is a library, which may not survive a second import
+            if file == origin.file or (file in origin.checksums and is_users_file(file)):
+                files[name] = file
+    return files
+
+
+def forget_modules(origin: Origin) -> None:
+    """Make Python import the modules of an origin again."""
+    for name in find_modules(origin):
+        unimport(name)
+
+
+def unimport(name: str) -> ModuleType:
+    """Remove a module from `sys.modules` and from its package, and return it."""
+    module = sys.modules.pop(name)
+    parent, _, child = name.rpartition(".")
+    members = vars(sys.modules[parent]) if parent in sys.modules else {}
+    if members.get(child) is module:
+        del members[child]
+    return module
 
 
 def is_outdated(origin: Origin) -> bool:

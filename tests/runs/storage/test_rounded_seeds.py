@@ -1,11 +1,11 @@
-"""Seeds that a spreadsheet has rounded are restored, or the table is refused."""
+"""Seeds that a spreadsheet has rounded are restored, or else a warning says so."""
 
 from pathlib import Path
 
 import pytest
 
 from bench import run
-from bench.errors import BadInputError
+from bench.errors import ElectionBenchWarning
 from bench.report.data.load import load_results
 from bench.runs.storage.reader import read_rows
 
@@ -27,7 +27,7 @@ def test_rounded_seeds_are_restored(tmp_path: Path, form: str) -> None:
     assert list(load_results(tmp_path / "run").trials["seed"]) == seeds
 
 
-def test_seeds_that_the_manifest_does_not_give_are_refused(tmp_path: Path) -> None:
+def test_seeds_that_the_manifest_does_not_give_are_kept_with_a_warning(tmp_path: Path) -> None:
     write_rounded(tmp_path / "run", ".5E", shift=10**12)
-    with pytest.raises(BadInputError, match=r"trials\.csv.*the seed of trial 0 is rounded to \d\.\d+E\+1"):
-        read_rows(tmp_path / "run")
+    with pytest.warns(ElectionBenchWarning, match=r"the seed of trial 0 is rounded to \d\.\d+E\+1"):
+        assert read_rows(tmp_path / "run")

@@ -13,6 +13,9 @@ from matplotlib.transforms import ScaledTranslation
 from bench.report.plots.drawing.layout import ALGORITHM_GID_PREFIX, POINTS, add_tooltips
 from bench.report.plots.drawing.scales import (
     MARGIN,
+    add_option_ticks,
+    autoscale,
+    is_unused,
     set_measure_scale,
     set_option_scale,
     set_percent_scale,
@@ -41,6 +44,7 @@ class Look(NamedTuple):
     styles: Mapping[str, Style]  # by the name of a curve
     is_on_page: bool = False  # then marks have tooltips, and a line is solid unless it hides one
     is_shifted: bool = False  # whether curves stand side by side, so that equal ones stay visible
+    is_guest: bool = False  # whether the axes are a user's, who may draw more into them
 
 
 def draw_panel(axes: Axes, panel: Panel, look: Look, further: Sequence[float] = ()) -> None:
@@ -48,21 +52,43 @@ def draw_panel(axes: Axes, panel: Panel, look: Look, further: Sequence[float] = 
 
     The scale also covers the `further` values, such as those of a neighbouring panel.
     """
+    option, measure = (axes.xaxis, axes.yaxis) if panel.has_lines else (axes.yaxis, axes.xaxis)
+    # A guest scales only an axis that holds nothing yet, and that its owner has not set up
+    free = [ruler for ruler in (option, measure) if not look.is_guest or is_unused(ruler)]
     if panel.has_lines:
-        which = "y"
-        set_option_scale(axes, panel.x, [float(value) for value in panel.x_values])
+        places = [float(value) for value in panel.x_values]
+        if option in free:
+            set_option_scale(axes, panel.x, places)
+        else:
+            add_option_ticks(axes, places)
         _draw_lines(axes, panel, look)
         headroom = 0.16 if any(map(is_crossed, panel.points)) else MARGIN
     else:
-        which = "x"
-        _draw_dots(axes, panel, look)
+        rows = _draw_dots(axes, panel, look)
+        places = [min(rows) - 0.5, max(rows) + 0.5]
+        if option in free:
+            axes.set_ylim(places[1], places[0])
+            axes.grid(axis="y", visible=False)
         headroom = 0.3  # for the value beside the last dot
+    extents = [*list_extents(panel), *further]
+    if measure in free:
+        _scale_measure(axes, panel, extents, headroom)
+    if not measure.get_label_text():
+        measure.set_label_text(label_measure(panel.measure))
+    if panel.has_lines and not option.get_label_text():
+        option.set_label_text(panel.x.label)
+    if look.is_guest:
+        autoscale(option, places, option in free)
+        autoscale(measure, extents, measure in free)
+
+
+def _scale_measure(axes: Axes, panel: Panel, extents: Sequence[float], headroom: float) -> None:
+    which = "y" if panel.has_lines else "x"
     if panel.measure in FRACTIONS:
         set_percent_scale(axes, which, headroom)
     else:
         ratio = LOG_BESIDE_LINEAR if axes.get_xscale() == "linear" else LOG_BESIDE_LOG
-        set_measure_scale(axes, which, [*list_extents(panel), *further], ratio, headroom)
-    axes.set(**{f"{which}label": label_measure(panel.measure)})
+        set_measure_scale(axes, which, extents, ratio, headroom)
 
 
 def list_extents(panel: Panel) -> Iterator[float]:
@@ -204,10 +230,16 @@ def draw_trials(axes: Axes, values: Any, row: float, height: float, ink: Mapping
     axes.plot(np.sort(values)[ranks], row + height * offsets, ".", **dot, **ink)
 
 
-def _draw_dots(axes: Axes, panel: Panel, look: Look) -> None:
+def _draw_dots(axes: Axes, panel: Panel, look: Look) -> list[float]:
+    """Draw a dot plot, and return the positions of its rows."""
     rows = list_rows(panel)
+    # As categories, labels keep their rows in all axes that share them
+    labels = [label for label, _, _ in rows]
+    categories: Any = axes.yaxis
+    categories.update_units(labels)
+    positions = [float(row) for row in categories.convert_units(labels)]
     beside: Any = {"xytext": (7, 0), "textcoords": "offset points", "va": "center"}
-    for row, (label, curve, point) in enumerate(rows):
+    for row, (label, curve, point) in zip(positions, rows, strict=True):
         style = look.styles[curve.name]
         cell = point.cell
         if not cell.has_value:
@@ -235,6 +267,4 @@ def _draw_dots(axes: Axes, panel: Panel, look: Look) -> None:
         axes.plot([value], [row], label=label, clip_on=False, **dot, **ink)
         if look.is_on_page:
             add_tooltips(axes, [value], [row], [_describe(panel, curve, point)], curve.name)
-    axes.set_yticks(range(len(rows)), [label for label, _, _ in rows])
-    axes.set_ylim(len(rows) - 0.5, -0.5)
-    axes.grid(axis="y", visible=False)
+    return positions

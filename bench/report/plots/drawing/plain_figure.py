@@ -1,6 +1,7 @@
 """Draw a table by axis with a legend and without a heading, for a paper or a user's own figure."""
 
 import math
+import warnings
 from collections.abc import Mapping, Sequence
 from itertools import cycle
 from typing import Any
@@ -11,29 +12,70 @@ from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.transforms import offset_copy
 
-from bench.errors import BadInputError
+from algorithms import ALGORITHMS
+from bench.engines.base.parse_run_options import canonical_spelling
+from bench.errors import BadInputError, ElectionBenchWarning
 from bench.report.plots.drawing.layout import POINTS, fit_legend, wrap_text
 from bench.report.plots.drawing.panel import Look, draw_panel, list_extents, list_failure_handles
-from bench.report.plots.drawing.style import Style
+from bench.report.plots.drawing.style import MARKERS, Style
 from bench.report.table.by_axis import AxisTable, Panel
+from bench.report.table.query import find_variants
 
 OVERLAID_LINES = ("solid", "dashed", "dotted", "dashdot")  # one for each panel
 MAX_INSIDE = 4  # entries of a legend within the axes
 
 
 def recolour(
-    styles: Mapping[str, Style], table: AxisTable, palette: Sequence[Any] | Mapping[str, Any] | None
+    styles: Mapping[str, Style],
+    table: AxisTable,
+    palette: Sequence[Any] | Mapping[str, Any],
+    order: Sequence[str] = (),
 ) -> dict[str, Style]:
-    """Give the curves of a table a user's colours: in turn, or by their names or labels."""
+    """Give the curves of a table a user's colours: by algorithm or label, or in turn.
+
+    A list follows the `order` in which the user has named the algorithms.
+    """
     if isinstance(palette, str):
         raise BadInputError(f"palette: {palette!r} is one text; give a list or a dict of colours")
-    if not isinstance(palette, Mapping):
-        palette = dict(zip(styles, cycle([] if palette is None else palette)))
+    if isinstance(palette, Mapping):
+        groups = [(_find_curves(table, word), colour) for word, colour in palette.items()]
+        _warn_of_unused([word for word in palette if not _find_curves(table, word)], palette)
+    elif len(palette) == len(order):
+        groups = [(_find_curves(table, word), it) for word, it in zip(order, palette, strict=True)]
+    else:
+        named = [name for word in order for name in _find_curves(table, word)]
+        each = ([name] for name in dict.fromkeys([*named, *styles]))
+        groups = list(zip(each, cycle(palette)))
     recoloured = dict(styles)
-    for curve in (curve for panel in table.panels for curve in panel.curves):
-        for name in palette.keys() & {curve.name, curve.label}:
-            recoloured[curve.name] = styles[curve.name]._replace(colour=palette[name])
+    # The colour of one curve overrides that of its algorithm
+    for names, colour in sorted(groups, key=lambda group: -len(group[0])):
+        for name, marker in zip(names, cycle(MARKERS)):
+            recoloured[name] = styles[name]._replace(colour=colour)
+            if len(names) > 1:
+                recoloured[name] = recoloured[name]._replace(marker=marker)
     return recoloured
+
+
+def _find_curves(table: AxisTable, word: str) -> list[str]:
+    """Return the names of the curves that a user means by an algorithm or a label."""
+    variants = find_variants(table.results, word)
+    found = []
+    for curve in (curve for panel in table.panels for curve in panel.curves):
+        variant, _, _ = curve.points[0].key
+        if word in (curve.name, curve.label) or variant in variants:
+            found.append(curve.name)
+    return list(dict.fromkeys(found))
+
+
+def _warn_of_unused(unused: Sequence[str], palette: Mapping[str, Any]) -> None:
+    """Warn if a palette colours nothing, or has an unknown key.
+
+    One palette may serve several plots, so it may name a built-in algorithm that this one lacks.
+    """
+    unknown = [word for word in unused if canonical_spelling(word, ALGORITHMS) not in ALGORITHMS]
+    if unknown or (unused and len(unused) == len(palette)):
+        what = f"palette: this plot has no {', '.join(map(repr, unknown or unused))}"
+        warnings.warn(f"{what}; name an algorithm or a label", ElectionBenchWarning, 4)
 
 
 def _count_rows_and_columns(panels: int) -> tuple[int, int]:
@@ -77,15 +119,18 @@ def fill_axes(axes: Axes, table: AxisTable, styles: Mapping[str, Style]) -> None
     panel, *others = table.panels
     if others:
         panel, styles = _overlay(table, styles)
-    draw_panel(axes, panel, Look(styles))
-    marks = list_failure_handles([panel])
+    earlier, _ = axes.get_legend_handles_labels()
+    legend = axes.get_legend()
+    listed = [text.get_text() for text in legend.get_texts()] if legend else []
+    draw_panel(axes, panel, Look(styles, is_guest=True))
+    marks = [mark for mark in list_failure_handles([panel]) if mark.get_label() not in listed]
     # They are empty lines, so that a user's own call of `legend` finds them, too
     for mark in marks:
         axes.add_line(mark)
     if panel.has_lines:
         _add_legend(axes)
     elif marks:
-        axes.legend(handles=marks)
+        axes.legend(handles=[*(it for it in earlier if it.get_label() in listed), *marks])
 
 
 def _add_legend(axes: Axes) -> None:

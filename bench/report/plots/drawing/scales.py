@@ -6,7 +6,8 @@ from typing import Any
 
 import numpy as np
 from matplotlib.axes import Axes
-from matplotlib.ticker import LogLocator, MaxNLocator, NullLocator
+from matplotlib.axis import Axis as Ruler
+from matplotlib.ticker import FixedLocator, LogLocator, MaxNLocator, NullLocator
 
 from bench.report.data.axes import Axis
 from bench.report.plots.drawing.layout import format_tick, set_ticks
@@ -30,16 +31,36 @@ def set_option_scale(axes: Axes, x: Axis, values: Sequence[float]) -> None:
         if np.diff(_normalize(axes, values)).min() < linear_gap:
             axes.set_xscale("linear")
 
-    ticks = []
-    free = math.inf  # where the label to the right begins
-    for value, position in reversed([*zip(values, _normalize(axes, values), strict=True)]):
-        half = TICK_CHARACTER * (len(x.format_tick(value)) + 0.6) / 2
-        if position + half <= free:
-            ticks.append(value)
-            free = position - half
-    set_ticks(axes.xaxis, ticks, lambda value, _: x.format_tick(value))
+    set_ticks(axes.xaxis, (), lambda value, _: x.format_tick(value))
+    axes.xaxis.set_major_locator(OptionTicks(axes, x, values))
     _set_limits(axes, "x", (values[0], values[-1]), MARGIN)
     axes.set_xlabel(x.label)
+
+
+class OptionTicks(FixedLocator):
+    """Ticks at as many of an option's ascending values as fit."""
+
+    def __init__(self, axes: Axes, x: Axis, values: Sequence[float]) -> None:
+        self.x = x
+        self.values = values
+        ticks = []
+        free = math.inf  # where the label to the right begins
+        for value, position in reversed([*zip(values, _normalize(axes, values), strict=True)]):
+            half = TICK_CHARACTER * (len(x.format_tick(value)) + 0.6) / 2
+            if position + half <= free:
+                ticks.append(value)
+                free = position - half
+        super().__init__(ticks)
+
+
+def add_option_ticks(axes: Axes, values: Sequence[float]) -> None:
+    """Let the x axis of an earlier plot have ticks at further values."""
+    earlier = axes.xaxis.get_major_locator()
+    if isinstance(earlier, OptionTicks):
+        _keep_zero_visible(axes.xaxis, values)
+        merged = sorted({*earlier.values, *values})
+        set_ticks(axes.xaxis, (), lambda value, _: earlier.x.format_tick(value))
+        axes.xaxis.set_major_locator(OptionTicks(axes, earlier.x, merged))
 
 
 def set_measure_scale(
@@ -65,7 +86,11 @@ def set_measure_scale(
         ruler.set_major_locator(LogLocator(subs=(1, 2, 5) if is_short else (1,)))
         _set_limits(axes, which, (least, most), headroom)
     ruler.set_minor_locator(NullLocator())
-    ruler.set_major_formatter(lambda value, _: format_tick(value))
+    ruler.set_major_formatter(_format_measure)
+
+
+def _format_measure(value: float, _position: object) -> str:
+    return format_tick(value)
 
 
 def set_percent_scale(axes: Axes, which: str, headroom: float) -> None:
@@ -93,3 +118,47 @@ def _normalize(axes: Axes, values: Sequence[float]) -> Any:
     """Return the positions of ascending values on the x axis, from 0 to 1."""
     positions = axes.xaxis.get_transform().transform(np.array(values, dtype=float))
     return (positions - positions[0]) / (positions[-1] - positions[0])
+
+
+# -- axes that belong to a user ------------------------------------------------------------------
+
+
+def _name_of(ruler: Ruler) -> str:
+    return "x" if ruler is ruler.axes.xaxis else "y"
+
+
+def is_unused(ruler: Ruler) -> bool:
+    """Return whether an axis holds no data, also where it is shared, and has its defaults."""
+    axes = ruler.axes
+    which = _name_of(ruler)
+    siblings = getattr(axes, f"get_shared_{which}_axes")().get_siblings(axes)
+    has_defaults = ruler.isDefault_majloc and ruler.isDefault_majfmt
+    is_automatic = getattr(axes, f"get_autoscale{which}_on")() and ruler.get_scale() == "linear"
+    return has_defaults and is_automatic and not any(it.has_data() for it in siblings)
+
+
+def autoscale(ruler: Ruler, values: Iterable[float], is_ours: bool) -> None:
+    """Let matplotlib fit an axis to `values`, and to all that is drawn before and after them.
+
+    If the axis `is_ours`, its limits so far are only the least that it covers.
+    """
+    axes = ruler.axes
+    which = _name_of(ruler)
+    known = [value for value in values if math.isfinite(value)]
+    if is_ours:
+        limits = ruler.get_view_interval()
+        known += list(limits)
+        getattr(axes, f"set_{which}lim")(*limits, auto=True)
+        getattr(axes, f"set_{which}margin")(0.01)
+    if getattr(ruler.get_major_formatter(), "func", None) is _format_measure:
+        _keep_zero_visible(ruler, known)
+        ruler.set_major_formatter(_format_measure)
+    axes.update_datalim([(it, it) for it in known], updatex=which == "x", updatey=which == "y")
+    axes.autoscale_view(scalex=which == "x", scaley=which == "y")
+
+
+def _keep_zero_visible(ruler: Ruler, values: Sequence[float]) -> None:
+    """Make the log scale of an earlier plot linear near 0, if that is among `values`."""
+    if ruler.get_scale() == "log" and 0 in values:
+        least = min([value for value in values if value > 0] + [ruler.get_minpos()])
+        _set_log_scale(ruler.axes, _name_of(ruler), least if least < math.inf else 1, has_zero=True)

@@ -1,0 +1,17 @@
+"""Let the command warn of a tuple or a set that arrives as a list.
+
+The processes that run trials show no warnings, since each of them would repeat every one.
+"""
+
+from bench.engines.message_delays import MAX_MESSAGES
+from bench.engines.simulate.run_trial import Simulate
+from bench.trial.loader.resolve import LOOSELY_TYPED
+from bench.trial.row import Row, Trial
+from bench.trial.scenario import Scenario
+
+
+def warn_of_changed_values(scenario: Scenario, row: Row) -> None:
+    """Simulate the first trial of a cell in this process, if its messages could arrive changed."""
+    is_small = isinstance(row, Trial) and row.sent <= MAX_MESSAGES
+    if is_small and row.rep == 0 and scenario.algorithm in LOOSELY_TYPED:
+        Simulate().run(scenario)

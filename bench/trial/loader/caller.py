@@ -1,0 +1,100 @@
+"""Load users' algorithms for a call from Python, and leave the caller's interpreter as it was.
+
+The suite changes a class that it loads, and needs the code that its file holds now. So it never
+uses the caller's own modules: it hides them during the call, and imports them anew.
+"""
+
+import sys
+import warnings
+from collections.abc import Iterable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from pathlib import Path
+from threading import Lock
+
+from msgspec.structs import replace
+
+from bench._support import import_path
+from bench.errors import ElectionBenchWarning, LoadError
+from bench.trial.loader.given_class import compare_classes, set_constants
+from bench.trial.loader.name_classes import name_class
+from bench.trial.loader.origin import is_built_in, locate, origins
+from bench.trial.loader.resolve import forget_loaded
+from bench.trial.loader.user_classes import callers_modules, forget_modules, load_class
+from bench.trial.loader.user_modules import UserModuleFinder, package_of
+
+# Calls from several threads share one interpreter, which the last of them restores
+_lock = Lock()
+_calls: list[object] = []
+_restoring = ExitStack()
+
+
+@contextmanager
+def loading_anew(classes: Iterable[type] = ()) -> Iterator[None]:
+    """Load users' algorithms from their files within this block, with the constants of `classes`.
+
+    Warn if one of these classes differs from its file in anything else.
+    """
+    with _lock:
+        if not _calls:
+            _restoring.enter_context(_preserving_interpreter())
+        _calls.append(classes)
+    try:
+        _adopt_constants({name_class(kind): kind for kind in classes})
+        yield
+    finally:
+        with _lock:
+            _calls.pop()
+            if not _calls:
+                _restoring.close()
+
+
+@contextmanager
+def _preserving_interpreter() -> Iterator[None]:
+    """Undo what loading users' algorithms does to the modules, the import path and the finders."""
+    _forget_algorithms()
+    callers_modules.note()
+    folders = set(import_path.folders)
+    finders = set[object]([import_path.StdlibFinder, UserModuleFinder]).difference(sys.meta_path)
+    try:
+        yield
+    finally:
+        for origin in origins.values():
+            forget_modules(origin)
+        for name in list(sys.modules):
+            if package_of(name) in UserModuleFinder.packages and name not in callers_modules.all:
+                del sys.modules[name]
+        _forget_algorithms()
+        callers_modules.restore()
+        added = import_path.folders - folders
+        import_path.folders -= added
+        sys.path[:] = [folder for folder in sys.path if folder not in added]
+        sys.meta_path[:] = [finder for finder in sys.meta_path if finder not in finders]
+
+
+def _forget_algorithms() -> None:
+    origins.clear()
+    forget_loaded()
+
+
+def _adopt_constants(given: dict[str, type]) -> None:
+    """Load the files of classes, by name, and set the constants that the caller has changed."""
+    # Before any module is hidden: the import path may no longer lead to it
+    located = filter(None, (locate(name) for name in given if not is_built_in(name)))
+    origins.update({origin.name: origin for origin in located if origin.name not in origins})
+    differences = {}
+    for name in given.keys() & origins.keys():
+        with suppress(LoadError):  # which the check of the options reports
+            differences[name] = compare_classes(given[name], load_class(name))
+    # Not before all are compared, since two classes may share a constant
+    for name, (constants, others) in differences.items():
+        if others:
+            warnings.warn(_explain(others[0], origins[name].file), ElectionBenchWarning, 5)
+        elif constants:
+            origins[name] = replace(origins[name], constants=constants)
+            set_constants(load_class(name), constants)
+
+
+def _explain(label: str, file: str) -> str:
+    why = f"{label} is not what its file defines, and other processes can only load files"
+    hint = "reload the module, or make the change in the file"
+    return f"measuring {Path(file).name} as it is on disk: {why}; {hint}"
