@@ -537,7 +537,7 @@ def calibrate(nodes: str, quick: bool, as_json: bool) -> None:
     from bench._support.text_tables import print_rows
     from bench.commands.calibrate.measure_overhead import measure_machine
     from bench.engines.base.parse_run_options import parse_int
-    from bench.engines.processes_engine import ProcessesEngine
+    from bench.engines.processes.engine import ProcessesEngine
 
     sizes = tuple(parse_int("nodes", word, 1) for word in nodes.split(","))
     ProcessesEngine().check_sizes(sizes if quick else (*sizes, 256))

@@ -13,7 +13,7 @@ from hypothesis import HealthCheck, settings
 
 from algorithms import ALGORITHMS
 from bench._support.host.platforms import IS_LINUX, NEEDS_LINUX
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.trial.faults import FAULTS
 from tests.tools.cpu_times import Recorder, mark_costly, read_costly
 
@@ -152,9 +152,9 @@ def list_examples(fault: str) -> list[str]:
 
 
 @pytest.fixture(scope="session")
-def engine() -> Iterator[Processes]:
+def engine() -> Iterator[LauncherClient]:
     """An engine that knows the catalogue and the nodes of `tests.helpers.nodes`."""
-    with Processes((*ALGORITHMS, *OWN)) as processes:
+    with LauncherClient((*ALGORITHMS, *OWN)) as processes:
         yield processes
 
 

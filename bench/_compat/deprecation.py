@@ -16,6 +16,8 @@ def name_replacement(target: str) -> str:
     """Return what a program should use, for the right side of a row of `renames.tsv`."""
     if target.startswith(f"{RETIRED}try_steps"):
         return TRY_REPLACEMENT
+    if target.startswith(f"{RETIRED}start_up"):
+        return "election_bench.run"
     if target.startswith(RETIRED):
         return REPORT_REPLACEMENT
     return target.replace(":", ".")

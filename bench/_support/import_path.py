@@ -65,3 +65,17 @@ def set_path(path: Iterable[str], of_users: Iterable[str]) -> None:
         # After the finders of built-in and frozen modules
         place = sys.meta_path.index(PathFinder) if PathFinder in sys.meta_path else 0
         sys.meta_path.insert(place, StdlibFinder)
+
+
+def add_working_directory() -> None:
+    """Append the working directory to the import path, last: it may have a `random.py`."""
+    try:
+        here = os.getcwd()
+    except FileNotFoundError:  # the folder was deleted
+        return
+    # A checkout that is not installed is found by its folder
+    if here != SUITE_ROOT:
+        sys.path[:] = [path for path in sys.path if path not in ("", here)]
+        add_folder(here)
+    elif "" not in sys.path and here not in sys.path:
+        sys.path.append(here)

@@ -6,7 +6,7 @@ from typing import Any
 import msgspec
 
 from bench.engines.base.interface import Job
-from bench.engines.undeclared_values import warn_of_changed_values
+from bench.engines.simulate.undeclared_values import warn_of_changed_values
 from bench.errors import BadInputError
 from bench.runs.choose_cpu_costs import find_costs
 from bench.runs.engine_registry import get_engine

@@ -67,10 +67,6 @@ def report(  # noqa: PLR0913 (the options of the command)
 
     Example: election-bench report results/latest --against results/before
     """
-    from bench._support.fast_imports import load_matplotlib, load_pandas
-
-    load_pandas()
-    load_matplotlib()
     from bench.report.html_report import build_report
     from bench.runs.merge import store_joined
     from bench.runs.storage.reader import find_run
@@ -146,10 +142,6 @@ def compare(
 
     Example: election-bench compare results/before results/after --markdown
     """
-    from bench._support.fast_imports import load_matplotlib, load_pandas
-
-    load_pandas()
-    load_matplotlib()
     from bench._support.text_files import check_writable, escape_controls
     from bench._support.text_tables import console
     from bench.report.diff.compare import Difference, compare_runs

@@ -190,15 +190,11 @@ def write_report(run: Run, report: bool, read: bool) -> tuple[Path, "Results | N
     if not read:
         return rows, None
     began = time.monotonic()
-    from bench._support.fast_imports import load_matplotlib, load_pandas
-
-    load_pandas()
     from bench.report.data.load import load_results
 
     results = load_results(run.folder, compact=True)
     if not report:
         return rows, results
-    load_matplotlib()
     from bench.report.html_report import build_report
 
     path = build_report(results)

@@ -1,4 +1,5 @@
 """Step 2: engines run a scenario and return its execution.
 
-The engines that `-e` selects are here; their machinery is in the folders.
+Each engine that `-e` selects has a directory, and begins at its `engine.py`. `algorithm_engine.py`
+is their base class; it asks the simulator for estimates and for extreme ids.
 """

@@ -24,9 +24,9 @@ from bench.engines.base.parse_run_options import (
     read_topology,
 )
 from bench.engines.base.validate_grid import check_settings, exclusion_reason
-from bench.engines.message_delays import count_message_delays
-from bench.engines.searched_ids import make_searched_scenario
-from bench.engines.trial_cost_estimate import estimate_cost
+from bench.engines.extremes.searched_ids import make_searched_scenario
+from bench.engines.simulate.message_delays import count_message_delays
+from bench.engines.simulate.trial_cost_estimate import estimate_cost
 from bench.errors import BadInputError, reading
 from bench.trial.events import MAX_EVENTS, Event, Log, make_log
 from bench.trial.execution_record import Execution

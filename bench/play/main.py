@@ -13,7 +13,7 @@ import click
 import msgspec
 
 from bench._support.atomic_write import replace_file
-from bench.engines.searched_ids import arrange_ids
+from bench.engines.extremes.searched_ids import arrange_ids
 from bench.errors import BadInputError, reading
 from bench.live.main import open_page
 from bench.live.private_http_server import PageResponse, PageServer, RequestRefusedError

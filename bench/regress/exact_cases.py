@@ -12,7 +12,7 @@ from typing import Annotated, Any
 
 import msgspec
 
-from bench.engines.extreme_search import Election
+from bench.engines.extremes.search import Election
 from bench.regress.oracle.theorem_check import (
     arrangement_of,
     claims_of,

@@ -10,7 +10,7 @@ from queue import SimpleQueue
 import msgspec
 
 from bench._support.progress_clock import count_progress
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.regress.exact_cases import CaseResult, count_by_kind
 from bench.regress.oracle.stalls import StalledError, run_watched
 from bench.regress.oracle.theorem_check import check_trial, delta_of
@@ -34,7 +34,7 @@ def run_on_processes(
     engines = EnginePool()
     with ExitStack() as stack:
         for _ in range(min(len(passed), PARALLEL_ENGINES)):
-            engines.free.put(stack.enter_context(Processes(algorithms)))
+            engines.free.put(stack.enter_context(LauncherClient(algorithms)))
         pool = ThreadPoolExecutor(PARALLEL_ENGINES)
         stack.callback(pool.shutdown, cancel_futures=True)
         # Cases of the same size reuse a cluster
@@ -50,7 +50,7 @@ class EnginePool:
     """Engines that run cases in parallel, each from its own thread."""
 
     def __init__(self) -> None:
-        self.free = SimpleQueue[Processes]()
+        self.free = SimpleQueue[LauncherClient]()
         self.failing = 0.0  # seconds spent in failing trials
 
     def check(self, case: tuple[Scenario, CaseResult]) -> CaseResult:
@@ -71,7 +71,9 @@ class EnginePool:
         return result
 
 
-def find_differences(processes: Processes, scenario: Scenario, counts: Counter[str]) -> list[str]:
+def find_differences(
+    processes: LauncherClient, scenario: Scenario, counts: Counter[str]
+) -> list[str]:
     """Describe how real processes deviate from `counts`, or else from the theorem."""
     scenario = msgspec.structs.replace(scenario, horizon=PROCESS_HORIZON)
     if counts:
@@ -81,7 +83,7 @@ def find_differences(processes: Processes, scenario: Scenario, counts: Counter[s
 
 
 def repeat_on_processes(
-    processes: Processes,
+    processes: LauncherClient,
     scenario: Scenario,
     counts: Counter[str],
 ) -> list[str]:

@@ -11,7 +11,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from algorithms.model import Bounds
-from bench.engines.extreme_search import OTHER_SEEDS, Election, ExtremeSearch, count_messages
+from bench.engines.extremes.search import OTHER_SEEDS, Election, ExtremeSearch, count_messages
 from bench.regress.complexity_limits import (
     SCALING_SIZES,
     Budget,

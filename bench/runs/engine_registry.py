@@ -16,9 +16,9 @@ from bench.trial.loader.resolve import is_users_code
 from bench.trial.scenario import find_algorithm, load_class
 
 ENGINES = {
-    "processes": "bench.engines.processes_engine:ProcessesEngine",
-    "simulate": "bench.engines.simulate_engine:SimulateEngine",
-    "hosts": "bench.engines.hosts_engine:HostsEngine",
+    "processes": "bench.engines.processes.engine:ProcessesEngine",
+    "simulate": "bench.engines.simulate.engine:SimulateEngine",
+    "hosts": "bench.engines.hosts.engine:HostsEngine",
     "systems": services.ENGINE,
 }
 DEFAULT_ENGINE = "processes" if HAS_FORK else "simulate"

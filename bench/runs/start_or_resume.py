@@ -15,7 +15,7 @@ from bench._support.git import describe_revision, git_text
 from bench._support.host.info import machine, machine_fingerprints
 from bench._support.plural import pluralize
 from bench.engines.base.interface import Settings
-from bench.engines.searched_ids import list_searched
+from bench.engines.extremes.searched_ids import list_searched
 from bench.errors import BadInputError, __version__
 from bench.runs.choose_cpu_costs import find_costs
 from bench.runs.engine_registry import get_engine

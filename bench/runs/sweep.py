@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from bench._support.host.other_load import OtherLoad
 from bench.engines.base.interface import Engine, Job, Planned, Session, Settings
-from bench.engines.undeclared_values import warn_of_changed_values
+from bench.engines.simulate.undeclared_values import warn_of_changed_values
 from bench.runs.engine_registry import check_distributable, get_engine
 from bench.runs.plan.shuffled_rounds import ROUNDS, round_of, shuffle
 from bench.runs.plan.time_budget import TimeBudget

@@ -6,7 +6,6 @@ from pathlib import Path
 import click
 
 from bench._support.atomic_write import replace_file
-from bench._support.fast_imports import load_matplotlib
 from bench._support.plural import pluralize
 from bench.errors import BadInputError
 from bench.trace.exports import format_perfetto, format_shiviz
@@ -88,7 +87,6 @@ def save(log: Log, out: Path) -> None:
 
                 data = format_player(log).encode()
             case ".gif":
-                load_matplotlib()
                 from bench.trace.gif import render_gif
 
                 data = render_gif(log)
@@ -97,7 +95,6 @@ def save(log: Log, out: Path) -> None:
             case ".log":
                 data = format_shiviz(log).encode()
             case _:
-                load_matplotlib()
                 from bench.trace.diagram import plot_space_time
                 from bench.trace.figure_style_and_save import save_figure
 

@@ -9,7 +9,6 @@ from typing import Any, TextIO
 import click
 
 from bench._support.atomic_write import make_folder, replace_file
-from bench._support.fast_imports import load_matplotlib, load_pandas
 from bench._support.text_tables import print_rows
 from bench.errors import BadInputError
 from bench.runs.start_or_resume import resume_run, start_run
@@ -97,8 +96,6 @@ def write_report(
     experiment: Experiment, found: Candidate | None, conditions: str
 ) -> tuple[Path, Path]:
     """Write the trade-off plot and the run's ordinary report, and return their paths."""
-    load_pandas()
-    load_matplotlib()
     from bench.report.html_report import build_report
     from bench.trace.figure_style_and_save import save_figure
     from bench.tune.plot import plot_tradeoff

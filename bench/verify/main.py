@@ -16,7 +16,7 @@ import msgspec
 from algorithms.model import Id
 from bench._support.plural import pluralize
 from bench._support.verdict import Decision, Verdict
-from bench.engines.searched_ids import arrange_ids
+from bench.engines.extremes.searched_ids import arrange_ids
 from bench.errors import BadInputError, reading
 from bench.regress.oracle.checked_simulation import DECLARE_IDS
 from bench.regress.verdict_output import conclude

@@ -9,7 +9,7 @@ import pytest
 from algorithms.graph.echo_extinction import EchoExtinction
 from algorithms.model import Arrangement
 from bench import BadInputError
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.regress.oracle.theorem_check import check_trial
 from bench.runs.plan.trial_numbering import Schedule
@@ -124,7 +124,7 @@ def test_ranges_are_those_of_the_theorem() -> None:
     assert ranges(Arrangement(ids=(1, 2, 3), initiators=(0, 1, 2), edges=3)) == {"Token": range(8, 19)}
 
 
-def test_real_processes_have_the_same_random_graph(engine: Processes) -> None:
+def test_real_processes_have_the_same_random_graph(engine: LauncherClient) -> None:
     for seed in range(5):
         plan = scenario("flood_max", "random regular", 13, seed=seed, delta=0.05, dead=(seed,))
         real, simulated = (sum(one.run(plan).sent.values()) for one in (engine, Simulate()))

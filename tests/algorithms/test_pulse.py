@@ -11,7 +11,7 @@ from algorithms.omega.omega import Alive
 from bench.engines.processes.collect.build_execution import make_execution
 from bench.engines.processes.collect.message_accounting import records_of
 from bench.engines.processes.ipc import log_records as records
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.execution_record import Monitor
 from bench.trial.faults import parse_joined
@@ -51,7 +51,9 @@ def scene(algorithm: str, n: int, fault: str, delta: float, **fields: Any) -> Sc
 
 @pytest.mark.parametrize("algorithm", WITH_PULSE)
 @pytest.mark.parametrize("fault", FAULTS)
-def test_every_message_is_accounted_for_and_nothing_is_in_flight(engine: Processes, algorithm: str, fault: str) -> None:
+def test_every_message_is_accounted_for_and_nothing_is_in_flight(
+    engine: LauncherClient, algorithm: str, fault: str
+) -> None:
     for each, delta in ((engine, 0.01), (Simulate(), 0.01)):
         scenario = scene(algorithm, 5, fault, delta)
         row, _ = make_row(each.run(scenario), scenario, "", 0, 0, each.name)
@@ -68,13 +70,13 @@ def test_every_message_is_accounted_for_and_nothing_is_in_flight(engine: Process
         assert row.within_model
 
 
-def test_one_candidate_costs_what_the_theorem_says(engine: Processes) -> None:
+def test_one_candidate_costs_what_the_theorem_says(engine: LauncherClient) -> None:
     tally = Tally()
     for scenario in draw_scenarios(30, 1, (1, 2, 3, 5, 8), WITH_PULSE):
         assert not differences(engine, scenario, tally)
 
 
-def test_kills_in_the_middle_of_an_election(engine: Processes) -> None:
+def test_kills_in_the_middle_of_an_election(engine: LauncherClient) -> None:
     losing = 0
     for n in (3, 5):
         for seed in range(3):
@@ -98,7 +100,7 @@ def test_a_minority_elects_nobody() -> None:
 
 
 @pytest.mark.parametrize(("senders", "a_period"), [("all", 5 * 4), ("leader", 4)])
-def test_omega_costs_so_many_messages_a_period(engine: Processes, senders: str, a_period: int) -> None:
+def test_omega_costs_so_many_messages_a_period(engine: LauncherClient, senders: str, a_period: int) -> None:
     for each, delta in ((Simulate(), 0.001), (engine, 0.02)):
         counts = []
         for periods in (20, 40):
@@ -128,7 +130,7 @@ def test_a_timeout_of_omega_grows_when_it_was_wrong() -> None:
     assert timers[-1] == 5.0
 
 
-def test_a_doubt_that_comes_after_all_had_settled_is_not_judged(engine: Processes) -> None:
+def test_a_doubt_that_comes_after_all_had_settled_is_not_judged(engine: LauncherClient) -> None:
     """A follower that misses heartbeats may ask for votes before it hears that the trial is over."""
     trial = scene("raft", 3, "none", 0.05)
     observation = engine.observe(trial)

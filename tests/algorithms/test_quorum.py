@@ -16,9 +16,9 @@ from algorithms.quorum.paxos import Accept, Nack, Paxos, Prepare, Promise, Promi
 from algorithms.quorum.viewstamped import DoViewChange, LastView, StartView, StartViewChange, Viewstamped
 from algorithms.quorum.zookeeper_fle import Accepted, FollowerInfo, LeaderInfo, Notification, ZooKeeperFLE
 from bench.engines.base.interface import Settings
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
+from bench.engines.simulate.engine import SimulateEngine
 from bench.engines.simulate.run_trial import Simulate
-from bench.engines.simulate_engine import SimulateEngine
 from bench.regress.oracle.theorem_check import Runner, check_trial
 from bench.trial.faults import parse_joined
 from bench.trial.row import Trial, make_row
@@ -127,7 +127,7 @@ def test_proposers_at_once_each_ask_and_are_answered(n: int) -> None:
 
 @pytest.mark.parametrize("algorithm", BY_QUORUM)
 @pytest.mark.parametrize("fault", ["leader-crash", "none"])
-def test_without_a_majority_there_is_no_leader(engine: Processes, algorithm: str, fault: str) -> None:
+def test_without_a_majority_there_is_no_leader(engine: LauncherClient, algorithm: str, fault: str) -> None:
     for one in (Simulate(), engine):
         n, dead = (2, ()) if fault == "leader-crash" else (4, (0, 3))
         row, _ = trial(one, algorithm, n, fault, dead=dead)

@@ -12,7 +12,7 @@ import pytest
 from algorithms.model import Effect, Node, Save, Send, View
 from algorithms.quorum.raft import PreVote, Raft
 from bench.engines.base.grid_scenario import make_grid_scenario
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.runs.settings import make_settings, read_profile
 from bench.trial.execution_record import Execution
@@ -196,7 +196,7 @@ def test_who_resigns_stands_again_and_with_pre_votes_leaves_the_term_alone(asks:
     assert f"{'RequestPreVote' if asks else 'RequestVote'}(term={term}" in str(take(node))
 
 
-def crashes(trials: int, where: Processes | None = None, **given: object) -> Iterator[tuple[Execution, Trial]]:
+def crashes(trials: int, where: LauncherClient | None = None, **given: object) -> Iterator[tuple[Execution, Trial]]:
     """Trials of the first part of the profile `raft-paper`, with other options."""
     options = {name: value for name, value in read_profile("raft-paper").items() if name != "also"}
     settings = make_settings(options | given, "")
@@ -223,7 +223,7 @@ def test_split_votes_as_published() -> None:
     assert {point: round(split_probability(*point), 4 if point[2] < 0.1 else 3) for point in published} == published
 
 
-def test_who_is_behind_never_leads_in_figure_16(engine: Processes) -> None:
+def test_who_is_behind_never_leads_in_figure_16(engine: LauncherClient) -> None:
     param = ["raft.behind=2", "raft.timeout=50", "raft.spread=50"]
     for where, name in ((None, "simulate"), (engine, "processes")):
         for execution, row in crashes(3, where, engine=name, param=param):

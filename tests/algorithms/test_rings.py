@@ -14,7 +14,7 @@ from algorithms.model import NEXT, PREVIOUS, Arrangement, Node, View
 from algorithms.reelection import Reelection
 from algorithms.ring.itai_rodeh import ItaiRodeh, Leader
 from bench.engines.base.node_factory import node_maker
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.regress.oracle.checked_simulation import CheckedSimulator, NonconformingError
 from bench.regress.oracle.theorem_check import check_trial, variants
@@ -199,7 +199,7 @@ def test_an_anonymous_node_tells_the_hops_to_the_leader() -> None:
     assert [getattr(effect, "msg", None) for effect in node.effects] == [None, Leader(3)]
 
 
-def test_draws_of_the_anonymous_are_told_apart_from_those_they_pass_on(engine: Processes) -> None:
+def test_draws_of_the_anonymous_are_told_apart_from_those_they_pass_on(engine: LauncherClient) -> None:
     for seed in range(40):
         plan = scenario("itai_rodeh", (3, 1, 2), seed=seed, delta=0.05, parameters={"range": "2"}, initiators="one")
         real, simulated = engine.run(plan), Simulate().run(plan)

@@ -521,6 +521,6 @@ def test_a_class_that_is_not_there_is_bad_input(command: str) -> None:
 
 def test_an_algorithm_beside_the_suite_itself_is_found() -> None:
     """The command that an installation makes does not look into the current directory by itself."""
-    code = "from bench.engines.processes.control.prestart_launcher import add_working_directory as f; f()"
+    code = "from bench._support.import_path import add_working_directory as f; f()"
     code += "; import tests.helpers.nodes"
     subprocess.run([sys.executable, "-P", "-c", code], cwd=ROOT, check=True)

@@ -13,7 +13,7 @@ from collections.abc import Iterator
 import pytest
 
 from algorithms import ALGORITHMS
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.regress.oracle.theorem_check import Runner
 from bench.trial.failure_detector import parse_detector
@@ -145,7 +145,7 @@ def endure(engine: Runner, count: int, heartbeats: int, seed: int) -> str:
 
 @pytest.mark.slow
 def test_many_elections_on_real_processes() -> None:
-    with Processes(SILENT) as engine:
+    with LauncherClient(SILENT) as engine:
         print(endure(engine, 320 * SCALE, 32 * SCALE, 1))
 
 
@@ -172,7 +172,7 @@ def test_never_two_leaders_of_one_term_in_many_simulations(piece: int) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("piece", range(SCALE))
 def test_never_two_leaders_of_one_term_on_real_processes(piece: int) -> None:
-    with Processes(QUORUM) as engine:
+    with LauncherClient(QUORUM) as engine:
         print(endure_hostility(engine, 176, 100 + piece))
 
 
@@ -273,7 +273,7 @@ def test_many_storms_in_virtual_time() -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(5, 5 + SCALE))
 def test_many_storms_on_real_processes(seed: int) -> None:
-    with Processes(TERMS) as engine:
+    with LauncherClient(TERMS) as engine:
         print(endure_storms(engine, 200, seed, 0.005))
 
 

@@ -10,7 +10,7 @@ import pytest
 from algorithms import ALGORITHMS
 from bench import api
 from bench.engines.base.extreme_ids import needs_search
-from bench.engines.simulate_engine import SimulateEngine
+from bench.engines.simulate.engine import SimulateEngine
 from bench.errors import BadInputError
 from bench.regress.oracle.theorem_check import variants
 from bench.report.table.warnings import describe_searches

@@ -7,10 +7,10 @@ from msgspec.structs import replace
 
 from algorithms import ALGORITHMS
 from algorithms.model import Claims, ascending
-from bench.engines import extreme_search
-from bench.engines.extreme_search import ExtremeSearch, count_messages
-from bench.engines.id_patterns import list_patterns, list_zigzags
-from bench.engines.searched_ids import arrange_ids
+from bench.engines.extremes import search as extreme_search
+from bench.engines.extremes.id_patterns import list_patterns, list_zigzags
+from bench.engines.extremes.search import ExtremeSearch, count_messages
+from bench.engines.extremes.searched_ids import arrange_ids
 from bench.trial.scenario import Scenario
 
 TIGHT = [name for name, node_class in ALGORITHMS.items() if node_class.claims.worst_case]

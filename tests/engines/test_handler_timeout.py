@@ -10,7 +10,7 @@ import msgspec
 import pytest
 
 from bench import BadInputError
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.recording import record
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.loader import handler_timeout
@@ -83,6 +83,6 @@ def test_only_handlers_time_out(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.costly  # it waits for the real timeout
-def test_real_processes_name_it_too(engine: Processes) -> None:
+def test_real_processes_name_it_too(engine: LauncherClient) -> None:
     with pytest.raises(BadInputError, match=SAYS.pattern):
         engine.run(SCENARIO)

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 import pytest
 
 from algorithms.model import Message, Model, Node, Port
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.recording import record
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.faults import parse_joined
@@ -77,14 +77,14 @@ EARLY = [f"{__name__}:{kind.__name__}" for kind in (SendsEarly, WaitsEarly)]
 
 
 @pytest.fixture(scope="module")
-def processes() -> Iterator[Processes]:
-    with Processes(tuple(EARLY)) as engine:
+def processes() -> Iterator[LauncherClient]:
+    with LauncherClient(tuple(EARLY)) as engine:
         yield engine
 
 
 @pytest.mark.parametrize(("fault", "leader", "messages"), [("none", 3, 8), ("leader-crash", 2, 3)])
 @pytest.mark.parametrize("algorithm", EARLY)
-def test_all_engines_elect(processes: Processes, algorithm: str, fault: str, leader: int, messages: int) -> None:
+def test_all_engines_elect(processes: LauncherClient, algorithm: str, fault: str, leader: int, messages: int) -> None:
     scenario = Scenario(algorithm=algorithm, ids=(1, 2, 3), seed=1, delta=0.05, horizon=10, faults=parse_joined(fault))
     recorded, _ = record(scenario)
     for execution in (Simulate().run(scenario), recorded, processes.run(scenario)):

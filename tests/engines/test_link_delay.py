@@ -4,7 +4,7 @@ import pytest
 
 from bench.engines.processes.collect.build_execution import make_execution
 from bench.engines.processes.collect.merge_logs import merge_events
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.recording import record
 from bench.trial.execution_record import EventKind
 from bench.trial.faults import FAULTS, parse_joined
@@ -42,7 +42,7 @@ EXAMPLES = [
 
 @pytest.fixture(scope="module")
 def processes():
-    with Processes(("bully", "ring")) as pool:
+    with LauncherClient(("bully", "ring")) as pool:
         yield pool
 
 

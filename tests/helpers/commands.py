@@ -15,7 +15,7 @@ from tempfile import TemporaryDirectory
 
 from bench.__main__ import main
 from bench._support import progress_clock
-from bench.engines import processes_session
+from bench.engines.processes import scheduler as processes_session
 from tests import ROOT
 
 COMMAND = (sys.executable, "-m", "bench")  # for tests that need the interpreter's own start
@@ -24,8 +24,8 @@ CONTEXT = get_context("forkserver")
 PRELOADED = [
     "bench.cli",
     "bench.commands.run",
-    "bench.engines.processes_engine",
-    "bench.engines.simulate_engine",
+    "bench.engines.processes.engine",
+    "bench.engines.simulate.engine",
     "bench.report.html_report",
     "bench.services.harness.systems_engine",
     "bench.verify.conformance.main",

@@ -1,6 +1,6 @@
 """Run single trials with faults on real processes."""
 
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.failure_detector import parse_detector
 from bench.trial.faults import parse_joined
@@ -29,7 +29,7 @@ def scene(
     )
 
 
-def trial(engine: Processes | Simulate, scenario: Scenario) -> Trial:
+def trial(engine: LauncherClient | Simulate, scenario: Scenario) -> Trial:
     row, _ = make_row(engine.run(scenario), scenario, "", 0, 0, engine.name)
     assert row.unaccounted == 0, (scenario.algorithm, scenario.fault, row.fault_log)
     assert not row.is_broken, (scenario.algorithm, scenario.fault, row)

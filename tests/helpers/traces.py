@@ -5,7 +5,7 @@ from typing import Any
 from bench.engines.base.grid_scenario import make_grid_scenario
 from bench.engines.processes.collect.build_execution import make_execution
 from bench.engines.processes.collect.merge_logs import merge_events
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.recording import record
 from bench.runs.settings import make_settings
 from bench.trial.events import Log, make_log
@@ -26,7 +26,7 @@ def simulated(*words: Any, **options: Any) -> Log:
     return make_log(events, execution, make_row(execution, scenario, "", 0, 0, "simulate")[0], scenario)
 
 
-def real(engine: Processes, *words: Any, **options: Any) -> Log:
+def real(engine: LauncherClient, *words: Any, **options: Any) -> Log:
     scenario = plan_trial(*words, **{"delta": 0.05, **options})
     observation = engine.observe(scenario)
     execution = make_execution(observation, scenario)

@@ -4,7 +4,6 @@ import subprocess
 import sys
 from pathlib import Path
 
-from bench.__main__ import needs_nodes
 from tests import ROOT
 
 
@@ -17,24 +16,6 @@ def test_a_node_process_carries_no_heavy_library() -> None:
     assert "bench.engines.processes.node.worker" in loaded
     assert not {"pandas", "numpy", "matplotlib", "scipy", "click", "rich", "jinja2", "psutil"}.intersection(loaded)
     assert not {"hashlib", "tomllib", "difflib", "importlib.metadata"}.intersection(loaded)
-
-
-def test_a_launcher_starts_before_its_parent_loads_anything() -> None:
-    code = "import sys, bench.__main__ as it; it.launch = lambda: sys.exit(print(*sys.modules)); it.main()"
-    command = [sys.executable, "-c", code, "run"]
-    loaded = set(subprocess.run(command, capture_output=True, text=True, check=True, cwd=ROOT).stdout.split())
-    assert "bench.engines.processes.control.prestart_launcher" in loaded
-    assert not {
-        "click",
-        "algorithms",
-        "msgspec",
-        "bench.cli",
-        "bench.engines.processes.node_pool",
-        "psutil",
-    }.intersection(loaded)
-    assert needs_nodes(["run", "-n", "4"])
-    for words in ("run -e simulate", "run --engine=simulate", "list", ""):
-        assert not needs_nodes(words.split())
 
 
 def test_a_command_freezes_its_modules_for_the_garbage_collector() -> None:

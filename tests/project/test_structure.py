@@ -14,7 +14,7 @@ SOURCES = sorted(path for path in (ROOT / "algorithms").glob("*/*.py") if path.n
 
 
 def test_an_interrupt_before_there_is_a_command_shows_no_traceback() -> None:
-    code = "import bench.__main__ as it; it.needs_nodes = lambda words: it.interrupt(15, None); it.main()"
+    code = "import os, bench.__main__ as it; it.run_cli = lambda: os.kill(os.getpid(), 15); it.main()"
     ended = subprocess.run([sys.executable, "-c", code, "list"], capture_output=True, text=True, check=False, cwd=ROOT)
     assert (ended.returncode, ended.stderr) == (130, "election-bench: interrupted\n")
 

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 import msgspec
 
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.regress.oracle import random_scenarios as scenarios
 from bench.regress.oracle.theorem_check import check_trial
@@ -30,7 +30,7 @@ def draw_scenarios(
         yield from alike
 
 
-def differences(engine: Processes | Simulate, scenario: Scenario, tally: Tally) -> list[str]:
+def differences(engine: LauncherClient | Simulate, scenario: Scenario, tally: Tally) -> list[str]:
     """How a trial differs from the theorem; counts the attempts."""
     attempt = check_trial(engine, scenario)
     tally.trials += attempt.attempts

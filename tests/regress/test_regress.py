@@ -14,7 +14,7 @@ import pytest
 
 from algorithms import ALGORITHMS
 from bench import BadInputError
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.regress import gate as gates
 from bench.regress import main as regress
 from bench.regress.baseline import Baseline, algorithm_label, read_baseline, write_baseline
@@ -401,7 +401,7 @@ def test_growth_is_that_of_the_closed_form() -> None:
 
 
 @pytest.mark.parametrize("name", ["processes", "simulate"])
-def test_a_flood_is_stopped_and_the_next_trial_goes_on(name: str, engine: Processes) -> None:
+def test_a_flood_is_stopped_and_the_next_trial_goes_on(name: str, engine: LauncherClient) -> None:
     one: Runner = engine if name == "processes" else CheckedSimulator()
     flood = msgspec.structs.replace(make_case_scenario("tests.helpers.nodes:Multiplies", 16), delta=0.05)
     (wrong,) = check_trial(one, flood).wrong
@@ -426,11 +426,11 @@ DOUBLE_NEWS = """
 from msgspec.structs import replace
 from bench.regress.exact_checks import check_recovery
 from bench.regress.process_parity import repeat_on_processes
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 
 ((result, scenario),) = check_recovery("chang_roberts")
 scenario = replace(scenario, delta=30.0)  # so that a busy machine does not count as stalled
-with Processes(("chang_roberts",)) as engine:
+with LauncherClient(("chang_roberts",)) as engine:
     print(*repeat_on_processes(engine, scenario, result.counts))
 """
 

@@ -52,7 +52,7 @@ def test_a_budget_fails_on_ids_that_are_neither_sorted_nor_random():
 
 
 def test_the_quadratic_case_is_found_if_only_local_maxima_are_candidates(tmp_path, monkeypatch):
-    monkeypatch.setattr("bench.engines.extreme_search.MAX_WORK", 6000)
+    monkeypatch.setattr("bench.engines.extremes.search.MAX_WORK", 6000)
     (tmp_path / "maxima.py").write_text(LCR + LOCAL_MAXIMA)
     n = 32
     searched, patterned = (worst_cases.make_search(f"{tmp_path}/maxima.py:LocalMaxima", "all", n) for _ in range(2))

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from algorithms import ALGORITHMS
 from bench import api
 from bench.engines.base.grid_scenario import even_phase
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.regress.exact_checks import check_detection
 from bench.regress.process_parity import find_differences
 from bench.runs.plan.trial_numbering import Schedule
@@ -76,7 +76,7 @@ def test_both_engines_handle_a_suspicion_in_the_same_order(algorithm):
     """On real processes, only the first node that noticed the crash started Lamport's election."""
     ((result, scenario),) = check_detection(algorithm)
     assert result.messages == {"lamport": (2 * 4 + 1) * 3, "ring": 2 * 4 * 4}[algorithm]
-    with Processes((algorithm,)) as processes:
+    with LauncherClient((algorithm,)) as processes:
         assert find_differences(processes, scenario, result.counts) == []
 
 

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from bench.engines.base.interface import Settings
-from bench.engines.simulate_engine import SimulateEngine
+from bench.engines.simulate.engine import SimulateEngine
 from bench.trial.events import encode_events
 from bench.trial.execution_record import Monitor
 from tests.helpers.commands import run_command

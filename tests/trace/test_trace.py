@@ -15,7 +15,7 @@ import pytest
 from algorithms.model import Position
 from bench import BadInputError
 from bench.cli import cli
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.recording import record
 from bench.engines.simulate.run_trial import Simulate
 from bench.runs.storage.reader import read_events, stored_events
@@ -81,7 +81,7 @@ def kinds_sent(log: Log) -> Counter[str]:
     return Counter(e.kind for e in log.non_heartbeat_events if e.what == "send" and e.time >= log.counted_from)
 
 
-def test_a_message_named_like_one_of_the_detector_is_seen_and_counted(engine: Processes) -> None:
+def test_a_message_named_like_one_of_the_detector_is_seen_and_counted(engine: LauncherClient) -> None:
     plan = ("tests.helpers.nodes:Namesake", 4, "crash-at:Heartbeat,nth=2,after", BEATS)
     for log in (simulated(*plan), real(engine, *plan)):
         assert kinds_sent(log).keys() == {"Heartbeat", "Leader"}
@@ -131,7 +131,7 @@ def test_a_recorded_simulation_comes_out_the_same(fault: str, detector: str) -> 
 
 
 @pytest.mark.parametrize(("fault", "detector"), [FAULTS[i] for i in (0, 1, 4, 5, 6, 9)])
-def test_real_processes_leave_the_same_kind_of_log(engine: Processes, fault: str, detector: str) -> None:
+def test_real_processes_leave_the_same_kind_of_log(engine: LauncherClient, fault: str, detector: str) -> None:
     log = real(engine, "ring" if fault.startswith("pause") else "bully", 5, fault, detector)
     check_causality(log)
     twin = simulated("ring" if fault.startswith("pause") else "bully", 5, fault, detector, delta=0.05)
@@ -160,7 +160,7 @@ def test_a_log_is_read_back_as_it_was_written() -> None:
         decode_events(b"nothing")
 
 
-def test_a_log_that_is_too_long_keeps_its_beginning(engine: Processes, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_log_that_is_too_long_keeps_its_beginning(engine: LauncherClient, monkeypatch: pytest.MonkeyPatch) -> None:
     whole = simulated("bully", 5, "leader-crash")
     for module in ("trial.events", "engines.simulate.recording"):
         monkeypatch.setattr(f"bench.{module}.MAX_EVENTS", 50)

@@ -14,12 +14,12 @@ from msgspec.structs import asdict
 from algorithms.complete.bully import Coordinator, Election, Ok
 from algorithms.reelection import Newer
 from bench.engines.hosts.clock_offsets import Offset, bound_error
-from bench.engines.message_delays import count_message_delays
 from bench.engines.processes.collect.build_execution import make_execution
 from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.ipc.launcher_protocol import NodeState, Observation
 from bench.engines.processes.ipc.log_records import ELECT, RECORD, SEND, Record
 from bench.engines.processes.node_memory import measure_uss_kb
+from bench.engines.simulate.message_delays import count_message_delays
 from bench.engines.simulate.run_trial import Simulate
 from bench.runs.plan.shuffled_rounds import round_of
 from bench.runs.plan.trial_numbering import Schedule

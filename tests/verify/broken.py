@@ -264,7 +264,7 @@ class Thankful(Flood):
 
 
 def is_real_process() -> bool:
-    return str(getattr(__import__("__main__"), "__file__", "")).endswith("prestart_launcher.py")
+    return str(getattr(__import__("__main__"), "__file__", "")).endswith("start_launcher.py")
 
 
 class Looks(Flood):

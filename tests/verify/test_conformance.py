@@ -11,7 +11,7 @@ import pytest
 
 from algorithms import ALGORITHMS
 from bench.cli import cli
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.regress.oracle.checked_simulation import CheckedSimulator, NonconformingError
 from bench.regress.oracle.random_scenarios import draw_scenarios
 from bench.trial.scenario import Scenario
@@ -126,7 +126,7 @@ IN_CI = ("bully", "chang_roberts", "itai_rodeh", "paxos", "omega", "flood_max")
 @pytest.mark.parametrize(
     "algorithm", [pytest.param(name, marks=[pytest.mark.slow] * (name not in IN_CI)) for name in ALGORITHMS]
 )
-def test_real_processes_and_the_simulation_agree(algorithm: str, engine: Processes) -> None:
+def test_real_processes_and_the_simulation_agree(algorithm: str, engine: LauncherClient) -> None:
     check_parity(algorithm, engine)
 
 

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.errors import AlgorithmError
 from bench.regress.oracle.theorem_check import Runner, measure_trial
@@ -21,8 +21,8 @@ RING = "tests.verify.identity_bugs:RingWithIs"
 
 
 @pytest.fixture(scope="module")
-def processes() -> Iterator[Processes]:
-    with Processes((RING, QUIRKY)) as engine:
+def processes() -> Iterator[LauncherClient]:
+    with LauncherClient((RING, QUIRKY)) as engine:
         yield engine
 
 
@@ -65,7 +65,7 @@ def search(scenario: Scenario) -> str:
 )
 @pytest.mark.costly
 def test_all_three_engines_agree(
-    processes: Processes, algorithm: str, quirk: str | None, ids: tuple[int, ...], expected: str
+    processes: LauncherClient, algorithm: str, quirk: str | None, ids: tuple[int, ...], expected: str
 ) -> None:
     parameters = {"quirk": quirk} if quirk else {}
     scenario = Scenario(algorithm=algorithm, parameters=parameters, ids=ids, seed=1, delta=0.5, horizon=60)

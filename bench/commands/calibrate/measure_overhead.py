@@ -33,6 +33,7 @@ from bench.commands.calibrate.reference_programs import (
     measure_command,
     measure_python,
 )
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.processes.measure_hop_bound import (
     BURST,
     HOP_ALGORITHM,
@@ -42,7 +43,6 @@ from bench.engines.processes.measure_hop_bound import (
     observe,
     time_burst,
 )
-from bench.engines.processes.node_pool import Processes
 
 RING_SIZE = 64  # nodes of the ring and of the burst
 Measurement = Callable[[], float]  # seconds, or bytes
@@ -58,7 +58,7 @@ def hop_and_c(cold: bool) -> MeasurementPair:
 
     The C processes are warm or `cold`.
     """
-    with TemporaryDirectory() as folder, Processes((HOP_ALGORITHM,)) as engine:
+    with TemporaryDirectory() as folder, LauncherClient((HOP_ALGORITHM,)) as engine:
         program = compile_c(PIPES, Path(folder))
         engine.open(RING_SIZE)
         yield (
@@ -69,7 +69,7 @@ def hop_and_c(cold: bool) -> MeasurementPair:
 
 def hop_and_multiprocessing() -> MeasurementPair:
     """Compare a hop with a ring written naively with `multiprocessing`."""
-    with Processes((HOP_ALGORITHM,)) as engine:
+    with LauncherClient((HOP_ALGORITHM,)) as engine:
         engine.open(RING_SIZE)
         yield (
             lambda: median(measure_hop(engine, RING_SIZE, 15)),
@@ -79,7 +79,7 @@ def hop_and_multiprocessing() -> MeasurementPair:
 
 def start_and_forks(n: int) -> MeasurementPair:
     """Compare starting `n` nodes, up to the barrier, with forking as many processes."""
-    with Processes((HOP_ALGORITHM,)) as engine:
+    with LauncherClient((HOP_ALGORITHM,)) as engine:
         yield lambda: engine.open(n).seconds, lambda: measure_python("fork_bare", n)[0]
 
 
@@ -95,7 +95,7 @@ def trials_and_fresh_clusters() -> MeasurementPair:
             observe(engine, scenario)
         return (time.monotonic() - began) / trials
 
-    with Processes((HOP_ALGORITHM,)) as engine:
+    with LauncherClient((HOP_ALGORITHM,)) as engine:
         yield partial(run, 100, False), partial(run, 5, True)
 
 
@@ -195,7 +195,7 @@ def measure_machine(sizes: Sequence[int], quick: bool = False) -> list[dict[str,
     If `quick`, return only the deltas.
     """
     lines = [] if quick else [measure_row(row) for row in SPEED_ROWS.values()]
-    with Processes((BURST,)) as engine:
+    with LauncherClient((BURST,)) as engine:
         for n, calibration in measure_delta(engine, sizes).items():
             lines.append(
                 {
@@ -211,7 +211,7 @@ def measure_machine(sizes: Sequence[int], quick: bool = False) -> list[dict[str,
     return [dict.fromkeys(SPEED_COLUMNS, "") | line for line in lines]
 
 
-def measure_memory(engine: Processes) -> dict[str, str]:
+def measure_memory(engine: LauncherClient) -> dict[str, str]:
     """Return the line for the private memory (USS) of one node."""
     engine.open(256)
     time_burst(engine, 256)

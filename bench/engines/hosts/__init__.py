@@ -1,4 +1,4 @@
 """The hosts engine: the node processes of `processes/`, on several machines and joined by TCP.
 
-The command is the controller, and uses `host_pool.py`. Each machine runs `agent.py`.
+The command is the controller, from `engine.py` and `host_pool.py`. Each machine runs `agent.py`.
 """

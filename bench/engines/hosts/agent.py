@@ -47,11 +47,8 @@ from bench.engines.hosts.tcp_links import (
     measure_transit,
 )
 from bench.engines.processes.control.launcher import prepare_process
-from bench.engines.processes.control.node_group import (
-    ExternalKillError,
-    NodeGroup,
-    TrialAbortedError,
-)
+from bench.engines.processes.control.local_nodes import LocalNodes
+from bench.engines.processes.control.nodes import ExternalKillError, TrialAbortedError
 from bench.engines.processes.ipc.message_kinds import get_codec
 from bench.engines.processes.ipc.pipe_frames import FrameIO
 from bench.engines.processes.node.worker import Worker
@@ -75,7 +72,7 @@ def reaching(name: str) -> Iterator[None]:
         raise HarnessError(f"cannot reach {name}: {error.strerror or error}") from None
 
 
-class HostGroup(NodeGroup):
+class HostGroup(LocalNodes):
     """The nodes of the host `index` among those with these `names`."""
 
     def __init__(self, request: Connect, index: int, links: Links, parent: Connection) -> None:

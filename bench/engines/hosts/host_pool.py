@@ -8,12 +8,12 @@ from bench.engines.hosts.remote_host import RemoteHost, call_all
 from bench.engines.hosts.remote_nodes import RemoteNodes
 from bench.engines.hosts.scheduled_runner import ScheduledRunner
 from bench.engines.processes.ipc.launcher_protocol import Observation, Opened
-from bench.engines.processes.node_pool import NodePool, observe_undisturbed
+from bench.engines.processes.testbed import Testbed, observe_undisturbed
 from bench.trial.loader.resolve import list_origins
 from bench.trial.scenario import Scenario
 
 
-class HostPool(NodePool):
+class HostPool(Testbed):
     """Runs trials of these algorithms on these hosts; n nodes use at most the first n."""
 
     nodes: RemoteNodes

@@ -51,7 +51,7 @@ class Act(msgspec.Struct, tag=True):
 
 
 class Command(msgspec.Struct, tag=True):
-    """Send a command to nodes, as `NodeControl.send_command` does."""
+    """Send a command to nodes, as `Nodes.send_command` does."""
 
     command: NodeCommand
     to: tuple[Position, ...]

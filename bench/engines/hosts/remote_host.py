@@ -15,7 +15,7 @@ from bench._support.host.info import machine
 from bench.engines.hosts import connections
 from bench.engines.hosts.connections import CONTROL, Address
 from bench.engines.hosts.protocol import MAX_REPLY_BYTES, HostFailure, Reply, Request
-from bench.engines.processes.control.prestart_launcher import launch
+from bench.engines.processes.control.start_launcher import launch
 from bench.errors import HarnessError
 
 if TYPE_CHECKING:

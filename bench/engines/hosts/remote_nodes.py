@@ -24,10 +24,10 @@ from bench.engines.hosts.protocol import (
     Step,
 )
 from bench.engines.hosts.remote_host import RemoteHost, call_all
-from bench.engines.processes.control.node_group import (
+from bench.engines.processes.control.nodes import (
     ACK_TIMEOUT,
     ExternalKillError,
-    NodeControl,
+    Nodes,
     TrialAbortedError,
 )
 from bench.engines.processes.ipc.pipe_frames import NodeCommand
@@ -37,7 +37,7 @@ MIN_LEAD = 5_000_000  # ns between sending a script and its first moment, beside
 MIN_POLL_INTERVAL = 0.005  # seconds: readings share links and cores with the election
 
 
-class RemoteNodes(NodeControl):
+class RemoteNodes(Nodes):
     """The n nodes of a cluster on these `hosts`.
 
     Attributes:

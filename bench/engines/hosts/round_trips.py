@@ -7,7 +7,7 @@ from statistics import median
 from algorithms.model import Model, Node, Port, Position
 from bench.engines.processes.ipc.log_records import RECEIVE, SEND, read_records
 from bench.engines.processes.measure_hop_bound import Ping, Pong, make_fault_free_scenario, observe
-from bench.engines.processes.node_pool import NodePool
+from bench.engines.processes.testbed import Testbed
 
 ECHO = "bench.engines.hosts.round_trips:Echo"
 PINGS = 7  # from each host to each other
@@ -34,7 +34,7 @@ class Echo(Node):
             self.send(port, Ping())
 
 
-def measure_round_trips(pool: NodePool, names: Sequence[str]) -> dict[str, dict[str, float]]:
+def measure_round_trips(pool: Testbed, names: Sequence[str]) -> dict[str, dict[str, float]]:
     """Return the median round trip (s) from each host to each other, on the sender's clock."""
     observation = observe(pool, make_fault_free_scenario(ECHO, len(names)))
     ping, pong = range(len(Echo.messages))

@@ -1,16 +1,18 @@
 """The process engine: one OS process for each node, connected by pipes.
 
-The parent uses `node_pool.py`; the subpackages run in the launcher and in the nodes.
+A trial passes through `engine.py` (its scenario), `scheduler.py` (when it runs, and beside which
+others) and `launcher_client.py`, all in the command's process. `control/` runs in the launcher,
+`node/` in each node, `ipc/` connects them, and `collect/` makes an execution of what they recorded.
 """
 
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from bench.engines.processes.node_pool import Processes
+    from bench.engines.processes.launcher_client import LauncherClient
 
 
-def open_processes(*algorithms: str) -> "Processes":
+def open_processes(*algorithms: str) -> "LauncherClient":
     """Start a pool of node processes, for a caller that must also be importable on Windows."""
-    from bench.engines.processes.node_pool import Processes
+    from bench.engines.processes.launcher_client import LauncherClient
 
-    return Processes(algorithms)
+    return LauncherClient(algorithms)

@@ -9,7 +9,7 @@ from threading import Lock
 import msgspec
 
 from bench.engines.base.interactive import LiveTrialClient, to_replayable_faults
-from bench.engines.processes.collect.build_execution import make_execution
+from bench.engines.processes.collect.build_execution import read_observation
 from bench.engines.processes.collect.merge_logs import merge_events
 from bench.engines.processes.ipc.launcher_protocol import (
     EndLive,
@@ -21,9 +21,9 @@ from bench.engines.processes.ipc.launcher_protocol import (
     ShowLive,
     Snapshot,
 )
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.trial.events import MESSAGE_EVENTS, Event, Log, make_log
-from bench.trial.execution_record import EventKind, Execution
+from bench.trial.execution_record import EventKind
 from bench.trial.failure_detector import Heartbeat
 from bench.trial.fault_plan import Injection
 from bench.trial.faults import INTERACTIVE_FAULTS
@@ -31,11 +31,6 @@ from bench.trial.row import KindCount, Trial, make_row
 from bench.trial.scenario import Scenario
 
 SNAPSHOT_TIMEOUT = 30.0  # seconds to wait for a snapshot of the trial
-
-
-def read_observation(seen: Observation, scenario: Scenario) -> tuple[Execution, Iterator[Event]]:
-    """Convert an observation into the trial's execution and its events."""
-    return make_execution(seen, scenario), merge_events(seen, scenario)
 
 
 def drop_idle_heartbeats(events: Iterable[Event]) -> Iterator[Event]:
@@ -59,7 +54,7 @@ class LiveProcesses(LiveTrialClient[Observation]):
 
     service = ""
 
-    def __init__(self, pool: Processes, scenario: Scenario) -> None:
+    def __init__(self, pool: LauncherClient, scenario: Scenario) -> None:
         super().__init__()
         self.pool = pool
         self.scenario = scenario

@@ -13,7 +13,7 @@ from algorithms.model import Id, Message, Model, Node, Port
 from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.ipc.launcher_protocol import Observation
 from bench.engines.processes.ipc.log_records import ELECT, last_record, read_records
-from bench.engines.processes.node_pool import NodePool
+from bench.engines.processes.testbed import Testbed
 from bench.errors import HarnessError
 from bench.trial.execution_record import StopReason
 from bench.trial.scenario import Scenario
@@ -79,7 +79,7 @@ class Calibration(msgspec.Struct, frozen=True):
 
 
 def measure_delta(
-    engine: NodePool, sizes: Sequence[int], budget_s: float = 2.0
+    engine: Testbed, sizes: Sequence[int], budget_s: float = 2.0
 ) -> dict[int, Calibration]:
     """Measure W(n) for each size in about `budget_s` seconds, excluding node start-up.
 
@@ -116,7 +116,7 @@ def round_up(least: float) -> float:
     return step
 
 
-def measure_burst(engine: NodePool, n: int, budget_s: float) -> float:
+def measure_burst(engine: Testbed, n: int, budget_s: float) -> float:
     """Measure W(n) in seconds as the slowest of up to three bursts.
 
     The warm-up burst is used only if the budget allows no other.
@@ -134,7 +134,7 @@ def measure_burst(engine: NodePool, n: int, budget_s: float) -> float:
     return max(bursts, default=warm_up)
 
 
-def time_burst(engine: NodePool, n: int) -> float:
+def time_burst(engine: Testbed, n: int) -> float:
     """Time one burst up to its last event, in seconds, scaled to n² messages.
 
     Raises:
@@ -158,7 +158,7 @@ def make_fault_free_scenario(algorithm: str, n: int) -> Scenario:
     return Scenario(algorithm=algorithm, ids=ids, seed=1, delta=1.0, horizon=MEASUREMENT_TIMEOUT)
 
 
-def observe(engine: NodePool, scenario: Scenario) -> Observation:
+def observe(engine: Testbed, scenario: Scenario) -> Observation:
     """Run a trial, and raise a `HarnessError` if it does not succeed."""
     observation = engine.observe(scenario)
     if observation.stop != StopReason.QUIESCENT:
@@ -170,7 +170,7 @@ def observe(engine: NodePool, scenario: Scenario) -> Observation:
 # -- hops ------------------------------------------------------------------------------------------
 
 
-def measure_hop(engine: NodePool, n: int = 64, repetitions: int = 10) -> list[float]:
+def measure_hop(engine: Testbed, n: int = 64, repetitions: int = 10) -> list[float]:
     """Measure the seconds per hop on a ring of n nodes, once per election.
 
     Each value is the mean over the n - 1 hops of the announcement. `engine` must have loaded

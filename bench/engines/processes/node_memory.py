@@ -6,13 +6,13 @@ that only one node holds, which is what one more node costs.
 
 from statistics import median_low
 
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.trial.scenario import Scenario
 
 MAX_SAMPLED_NODES = 16  # the kernel walks the page tables of each
 
 
-def measure_uss_kb(pool: Processes, scenario: Scenario) -> int | None:
+def measure_uss_kb(pool: LauncherClient, scenario: Scenario) -> int | None:
     """Run a fault-free election on new processes, and return the median USS of a node in kB.
 
     A reused process would still hold the pages that earlier algorithms touched. The result is None

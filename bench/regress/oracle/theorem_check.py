@@ -14,9 +14,9 @@ from bench.trial.row import KindCount, Trial, make_row, may_fail
 from bench.trial.scenario import Scenario, find_algorithm
 
 if TYPE_CHECKING:  # they need Linux, and `verify` does not
-    from bench.engines.processes.node_pool import Processes
+    from bench.engines.processes.launcher_client import LauncherClient
 
-Runner: TypeAlias = "Processes | Simulate"
+Runner: TypeAlias = "LauncherClient | Simulate"
 DELTAS = {"processes": 0.05, "simulate": 0.001}  # seconds
 # The same for algorithms with heartbeats, whose timeouts are many deltas
 HEARTBEAT_DELTAS = {"processes": 0.02, "simulate": 0.001}

@@ -3,7 +3,7 @@
 import pytest
 
 from algorithms.model import Model, Node
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.fault_plan import Cut, Heal, Leader, Nobody, SameNode
 from bench.trial.faults import FAULTS, FaultContext, FaultEffects, fault
@@ -19,7 +19,7 @@ HEARTBEAT = "heartbeat:period=20ms,timeout=200ms"
 
 
 @pytest.mark.parametrize("detector", ["perfect", HEARTBEAT])
-def test_no_node_follows_a_crashed_leader_forever(engine: Processes, detector: str) -> None:
+def test_no_node_follows_a_crashed_leader_forever(engine: LauncherClient, detector: str) -> None:
     """The node that acts first elects itself and tells nobody, so each other node has to act as well."""
     for one in (Simulate(), engine):
         row = trial(one, scene(QUIET, "leader-crash", detector=detector, initiators="1"))
@@ -38,7 +38,7 @@ class ElectsTheDead(Node):
 def test_nobody_is_reminded_of_a_leader_that_never_lived_if_nothing_fails() -> None:
     algorithm = f"{__name__}:ElectsTheDead"
     scenario = Scenario(algorithm=algorithm, ids=(1, 2, 3), seed=1, delta=0.05, horizon=10, initiators="0,1", dead=(2,))
-    with Processes((algorithm,)) as processes:
+    with LauncherClient((algorithm,)) as processes:
         for one in (Simulate(), processes):
             row, _ = make_row(one.run(scenario), scenario, "", 0, 0, one.name)
             assert row.verdict == "no_leader"
@@ -69,7 +69,7 @@ def test_all_survivors_agree_if_only_one_acts_on_a_crash_at_first(algorithm: str
 
 
 @pytest.mark.parametrize(("fault", "times"), [("leader-crash", 2), ("leader-crash", 3), ("pause:leader,for=300ms", 2)])
-def test_each_fault_of_a_trial_takes_another_leader_away(engine: Processes, fault: str, times: int) -> None:
+def test_each_fault_of_a_trial_takes_another_leader_away(engine: LauncherClient, fault: str, times: int) -> None:
     """Two crashes of the leader at one moment would be one crash."""
     detector = HEARTBEAT if "pause" in fault else "perfect"
     for one in (Simulate(), engine):

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.recording import record
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.row import make_row
@@ -31,7 +31,7 @@ PLANTED = [
 
 @pytest.mark.parametrize(("node_class", "says", "where"), PLANTED, ids=[it.__name__ for it, _, _ in PLANTED])
 def test_an_algorithm_that_raises_is_named_with_node_and_event(
-    engine: Processes, node_class: type, says: str, where: str
+    engine: LauncherClient, node_class: type, says: str, where: str
 ) -> None:
     name = f"tests.helpers.nodes:{node_class.__name__}"
     scenario = Scenario(algorithm=name, ids=(3, 1, 2), seed=1, delta=0.05, horizon=20)

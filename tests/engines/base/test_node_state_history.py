@@ -9,7 +9,7 @@ import pytest
 from algorithms import ALGORITHMS
 from algorithms.model import Position
 from bench.engines.base.node_state_history import format_value, replay_states, variables_of
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.recording import Recording
 from bench.runs.storage.reader import read_events, stored_events
 from bench.trace.playback import make_playback
@@ -66,7 +66,7 @@ def test_it_finds_them_whatever_fails(fault: str, detector: str) -> None:
     [("raft", "leader-crash", "perfect"), ("bully", "leader-crash", "perfect"),
      ("chang_roberts", "partition:leader-alone,for=400ms", BEATS)],
 )  # fmt: skip
-def test_it_follows_real_processes(engine: Processes, algorithm: str, fault: str, detector: str) -> None:
+def test_it_follows_real_processes(engine: LauncherClient, algorithm: str, fault: str, detector: str) -> None:
     log = real(engine, algorithm, 5, fault, detector)
     roles = last_of(log, replay_states(log))
     if algorithm == "raft":

@@ -7,14 +7,14 @@ import pytest
 
 from bench.engines.processes.collect.build_execution import make_execution
 from bench.engines.processes.ipc import shared_memory as memory
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.trial.faults import parse_fault
 from bench.trial.row import make_row
 from bench.trial.scenario import Scenario
 from tests.conftest import SILENT
 
 
-def kill_at_random(engine: Processes, count: int, seed: int) -> int:
+def kill_at_random(engine: LauncherClient, count: int, seed: int) -> int:
     """Run `count` trials with kills during the election; returns how many of them lost messages."""
     rng, losing = random.Random(seed), 0
     for trial in range(count):
@@ -42,16 +42,16 @@ def kill_at_random(engine: Processes, count: int, seed: int) -> int:
 
 
 @pytest.mark.costly
-def test_kills_at_random_moments(engine: Processes) -> None:
+def test_kills_at_random_moments(engine: LauncherClient) -> None:
     assert kill_at_random(engine, 30, seed=3) > 0
 
 
 @pytest.mark.slow
-def test_500_kills_at_random_moments(engine: Processes) -> None:
+def test_500_kills_at_random_moments(engine: LauncherClient) -> None:
     assert kill_at_random(engine, 500, seed=4) > 50
 
 
-def test_a_counter_that_skips_is_seen(engine: Processes) -> None:
+def test_a_counter_that_skips_is_seen(engine: LauncherClient) -> None:
     scenario = Scenario(algorithm="chang_roberts", ids=(3, 1, 2), seed=1, delta=0.05, horizon=10)
     observation = engine.observe(scenario)
     words = list(observation.nodes[1].after)
@@ -61,7 +61,7 @@ def test_a_counter_that_skips_is_seen(engine: Processes) -> None:
     assert row.unaccounted == 1
 
 
-def test_messages_to_the_dead_are_lost_not_unsent(engine: Processes) -> None:
+def test_messages_to_the_dead_are_lost_not_unsent(engine: LauncherClient) -> None:
     scenario = Scenario(
         algorithm="bully", ids=(1, 2, 3, 4, 5), seed=1, delta=0.05, horizon=10, dead=(2, 4), initiators="1"
     )

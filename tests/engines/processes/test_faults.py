@@ -13,7 +13,7 @@ from bench.engines.processes.collect.build_execution import make_execution
 from bench.engines.processes.collect.message_accounting import records_of
 from bench.engines.processes.ipc import log_records as records
 from bench.engines.processes.ipc import shared_memory as shm
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.trial.execution_record import kinds_of
 from bench.trial.failure_detector import Heartbeat, HeartbeatDetector, Suspicion, parse_detector
 from bench.trial.fault_plan import Plan
@@ -32,20 +32,20 @@ CRASHES = (  # inside every model
 
 
 def test_a_node_comes_back_with_what_it_saved() -> None:
-    with Processes(("tests.helpers.nodes:Remembers",)) as engine:
+    with LauncherClient(("tests.helpers.nodes:Remembers",)) as engine:
         row = trial(engine, scene("tests.helpers.nodes:Remembers", "crash-recover:after=20ms", n=3))
     assert (row.verdict, row.faults_fired) == ("elected", 2)
 
 
 def test_a_late_message_counts_although_it_came_before_the_fault_and_its_receiver_crashed() -> None:
     """Violations count from the start, so what excuses them must, too."""
-    with Processes(("tests.helpers.nodes:StallsOnce",)) as engine:
+    with LauncherClient(("tests.helpers.nodes:StallsOnce",)) as engine:
         row = trial(engine, scene("tests.helpers.nodes:StallsOnce", "leader-crash", n=3))
     assert row.max_hop_s > row.delta_s
 
 
 def test_a_write_delays_the_messages_after_it() -> None:
-    with Processes(("raft",)) as engine:
+    with LauncherClient(("raft",)) as engine:
         assert trial(engine, scene("raft", "write:30ms", n=3)).max_hop_s >= 0.03
 
 
@@ -168,7 +168,7 @@ def test_detectors_are_read_from_text() -> None:
 
 @pytest.mark.one_in(3, rest="slow")
 @pytest.mark.parametrize("algorithm", ["bully", "lamport", "chang_roberts", "franklin", "itai_rodeh"])
-def test_every_crash_and_recovery_ends_with_one_leader(engine: Processes, algorithm: str) -> None:
+def test_every_crash_and_recovery_ends_with_one_leader(engine: LauncherClient, algorithm: str) -> None:
     for n in (3, 6):
         for fault in CRASHES:
             row = trial(engine, scene(algorithm, fault, n, seed=n))
@@ -176,7 +176,7 @@ def test_every_crash_and_recovery_ends_with_one_leader(engine: Processes, algori
 
 
 @pytest.mark.parametrize("fault", ["loss:0.2", "duplicate:0.2", "reorder:0.3", "delay:2ms", "slow:node=1,factor=10"])
-def test_link_faults_are_counted_and_nothing_is_unaccounted_for(engine: Processes, fault: str) -> None:
+def test_link_faults_are_counted_and_nothing_is_unaccounted_for(engine: LauncherClient, fault: str) -> None:
     rows = [trial(engine, scene("lamport", fault, seed=seed)) for seed in range(5)]
     assert all(row.faults_fired == row.faults_planned == 1 for row in rows)
     assert (sum(row.dropped for row in rows) > 0) == fault.startswith("loss")
@@ -189,13 +189,13 @@ def test_link_faults_are_counted_and_nothing_is_unaccounted_for(engine: Processe
         assert not any(row.within_model for row in rows)
 
 
-def test_a_reordered_message_keeps_the_delay_of_its_link(engine: Processes) -> None:
+def test_a_reordered_message_keeps_the_delay_of_its_link(engine: LauncherClient) -> None:
     row = trial(engine, scene("chang_roberts", "delay:30ms+reorder:1", delta=0.001))
     assert row.elect_s >= row.n * 0.03
 
 
 @pytest.mark.timing(reason="all followers must time out within a pause of 250 ms")
-def test_a_paused_leader_leads_nobody_until_it_wakes_up(engine: Processes) -> None:
+def test_a_paused_leader_leads_nobody_until_it_wakes_up(engine: LauncherClient) -> None:
     """After SIGCONT the old leader gives way or, in Bully, takes over. On bare pipes, that need not overlap at all."""
     for algorithm in ("chang_roberts", "lamport", "bully"):
         row = trial(engine, scene(algorithm, "pause:leader,for=250ms", detector="heartbeat", delta=0.02))
@@ -208,7 +208,7 @@ def test_a_paused_leader_leads_nobody_until_it_wakes_up(engine: Processes) -> No
         assert row.within_model == (algorithm != "bully")
 
 
-def test_a_partition_has_a_leader_on_each_side_until_it_heals(engine: Processes) -> None:
+def test_a_partition_has_a_leader_on_each_side_until_it_heals(engine: LauncherClient) -> None:
     for kind in ("leader-alone", "minority", "halves"):
         row = trial(engine, scene("chang_roberts", f"partition:{kind},for=600ms", detector="heartbeat", delta=0.02))
         assert (row.verdict, row.faults_fired, row.violations) == ("elected", 1, 0)
@@ -217,14 +217,14 @@ def test_a_partition_has_a_leader_on_each_side_until_it_heals(engine: Processes)
         assert not row.within_model
 
 
-def test_a_partition_lasts_although_another_ends(engine: Processes) -> None:
+def test_a_partition_lasts_although_another_ends(engine: LauncherClient) -> None:
     both = "partition:halves,for=600ms+partition:leader-alone,for=50ms"
     row = trial(engine, scene("chang_roberts", both, detector="heartbeat", delta=0.02))
     assert (row.verdict, row.faults_fired) == ("elected", 2)
     assert row.overlap_s > 0.1, "a leader on each side"
 
 
-def test_a_partition_that_leaves_them_split_is_over_when_nothing_more_happens(engine: Processes) -> None:
+def test_a_partition_that_leaves_them_split_is_over_when_nothing_more_happens(engine: LauncherClient) -> None:
     stops = [
         trial(
             engine,
@@ -235,7 +235,7 @@ def test_a_partition_that_leaves_them_split_is_over_when_nothing_more_happens(en
     assert set(stops) <= {"quiescent", "settled"}
 
 
-def test_an_old_leader_that_comes_back_follows_or_in_bully_takes_over(engine: Processes) -> None:
+def test_an_old_leader_that_comes_back_follows_or_in_bully_takes_over(engine: LauncherClient) -> None:
     row = trial(engine, scene("chang_roberts", "crash-recover:after=30ms"))
     assert row.leader == 4
     assert row.announcements == 5  # one election of four, and one message to the node that came back
@@ -243,7 +243,7 @@ def test_an_old_leader_that_comes_back_follows_or_in_bully_takes_over(engine: Pr
 
 
 @pytest.mark.timing(reason="a node that waits 100 ms for a core is falsely suspected")
-def test_heartbeats_find_a_dead_leader_and_a_dead_follower(engine: Processes) -> None:
+def test_heartbeats_find_a_dead_leader_and_a_dead_follower(engine: LauncherClient) -> None:
     for fault in ("leader-crash", "crash:rank=3,within=1ms"):
         row = trial(engine, scene("ring", fault, detector="heartbeat", delta=0.02))
         times = parse_detector("heartbeat", 0.02)
@@ -255,7 +255,7 @@ def test_heartbeats_find_a_dead_leader_and_a_dead_follower(engine: Processes) ->
 
 
 @pytest.mark.parametrize(("n", "period"), [(8, "20ms"), pytest.param(256, "2s", marks=pytest.mark.slow)])
-def test_heartbeat_traffic_is_2n_minus_1_a_period(engine: Processes, n: int, period: str) -> None:
+def test_heartbeat_traffic_is_2n_minus_1_a_period(engine: LauncherClient, n: int, period: str) -> None:
     """According to the nodes' logs, in each period the leader sends n heartbeats and each other node one."""
     fault, detector = f"none:for={8 * seconds(period):g}s", f"heartbeat:period={period}"
     trial = msgspec.structs.replace(scene("chang_roberts", fault, n, detector), horizon=120)
@@ -285,7 +285,7 @@ def test_heartbeat_traffic_is_2n_minus_1_a_period(engine: Processes, n: int, per
         for name in SILENT
     ],
 )
-def test_a_crash_at_every_send_of_four_ends_with_one_leader(engine: Processes, algorithm: str) -> None:
+def test_a_crash_at_every_send_of_four_ends_with_one_leader(engine: LauncherClient, algorithm: str) -> None:
     """Each send of each node and kind: before it leaves, and after."""
     calm = scene(algorithm, "none", 4)
     observation = engine.observe(calm)
@@ -306,14 +306,14 @@ def test_a_crash_at_every_send_of_four_ends_with_one_leader(engine: Processes, a
 # -- planted faults of the harness -----------------------------------------------------------------------------------
 
 
-def test_a_fault_that_misses_makes_the_trial_invalid(engine: Processes) -> None:
+def test_a_fault_that_misses_makes_the_trial_invalid(engine: LauncherClient) -> None:
     row = trial(engine, scene("chang_roberts", "pause:3,for=5ms", detector="heartbeat", dead=(3,)))
     assert (row.faults_planned, row.faults_fired) == (1, 0)
     row = trial(engine, scene("chang_roberts", "crash-at:Election,nth=99"))
     assert (row.faults_planned, row.faults_fired) == (1, 0)
 
 
-def test_a_partition_that_does_not_reach_the_nodes_is_noticed(engine: Processes) -> None:
+def test_a_partition_that_does_not_reach_the_nodes_is_noticed(engine: LauncherClient) -> None:
     scenario = scene("ring", "partition:halves,for=20ms", detector="heartbeat", delta=0.02)
     observation = engine.observe(scenario)
     assert sum(it.planned for it in make_execution(observation, scenario).fired) == 1
@@ -324,7 +324,7 @@ def test_a_partition_that_does_not_reach_the_nodes_is_noticed(engine: Processes)
     assert sum(it.planned for it in make_execution(observation, scenario).fired) == 0
 
 
-def test_a_killed_node_that_goes_on_is_noticed(engine: Processes) -> None:
+def test_a_killed_node_that_goes_on_is_noticed(engine: LauncherClient) -> None:
     scenario = scene("ring", "leader-crash")
     observation = engine.observe(scenario)
     assert len(make_execution(observation, scenario).fired) == 1
@@ -334,7 +334,7 @@ def test_a_killed_node_that_goes_on_is_noticed(engine: Processes) -> None:
     assert make_execution(observation, scenario).fired == []
 
 
-def test_phases_are_measured_from_the_last_crash_in_whatever_order_crashes_are_noticed(engine: Processes) -> None:
+def test_phases_are_measured_from_the_last_crash_in_whatever_order_crashes_are_noticed(engine: LauncherClient) -> None:
     scenario = scene("bully", "crash:random=2,within=5ms")
     observation = engine.observe(scenario)
     observation.fired.reverse()  # a node that kills itself is noticed later, perhaps after another has been killed
@@ -342,7 +342,7 @@ def test_phases_are_measured_from_the_last_crash_in_whatever_order_crashes_are_n
     assert first < last == make_execution(observation, scenario).monitor.last_crash
 
 
-def test_a_counter_that_skips_is_noticed(engine: Processes) -> None:
+def test_a_counter_that_skips_is_noticed(engine: LauncherClient) -> None:
     for fault, detector in (("none", "perfect"), ("leader-crash", "perfect")):
         scenario = scene("lamport", fault, detector=detector)
         observation = engine.observe(scenario)

@@ -11,9 +11,9 @@ import msgspec
 import pytest
 
 from bench.engines.base.node_factory import node_maker
-from bench.engines.processes import node_pool
+from bench.engines.processes import launcher_client as node_pool
 from bench.engines.processes.ipc.shared_memory import SharedMemory
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.trial.faults import parse_joined
 from bench.trial.row import make_row
 from bench.trial.scenario import Scenario
@@ -23,7 +23,7 @@ from bench.trial.scenario import Scenario
 @pytest.mark.parametrize("n", [1, 2, 3, 7])
 def test_on_a_ring_a_node_holds_the_pipes_to_its_neighbours_alone(n: int) -> None:
     scenario = Scenario(algorithm="franklin", ids=tuple(range(1, n + 1)), seed=1, delta=0.05, horizon=20)
-    with Processes(("franklin",)) as engine:
+    with LauncherClient(("franklin",)) as engine:
         opened = engine.open(n, ring=True)
         held = [len(list(Path(f"/proc/{pid}/fd").iterdir())) for pid in opened.pids]
         row, _ = make_row(engine.run(scenario), scenario, "", 0, 0, engine.name)
@@ -77,12 +77,12 @@ def test_a_node_that_the_system_will_not_start_is_named() -> None:
     code = """
 import os, resource
 from multiprocessing import Pipe
-from bench.engines.processes.control.node_group import NodeGroup, TrialAbortedError
+from bench.engines.processes.control.local_nodes import LocalNodes, TrialAbortedError
 if not os.getuid():
     os.setuid(65534)  # the limit does not apply to root
 resource.setrlimit(resource.RLIMIT_NPROC, (1, 1))
 try:
-    NodeGroup(2, Pipe()[0])
+    LocalNodes(2, Pipe()[0])
 except TrialAbortedError as stuck:
     print(stuck)
 """
@@ -94,7 +94,7 @@ def test_large_rings_are_sparse_until_something_fails(monkeypatch: pytest.Monkey
     monkeypatch.setattr(node_pool, "MAX_FULL_MESH", 4)
     calm = Scenario(algorithm="chang_roberts", ids=(3, 1, 5, 2, 4), seed=1, delta=0.05, horizon=20)
     crash = msgspec.structs.replace(calm, faults=parse_joined("leader-crash"))
-    with Processes(("chang_roberts", "lamport")) as engine:
+    with LauncherClient(("chang_roberts", "lamport")) as engine:
         for scenario, sparse in (
             (calm, True),
             (crash, False),
@@ -115,7 +115,7 @@ def test_large_rings_are_sparse_until_something_fails(monkeypatch: pytest.Monkey
 def test_a_ring_of_2000_elects_and_counts_exactly() -> None:
     n = 2000
     scenario = Scenario(algorithm="chang_roberts", ids=tuple(range(1, n + 1)), seed=1, delta=60, horizon=600)
-    with Processes(("chang_roberts",)) as engine:
+    with LauncherClient(("chang_roberts",)) as engine:
         row, _ = make_row(engine.run(scenario), scenario, "", 0, 0, engine.name)
         assert engine.ring
     assert (row.verdict, row.messages, row.unaccounted) == ("elected", 3 * n - 1, 0)

@@ -13,7 +13,7 @@ import pytest
 
 from bench import HarnessError
 from bench.engines.processes.ipc import pipe_frames
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.trial.row import make_row
 from bench.trial.scenario import Scenario
 from tests import ROOT
@@ -55,7 +55,7 @@ def test_a_read_ends_with_a_frame_whatever_a_pipe_holds(size: int) -> None:
 @pytest.mark.parametrize("size", [PAGE, 1 << 20])
 def test_nodes_understand_each_other_through_pipes_of_any_size(size: int) -> None:
     scenario = Scenario(algorithm="tests.helpers.nodes:Bulky", ids=tuple(range(1, 9)), seed=1, delta=0.5, horizon=60)
-    with Processes((scenario.algorithm,)) as engine:
+    with LauncherClient((scenario.algorithm,)) as engine:
         for pid in engine.open(scenario.n).pids:
             for path in Path(f"/proc/{pid}/fd").iterdir():
                 if int(path.name) > 2 and path.readlink().name.startswith("pipe:"):
@@ -71,7 +71,7 @@ def test_a_node_closes_no_more_descriptors_than_are_open_however_high_the_limit(
 import os, resource
 from contextlib import suppress
 from multiprocessing import Pipe
-from bench.engines.processes.control.node_group import NodeGroup
+from bench.engines.processes.control.local_nodes import LocalNodes
 _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
 for most in (int(open("/proc/sys/fs/nr_open").read()), hard):
     with suppress(ValueError):  # not everybody may raise it
@@ -82,7 +82,7 @@ def close_few(low, high):
     assert high < 1000, high
     close(low, high)
 os.closerange = close_few
-nodes = NodeGroup(3, Pipe()[0], ring=True)
+nodes = LocalNodes(3, Pipe()[0], ring=True)
 print([len(os.listdir(f"/proc/{pid}/fd")) for pid in nodes.pids.values()])
 nodes.stop()
 """
@@ -91,7 +91,7 @@ nodes.stop()
 
 def test_a_cluster_for_which_there_is_no_room_leaves_nothing_and_the_next_trial_runs() -> None:
     scenario = Scenario(algorithm="ring", ids=(3, 1, 2), seed=1, delta=0.5, horizon=60)
-    with Processes((scenario.algorithm,)) as engine:
+    with LauncherClient((scenario.algorithm,)) as engine:
         engine.run(scenario)
         launcher = psutil.Process(engine.launcher)
         before, (soft, hard) = launcher.num_fds(), resource.prlimit(launcher.pid, resource.RLIMIT_NOFILE)
@@ -105,7 +105,7 @@ def test_a_cluster_for_which_there_is_no_room_leaves_nothing_and_the_next_trial_
 
 
 def test_nodes_do_not_keep_the_memory_of_the_cluster_before() -> None:
-    with Processes(("ring",)) as engine:
+    with LauncherClient(("ring",)) as engine:
         for n in (3, 4):
             engine.run(Scenario(algorithm="ring", ids=tuple(range(1, n + 1)), seed=1, delta=0.5, horizon=60))
         assert engine.opened is not None
@@ -132,10 +132,10 @@ def test_nodes_start_where_they_may_not_choose_how_they_are_scheduled(before: st
 import os
 from multiprocessing import Pipe
 from functools import partialmethod
-from bench.engines.processes.control.node_group import NodeGroup
-NodeGroup.wait = partialmethod(NodeGroup.wait, timeout=300)  # an idle process may wait long on a busy machine
+from bench.engines.processes.control.local_nodes import LocalNodes
+LocalNodes.wait = partialmethod(LocalNodes.wait, timeout=300)  # an idle process may wait long on a busy machine
 {before}
-started = NodeGroup(1, Pipe()[0])
+started = LocalNodes(1, Pipe()[0])
 print(os.sched_getscheduler(started.pids[0]))
 started.stop()
 """

@@ -12,21 +12,21 @@ from bench._support.host.node_capacity import RECORD_BYTES, SystemLimits, check_
 from bench.engines.processes import measure_hop_bound
 from bench.engines.processes.collect.message_accounting import records_of
 from bench.engines.processes.ipc import log_records as records
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.processes.measure_hop_bound import BURST, measure_delta, measure_hop, round_up
-from bench.engines.processes.node_pool import Processes
 from bench.trial.scenario import Scenario
 
 
 @pytest.fixture(scope="module")
-def burster() -> Iterator[Processes]:
-    with Processes(("chang_roberts", BURST)) as engine:
+def burster() -> Iterator[LauncherClient]:
+    with LauncherClient(("chang_roberts", BURST)) as engine:
         yield engine
 
 
 # -- delta
 
 
-def test_delta_is_at_least_twice_the_burst_and_50_ms_in_few_steps(burster: Processes) -> None:
+def test_delta_is_at_least_twice_the_burst_and_50_ms_in_few_steps(burster: LauncherClient) -> None:
     measured = measure_delta(burster, (1, 2, 4, 64), budget_s=1.0)
     assert list(measured) == [1, 2, 4, 64]
     for calibration in measured.values():
@@ -39,19 +39,21 @@ def test_delta_is_at_least_twice_the_burst_and_50_ms_in_few_steps(burster: Proce
     assert measured[64].burst_s > 2 * fastest  # 256 times as many messages
 
 
-def test_delta_of_many_nodes_follows_from_a_burst_of_fewer(burster: Processes, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_delta_of_many_nodes_follows_from_a_burst_of_fewer(
+    burster: LauncherClient, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(measure_hop_bound, "MAX_BURST_NODES", 8)
     measured = measure_delta(burster, (8, 1000), budget_s=0.2)
     assert burster.n == 8
     assert measured[1000].burst_s == pytest.approx(measured[8].burst_s * 125**measure_hop_bound.GROWTH_EXPONENT)
 
 
-def test_the_warm_up_counts_where_there_is_no_time_for_more(burster: Processes) -> None:
+def test_the_warm_up_counts_where_there_is_no_time_for_more(burster: LauncherClient) -> None:
     assert measure_delta(burster, (4,), budget_s=0.0)[4].burst_s > 0
 
 
 @pytest.mark.parametrize("initiators", ["all", "one"])
-def test_a_burst_is_an_election_of_the_highest(burster: Processes, initiators: str) -> None:
+def test_a_burst_is_an_election_of_the_highest(burster: LauncherClient, initiators: str) -> None:
     scenario = Scenario(algorithm=BURST, ids=(4, 9, 2), seed=1, delta=0.05, horizon=10, initiators=initiators)
     observation = burster.observe(scenario)
     elected = [[r.value for r in records_of(node) if r.what == records.ELECT] for node in observation.nodes]
@@ -60,7 +62,7 @@ def test_a_burst_is_an_election_of_the_highest(burster: Processes, initiators: s
     assert len(sent) == 2 * 3 * 2
 
 
-def test_a_burst_that_is_none_is_an_error(burster: Processes, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_burst_that_is_none_is_an_error(burster: LauncherClient, monkeypatch: pytest.MonkeyPatch) -> None:
     observation = burster.observe(Scenario(algorithm=BURST, ids=(1, 2), seed=1, delta=1, horizon=10))
     monkeypatch.setattr(burster, "observe", lambda scenario: observation)
     with pytest.raises(HarnessError, match=r"^calibration on 3 nodes: a burst of 4 messages, not of 12$"):
@@ -73,7 +75,7 @@ def test_a_burst_that_is_none_is_an_error(burster: Processes, monkeypatch: pytes
 # -- hops and peers
 
 
-def test_a_hop_is_a_share_of_the_announcement(burster: Processes) -> None:
+def test_a_hop_is_a_share_of_the_announcement(burster: LauncherClient) -> None:
     began = time.monotonic()
     hops = measure_hop(burster, n=16, repetitions=4)
     elapsed = time.monotonic() - began
@@ -87,7 +89,7 @@ def test_a_hop_is_a_share_of_the_announcement(burster: Processes) -> None:
     assert measure_hop_bound.time_announcement(observation) == pytest.approx((max(times) - times[15]) / 1e9)
 
 
-def test_hops_are_refused_where_they_cannot_be_counted(burster: Processes) -> None:
+def test_hops_are_refused_where_they_cannot_be_counted(burster: LauncherClient) -> None:
     with pytest.raises(ValueError, match="two nodes"):
         measure_hop(burster, n=1)
     observation = burster.observe(Scenario(algorithm="chang_roberts", ids=(1, 2), seed=1, delta=1, horizon=10))

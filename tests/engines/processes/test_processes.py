@@ -18,7 +18,7 @@ import pytest
 from bench import HarnessError
 from bench._support.host.adaptive_pool import run_concurrently
 from bench.cli import cli
-from bench.engines.processes.control.prestart_launcher import launch
+from bench.engines.processes.control.start_launcher import launch
 from bench.engines.processes.ipc import pipe_frames
 from bench.engines.processes.ipc.launcher_protocol import Open
 from bench.engines.processes.ipc.log_records import (
@@ -34,8 +34,8 @@ from bench.engines.processes.ipc.log_records import (
     read_records,
 )
 from bench.engines.processes.ipc.shared_memory import SharedMemory
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.processes.node.worker import Worker
-from bench.engines.processes.node_pool import Processes
 from bench.regress.oracle.theorem_check import compare_with_theory
 from bench.trial.faults import parse_joined
 from bench.trial.row import Trial, make_row
@@ -43,7 +43,7 @@ from bench.trial.scenario import Scenario
 from tests.helpers.waiting import wait_until
 
 
-def run(engine: Processes, algorithm: str, n: int, horizon: float = 20, delta: float = 0.05) -> Trial:
+def run(engine: LauncherClient, algorithm: str, n: int, horizon: float = 20, delta: float = 0.05) -> Trial:
     scenario = Scenario(algorithm=algorithm, ids=tuple(range(1, n + 1)), seed=1, delta=delta, horizon=horizon)
     return make_row(engine.run(scenario), scenario, "test", 0, 0, engine.name)[0]
 
@@ -56,7 +56,9 @@ def run(engine: Processes, algorithm: str, n: int, horizon: float = 20, delta: f
         ("Exits", "ended by itself (status 7)"),
     ],
 )
-def test_a_node_that_fails_ends_its_trial_and_the_next_goes_on(engine: Processes, algorithm: str, says: str) -> None:
+def test_a_node_that_fails_ends_its_trial_and_the_next_goes_on(
+    engine: LauncherClient, algorithm: str, says: str
+) -> None:
     row = run(engine, f"tests.helpers.nodes:{algorithm}", 3)
     assert (row.stop, row.verdict) == ("error", "unknown")
     assert says in row.error
@@ -66,20 +68,20 @@ def test_a_node_that_fails_ends_its_trial_and_the_next_goes_on(engine: Processes
 
 
 @pytest.mark.parametrize("algorithm", ["Hangs", "Chatters"])
-def test_a_trial_that_does_not_end_is_cut_off_at_the_horizon(engine: Processes, algorithm: str) -> None:
+def test_a_trial_that_does_not_end_is_cut_off_at_the_horizon(engine: LauncherClient, algorithm: str) -> None:
     row = run(engine, f"tests.helpers.nodes:{algorithm}", 3, horizon=0.5)
     assert (row.stop, row.verdict) == ("horizon", "unknown")
     assert row.unaccounted == 0
     assert run(engine, "bully", 3).verdict == "elected"
 
 
-def test_two_leaders_of_one_key_are_a_violation(engine: Processes) -> None:
+def test_two_leaders_of_one_key_are_a_violation(engine: LauncherClient) -> None:
     row = run(engine, "tests.helpers.nodes:TwoLeaders", 3)
     assert (row.verdict, row.violations) == ("split", 2)
     assert row.is_broken
 
 
-def test_messages_of_many_frames_arrive_whole_from_all_at_once(engine: Processes) -> None:
+def test_messages_of_many_frames_arrive_whole_from_all_at_once(engine: LauncherClient) -> None:
     row = run(engine, "tests.helpers.nodes:Bulky", 8)
     assert (row.verdict, row.messages, row.received) == ("elected", 56, 56)
     assert row.bytes > 56 * 10_000
@@ -117,7 +119,7 @@ def test_half_of_a_long_message_is_not_mistaken_for_another() -> None:
 
 
 @pytest.mark.costly
-def test_a_log_that_overflows_says_so(engine: Processes) -> None:
+def test_a_log_that_overflows_says_so(engine: LauncherClient) -> None:
     row = run(engine, "tests.helpers.nodes:Pours", 2, horizon=20)
     assert (row.stop, row.log_lost > 0) == ("quiescent", True)
 
@@ -146,7 +148,7 @@ def test_what_a_record_of_an_election_tells_is_where_any_record_has_it() -> None
     assert elected == Record(ELECT, sequence=3, number=4, value=5, check=6, body=bytes(BODY_BYTES), time=7)
 
 
-def test_everybody_broadcasting_at_once_does_not_deadlock(engine: Processes) -> None:
+def test_everybody_broadcasting_at_once_does_not_deadlock(engine: LauncherClient) -> None:
     for algorithm in ("bully", "lamport", "randomized"):
         scenario = Scenario(algorithm=algorithm, ids=tuple(range(1, 129)), seed=1, delta=2.0, horizon=60)
         execution = engine.run(scenario)
@@ -157,7 +159,7 @@ def test_everybody_broadcasting_at_once_does_not_deadlock(engine: Processes) -> 
 def test_a_cluster_leaves_no_process_and_no_descriptor() -> None:
     me = psutil.Process()
     before = me.num_fds(), {child.pid for child in me.children(recursive=True)}
-    with Processes(("ring",)) as engine:
+    with LauncherClient(("ring",)) as engine:
         pids = engine.open(16).pids
         assert all(psutil.pid_exists(pid) for pid in pids)
         run(engine, "ring", 16)
@@ -181,7 +183,7 @@ def test_a_launcher_whose_parent_hangs_up_ends_without_a_word(capfd: pytest.Capt
 
 
 def test_an_engine_whose_launcher_is_killed_says_so() -> None:
-    with Processes(("ring",)) as engine:
+    with LauncherClient(("ring",)) as engine:
         pids = engine.open(4).pids
         os.kill(engine.launcher, signal.SIGKILL)
         with pytest.raises(HarnessError, match="launcher of the node processes ended"):
@@ -190,7 +192,7 @@ def test_an_engine_whose_launcher_is_killed_says_so() -> None:
 
 
 @pytest.mark.costly
-def test_what_getrusage_says_of_the_nodes_agrees_with_psutil(engine: Processes) -> None:
+def test_what_getrusage_says_of_the_nodes_agrees_with_psutil(engine: LauncherClient) -> None:
     opened = engine.open(4)
     for _ in range(20):
         row = run(engine, "lamport", 4)
@@ -209,7 +211,7 @@ def test_a_trial_during_which_the_run_was_halted_runs_again() -> None:
     scenario = Scenario(
         algorithm="bully", ids=(3, 1, 2), seed=1, delta=0.3, horizon=20, faults=parse_joined("leader-crash")
     )
-    with Processes(("bully",)) as engine:
+    with LauncherClient(("bully",)) as engine:
         group = [engine.launcher, *engine.open(3).pids]
         engine.begin(scenario)
         wait_until(lambda: not all(map(psutil.pid_exists, group)), "the leader's crash")
@@ -233,7 +235,7 @@ def test_trials_that_wait_share_their_workers(monkeypatch: pytest.MonkeyPatch, t
         together.append(len(things))
         return run_concurrently(things, *rest)
 
-    monkeypatch.setattr("bench.engines.processes_session.run_concurrently", run)
+    monkeypatch.setattr("bench.engines.processes.scheduler.run_concurrently", run)
     words = ("run", "-a", "bully,raft", "-n", "3", "-f", "none", "-t", "3", "--no-report", "-o", str(tmp_path / "run"))
     with suppress(SystemExit):
         cli.main(words, standalone_mode=False)

@@ -15,8 +15,8 @@ from bench.engines.processes.ipc.log_records import (
     last_event,
     select_records,
 )
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.processes.node_memory import measure_uss_kb
-from bench.engines.processes.node_pool import Processes
 from bench.trial.scenario import Scenario
 from tests.helpers.needs import need_linux
 
@@ -34,7 +34,7 @@ class Hoards(ChangRoberts):
 def test_the_memory_of_a_node_is_its_own_and_not_that_of_an_earlier_algorithm() -> None:
     need_linux()
     names = (f"{__name__}:Hoards", "chang_roberts")
-    with Processes(names) as pool:
+    with LauncherClient(names) as pool:
         scenarios = [Scenario(algorithm=it, ids=(1, 2, 3), seed=1, delta=1, horizon=60) for it in names]
         large = measure_uss_kb(pool, scenarios[0])
         used = set(pool.opened.pids)

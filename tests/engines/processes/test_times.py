@@ -9,8 +9,8 @@ import pytest
 
 from bench.engines.processes.collect import build_execution
 from bench.engines.processes.ipc.log_records import ELECT, EPOCH, TIMER, Record
-from bench.engines.processes.node_pool import Processes
-from bench.engines.processes_session import mostly_waits, waits_for_links
+from bench.engines.processes.launcher_client import LauncherClient
+from bench.engines.processes.scheduler import mostly_waits, waits_for_links
 from bench.engines.simulate.run_trial import Simulate
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import make_settings
@@ -108,7 +108,7 @@ def test_a_program_works_in_each_trial_anew(tmp_path: Path) -> None:
     program.write_text(SLOW_PROGRAM)
     program.chmod(0o755)
     scenario = Scenario(algorithm=str(program), ids=(1, 2), seed=1, delta=0.05, horizon=20)
-    with Processes((str(program),)) as engine:
+    with LauncherClient((str(program),)) as engine:
         for _ in range(3):
             row = make_row(engine.run(scenario), scenario, "", 0, 0, "processes")[0]
             assert row.verdict == "elected", row.error

@@ -21,7 +21,7 @@ pytestmark = pytest.mark.costly
 ENVIRONMENT = os.environ | {"PYTHONPATH": str(ROOT / "tests" / "helpers" / "macos") if IS_LINUX else ""}
 POOL = """
 import sys
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from tests.helpers.process_trials import scene, trial
 """
 
@@ -70,7 +70,7 @@ def test_counts_are_exact_with_more_pipes_than_the_default_limit_allows(tmp_path
 def test_messages_above_pipe_buf_arrive_whole() -> None:
     script = """
 name = "tests.helpers.nodes:Bulky"
-with Processes((name,)) as pool:
+with LauncherClient((name,)) as pool:
     row = trial(pool, scene(name, "none", n=8, delta=0.5))
 print(row.verdict, row.received)
 """
@@ -92,7 +92,7 @@ def test_no_node_outlives_a_sigkill_even_if_it_is_paused(victim: str) -> None:
     script = """
 import signal
 signal.signal(signal.SIGHUP, signal.SIG_IGN)  # as under nohup; the kernel's SIGHUP must not do the work
-with Processes(("raft",)) as pool:
+with LauncherClient(("raft",)) as pool:
     pool.begin(scene("raft", "none:for=600s"))
     print(flush=True)
     pool.finish()

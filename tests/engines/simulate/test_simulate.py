@@ -17,11 +17,11 @@ import pytest
 
 from algorithms.model import Message
 from bench.engines.base.interface import Job, Planned
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
+from bench.engines.simulate.engine import SimulateEngine
 from bench.engines.simulate.fast_loop import FastSimulation
 from bench.engines.simulate.run_trial import Simulate, make_simulation
 from bench.engines.simulate.simulation import Simulation
-from bench.engines.simulate_engine import SimulateEngine
 from bench.regress.oracle.random_scenarios import draw_scenarios as draw_any
 from bench.regress.oracle.theorem_check import schedule_dependent_kinds
 from bench.trial.faults import Fault, parse_fault, parse_joined
@@ -46,7 +46,7 @@ def test_counts_equal_the_theorem(trials: int) -> None:
 
 
 @small_and_full("trials", 32, 100)
-def test_processes_and_simulation_agree_where_the_schedule_decides_nothing(engine: Processes, trials: int) -> None:
+def test_processes_and_simulation_agree_where_the_schedule_decides_nothing(engine: LauncherClient, trials: int) -> None:
     for scenario in draw_scenarios(trials, seed=6, sizes=(2, 3, 5, 8)):
         execution = engine.run(scenario)
         if schedule_dependent_kinds(execution, scenario) != set():

@@ -14,7 +14,7 @@ from bench._support.host.node_capacity import MAX_NODES
 from bench._support.text_files import MAX_FILE_BYTES, MAX_NESTING
 from bench.cli import cli
 from bench.engines.base.validate_grid import MAX_DIAMETER_NODES, MAX_GRAPH_NODES, MAX_INJECTIONS
-from bench.engines.simulate_engine import MAX_SIMULATED_NODES
+from bench.engines.simulate.engine import MAX_SIMULATED_NODES
 from bench.runs.plan.parameter_sweep import MAX_COMBINATIONS
 from bench.runs.plan.trial_numbering import MAX_TRIALS
 from bench.trial.events import MAX_EVENTS

@@ -14,7 +14,7 @@ import msgspec
 
 from bench.cli import cli
 from bench.engines.base.node_factory import node_maker
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.recording import record
 from bench.engines.simulate.run_trial import Simulate
 from bench.errors import BadInputError
@@ -184,7 +184,7 @@ def run_on_processes(case: Case, seed: int) -> str:
     """How an election on real processes breaks a promise, if one does that says something of the algorithm."""
     scenario = draw_scenario(case, random.Random(seed))
     calm = msgspec.structs.replace(scenario, delta=0.1, horizon=5, latency="", faults=parse_joined("none"))
-    with Processes((case.algorithm,)) as processes:
+    with LauncherClient((case.algorithm,)) as processes:
         row = run_election(calm, processes)
     if not row.is_broken or may_fail(calm.node_class, row.verdict):
         return ""

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from statistics import median
 
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.report.data.grouping import pick, read_schedule
 from bench.report.data.load import load_results
@@ -74,7 +74,7 @@ def compare(run: Path) -> str:
     """Return the comparison as Markdown."""
     results = load_results(run).textbook.primary
     sheet = default_sheet(list_sheets(results))
-    with Processes(results.metadata.settings.names) as pool:
+    with LauncherClient(results.metadata.settings.names) as pool:
         rows = [row for section in sheet.scorecard for row in list_rows(results, section, pool.run)]
     heads = [f"{sheet.n} nodes, ms", *map(sheet.label, sheet.list_algorithms(sheet.scorecard))]
     return "\n".join([format_table(heads, rows), "", *describe_sizes(results)])

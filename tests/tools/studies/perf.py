@@ -27,8 +27,8 @@ from bench.commands.calibrate.measure_overhead import (
     start_and_forks,
 )
 from bench.commands.calibrate.reference_programs import compile_c, measure_command, measure_python
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.processes.measure_hop_bound import BURST, HOP_ALGORITHM, make_fault_free_scenario, observe
-from bench.engines.processes.node_pool import Processes
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.ids_initiators_seed import shuffle_ids
 from bench.trial.loader.external.node import load_program
@@ -42,7 +42,7 @@ SIMULATOR = (sys.executable, "-m", "tests.tools.studies.simulators")
 def logging_on_and_off() -> MeasurementPair:
     """A trial in which all nodes ask all others at once."""
     burst = make_fault_free_scenario(BURST, RING_SIZE)
-    with Processes((BURST,)) as on, Processes((BURST,)) as off:
+    with LauncherClient((BURST,)) as on, LauncherClient((BURST,)) as off:
         on.open(RING_SIZE)
         off.open(RING_SIZE, logging=False)
         yield lambda: observe(on, burst).wall, lambda: observe(off, burst).wall

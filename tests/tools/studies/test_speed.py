@@ -15,8 +15,8 @@ from bench.commands.calibrate import reference_programs as peers
 from bench.commands.calibrate.measure_overhead import Measurement, SpeedRow, measure_row
 from bench.commands.calibrate.reference_programs import ReferenceUnavailableError
 from bench.engines.processes.ipc import shared_memory as shm
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.processes.measure_hop_bound import BURST, observe
-from bench.engines.processes.node_pool import Processes
 from bench.trial.scenario import Scenario
 from tests.tools.studies import perf, simulators
 from tests.tools.studies.perf import ROWS
@@ -53,7 +53,7 @@ def test_simpy_holds_the_same_election() -> None:
 
 
 def test_without_logs_everything_else_is_counted() -> None:
-    with Processes((BURST,)) as engine:
+    with LauncherClient((BURST,)) as engine:
         engine.open(5, logging=False)
         observation = observe(engine, Scenario(algorithm=BURST, ids=(1, 2, 3, 4, 5), seed=1, delta=1, horizon=10))
     assert [node.log for node in observation.nodes] == [b""] * 5
@@ -85,7 +85,7 @@ def test_quick_rows_are_measured_on_real_processes(monkeypatch: pytest.MonkeyPat
 
 @pytest.mark.costly
 def test_memory_is_measured_on_the_nodes_that_replaced_killed_ones(monkeypatch):
-    with Processes((BURST,)) as engine:
+    with LauncherClient((BURST,)) as engine:
         time_burst = speed.time_burst
 
         def kill_a_node_first(*arguments):

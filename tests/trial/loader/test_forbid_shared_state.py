@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.fast_loop import FastSimulation
 from bench.engines.simulate.run_trial import Simulate, make_simulation
 from bench.trial.row import make_row
@@ -53,7 +53,7 @@ def make_scenario(algorithm: str) -> Scenario:
         ("dict[int, bool]", "{self.id: True}", "[self.id] = True"),
     ],
 )
-def test_a_message_may_hold_a_list(tmp_path: Path, engine: Processes, kind: str, first: str, add: str) -> None:
+def test_a_message_may_hold_a_list(tmp_path: Path, engine: LauncherClient, kind: str, first: str, add: str) -> None:
     (tmp_path / "textbook.py").write_text(TEXTBOOK.format(kind=kind, first=first, add=add))
     scenario = make_scenario(f"{tmp_path}/textbook.py:Textbook")
     for one in (Simulate(), engine):
@@ -72,7 +72,7 @@ def test_a_message_may_hold_a_list(tmp_path: Path, engine: Processes, kind: str,
     ],
 )
 def test_a_message_holds_what_it_declares_on_every_engine(
-    tmp_path: Path, engine: Processes, kind: str, first: str, add: str, says: str
+    tmp_path: Path, engine: LauncherClient, kind: str, first: str, add: str, says: str
 ) -> None:
     (tmp_path / "textbook.py").write_text(
         TEXTBOOK.format(kind=kind, first=first, add=add).replace("        mine.clear()\n", "")

@@ -11,7 +11,7 @@ import pytest
 
 from bench._support.host.worker_pool import map_in_order
 from bench.engines.base.run_on_dask import read_sources
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.errors import BadInputError, HarnessError, LoadError
 from bench.trial.loader.checksums import find_sources
 from bench.trial.loader.infer_class_name import add_class_name
@@ -133,7 +133,7 @@ def test_classes_of_one_name_stay_apart_in_other_processes(tmp_path: Path, monke
         del sys.path[0]
     names = tuple(map(name_class, classes))
     assert list(map(count_calls, names)) == list(map_in_order(count_calls, names)) == [2, 4]
-    with Processes(names) as pool:
+    with LauncherClient(names) as pool:
         assert [count_calls(name, pool.run) for name in names] == [2, 4]
 
 
@@ -142,7 +142,7 @@ def test_other_processes_refuse_code_that_was_edited(tmp_path: Path) -> None:
     name = write_checkout(tmp_path, "package", 1)
     find_algorithm(name)
     write_checkout(tmp_path, "package", 2)
-    with Processes((name,)) as pool, pytest.raises(HarnessError, match=r"common\.py has changed"):
+    with LauncherClient((name,)) as pool, pytest.raises(HarnessError, match=r"common\.py has changed"):
         pool.run(make_scenario(name))
     with pytest.raises(LoadError, match=r"common\.py has changed"):
         list(map_in_order(count_calls, [name]))

@@ -1,6 +1,6 @@
 """Build the `Execution` of a trial from what its nodes left in shared memory."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from operator import itemgetter
 
 import msgspec
@@ -9,6 +9,7 @@ from algorithms.model import Position
 from bench._support.host.info import host_and_load
 from bench.engines.processes.collect.confirm_faults import is_confirmed
 from bench.engines.processes.collect.idle_traffic import measure_idle_traffic
+from bench.engines.processes.collect.merge_logs import merge_events
 from bench.engines.processes.collect.message_accounting import (
     count_node,
     match_messages,
@@ -30,6 +31,7 @@ from bench.engines.processes.ipc.log_records import (
     last_event,
     select_records,
 )
+from bench.trial.events import Event
 from bench.trial.execution_record import (
     COMPLETE,
     FOREVER,
@@ -269,3 +271,8 @@ def make_execution(observation: Observation, scenario: Scenario) -> Execution:
         log_lost=sum(state.after[shm.LOG_LOST] for state in nodes),
         history_is_partial=any(state.after[shm.LOG_LOST] for state in nodes),
     )
+
+
+def read_observation(seen: Observation, scenario: Scenario) -> tuple[Execution, Iterator[Event]]:
+    """Convert an observation into the trial's execution and its events."""
+    return make_execution(seen, scenario), merge_events(seen, scenario)

@@ -7,7 +7,8 @@ from typing import assert_never
 
 import msgspec
 
-from bench.engines.processes.control.node_group import NodeGroup, SuspendedError
+from bench.engines.processes.control.local_nodes import LocalNodes
+from bench.engines.processes.control.nodes import SuspendedError
 from bench.engines.processes.control.trial_runner import TrialRunner
 from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.ipc.launcher_protocol import (
@@ -33,7 +34,7 @@ decode_request = msgspec.msgpack.Decoder(Request).decode
 class InteractiveTrialRunner(TrialRunner):
     """A trial runner that takes its injections from the parent process."""
 
-    def __init__(self, nodes: NodeGroup, scenario: Scenario, pipe: Connection) -> None:
+    def __init__(self, nodes: LocalNodes, scenario: Scenario, pipe: Connection) -> None:
         super().__init__(nodes, scenario)
         self.pipe = pipe
         self.quiescence.check_interval = 0.005

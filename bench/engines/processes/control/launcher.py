@@ -20,7 +20,8 @@ import msgspec
 from bench._support.host.fork import die_with_parent
 from bench._support.host.node_capacity import read_descriptor_limit
 from bench.engines.processes.control.interactive_trial import InteractiveTrialRunner, decode_request
-from bench.engines.processes.control.node_group import NodeGroup, TrialAbortedError
+from bench.engines.processes.control.local_nodes import LocalNodes
+from bench.engines.processes.control.nodes import TrialAbortedError
 from bench.engines.processes.control.trial_runner import TrialRunner
 from bench.engines.processes.ipc import pipe_frames
 from bench.engines.processes.ipc.launcher_protocol import (
@@ -91,7 +92,7 @@ class Launcher:
 
     def __init__(self, connection: Connection) -> None:
         self.connection = connection
-        self.nodes: NodeGroup | None = None
+        self.nodes: LocalNodes | None = None
 
     def serve(self) -> None:
         """Answer until the parent has no more requests or closes the connection."""
@@ -136,7 +137,7 @@ class Launcher:
         for name in request.algorithms:
             get_codec(name)
         began = time.monotonic()
-        self.nodes = NodeGroup(
+        self.nodes = LocalNodes(
             request.n, self.connection, request.ring, request.logging, request.lasting
         )
         return Opened(time.monotonic() - began, tuple(self.nodes.pids.values()))
@@ -146,11 +147,6 @@ class Launcher:
         if self.nodes is not None:
             self.nodes.stop()
             self.nodes = None
-
-
-def serve(connection: Connection) -> None:
-    """Answer the parent's requests until it has no more or closes the connection."""
-    Launcher(connection).serve()
 
 
 def prepare_process() -> Connection:
@@ -173,5 +169,5 @@ def prepare_process() -> Connection:
 
 def main() -> None:
     """Run the launcher."""
-    serve(prepare_process())
+    Launcher(prepare_process()).serve()
     os._exit(0)  # without the interpreter's own clean-up, which takes 7 ms of each run

@@ -7,7 +7,7 @@ from array import array
 from typing import NamedTuple
 
 from algorithms.model import Position
-from bench.engines.processes.control.node_group import NodeControl
+from bench.engines.processes.control.nodes import Nodes
 from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.ipc.pipe_frames import NodeCommand
 from bench.trial.execution_record import FOREVER, StopReason
@@ -48,7 +48,7 @@ class QuiescenceDetector:
         watchdog_traffic: the traffic words at that time; empty before the first.
     """
 
-    def __init__(self, nodes: NodeControl, scenario: Scenario) -> None:
+    def __init__(self, nodes: Nodes, scenario: Scenario) -> None:
         self.nodes = nodes
         self.scenario = scenario
         self.memory = nodes.memory

@@ -9,10 +9,10 @@ from msgspec import UNSET
 
 from algorithms.model import Position
 from bench.engines.base.fault_injector import FaultInjector, InteractiveInput
-from bench.engines.processes.control.node_group import (
+from bench.engines.processes.control.nodes import (
     ACK_TIMEOUT,
     ExternalKillError,
-    NodeControl,
+    Nodes,
     TrialAbortedError,
 )
 from bench.engines.processes.control.quiescence import CHECK_INTERVAL, QuiescenceDetector
@@ -37,7 +37,7 @@ class TrialRunner:
         before: the words of all nodes at the start of the measured interval.
     """
 
-    def __init__(self, nodes: NodeControl, scenario: Scenario) -> None:
+    def __init__(self, nodes: Nodes, scenario: Scenario) -> None:
         self.created = time.monotonic()
         self.nodes = nodes
         self.scenario = scenario

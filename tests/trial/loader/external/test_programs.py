@@ -12,7 +12,7 @@ import pytest
 from click.testing import CliRunner
 
 from bench.cli import cli
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.errors import BadInputError
 from bench.trial.loader.external import process
@@ -59,7 +59,7 @@ def test_the_same_algorithm_has_the_same_elections_in_every_language(name: str, 
             rows.append((row, [(kind.kind, kind.count, kind.bytes) for kind in kinds]))
         assert rows[0] == rows[1]
         assert rows[0][0].verdict == "elected"
-    with Processes(("chang_roberts", path)) as engine:
+    with LauncherClient(("chang_roberts", path)) as engine:
         for seed in range(seeds // 12):
             counts = []
             for algorithm in ("chang_roberts", path):
@@ -109,7 +109,7 @@ def test_a_misbehaving_program_is_named_and_ended(
 @pytest.mark.parametrize("way", ["ends", pytest.param("deaf", marks=pytest.mark.costly), "long"])
 def test_on_real_processes_a_misbehaving_program_fails_its_trial_alone(way: str, tmp_path: Path) -> None:
     path = make_program(tmp_path, f"message-{way}")
-    with Processes(("ring", path)) as engine:
+    with LauncherClient(("ring", path)) as engine:
         execution = engine.run(choose_scenario(path, 1, 4))
         assert execution.stop == "error"
         assert SAYS[way] in execution.error
@@ -146,7 +146,7 @@ def test_only_nesting_counts_towards_its_limit(line: bytes, too_deep: bool) -> N
 def test_a_program_ends_with_all_its_children(tmp_path: Path) -> None:
     need_linux()  # they leave its process group
     path = make_program(tmp_path, "start-parent")
-    with Processes((path,)) as engine:
+    with LauncherClient((path,)) as engine:
         assert engine.run(choose_scenario(path, 1, 4)).stop == "quiescent"
         wait_until(lambda: any(" -c import os" in line for line in processes_of(tmp_path)), "a child")
     await_no_processes(tmp_path)
@@ -197,7 +197,7 @@ def test_a_program_may_take_long_to_start(tmp_path: Path) -> None:
     path.write_text(f"#!/bin/sh\nsleep 12\nexec '{elector}'\n")
     path.chmod(0o755)
     scenario = Scenario(algorithm=str(path), ids=(2, 3, 1), seed=1, delta=0.05, horizon=5.0)
-    with Processes((str(path),)) as engine:
+    with LauncherClient((str(path),)) as engine:
         row, _ = make_row(engine.run(scenario), scenario, "", 0, 0, "processes")
     assert (row.verdict, row.error) == ("elected", "")
 

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.faults import parse_joined
 from bench.trial.row import Trial, make_row
@@ -48,7 +48,7 @@ def program(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
     yield str(folder / request.param)
 
 
-def run(engine: Simulate | Processes, algorithm: str, plan: str, seed: int, delta: float) -> Trial:
+def run(engine: Simulate | LauncherClient, algorithm: str, plan: str, seed: int, delta: float) -> Trial:
     """The row of one trial with three nodes."""
     ids = ((3, 1, 2), (1, 2, 3))[seed % 2]
     scenario = Scenario(algorithm=algorithm, ids=ids, seed=seed, delta=delta, horizon=20.0, faults=parse_joined(plan))
@@ -65,7 +65,7 @@ def test_a_library_elects_one_leader(plan: str, program: str) -> None:
 
 
 def test_it_elects_on_real_processes_too(program: str) -> None:
-    with Processes((program,)) as engine:
+    with LauncherClient((program,)) as engine:
         for plan in ("leader-crash", "crash-recover:after=300ms"):
             row = run(engine, program, plan, 1, 0.02)
             assert (row.verdict, row.violations, row.error) == ("elected", 0, "")

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from bench.engines.processes.node_pool import Processes
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from tests.helpers.commands import bench
 from tests.helpers.external_programs import make_program
@@ -25,7 +25,7 @@ def test_retries_to_a_crashed_node_do_not_keep_an_election_going(engine: str, fa
     if engine == "simulate":
         row = trial(Simulate(), scenario)
     else:
-        with Processes((scenario.algorithm,)) as processes:
+        with LauncherClient((scenario.algorithm,)) as processes:
             row = trial(processes, scenario)
     assert (row.verdict, row.stop) == ("elected", "settled")
     assert row.announcements > 2

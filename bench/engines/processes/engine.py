@@ -11,8 +11,10 @@ from bench._support.host.info import count_cores
 from bench._support.host.node_capacity import check_limits
 from bench.engines.algorithm_engine import AlgorithmEngine
 from bench.engines.base.interface import LiveTrial, Session, Settings
-from bench.engines.dask_processes_session import DaskSession
-from bench.engines.processes.interactive import LiveProcesses, read_observation
+from bench.engines.processes.collect.build_execution import read_observation
+from bench.engines.processes.dask_session import DaskSession
+from bench.engines.processes.interactive import LiveProcesses
+from bench.engines.processes.launcher_client import MAX_FULL_MESH, LauncherClient
 from bench.engines.processes.measure_hop_bound import (
     BURST,
     HOP_ALGORITHM,
@@ -20,17 +22,16 @@ from bench.engines.processes.measure_hop_bound import (
     MIN_DELTA,
     measure_delta,
 )
-from bench.engines.processes.node_pool import MAX_FULL_MESH, Processes
-from bench.engines.processes_session import (
+from bench.engines.processes.scheduler import (
     LONG_TIMEOUT_S,
     MIN_CONCURRENT_TRIALS,
     WAITING_TRIALS_PER_CORE,
-    ProcessesSession,
+    TrialScheduler,
     mostly_waits,
     timeout_of,
     waits_for_links,
 )
-from bench.engines.trial_cost_estimate import estimate_cost
+from bench.engines.simulate.trial_cost_estimate import estimate_cost
 from bench.errors import reading
 from bench.trial.events import Event, Log
 from bench.trial.execution_record import Execution
@@ -89,7 +90,7 @@ class ProcessesEngine(AlgorithmEngine):
         return replace(scenario, limit=MIN_MESSAGE_LIMIT + 50 * n**2 * elections)
 
     def play(self, scenario: Scenario) -> tuple[Execution, Iterable[Event]]:
-        with Processes((scenario.algorithm,)) as pool:
+        with LauncherClient((scenario.algorithm,)) as pool:
             return read_observation(pool.observe(scenario), scenario)
 
     @contextmanager
@@ -107,14 +108,14 @@ class ProcessesEngine(AlgorithmEngine):
             yield DaskSession(self, cluster, sizes, hosts, measures=not is_measured)
             return
         names = sorted({name for grid in grids for name in grid.algorithms})
-        with Processes((*names, HOP_ALGORITHM, BURST)) as pool:
+        with LauncherClient((*names, HOP_ALGORITHM, BURST)) as pool:
             first = grids[0].nodes[0] if is_measured else min(*sizes, MAX_BURST_NODES)
             if first <= MAX_FULL_MESH:
                 pool.prepare(first)  # the caller can do other work meanwhile
-            yield ProcessesSession(self, pool, () if is_measured else sizes)
+            yield TrialScheduler(self, pool, () if is_measured else sizes)
 
     def record(self, grid: Settings) -> tuple[Trial, Log]:
-        with Processes((*grid.algorithms, HOP_ALGORITHM, BURST)) as pool:
+        with LauncherClient((*grid.algorithms, HOP_ALGORITHM, BURST)) as pool:
             measured = measure_delta(pool, grid.nodes) if grid.delta == "auto" else {}
             manifest = {"calibration": to_builtins(measured, str_keys=True)}
             scenario = self.make_only_scenario(grid, manifest)
@@ -124,7 +125,7 @@ class ProcessesEngine(AlgorithmEngine):
 
     @contextmanager
     def run_interactive(self, grid: Settings) -> Iterator[LiveTrial]:
-        with Processes(grid.algorithms) as pool:
+        with LauncherClient(grid.algorithms) as pool:
             scenario = self.make_only_scenario(grid, {})
             yield LiveProcesses(pool, replace(scenario, horizon=INTERACTIVE_HORIZON_S, limit=0))
 

@@ -10,7 +10,7 @@ from algorithms.model import Id, ascending
 from bench.engines.base.extreme_ids import needs_search
 from bench.engines.base.grid_scenario import make_grid_scenario
 from bench.engines.base.interface import Settings
-from bench.engines.extreme_search import OTHER_SEEDS, Election, ExtremeSearch, count_messages
+from bench.engines.extremes.search import OTHER_SEEDS, Election, ExtremeSearch, count_messages
 from bench.trial.ids_initiators_seed import EXTREMES, choose_ids, declared_extreme
 from bench.trial.scenario import Scenario, find_algorithm
 

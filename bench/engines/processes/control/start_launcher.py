@@ -1,8 +1,6 @@
-"""Start the launcher's interpreter early, before its parent has a request for it.
+"""Start a launcher, and be the script that it runs.
 
-Starting it takes about as long as loading the algorithms, so a command that will probably need node
-processes does both concurrently. The launcher is a fresh interpreter, so that no node inherits the
-libraries of the command line.
+The launcher is a fresh interpreter, so that no node inherits the libraries of the command line.
 """
 
 import gc
@@ -13,7 +11,6 @@ from socket import socketpair
 
 # The root of this suite, which the launcher needs before it can import `bench._support.import_path`
 SUITE = os.path.abspath(os.path.join(__file__, *[os.pardir] * 5))
-prestarted: list[tuple[int, int]] = []  # results of `launch` that no engine uses yet
 
 
 def launch(
@@ -43,30 +40,11 @@ def launch(
     return ours.detach(), pid
 
 
-def needs_nodes(words: list[str]) -> bool:
-    """Return whether a command line is likely to need node processes."""
-    return words[:1] == ["run"] and not any("simulate" in word for word in words)
-
-
-def add_working_directory() -> None:
-    """Append the working directory to the import path, last: it may have a `random.py`."""
-    try:
-        here = os.getcwd()
-    except FileNotFoundError:  # the folder was deleted
-        return
-    from bench._support.import_path import add_folder  # which the launcher finds only now
-
-    # A checkout that is not installed is found by its folder
-    if here != SUITE:
-        sys.path[:] = [path for path in sys.path if path not in ("", here)]
-        add_folder(here)
-    elif "" not in sys.path and here not in sys.path:
-        sys.path.append(here)
-
-
 if __name__ == "__main__":
     if SUITE not in sys.path:
         sys.path.insert(0, SUITE)
+    from bench._support.import_path import add_working_directory
+
     add_working_directory()
     gc.disable()  # imports create no garbage, and looking for it took a tenth of the start
     __import__(sys.argv[3], fromlist=["main"]).main()

@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, Any
 from bench._support.host.info import machine
 from bench.engines.algorithm_engine import AlgorithmEngine
 from bench.engines.base.interface import Finished, Job, Planned
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.processes.measure_hop_bound import BURST, HOP_ALGORITHM
-from bench.engines.processes.node_pool import Processes
-from bench.engines.processes_session import cell_key, measure_speed, run_cell
+from bench.engines.processes.scheduler import cell_key, measure_speed, run_cell
 
 if TYPE_CHECKING:
     from bench.engines.base.run_on_dask import Cluster
@@ -23,7 +23,7 @@ Host = tuple[str, dict[str, Any]]  # its name and its entry in the manifest
 @cache
 def describe_host(sizes: tuple[int, ...]) -> Host:
     """Describe and calibrate the machine of this Dask worker."""
-    with Processes((HOP_ALGORITHM, BURST)) as pool:
+    with LauncherClient((HOP_ALGORITHM, BURST)) as pool:
         return platform.node(), {"machine": machine(), **measure_speed(pool, sizes)}
 
 
@@ -32,7 +32,7 @@ def run_on_host(
 ) -> tuple[Host, list[Finished]]:
     """Run the trials of one size and fault on the machine of this Dask worker."""
     algorithms = {planned.scenario.algorithm for planned in cell}
-    with Processes(tuple(algorithms)) as pool:
+    with LauncherClient(tuple(algorithms)) as pool:
         return describe_host(sizes), list(run_cell(engine, pool, job, cell))
 
 

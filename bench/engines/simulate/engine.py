@@ -15,10 +15,10 @@ from bench.engines.algorithm_engine import AlgorithmEngine, should_keep_events
 from bench.engines.base.interface import Finished, Job, Planned, Session, Settings
 from bench.engines.base.parse_run_options import Options
 from bench.engines.fit_cpu_costs import FittedCosts, choose_costs
-from bench.engines.message_delays import count_message_delays
+from bench.engines.simulate.message_delays import count_message_delays
 from bench.engines.simulate.recording import record
 from bench.engines.simulate.run_trial import Simulate
-from bench.engines.trial_cost_estimate import predict_messages
+from bench.engines.simulate.trial_cost_estimate import predict_messages
 from bench.errors import BadInputError
 from bench.trial.events import Event, make_log
 from bench.trial.execution_record import Execution

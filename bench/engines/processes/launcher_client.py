@@ -1,7 +1,5 @@
-"""Run trials on node processes that are reused from one trial to the next."""
+"""Ask a launcher process to run trials, on nodes that are reused from one to the next."""
 
-from abc import ABC, abstractmethod
-from collections.abc import Callable
 from contextlib import suppress
 from multiprocessing.connection import Connection
 from typing import Any, Self
@@ -10,9 +8,8 @@ import msgspec
 
 from bench._support.host.children import GuardedGroup, await_child, kill_child
 from bench._support.host.platforms import IS_LINUX
-from bench.engines.processes.collect.build_execution import make_execution
-from bench.engines.processes.control.node_group import ACK_TIMEOUT
-from bench.engines.processes.control.prestart_launcher import launch, prestarted
+from bench.engines.processes.control.nodes import ACK_TIMEOUT
+from bench.engines.processes.control.start_launcher import launch
 from bench.engines.processes.ipc.launcher_protocol import (
     SHUTDOWN,
     Failure,
@@ -22,12 +19,11 @@ from bench.engines.processes.ipc.launcher_protocol import (
     Open,
     Opened,
 )
-from bench.errors import BadInputError, HarnessError
-from bench.trial.execution_record import Execution, StopReason
+from bench.engines.processes.testbed import Testbed, observe_undisturbed
+from bench.errors import HarnessError
 from bench.trial.loader.resolve import list_origins
 from bench.trial.scenario import Scenario
 
-MAX_ATTEMPTS = 3  # at a trial that something outside the suite disturbs
 # Larger fault-free rings get pipes only between neighbours
 MAX_FULL_MESH = 1024
 
@@ -39,40 +35,7 @@ def stays_on_ring(scenario: Scenario) -> bool:
     return is_ring and is_fault_free and scenario.detector_timing is None
 
 
-def observe_undisturbed(first: Observation, again: Callable[[], Observation]) -> Observation:
-    """Return a trial's observation, or that of a repetition if the `first` was disturbed.
-
-    That is so if something outside the suite kills a node or suspends the run. A handler that does
-    not return raises BadInputError, since every other trial would hang too.
-    """
-    observation = first
-    for _ in range(MAX_ATTEMPTS - 1):
-        if observation.stop == StopReason.KILLED:
-            observation = again()
-    if observation.stop == StopReason.HANGS:
-        raise BadInputError(observation.error)
-    return observation
-
-
-class NodePool(ABC):
-    """Runs trials on node processes, which are reused while their number stays the same."""
-
-    n = 0  # nodes of the cluster that is open
-
-    @abstractmethod
-    def open(self, n: int) -> Opened:
-        """Replace the current cluster, if any, by a new one of n nodes."""
-
-    @abstractmethod
-    def observe(self, scenario: Scenario) -> Observation:
-        """Run one trial and return its observation."""
-
-    def run(self, scenario: Scenario) -> Execution:
-        """Run one trial; `observe` has the raw logs."""
-        return make_execution(self.observe(scenario), scenario)
-
-
-class Processes(NodePool):
+class LauncherClient(Testbed):
     """Runs trials on real processes, on one cluster at a time that is reused.
 
     All algorithms must be named at the start, because they are loaded before the nodes are forked.
@@ -93,7 +56,7 @@ class Processes(NodePool):
         if self.group is not None:
             descriptor, self.launcher = launch(setpgroup=self.group.id)
         else:
-            descriptor, self.launcher = prestarted.pop() if prestarted else launch()
+            descriptor, self.launcher = launch()
         self.pipe = Connection(descriptor)
         self.decode = msgspec.msgpack.Decoder(LauncherReply).decode
 

@@ -16,11 +16,12 @@ from bench._support.host.info import count_cores
 from bench._support.host.platforms import IS_LINUX
 from bench.engines.algorithm_engine import AlgorithmEngine
 from bench.engines.base.interface import Finished, Job, Planned
-from bench.engines.processes.interactive import read_observation
+from bench.engines.processes.collect.build_execution import read_observation
+from bench.engines.processes.launcher_client import MAX_FULL_MESH, LauncherClient
 from bench.engines.processes.measure_hop_bound import measure_delta, measure_hop
 from bench.engines.processes.node_memory import measure_uss_kb
-from bench.engines.processes.node_pool import MAX_FULL_MESH, NodePool, Processes
-from bench.engines.trial_cost_estimate import estimate_cost
+from bench.engines.processes.testbed import Testbed
+from bench.engines.simulate.trial_cost_estimate import estimate_cost
 from bench.trial.failure_detector import Detector
 from bench.trial.fault_spec import read_fault
 from bench.trial.faults import Fault
@@ -126,7 +127,7 @@ def cell_key(planned: Planned) -> tuple[object, ...]:
 
 
 @dataclass
-class ProcessesSession:
+class TrialScheduler:
     """Runs trials on real processes on this machine.
 
     Trials that mostly wait run concurrently. The others run alone, because an election of a few ms
@@ -138,7 +139,7 @@ class ProcessesSession:
     """
 
     engine: AlgorithmEngine
-    pool: Processes  # runs them one at a time
+    pool: LauncherClient  # runs them one at a time
     sizes: Sequence[int]  # those for which δ has to be calibrated
     uss_kb: dict[tuple[str, str, int], int | None] = field(default_factory=dict)
 
@@ -202,7 +203,7 @@ class ProcessesSession:
         is_tolerant = all(timeout_of(it.scenario) >= LONG_TIMEOUT_S for it in planned)
         workers = run_concurrently(
             [one.scenario for one in planned],
-            lambda _: Processes(self.pool.algorithms),
+            lambda _: LauncherClient(self.pool.algorithms),
             MIN_CONCURRENT_TRIALS,
             MIN_IDLE_PERCENT_LONG_TIMEOUT if is_tolerant else MIN_IDLE_PERCENT,
             limit_concurrency,
@@ -213,7 +214,7 @@ class ProcessesSession:
 
 
 def run_cell(
-    engine: AlgorithmEngine, pool: NodePool, job: Job, cell: Sequence[Planned]
+    engine: AlgorithmEngine, pool: Testbed, job: Job, cell: Sequence[Planned]
 ) -> Iterator[Finished]:
     """Run the trials of one size and fault sequentially.
 
@@ -228,7 +229,7 @@ def run_cell(
         yield engine.finish(job, planned, *read_observation(pool.observe(scenario), scenario))
 
 
-def measure_speed(pool: Processes, sizes: Sequence[int]) -> dict[str, Any]:
+def measure_speed(pool: LauncherClient, sizes: Sequence[int]) -> dict[str, Any]:
     """Calibrate δ for each size and measure the typical hop time, for the manifest."""
     bounds = to_builtins(measure_delta(pool, sizes), str_keys=True)
     return {"calibration": bounds, "hop_s": median(measure_hop(pool, HOP_RING_NODES, 5))}

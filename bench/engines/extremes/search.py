@@ -16,7 +16,7 @@ from msgspec.structs import replace
 
 from algorithms.model import Position, ascending
 from bench.engines.base.handler_errors import name_error
-from bench.engines.id_patterns import Ids, list_patterns, list_zigzags
+from bench.engines.extremes.id_patterns import Ids, list_patterns, list_zigzags
 from bench.engines.simulate.simulation import Simulation
 from bench.errors import BadInputError, ElectionBenchError
 from bench.trial.execution_record import COMPLETE, TrialVerdict, classify

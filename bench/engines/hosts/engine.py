@@ -14,10 +14,10 @@ from bench.engines.base.interface import Finished, Job, LiveTrial, Planned, Sess
 from bench.engines.hosts.host_pool import HostPool
 from bench.engines.hosts.remote_host import start_hosts
 from bench.engines.hosts.round_trips import ECHO, measure_round_trips
+from bench.engines.processes.engine import TYPICAL_HOP, ProcessesEngine, uncalibrated_sizes
 from bench.engines.processes.measure_hop_bound import BURST, measure_delta
-from bench.engines.processes_engine import TYPICAL_HOP, ProcessesEngine, uncalibrated_sizes
-from bench.engines.processes_session import cell_key, run_cell
-from bench.engines.trial_cost_estimate import estimate_cost
+from bench.engines.processes.scheduler import cell_key, run_cell
+from bench.engines.simulate.trial_cost_estimate import estimate_cost
 from bench.errors import BadInputError, HarnessError
 from bench.trial.events import Event, Log
 from bench.trial.execution_record import Execution

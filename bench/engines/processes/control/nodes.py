@@ -1,0 +1,129 @@
+"""Define how a trial controls its nodes, on this machine (`LocalNodes`) or on other hosts."""
+
+import time
+from abc import ABC, abstractmethod
+from collections.abc import Collection, Iterable
+
+from algorithms.model import Position
+from bench.engines.processes.ipc import shared_memory as shm
+from bench.engines.processes.ipc.pipe_frames import NodeCommand
+from bench.engines.processes.ipc.shared_memory import SharedMemory
+from bench.errors import ElectionBenchError
+from bench.trial.scenario import Scenario
+
+ACK_TIMEOUT = 10.0  # seconds that a node may take to acknowledge a command
+# Seconds that the launcher may oversleep; each node adds a thousandth of this
+MAX_OVERSLEEP = 1.0
+# This clock keeps running while the machine is suspended; on macOS, CLOCK_MONOTONIC does
+BOOTTIME = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
+
+
+class TrialAbortedError(ElectionBenchError):
+    """A trial cannot continue: a node failed, died or does not respond."""
+
+
+class ExternalKillError(TrialAbortedError):
+    """Something outside the suite, such as a user or the OOM killer, disturbed the trial."""
+
+
+class SuspendedError(ExternalKillError):
+    """The launcher itself was suspended, as by Ctrl-Z or a closed laptop."""
+
+
+class Nodes(ABC):
+    """The n nodes of a trial as its runner sees them, on this machine or on others.
+
+    Attributes:
+        memory: the nodes' words, as of the last `refresh`.
+        pids: process ids of the live nodes.
+        self_crashed: nodes that reached their crash point and are not yet reported.
+        drained: election messages of the last trial found in the inboxes of dead nodes.
+        waits: seconds that the last wait for quiescence took, by algorithm and fault.
+    """
+
+    def __init__(self, n: int, capacity: int) -> None:
+        self.n = n
+        self.memory = SharedMemory(n, capacity)
+        self.pending = self.memory.column(shm.PENDING)
+        self.pids: dict[Position, int] = {}
+        self.paused: set[Position] = set()
+        self.self_crashed: list[Position] = []
+        self.drained = 0
+        self.waits: dict[tuple[str, str], float] = {}
+
+    @abstractmethod
+    def load(self, scenario: Scenario) -> None:
+        """Prepare the nodes for a trial."""
+
+    @abstractmethod
+    def kill(self, position: Position) -> None:
+        """SIGKILL a node, and wait until it is gone."""
+
+    @abstractmethod
+    def restart(self, position: Position) -> None:
+        """Start a dead node again."""
+
+    @abstractmethod
+    def pause(self, position: Position) -> None:
+        """SIGSTOP a node, and wait until it has stopped."""
+
+    @abstractmethod
+    def resume(self, position: Position) -> None:
+        """SIGCONT a node."""
+
+    @abstractmethod
+    def send_command(
+        self,
+        command: NodeCommand,
+        to: tuple[Position, ...],
+        armed: tuple[Position, ...] = (),
+        number: int = 0,
+        flags: int = 0,
+    ) -> None:
+        """Send a command to the nodes `to`, with the flag INITIATOR for those `armed`."""
+
+    @abstractmethod
+    def wait(self, of: Collection[Position], timeout: float = ACK_TIMEOUT) -> None:
+        """Wait until the nodes `of` have acknowledged the last command, or their start."""
+
+    @abstractmethod
+    def trigger_watchdog(self, positions: Iterable[Position]) -> None:
+        """Signal stalled nodes, once a second, to check for a handler that does not return."""
+
+    # Remote nodes need only the first of these four: their hosts do the rest for each `refresh`
+    def refresh(self) -> None:  # noqa: B027
+        """Bring `memory` up to date."""
+
+    def check_alive(self, positions: Collection[Position]) -> None:  # noqa: B027
+        """Raise TrialAbortedError if one of `positions` failed or any node exited."""
+
+    def drain(self) -> None:  # noqa: B027
+        """Empty the inboxes of dead nodes, and count the election messages in them."""
+
+    def can_drain(self) -> bool:
+        """Return whether the inbox of a dead node holds anything."""
+        return False
+
+    def run_command(
+        self, command: NodeCommand, to: tuple[Position, ...], number: int = 0, flags: int = 0
+    ) -> None:
+        """Send a command and wait for its acknowledgements."""
+        self.send_command(command, to, number=number, flags=flags)
+        self.wait(to)
+
+    def reset_sleep_clock(self) -> None:
+        """Record that the launcher is running; call this before a series of `sleep` calls."""
+        self.awake = time.clock_gettime(BOOTTIME)
+
+    def sleep(self, pause: float) -> None:
+        """Sleep for `pause` seconds.
+
+        Raises:
+            SuspendedError: if far more time has passed.
+        """
+        time.sleep(pause)
+        before = self.awake
+        self.reset_sleep_clock()
+        halted = self.awake - before - pause
+        if halted > MAX_OVERSLEEP * (1 + self.n / 1000):
+            raise SuspendedError(f"the run stood still for {halted:.1f} s")

@@ -1,0 +1,48 @@
+"""Define what runs trials on node processes: a launcher on this machine, or several hosts."""
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable
+
+from bench.engines.processes.collect.build_execution import make_execution
+from bench.engines.processes.ipc.launcher_protocol import (
+    Observation,
+    Opened,
+)
+from bench.errors import BadInputError
+from bench.trial.execution_record import Execution, StopReason
+from bench.trial.scenario import Scenario
+
+MAX_ATTEMPTS = 3  # at a trial that something outside the suite disturbs
+
+
+class Testbed(ABC):
+    """Runs trials on node processes, which are reused while their number stays the same."""
+
+    n = 0  # nodes of the cluster that is open
+
+    @abstractmethod
+    def open(self, n: int) -> Opened:
+        """Replace the current cluster, if any, by a new one of n nodes."""
+
+    @abstractmethod
+    def observe(self, scenario: Scenario) -> Observation:
+        """Run one trial and return its observation."""
+
+    def run(self, scenario: Scenario) -> Execution:
+        """Run one trial; `observe` has the raw logs."""
+        return make_execution(self.observe(scenario), scenario)
+
+
+def observe_undisturbed(first: Observation, again: Callable[[], Observation]) -> Observation:
+    """Return a trial's observation, or that of a repetition if the `first` was disturbed.
+
+    That is so if something outside the suite kills a node or suspends the run. A handler that does
+    not return raises BadInputError, since every other trial would hang too.
+    """
+    observation = first
+    for _ in range(MAX_ATTEMPTS - 1):
+        if observation.stop == StopReason.KILLED:
+            observation = again()
+    if observation.stop == StopReason.HANGS:
+        raise BadInputError(observation.error)
+    return observation
