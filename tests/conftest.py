@@ -14,7 +14,7 @@ from hypothesis import HealthCheck, settings
 from algorithms import ALGORITHMS
 from bench._support.host.platforms import IS_LINUX, NEEDS_LINUX
 from bench.engines.processes.launcher_client import LauncherClient
-from bench.trial.faults import FAULTS
+from bench.trial.faults.catalogue import FAULTS
 from tests.tools.cpu_times import Recorder, mark_costly, read_costly
 
 os.environ.pop("CI", None)  # commands are stricter there; tests of that set it themselves

@@ -12,7 +12,8 @@ from algorithms.model import Bounds
 from bench._support.text_tables import as_markdown, print_table
 from bench.runs.engine_registry import ENGINES, get_engine
 from bench.runs.profiles import PROFILES, list_profiles, read_profile
-from bench.trial.faults import FAULTS, parse_faults
+from bench.trial.faults.catalogue import FAULTS
+from bench.trial.faults.parser import parse_faults
 
 SURVIVES = {
     "none": "crashes, by re-election",

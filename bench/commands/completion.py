@@ -31,7 +31,7 @@ def complete_algorithms(
 
 def complete_faults(_context: click.Context, _option: click.Parameter, typed: str) -> list[str]:
     """Complete a list of faults, which may be joined by `+`."""
-    from bench.trial.faults import FAULTS
+    from bench.trial.faults.catalogue import FAULTS
 
     return complete_last_word(typed, FAULTS, ",+")
 

@@ -31,7 +31,9 @@ from bench.errors import BadInputError, reading
 from bench.trial.events import MAX_EVENTS, Event, Log, make_log
 from bench.trial.execution_record import Execution
 from bench.trial.failure_detector import Detector, parse_detector, split_detectors
-from bench.trial.faults import FAULTS, Faults, parse_joined, with_default_duration
+from bench.trial.faults.catalogue import FAULTS
+from bench.trial.faults.parser import Faults, parse_joined
+from bench.trial.faults.planner import with_default_duration
 from bench.trial.ids_initiators_seed import EXTREMES
 from bench.trial.loader.resolve import find_variant
 from bench.trial.network.latency import choose_delta, seconds

@@ -10,7 +10,7 @@ from bench.engines.base.parse_run_options import Options
 from bench.errors import BadInputError
 from bench.trial.events import Event
 from bench.trial.execution_record import Execution
-from bench.trial.faults import Faults
+from bench.trial.faults.parser import Faults
 from bench.trial.scenario import Scenario
 
 

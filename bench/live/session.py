@@ -14,7 +14,8 @@ from bench.runs.engine_registry import get_engine
 from bench.runs.single_trial import single_trial_settings
 from bench.trial.execution_record import classify, name_kinds
 from bench.trial.failure_detector import Detector
-from bench.trial.faults import make_plan, parse_fault
+from bench.trial.faults.parser import parse_fault
+from bench.trial.faults.planner import make_plan
 from bench.trial.scenario import find_algorithm
 
 IDLE_TIMEOUT_S = 600.0  # the session ends after this long without a viewer

@@ -16,8 +16,8 @@ from bench.trial.execution_record import (
     count_leaders,
     measure_leadership,
 )
-from bench.trial.fault_plan import Heal, Injection, NodeAt, Recover, Resume, cut_links
-from bench.trial.faults import partition_of
+from bench.trial.faults.catalogue import partition_of
+from bench.trial.faults.plan import Heal, Injection, NodeAt, Recover, Resume, cut_links
 from bench.trial.format_names_and_units import format_time
 
 STRIP_WINDOW_NS = 60_000_000_000

@@ -29,7 +29,7 @@ from bench.regress.sampled.mean_comparison import (
     is_message_type,
 )
 from bench.trial.execution_record import Execution, classify
-from bench.trial.faults import Fault
+from bench.trial.faults.parser import Fault
 from bench.trial.network.topology import graphs_of
 from bench.trial.scenario import Scenario, choose_ids, find_algorithm, trial_seed
 

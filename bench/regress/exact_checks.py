@@ -39,7 +39,7 @@ from bench.regress.oracle.theorem_check import (
 from bench.regress.sampled.cases import format_case_parameters
 from bench.regress.sampled.mean_comparison import MAX_ENDLESS_TRIALS
 from bench.trial.execution_record import Execution, StopReason, TrialVerdict
-from bench.trial.faults import Fault, parse_joined
+from bench.trial.faults.parser import Fault, parse_joined
 from bench.trial.row import compute_outcome
 from bench.trial.scenario import Scenario, find_algorithm, trial_seed
 

@@ -26,7 +26,7 @@ from bench.report.table.grids import make_axis_grid
 from bench.report.table.query import Question, make_frame, query
 from bench.report.table.questions import drop_single_values
 from bench.trace.figure_style_and_save import save_figure
-from bench.trial.fault_spec import read_fault
+from bench.trial.faults.spec import read_fault
 
 PLOT_SUFFIXES = (".pdf", ".svg", ".png")
 TABLE_SUFFIXES = (".csv", ".md", ".tex")

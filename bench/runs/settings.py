@@ -50,16 +50,10 @@ from bench.runs.profiles import (
 )
 from bench.runs.project_cluster_latency import check_projectable
 from bench.runs.storage.manifest import Manifest
-from bench.trial.fault_spec import read_fault
-from bench.trial.faults import (
-    KINDS,
-    Fault,
-    Faults,
-    applicable_kinds,
-    format_joined,
-    parse_fault,
-    parse_faults,
-)
+from bench.trial.faults.catalogue import KINDS
+from bench.trial.faults.parser import Fault, Faults, format_joined, parse_fault, parse_faults
+from bench.trial.faults.planner import applicable_kinds
+from bench.trial.faults.spec import read_fault
 from bench.trial.ids_initiators_seed import EXTREMES
 from bench.trial.loader.resolve import is_users_code
 from bench.trial.network.latency import (

@@ -47,7 +47,7 @@ def get_adapter(name: str) -> "type[System] | type[Recipe] | None":
 def supports_faults(name: str, faults: str) -> bool:
     """Return whether `faults` apply to an adapter; true for one that is not built in."""
     from bench.services.model import Recipe
-    from bench.trial.faults import FAULTS
+    from bench.trial.faults.catalogue import FAULTS
 
     adapter = get_adapter(name)
     if adapter is None:

@@ -21,8 +21,8 @@ from bench.trace.playback_schema import (
 )
 from bench.trial.events import REACTION_EVENTS, Event, Log, State
 from bench.trial.execution_record import EventKind
-from bench.trial.fault_plan import cut_links
-from bench.trial.faults import partition_of
+from bench.trial.faults.catalogue import partition_of
+from bench.trial.faults.plan import cut_links
 from bench.trial.format_names_and_units import (
     ENGINE_LABELS,
     algorithm_label,

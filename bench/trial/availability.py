@@ -21,8 +21,8 @@ from bench.trial.execution_record import (
     LeadershipInterval,
     StopReason,
 )
-from bench.trial.fault_plan import Rest, cut_links
-from bench.trial.faults import partition_of
+from bench.trial.faults.catalogue import partition_of
+from bench.trial.faults.plan import Rest, cut_links
 from bench.trial.scenario import Scenario
 
 # A livelock is a series of at least so many spurious elections. Each deposes a leader that was in

@@ -35,7 +35,8 @@ from bench.trial.execution_record import (
     measure_leadership,
     name_kinds,
 )
-from bench.trial.faults import Faults, is_covered
+from bench.trial.faults.parser import Faults
+from bench.trial.faults.planner import is_covered
 from bench.trial.parameter_units import join_parameters
 from bench.trial.scenario import Scenario, allows_recovery
 

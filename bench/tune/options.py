@@ -18,7 +18,7 @@ from bench.engines.base.parse_run_options import (
     split_words,
 )
 from bench.errors import BadInputError, reading
-from bench.trial.faults import read_fraction
+from bench.trial.faults.parser import read_fraction
 from bench.trial.network.latency import (
     choose_delta,
     make_link_sampler,

@@ -14,7 +14,7 @@ import msgspec
 from bench.regress.oracle.checked_simulation import CheckedSimulator, replay_command
 from bench.regress.oracle.theorem_check import measure_trial
 from bench.trial.execution_record import StopReason
-from bench.trial.faults import parse_joined
+from bench.trial.faults.parser import parse_joined
 from bench.trial.row import Trial, may_fail
 from bench.trial.scenario import Scenario, trial_seed
 from bench.verify.explorer.enumerate_moves import StateSpace

@@ -17,7 +17,7 @@ from bench.services.probe.fault_names import PAUSE
 from bench.services.probe.judge_findings import Judgement, judge
 from bench.services.workload.program_replicas import Replicas
 from bench.services.workload.program_spec import Program
-from bench.trial.fault_plan import Leader
+from bench.trial.faults.plan import Leader
 from tests.helpers.needs import need_system
 from tests.helpers.try_commands import PROGRAMS
 from tests.helpers.try_results import LIMITS, SOUND

@@ -17,7 +17,7 @@ from bench.regress.oracle.checked_simulation import relabel_ports
 from bench.regress.oracle.theorem_check import check_trial
 from bench.runs.settings import make_settings
 from bench.trial.execution_record import Execution, Monitor
-from bench.trial.faults import parse_joined
+from bench.trial.faults.parser import parse_joined
 from bench.trial.network.topology import Distances, complete
 from bench.trial.row import Trial, compute_outcome, make_row
 from bench.trial.scenario import Scenario

@@ -14,7 +14,7 @@ from bench.engines.processes.ipc import log_records as records
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.execution_record import Monitor
-from bench.trial.faults import parse_joined
+from bench.trial.faults.parser import parse_joined
 from bench.trial.row import make_row
 from bench.trial.scenario import Scenario
 from tests.regress.exactness import Tally, differences, draw_scenarios

@@ -20,7 +20,7 @@ from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.engine import SimulateEngine
 from bench.engines.simulate.run_trial import Simulate
 from bench.regress.oracle.theorem_check import Runner, check_trial
-from bench.trial.faults import parse_joined
+from bench.trial.faults.parser import parse_joined
 from bench.trial.row import Trial, make_row
 from bench.trial.scenario import Scenario, find_algorithm
 from tests.tools.mutants.catalogue import plant

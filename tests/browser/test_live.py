@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from bench.engines.simulate.run_trial import Simulate
 from bench.runs.storage.reader import read_events, read_rows
 from bench.services.model import wait_until
-from bench.trial.faults import parse_joined
+from bench.trial.faults.parser import parse_joined
 from bench.trial.format_names_and_units import format_time
 from bench.trial.row import Trial, make_row
 from tests import ROOT

@@ -8,7 +8,8 @@ from bench import services
 from bench._support import text_tables
 from bench.commands.catalogue import print_catalogue
 from bench.runs.profiles import list_profiles
-from bench.trial.faults import FAULTS, SYNONYMS, format_joined, parse_faults
+from bench.trial.faults.catalogue import FAULTS
+from bench.trial.faults.parser import SYNONYMS, format_joined, parse_faults
 from tests.helpers.commands import bench
 
 INSTALL = "python -m pip install redis && apt install redis-server  # 7 MB"

@@ -17,7 +17,8 @@ from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.regress.oracle.theorem_check import Runner
 from bench.trial.failure_detector import parse_detector
-from bench.trial.faults import PARTITIONS, parse_joined
+from bench.trial.faults.catalogue import PARTITIONS
+from bench.trial.faults.parser import parse_joined
 from bench.trial.row import make_row
 from bench.trial.scenario import Scenario, find_algorithm
 from tests.conftest import SILENT

@@ -7,7 +7,7 @@ from msgspec.structs import astuple, replace
 
 from bench.engines.fit_cpu_costs import choose_costs, fit_costs, solve_nonnegative
 from bench.engines.simulate.run_trial import Simulate
-from bench.trial.faults import parse_joined
+from bench.trial.faults.parser import parse_joined
 from bench.trial.row import Trial, make_row
 from bench.trial.scenario import CpuCosts, Scenario
 

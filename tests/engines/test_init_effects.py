@@ -8,7 +8,7 @@ from algorithms.model import Message, Model, Node, Port
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.recording import record
 from bench.engines.simulate.run_trial import Simulate
-from bench.trial.faults import parse_joined
+from bench.trial.faults.parser import parse_joined
 from bench.trial.row import make_row
 from bench.trial.scenario import Scenario
 from bench.verify.explorer.enumerate_moves import StateSpace

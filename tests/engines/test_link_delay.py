@@ -7,7 +7,8 @@ from bench.engines.processes.collect.merge_logs import merge_events
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.recording import record
 from bench.trial.execution_record import EventKind
-from bench.trial.faults import FAULTS, parse_joined
+from bench.trial.faults.catalogue import FAULTS
+from bench.trial.faults.parser import parse_joined
 from bench.trial.row import make_row
 from tests.helpers.process_trials import scene
 

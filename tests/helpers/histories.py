@@ -4,7 +4,7 @@ from collections.abc import Iterable
 
 from bench.engines.processes.collect.build_execution import replay_injection
 from bench.trial.execution_record import Execution, FiredFault, Monitor
-from bench.trial.faults import parse_joined
+from bench.trial.faults.parser import parse_joined
 from bench.trial.row import Trial, make_row
 from bench.trial.scenario import Scenario
 

@@ -200,7 +200,7 @@ def test_no_imports_go_in_a_circle() -> None:
 @pytest.mark.parametrize(
     ("module", "more"),
     [
-        ("bench.trial.fault_plan", "from bench.trial.faults import FAULTS"),
+        ("bench.trial.faults.plan", "from bench.trial.faults.catalogue import FAULTS"),
         ("bench.engines.base.interface", "ENGINE = 'bench.engines.simulate.engine:SimulateEngine'"),
         ("bench.services.catalogue", "from bench.services import get_adapter"),
         ("bench.services", "from bench.runs.engine_registry import ENGINES"),

@@ -14,7 +14,8 @@ from bench.cli import cli
 from bench.errors import __version__
 from bench.report.data.load import load_results
 from bench.trial.events import EVENT_TEMPLATES, Event
-from bench.trial.faults import FAULTS, parse_faults
+from bench.trial.faults.catalogue import FAULTS
+from bench.trial.faults.parser import parse_faults
 from bench.trial.row import COLUMNS, KindCount
 from tests import ROOT
 from tests.conftest import list_examples

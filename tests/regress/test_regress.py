@@ -44,7 +44,7 @@ from bench.regress.sampled.mean_comparison import (
     z_threshold,
 )
 from bench.regress.show_side_by_side import format_side_by_side
-from bench.trial.faults import FAULTS
+from bench.trial.faults.catalogue import FAULTS
 from tests import ROOT
 from tests.helpers.commands import bench, run_command
 from tests.helpers.needs import need

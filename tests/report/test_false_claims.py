@@ -24,7 +24,7 @@ from bench.report.table.findings import Finding
 from bench.report.terminal_summary import summary_table
 from bench.report.text_blocks import list_blocks
 from bench.runs.engine_registry import get_engine
-from bench.trial.faults import parse_joined
+from bench.trial.faults.parser import parse_joined
 from bench.trial.scenario import Scenario
 from tests.helpers.fake_runs import row_of
 

@@ -56,7 +56,7 @@ from bench.runs.storage.reader import events_path, read_events
 from bench.trace.figure_style_and_save import format_svg, save_figure
 from bench.trace.player import format_player
 from bench.trial.events import encode_events, make_log
-from bench.trial.faults import parse_joined
+from bench.trial.faults.parser import parse_joined
 from bench.trial.format_names_and_units import link_delay
 from bench.trial.row import Trial
 from bench.trial.scenario import Scenario

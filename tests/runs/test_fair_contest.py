@@ -14,7 +14,7 @@ from bench.regress.exact_checks import check_detection
 from bench.regress.process_parity import find_differences
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import choose_settings
-from bench.trial.fault_spec import read_fault
+from bench.trial.faults.spec import read_fault
 from bench.trial.network.latency import read_matrix
 
 SIX = ["bully", "ring", "lamport", "chang_roberts", "randomized", "raft"]

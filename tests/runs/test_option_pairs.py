@@ -12,7 +12,8 @@ from bench.errors import BadInputError
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import check_resumed, choose_settings, make_settings
 from bench.runs.single_trial import single_trial_settings
-from bench.trial.faults import FAULTS, make_plan
+from bench.trial.faults.catalogue import FAULTS
+from bench.trial.faults.planner import make_plan
 from tests.tools.docs.pages import DOCS
 
 # Two values of each, which mean different things

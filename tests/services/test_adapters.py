@@ -19,7 +19,7 @@ from bench.services.harness.trial_worker import Fixture, TrialRequest, TrialWork
 from bench.services.infra import netns as network
 from bench.services.infra.netns import namespace_hint
 from bench.services.model import Recipe, Server, System
-from bench.trial.fault_plan import Plan
+from bench.trial.faults.plan import Plan
 from tests import ROOT
 from tests.helpers.needs import need_system
 

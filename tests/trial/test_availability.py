@@ -6,7 +6,7 @@ import pytest
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.availability import Availability, measure_availability, replay
 from bench.trial.execution_record import StopReason
-from bench.trial.faults import parse_joined
+from bench.trial.faults.parser import parse_joined
 from bench.trial.row import Trial, make_row
 from bench.trial.scenario import Scenario
 from tests.helpers import histories

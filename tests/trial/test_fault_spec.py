@@ -4,7 +4,7 @@ import math
 
 import pytest
 
-from bench.trial.fault_spec import read_fault
+from bench.trial.faults.spec import read_fault
 
 pytestmark = pytest.mark.quick
 

@@ -6,11 +6,13 @@ from bench import BadInputError
 from bench.engines.simulate.run_trial import Simulate
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import make_settings
-from bench.trial import faults, scenario
+from bench.trial import scenario
 from bench.trial.execution_record import Monitor
 from bench.trial.failure_detector import HeartbeatTiming, parse_detector
-from bench.trial.fault_plan import Leader
-from bench.trial.faults import Fault, cut_links, parse_faults, parse_joined, partition_of
+from bench.trial.faults import catalogue as faults
+from bench.trial.faults.catalogue import partition_of
+from bench.trial.faults.parser import Fault, parse_faults, parse_joined
+from bench.trial.faults.plan import Leader, cut_links
 from bench.trial.network.latency import seconds
 from bench.trial.scenario import find_algorithm
 from tests.helpers.commands import bench

@@ -19,7 +19,7 @@ from bench.regress.sampled.grid import RECOVERY_FAULTS, list_cases
 from bench.regress.sampled.message_attribution import observe_trial
 from bench.regress.sampled.unreached_lines import Jump, list_users_files, trace_jumps
 from bench.trial.execution_record import COMPLETE
-from bench.trial.faults import parse_joined
+from bench.trial.faults.parser import parse_joined
 from bench.trial.scenario import find_algorithm, is_program
 
 PILOT_TRIALS = 8

@@ -35,7 +35,7 @@ from bench.services.probe.multi_step_faults import FaultNotInjectedError
 from bench.services.workload.cpu_activity import CpuMonitor, find_gaps
 from bench.services.workload.program_replicas import Exit, Replicas
 from bench.services.workload.program_spec import Program
-from bench.trial.fault_plan import Target
+from bench.trial.faults.plan import Target
 
 # Code that reports an operation, by a pattern for the program's command line
 ACT_SNIPPETS = {

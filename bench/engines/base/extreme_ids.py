@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from algorithms.model import Arrangement, Id, Node, ascending
 from bench.engines.base.interface import Settings
 from bench.trial.failure_detector import Detector
-from bench.trial.faults import parse_joined
+from bench.trial.faults.parser import parse_joined
 from bench.trial.ids_initiators_seed import EXTREMES, SPREAD, choose_initiators, declared_extreme
 from bench.trial.scenario import find_variant, parse_parameters
 

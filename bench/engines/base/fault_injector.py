@@ -17,7 +17,7 @@ from msgspec import UNSET
 
 from algorithms.model import Id, Position
 from bench.trial.execution_record import EventKind, FiredFault, StopReason
-from bench.trial.fault_plan import (
+from bench.trial.faults.plan import (
     NO_NODE,
     Action,
     Crash,

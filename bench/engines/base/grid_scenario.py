@@ -7,8 +7,8 @@ import msgspec
 from bench.engines.base.extreme_ids import proven_extreme
 from bench.engines.base.interface import Settings
 from bench.trial.failure_detector import Detector, parse_detector, parse_old_detector
-from bench.trial.fault_plan import Crash
-from bench.trial.faults import list_delays, parse_joined
+from bench.trial.faults.parser import list_delays, parse_joined
+from bench.trial.faults.plan import Crash
 from bench.trial.ids_initiators_seed import EXTREMES, SPREAD, choose_by_rank, fault_seed
 from bench.trial.network.latency import collect_measurements, read_matrix, seconds
 from bench.trial.parameter_units import durations

@@ -8,7 +8,8 @@ from typing import Generic, TypeVar
 from bench.engines.base.interface import Finished
 from bench.trial.events import Event
 from bench.trial.execution_record import FiredFault
-from bench.trial.faults import ENDS, Fault, Faults, parse_fault
+from bench.trial.faults.catalogue import ENDS
+from bench.trial.faults.parser import Fault, Faults, parse_fault
 
 Result = TypeVar("Result")  # what an engine returns when the trial ends
 

@@ -16,8 +16,8 @@ from bench.engines.base.parse_run_options import Options
 from bench.errors import BadInputError
 from bench.trial.events import Event, Log
 from bench.trial.failure_detector import Detector
-from bench.trial.fault_plan import Injection
-from bench.trial.faults import Faults, list_delays, parse_joined
+from bench.trial.faults.parser import Faults, list_delays, parse_joined
+from bench.trial.faults.plan import Injection
 from bench.trial.ids_initiators_seed import SPREAD
 from bench.trial.loader.resolve import is_users_code
 from bench.trial.row import KindCount, Row

@@ -15,7 +15,7 @@ from algorithms import ALGORITHMS
 from algorithms.model import Node
 from bench.errors import BadInputError, reading
 from bench.trial.failure_detector import parse_detector, split_detectors
-from bench.trial.faults import Faults, format_joined, list_delays, parse_fault, parse_faults
+from bench.trial.faults.parser import Faults, format_joined, list_delays, parse_fault, parse_faults
 from bench.trial.loader.infer_class_name import add_class_name, split_name
 from bench.trial.loader.origin import is_path
 from bench.trial.loader.resolve import Configurable, is_users_code

@@ -16,8 +16,10 @@ from bench.engines.base.grid_scenario import make_grid_scenario
 from bench.engines.base.interface import Settings
 from bench.errors import BadInputError, reading
 from bench.trial.failure_detector import Detector
-from bench.trial.fault_plan import ANY_KIND, LinkFaults, NodeAt
-from bench.trial.faults import MAX_FLAPS, MAX_PAUSES, Fault, Faults, is_covered, parse_joined
+from bench.trial.faults.catalogue import MAX_FLAPS, MAX_PAUSES
+from bench.trial.faults.parser import Fault, Faults, parse_joined
+from bench.trial.faults.plan import ANY_KIND, LinkFaults, NodeAt
+from bench.trial.faults.planner import is_covered
 from bench.trial.ids_initiators_seed import EXTREMES
 from bench.trial.network.partial_connectivity import size_problem
 from bench.trial.network.topology import choose_graph, get_graph

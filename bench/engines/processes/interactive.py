@@ -25,8 +25,8 @@ from bench.engines.processes.launcher_client import LauncherClient
 from bench.trial.events import MESSAGE_EVENTS, Event, Log, make_log
 from bench.trial.execution_record import EventKind
 from bench.trial.failure_detector import Heartbeat
-from bench.trial.fault_plan import Injection
-from bench.trial.faults import INTERACTIVE_FAULTS
+from bench.trial.faults.catalogue import INTERACTIVE_FAULTS
+from bench.trial.faults.plan import Injection
 from bench.trial.row import KindCount, Trial, make_row
 from bench.trial.scenario import Scenario
 

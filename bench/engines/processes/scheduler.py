@@ -23,8 +23,8 @@ from bench.engines.processes.node_memory import measure_uss_kb
 from bench.engines.processes.testbed import Testbed
 from bench.engines.simulate.trial_cost_estimate import estimate_cost
 from bench.trial.failure_detector import Detector
-from bench.trial.fault_spec import read_fault
-from bench.trial.faults import Fault
+from bench.trial.faults.parser import Fault
+from bench.trial.faults.spec import read_fault
 from bench.trial.network.latency import seconds
 from bench.trial.row import Trial
 from bench.trial.scenario import Scenario

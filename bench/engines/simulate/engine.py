@@ -22,7 +22,7 @@ from bench.engines.simulate.trial_cost_estimate import predict_messages
 from bench.errors import BadInputError
 from bench.trial.events import Event, make_log
 from bench.trial.execution_record import Execution
-from bench.trial.faults import Faults
+from bench.trial.faults.parser import Faults
 from bench.trial.loader.resolve import is_users_code
 from bench.trial.network.latency import choose_delta
 from bench.trial.row import make_row

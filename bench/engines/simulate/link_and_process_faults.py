@@ -35,7 +35,7 @@ from bench.engines.simulate.state import (
 )
 from bench.trial.execution_record import name_kinds
 from bench.trial.failure_detector import Heartbeat, HeartbeatDetector, Reaction, Suspicion
-from bench.trial.fault_plan import CrashPoint, LinkFaults
+from bench.trial.faults.plan import CrashPoint, LinkFaults
 from bench.trial.network.latency import make_link_sampler
 from bench.trial.scenario import Scenario
 

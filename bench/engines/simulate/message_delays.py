@@ -9,8 +9,8 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from bench.engines.simulate.run_trial import Simulate
-from bench.trial.fault_spec import read_fault
-from bench.trial.faults import Fault
+from bench.trial.faults.parser import Fault
+from bench.trial.faults.spec import read_fault
 from bench.trial.row import Trial, compute_outcome
 from bench.trial.scenario import Scenario
 

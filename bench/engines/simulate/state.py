@@ -12,7 +12,7 @@ from algorithms.model import Effect, Message, Node, Periodic, Position
 from bench.engines.base.handler_errors import make_node
 from bench.engines.base.node_factory import node_maker
 from bench.trial.execution_record import Execution, Monitor, classify, kinds_of
-from bench.trial.fault_plan import Plan
+from bench.trial.faults.plan import Plan
 from bench.trial.loader.handler_timeout import watch_handlers
 from bench.trial.network.latency import (
     LinkSampler,

@@ -9,8 +9,8 @@ import msgspec
 
 from algorithms.model import Id, Position
 from bench.regress.oracle.theorem_check import delta_of, variants
-from bench.trial.fault_plan import Crash
-from bench.trial.faults import parse_joined
+from bench.trial.faults.parser import parse_joined
+from bench.trial.faults.plan import Crash
 from bench.trial.network.topology import graphs_of
 from bench.trial.scenario import Scenario, find_algorithm, trial_seed
 

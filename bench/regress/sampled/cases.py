@@ -13,7 +13,8 @@ import msgspec
 from algorithms.model import Id, ascending
 from bench.regress.oracle.checked_simulation import RUNAWAY_EVENTS
 from bench.trial.failure_detector import Detector
-from bench.trial.faults import is_covered, parse_joined
+from bench.trial.faults.parser import parse_joined
+from bench.trial.faults.planner import is_covered
 from bench.trial.ids_initiators_seed import shuffle_ids
 from bench.trial.network.topology import GRAPHS, format_links, get_graph
 from bench.trial.scenario import Scenario, find_algorithm, trial_seed

@@ -24,7 +24,8 @@ from bench.regress.sampled.cases import (
     VARIATION_NODES,
     SampledCase,
 )
-from bench.trial.faults import FAULTS, parse_joined
+from bench.trial.faults.catalogue import FAULTS
+from bench.trial.faults.parser import parse_joined
 from bench.trial.network.topology import GRAPHS
 from bench.trial.scenario import find_algorithm, handles_recovery, is_program
 

@@ -24,8 +24,9 @@ from bench.report.data.grouping import (
 from bench.report.data.results import Results
 from bench.runs.storage.manifest import Manifest
 from bench.trial.failure_detector import Detector
-from bench.trial.fault_spec import FaultSpec, read_fault
-from bench.trial.faults import FAULTS, format_joined, read_fraction
+from bench.trial.faults.catalogue import FAULTS
+from bench.trial.faults.parser import format_joined, read_fraction
+from bench.trial.faults.spec import FaultSpec, read_fault
 from bench.trial.format_names_and_units import fault_title
 from bench.trial.network.latency import seconds
 from bench.trial.network.topology import names_graph

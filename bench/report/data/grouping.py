@@ -21,7 +21,7 @@ from bench.engines.base.interface import Settings
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.storage.manifest import Manifest
 from bench.trial.failure_detector import Detector
-from bench.trial.fault_spec import FaultSpec, read_fault
+from bench.trial.faults.spec import FaultSpec, read_fault
 from bench.trial.format_names_and_units import (
     BASELINE_FAULTS,
     algorithm_label,

@@ -11,7 +11,7 @@ from bench.report.data.aggregates import SUMMARY_COLUMNS
 from bench.report.data.axes import CellKey, Place
 from bench.report.data.grouping import Variant, pick
 from bench.report.data.results import Results
-from bench.trial.fault_spec import read_fault
+from bench.trial.faults.spec import read_fault
 from bench.trial.format_names_and_units import BASELINE_FAULTS
 from bench.trial.parameter_units import normalize_parameters
 

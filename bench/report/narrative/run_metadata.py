@@ -14,7 +14,7 @@ from bench.report.data.grouping import depends_on_delta, has_heartbeats, read_sc
 from bench.report.data.results import Results
 from bench.report.narrative.hosts_network import format_busy_hosts, list_host_facts
 from bench.trial.failure_detector import Detector
-from bench.trial.faults import FAULTS
+from bench.trial.faults.catalogue import FAULTS
 from bench.trial.format_names_and_units import (
     ENGINE_LABELS,
     algorithm_label,

@@ -20,7 +20,7 @@ from bench.report.plots.drawing.strips import (
     set_strip_axis,
 )
 from bench.report.plots.drawing.style import COLOURS, algorithm_style, report_figure
-from bench.trial.fault_spec import read_fault
+from bench.trial.faults.spec import read_fault
 
 # -- times under each fault ----------------------------------------------------------------------
 

@@ -43,7 +43,7 @@ from bench.report.table.measures import LATENCY, MESSAGES
 from bench.report.table.questions import list_size_tables, list_sweep_tables, tabulate_by_size
 from bench.report.table.system_cells import list_system_cells
 from bench.trace.figure_style_and_save import FIGURE_STYLE, save_figure
-from bench.trial.fault_spec import read_fault
+from bench.trial.faults.spec import read_fault
 
 WIDTH = 3.33  # inches: a column of ACM; one of IEEE has 3.5
 COLUMN_STYLE = FIGURE_STYLE | {

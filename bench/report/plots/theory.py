@@ -15,7 +15,7 @@ from bench.report.plots.drawing.style import DASHED, FOLDED, report_figure
 from bench.report.table.by_axis import Curve, Panel, tabulate
 from bench.report.table.estimators import Statistic
 from bench.report.table.measures import MESSAGES
-from bench.trial.fault_spec import read_fault
+from bench.trial.faults.spec import read_fault
 
 MEAN = {"linewidth": 4, "alpha": 0.25}
 EXTREME = {"linewidth": 0.7, "linestyle": DASHED, "alpha": 0.6}

@@ -30,7 +30,7 @@ from bench.report.systems.matrix_cells import (
 )
 from bench.report.systems.recipe_rating import choose_recipe, rate_recipes
 from bench.report.table.system_cells import SystemCell, list_system_cells
-from bench.trial.fault_spec import FaultSpec
+from bench.trial.faults.spec import FaultSpec
 from bench.trial.format_names_and_units import (
     format_fault_name,
     format_time,

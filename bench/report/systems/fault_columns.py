@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-from bench.trial.fault_spec import read_fault
+from bench.trial.faults.spec import read_fault
 
 MAX_COLUMNS = 6
 FAILOVER_TITLE = "Failover time after a fault of the leader"

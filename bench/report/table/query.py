@@ -17,7 +17,7 @@ from bench.report.table.effects import changes_only_time
 from bench.report.table.estimators import Statistic, find_measure, key_of
 from bench.report.table.questions import tabulate_sweep
 from bench.report.table.sections import list_sections
-from bench.trial.fault_spec import read_fault
+from bench.trial.faults.spec import read_fault
 from bench.trial.parameter_units import split_parameters
 
 # Other names that users know from the options of `run`. Older runs have latency as a fault

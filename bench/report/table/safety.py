@@ -19,7 +19,7 @@ from bench.report.table.measures import FAILOVER, MESSAGES
 from bench.report.table.outcomes import WORST_FIRST
 from bench.report.table.sections import Section, list_sections
 from bench.report.table.sheets import Sheet
-from bench.trial.fault_spec import FaultSpec, read_fault
+from bench.trial.faults.spec import FaultSpec, read_fault
 from bench.trial.format_names_and_units import fault_title, join_names, name_some
 
 NO_FAILURE = "no split brain or failed election"

@@ -15,7 +15,7 @@ from bench.report.data.grouping import (
     trial_conditions,
 )
 from bench.report.data.results import Results
-from bench.trial.fault_spec import FaultSpec
+from bench.trial.faults.spec import FaultSpec
 from bench.trial.format_names_and_units import fault_title
 
 # These ids need not give the shortest or the longest time

@@ -13,7 +13,7 @@ from typing import Any
 
 from bench.engines.base.parse_run_options import split_words
 from bench.errors import BadInputError, reading
-from bench.trial.faults import CRASH_TIMINGS
+from bench.trial.faults.catalogue import CRASH_TIMINGS
 
 # A grid has one value of these, so a list of values makes several grids
 SWEPT_OPTIONS = ("loss", "latency", "delta", "initiators", "topology", "cores")

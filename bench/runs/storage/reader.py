@@ -25,7 +25,7 @@ from bench.runs.storage.tolerant_csv_reader import (
 from bench.trial.events import Log, decode_events
 from bench.trial.execution_record import TrialVerdict
 from bench.trial.failure_detector import parse_detector
-from bench.trial.faults import FAULTS
+from bench.trial.faults.catalogue import FAULTS
 from bench.trial.row import SCHEMA, KindCount, Row, SystemTrial, Trial
 
 KIND_COLUMNS = ("trial", "kind", "class", "count", "bytes")

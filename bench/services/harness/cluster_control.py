@@ -9,7 +9,7 @@ import time
 from algorithms.model import Position
 from bench.services.infra.process_groups import ProcessGroup, ResourceUsage
 from bench.trial.execution_record import FiredFault, StopReason
-from bench.trial.fault_plan import WITH_SERVER
+from bench.trial.faults.plan import WITH_SERVER
 
 FIRST_ELECTION_TIMEOUT = 10.0  # seconds within which the first election must succeed
 PROGRAM_ELECTION_TIMEOUT = 60.0  # the same for users' programs, which may be slow to start

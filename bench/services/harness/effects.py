@@ -7,7 +7,7 @@ fault of its backend, which then has to last as long as a failover takes.
 import re
 
 from bench.trial.execution_record import TrialVerdict
-from bench.trial.faults import Fault, parse_joined
+from bench.trial.faults.parser import Fault, parse_joined
 from bench.trial.row import SystemTrial
 
 # The faults that end, and should replace the leader before: by name and unnamed parameter

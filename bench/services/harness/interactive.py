@@ -12,8 +12,9 @@ from bench.services.harness.options_and_rows import SystemWorker, make_request, 
 from bench.services.harness.trial_worker import TrialResult
 from bench.trial.events import Event, Log
 from bench.trial.execution_record import EventKind, StopReason, TrialVerdict
-from bench.trial.fault_plan import Injection
-from bench.trial.faults import ENDS, parse_fault
+from bench.trial.faults.catalogue import ENDS
+from bench.trial.faults.parser import parse_fault
+from bench.trial.faults.plan import Injection
 from bench.trial.row import KindCount, SystemTrial
 from bench.trial.scenario import Scenario
 

@@ -12,7 +12,7 @@ from bench.engines.base.fault_injector import FaultInjector
 from bench.services.harness.cluster_control import GroupControl
 from bench.trial.events import FAULT_EVENTS, Event
 from bench.trial.execution_record import EventKind
-from bench.trial.fault_plan import Injection
+from bench.trial.faults.plan import Injection
 
 RESUME_GRACE_NS = 50_000_000  # time that a resumed process gets to show whether it still leads
 

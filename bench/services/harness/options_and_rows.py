@@ -16,7 +16,8 @@ from bench.services.infra.wan_delay import delay_skip_reason
 from bench.services.model import Recipe, System
 from bench.services.workload.service_toml import Service
 from bench.trial.execution_record import StopReason, TrialVerdict
-from bench.trial.fault_plan import (
+from bench.trial.faults.parser import parse_joined
+from bench.trial.faults.plan import (
     SERVICE,
     WITH_SERVER,
     Crash,
@@ -26,7 +27,7 @@ from bench.trial.fault_plan import (
     Recover,
     Rest,
 )
-from bench.trial.faults import make_plan, parse_joined
+from bench.trial.faults.planner import make_plan
 from bench.trial.row import SystemTrial, format_injection
 from bench.trial.scenario import Scenario, parse_parameters
 

@@ -35,15 +35,10 @@ from bench.services.infra.netns import VirtualNetwork
 from bench.services.model import Recipe
 from bench.services.workload.service_toml import missing_program
 from bench.trial.events import Log
-from bench.trial.fault_plan import NodeAt
-from bench.trial.faults import (
-    INTERACTIVE_FAULTS,
-    Fault,
-    Faults,
-    format_joined,
-    parse_joined,
-    with_default_duration,
-)
+from bench.trial.faults.catalogue import INTERACTIVE_FAULTS
+from bench.trial.faults.parser import Fault, Faults, format_joined, parse_joined
+from bench.trial.faults.plan import NodeAt
+from bench.trial.faults.planner import with_default_duration
 from bench.trial.network.latency import seconds
 from bench.trial.row import Row
 from bench.trial.scenario import Scenario, trial_seed

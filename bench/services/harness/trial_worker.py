@@ -46,7 +46,7 @@ from bench.services.workload.recipe_replicas import RecipeReplicas
 from bench.services.workload.server_observer import Ensemble
 from bench.services.workload.service_toml import Service
 from bench.trial.execution_record import EventKind, FiredFault, StopReason
-from bench.trial.fault_plan import Plan
+from bench.trial.faults.plan import Plan
 from bench.trial.network.latency import collect_measurements, use_measurements
 from bench.trial.network.measurements import Measurement
 from bench.trial.row import CLOCK_SET, MACHINE_STALLED

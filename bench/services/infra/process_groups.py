@@ -25,7 +25,7 @@ from bench.errors import ElectionBenchError
 from bench.services.infra.netns import UNSHARE_IPC, UNSHARE_PID, VirtualNetwork, command_succeeds
 from bench.services.infra.proxy import BLACKHOLED, Proxy
 from bench.services.model import Server, System, View, wait_until
-from bench.trial.fault_plan import SERVICE, cut_links
+from bench.trial.faults.plan import SERVICE, cut_links
 
 PORTS = range(20_000, 32_000)  # below the kernel's ephemeral port range
 IPC_RMID = 0

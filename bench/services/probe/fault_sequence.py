@@ -59,7 +59,7 @@ from bench.services.probe.multi_step_faults import (
 from bench.services.workload.leader_observer import Pace
 from bench.services.workload.program_replicas import Exit, Replicas
 from bench.services.workload.program_spec import Program
-from bench.trial.fault_plan import Leader
+from bench.trial.faults.plan import Leader
 
 NO_BACKEND = "--through names no backend"
 ASSUMED_FAILOVER = 3.0  # seconds, if none has been measured

@@ -30,7 +30,7 @@ from bench.services.workload.program_replicas import ACT_VARIABLE, Replicas, for
 from bench.services.workload.program_spec import Program
 from bench.services.workload.replica_setup import run_shell
 from bench.trial.execution_record import FiredFault, StopReason
-from bench.trial.fault_plan import (
+from bench.trial.faults.plan import (
     NO_NODE,
     Action,
     Crash,

@@ -24,7 +24,7 @@ from bench.services.probe.leader_faults import PATIENCE_FACTOR, SETTLE_TIME, Pro
 from bench.services.workload.program_replicas import BACKEND_DOWN, Replicas
 from bench.services.workload.replica_setup import prepare_libfaketime
 from bench.trial.execution_record import StopReason, count_leaders
-from bench.trial.fault_plan import Leader
+from bench.trial.faults.plan import Leader
 
 CLOCK_JUMP = 600.0  # seconds
 BACKEND_DOWNTIME = 1.0  # seconds that a backend restart takes

@@ -9,7 +9,8 @@ from bench.regress.oracle.checked_simulation import blame_algorithm, raise_nonco
 from bench.regress.oracle.random_scenarios import DRAWN_SIZES, draw_scenarios
 from bench.regress.oracle.theorem_check import Runner, delta_of
 from bench.trial.failure_detector import Detector, parse_detector
-from bench.trial.faults import is_covered, parse_joined
+from bench.trial.faults.parser import parse_joined
+from bench.trial.faults.planner import is_covered
 from bench.trial.scenario import allows_recovery, find_algorithm, parse_parameters
 from bench.verify.conformance.invariants import make_check_scenario, reruns_last, run_and_check
 

@@ -5,8 +5,8 @@ import pytest
 from algorithms.model import Model, Node
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
-from bench.trial.fault_plan import Cut, Heal, Leader, Nobody, SameNode
-from bench.trial.faults import FAULTS, FaultContext, FaultEffects, fault
+from bench.trial.faults.catalogue import FAULTS, FaultContext, FaultEffects, fault
+from bench.trial.faults.plan import Cut, Heal, Leader, Nobody, SameNode
 from bench.trial.row import make_row
 from bench.trial.scenario import Scenario
 from bench.verify.explorer.search import explore

@@ -8,7 +8,7 @@ import pytest
 from bench.engines.processes.collect.build_execution import make_execution
 from bench.engines.processes.ipc import shared_memory as memory
 from bench.engines.processes.launcher_client import LauncherClient
-from bench.trial.faults import parse_fault
+from bench.trial.faults.parser import parse_fault
 from bench.trial.row import make_row
 from bench.trial.scenario import Scenario
 from tests.conftest import SILENT

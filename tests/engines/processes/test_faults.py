@@ -16,8 +16,10 @@ from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.trial.execution_record import kinds_of
 from bench.trial.failure_detector import Heartbeat, HeartbeatDetector, Suspicion, parse_detector
-from bench.trial.fault_plan import Plan
-from bench.trial.faults import FAULTS, PARTITIONS, cut_links, format_joined, make_plan, parse_faults, parse_joined
+from bench.trial.faults.catalogue import FAULTS, PARTITIONS
+from bench.trial.faults.parser import format_joined, parse_faults, parse_joined
+from bench.trial.faults.plan import Plan, cut_links
+from bench.trial.faults.planner import make_plan
 from bench.trial.network.latency import seconds
 from bench.trial.row import make_row
 from bench.trial.scenario import find_algorithm

@@ -14,7 +14,7 @@ from bench.engines.base.node_factory import node_maker
 from bench.engines.processes import launcher_client as node_pool
 from bench.engines.processes.ipc.shared_memory import SharedMemory
 from bench.engines.processes.launcher_client import LauncherClient
-from bench.trial.faults import parse_joined
+from bench.trial.faults.parser import parse_joined
 from bench.trial.row import make_row
 from bench.trial.scenario import Scenario
 

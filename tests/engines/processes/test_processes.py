@@ -37,7 +37,7 @@ from bench.engines.processes.ipc.shared_memory import SharedMemory
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.processes.node.worker import Worker
 from bench.regress.oracle.theorem_check import compare_with_theory
-from bench.trial.faults import parse_joined
+from bench.trial.faults.parser import parse_joined
 from bench.trial.row import Trial, make_row
 from bench.trial.scenario import Scenario
 from tests.helpers.waiting import wait_until

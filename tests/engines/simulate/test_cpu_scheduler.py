@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from bench.engines.simulate.recording import record
 from bench.engines.simulate.run_trial import Simulate
-from bench.trial.faults import parse_joined
+from bench.trial.faults.parser import parse_joined
 from bench.trial.row import Trial, make_row
 from bench.trial.scenario import CpuCosts, CpuModel, Scenario
 

@@ -12,7 +12,8 @@ from bench.engines.simulate.run_trial import Simulate
 from bench.engines.simulate.simulation import Simulation
 from bench.trial.execution_record import Execution
 from bench.trial.failure_detector import Heartbeat, Suspicion
-from bench.trial.faults import is_covered, parse_joined
+from bench.trial.faults.parser import parse_joined
+from bench.trial.faults.planner import is_covered
 from bench.trial.row import Trial, make_row
 from bench.trial.scenario import Scenario
 from tests.helpers.sizes import small_and_full

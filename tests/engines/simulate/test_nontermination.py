@@ -8,7 +8,7 @@ from algorithms import ALGORITHMS
 from bench.engines.simulate.nontermination import diagnose_nontermination
 from bench.engines.simulate.recording import record
 from bench.engines.simulate.run_trial import Simulate
-from bench.trial.faults import parse_joined
+from bench.trial.faults.parser import parse_joined
 from bench.trial.scenario import Scenario
 from bench.verify.main import run_verify
 from bench.verify.options import VerifyOptions

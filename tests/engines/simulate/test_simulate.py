@@ -24,7 +24,7 @@ from bench.engines.simulate.run_trial import Simulate, make_simulation
 from bench.engines.simulate.simulation import Simulation
 from bench.regress.oracle.random_scenarios import draw_scenarios as draw_any
 from bench.regress.oracle.theorem_check import schedule_dependent_kinds
-from bench.trial.faults import Fault, parse_fault, parse_joined
+from bench.trial.faults.parser import Fault, parse_fault, parse_joined
 from bench.trial.ids_initiators_seed import shuffle_ids
 from bench.trial.network.latency import choose_delta, make_sampler
 from bench.trial.row import Trial, make_row, may_fail, was_disconnected

@@ -19,7 +19,7 @@ from bench.services.workload.leader_observer import Pace
 from bench.services.workload.program_replicas import Exit
 from bench.services.workload.program_spec import Program
 from bench.trial.execution_record import FiredFault, LeadershipInterval
-from bench.trial.fault_plan import Crash, Injection, Leader, Leave, NodeAt, Plan, Recover, SameNode
+from bench.trial.faults.plan import Crash, Injection, Leader, Leave, NodeAt, Plan, Recover, SameNode
 from tests.helpers.try_results import SOUND
 
 

@@ -12,7 +12,7 @@ from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.run_warnings import RunWarnings
 from bench.runs.settings import make_settings
 from bench.services.harness.options_and_rows import make_request, make_system_scenario
-from bench.trial.fault_plan import Crash, Rest
+from bench.trial.faults.plan import Crash, Rest
 from bench.trial.row import SystemTrial
 from tests.helpers.fake_system_runs import results_of, systems
 

@@ -17,7 +17,7 @@ TRIAL = """
 import json, pathlib, sys
 from bench.services.harness import cluster_control
 from bench.services.harness.trial_worker import Fixture, TrialRequest
-from bench.trial.fault_plan import Crash, Leader, Leave, Plan, SetClock, Injection
+from bench.trial.faults.plan import Crash, Leader, Leave, Plan, SetClock, Injection
 cluster_control.STEADY_STATE_TIME = 0.2
 ground = Fixture(sys.argv[1], {}, 0, pathlib.Path(sys.argv[2]))
 actions = {"crash": Crash(Leader()), "leave": Leave(Leader()), "clock": SetClock(Leader(), shift=3600)}

@@ -17,7 +17,7 @@ from bench.services.harness.options_and_rows import read_parameters
 from bench.services.harness.trial_worker import TrialRequest, TrialResult, TrialWorker
 from bench.services.infra.process_groups import wait_until
 from bench.services.infra.supervisor import Supervisor
-from bench.trial.fault_plan import Action, Crash, Cut, Injection, Leader, Leave, Pause, Plan, Recover, SameNode, end_of
+from bench.trial.faults.plan import Action, Crash, Cut, Injection, Leader, Leave, Pause, Plan, Recover, SameNode, end_of
 from tests import ROOT
 from tests.helpers.needs import need_networks, need_system
 from tests.helpers.system_trials import QUICK, list_leaked_memory, remains
@@ -128,7 +128,7 @@ def test_nothing_remains_after_a_kill_in_the_middle_of_a_trial(name: str, victim
     code = """
 import sys
 from bench.services.harness.trial_worker import TrialWorker, TrialRequest
-from bench.trial.fault_plan import Nobody, Plan, Rest, Injection
+from bench.trial.faults.plan import Nobody, Plan, Rest, Injection
 if __name__ == "__main__":
     lane = TrialWorker(sys.argv[1], {})
     print(lane.process.pid, lane.folder, flush=True)
@@ -226,7 +226,7 @@ def test_a_trial_says_that_the_clock_was_set(tmp_path: Path) -> None:
     code = """
 import pathlib, sys, time
 from bench.services.harness.trial_worker import Fixture, TrialRequest
-from bench.trial.fault_plan import Plan
+from bench.trial.faults.plan import Plan
 now, ground = time.time, Fixture("redis-lock", {}, 0, pathlib.Path(sys.argv[1]))
 for speed in (0, 0.1):
     time.time = lambda: now() + speed * time.monotonic()

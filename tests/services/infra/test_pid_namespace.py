@@ -18,7 +18,7 @@ from bench.services.probe.leader_faults import ProbeControl, run_fault_on
 from bench.services.probe.main import fall_back_to_service
 from bench.services.workload.program_replicas import Replicas
 from bench.services.workload.program_spec import Program
-from bench.trial.fault_plan import NodeAt
+from bench.trial.faults.plan import NodeAt
 from tests.helpers.needs import need_containers
 
 ALARM = "import signal, time; signal.setitimer(signal.ITIMER_REAL, 0.01); time.sleep(0.2)"

@@ -17,7 +17,7 @@ from bench.services.workload.leader_observer import LeaderDetector, Pace
 from bench.services.workload.program_replicas import Exit
 from bench.services.workload.program_spec import Program
 from bench.trial.execution_record import FOREVER
-from bench.trial.fault_plan import Leader
+from bench.trial.faults.plan import Leader
 from tests.helpers.commands import bench
 from tests.helpers.needs import need_system
 from tests.helpers.try_commands import PROGRAMS

@@ -12,7 +12,7 @@ from bench.services.infra.netns import VirtualNetwork
 from bench.services.model import View
 from bench.services.workload.leader_operations import Operation, measure
 from bench.services.workload.server_observer import MAX_SILENCE_NS, Ensemble, StatusSample, infer_operations
-from bench.trial.fault_plan import Action, Crash, Cut, Injection, Leader, Leave, Pause, Plan, SameNode, end_of
+from bench.trial.faults.plan import Action, Crash, Cut, Injection, Leader, Leave, Pause, Plan, SameNode, end_of
 from tests.helpers.needs import need_networks, need_system
 from tests.helpers.system_trials import remains
 

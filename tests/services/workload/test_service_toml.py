@@ -10,7 +10,7 @@ from bench.services.harness.options_and_rows import lease_duration
 from bench.services.harness.resolve_adapter import load_adapter
 from bench.services.harness.trial_worker import TrialRequest, TrialWorker
 from bench.services.workload.service_toml import locate_files
-from bench.trial.fault_plan import Crash, Injection, Leader, Plan, Recover, SameNode
+from bench.trial.faults.plan import Crash, Injection, Leader, Plan, Recover, SameNode
 from tests import ROOT
 from tests.helpers.commands import bench
 from tests.helpers.needs import need_system

@@ -21,7 +21,7 @@ from bench.errors import BadInputError
 from bench.regress.oracle.checked_simulation import CheckedSimulator
 from bench.regress.oracle.theorem_check import Runner, measure_trial
 from bench.trace.narration import name_by_ids
-from bench.trial.faults import parse_joined
+from bench.trial.faults.parser import parse_joined
 from bench.trial.row import Trial, may_fail
 from bench.trial.scenario import Scenario, find_algorithm
 from bench.verify import main as verify

@@ -15,7 +15,7 @@ from typing import Any
 from algorithms.model import CancelTimer, Send, SetTimer
 from bench.engines.base.node_factory import node_maker
 from bench.engines.simulate.run_trial import Simulate
-from bench.trial.faults import parse_joined
+from bench.trial.faults.parser import parse_joined
 from bench.trial.ids_initiators_seed import shuffle_ids
 from bench.trial.network.latency import make_sampler
 from bench.trial.scenario import Scenario

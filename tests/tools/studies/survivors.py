@@ -22,8 +22,8 @@ from algorithms import ALGORITHMS
 from bench._support.host.worker_pool import map_in_order
 from bench._support.text_tables import as_markdown, make_table
 from bench.engines.simulate.simulation import Simulation
-from bench.trial.fault_plan import Crash, Injection, LinkFaults, NodeAt, Plan, Recover
-from bench.trial.faults import parse_joined
+from bench.trial.faults.parser import parse_joined
+from bench.trial.faults.plan import Crash, Injection, LinkFaults, NodeAt, Plan, Recover
 from bench.trial.row import make_row
 from bench.trial.scenario import Scenario, find_algorithm
 

@@ -10,7 +10,8 @@ import msgspec
 import pytest
 
 from bench.services.workload.service_toml import load_service
-from bench.trial.faults import FAULTS, parse_joined
+from bench.trial.faults.catalogue import FAULTS
+from bench.trial.faults.parser import parse_joined
 from bench.trial.row import SystemTrial
 from tests.tools.docs.library_page import find_outcomes, label_cell
 from tests.tools.studies.libraries import (

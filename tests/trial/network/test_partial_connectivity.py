@@ -10,8 +10,8 @@ from bench.errors import BadInputError
 from bench.report.all_cells import list_everything
 from bench.report.data.load import load_results
 from bench.report.terminal_summary import summary_table
-from bench.trial.fault_plan import cut_links
-from bench.trial.faults import parse_fault
+from bench.trial.faults.parser import parse_fault
+from bench.trial.faults.plan import cut_links
 
 
 def both_ways(*links: tuple[int, int]) -> set[tuple[int, int]]:

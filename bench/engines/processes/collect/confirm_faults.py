@@ -7,7 +7,7 @@ from bench.engines.processes.collect.message_accounting import records_of
 from bench.engines.processes.ipc.launcher_protocol import Observation
 from bench.engines.processes.ipc.log_records import PARTITIONED, select_records
 from bench.trial.execution_record import FOREVER, EventKind, FiredFault
-from bench.trial.fault_plan import Cut, cut_links
+from bench.trial.faults.plan import Cut, cut_links
 from bench.trial.scenario import Scenario
 
 

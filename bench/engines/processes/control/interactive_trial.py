@@ -25,7 +25,7 @@ from bench.engines.processes.ipc.launcher_protocol import (
     Snapshot,
 )
 from bench.trial.execution_record import StopReason
-from bench.trial.fault_plan import Injection
+from bench.trial.faults.plan import Injection
 from bench.trial.scenario import Scenario
 
 decode_request = msgspec.msgpack.Decoder(Request).decode

@@ -4,7 +4,7 @@ import msgspec
 
 from algorithms.model import Position
 from bench.trial.execution_record import FiredFault, StopReason
-from bench.trial.fault_plan import Injection
+from bench.trial.faults.plan import Injection
 from bench.trial.loader.origin import Origin
 from bench.trial.scenario import Scenario
 

@@ -10,7 +10,7 @@ from collections import deque
 
 from algorithms.model import Position
 from bench.engines.processes.ipc import pipe_frames
-from bench.trial.fault_plan import LinkFaults
+from bench.trial.faults.plan import LinkFaults
 from bench.trial.network.latency import make_link_sampler
 from bench.trial.scenario import Scenario
 

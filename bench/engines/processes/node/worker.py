@@ -49,7 +49,7 @@ from bench.engines.processes.node.delay_queue import DelayQueue
 from bench.engines.processes.node.transport import Transport
 from bench.trial.execution_record import name_kinds
 from bench.trial.failure_detector import Heartbeat, HeartbeatDetector, Reaction
-from bench.trial.fault_plan import cut_links
+from bench.trial.faults.plan import cut_links
 from bench.trial.loader.handler_timeout import HandlerTimeoutError
 from bench.trial.network.latency import use_measurements
 from bench.trial.scenario import Scenario

@@ -10,17 +10,9 @@ from dataclasses import dataclass, field
 from functools import cache, cached_property
 from typing import NamedTuple
 
-from bench.trial.fault_plan import Action, Crash, Cut, Injection, Leader, Leave, Pause, cut_links
-from bench.trial.faults import (
-    FAULTS,
-    INTERACTIVE_PARTITIONS,
-    Fault,
-    FaultContext,
-    Faults,
-    format_joined,
-    list_delays,
-    parse_joined,
-)
+from bench.trial.faults.catalogue import FAULTS, INTERACTIVE_PARTITIONS, FaultContext
+from bench.trial.faults.parser import Fault, Faults, format_joined, list_delays, parse_joined
+from bench.trial.faults.plan import Action, Crash, Cut, Injection, Leader, Leave, Pause, cut_links
 from bench.trial.network.latency import seconds
 
 # These change the links or the disks for a whole trial, and hit no node

@@ -1,4 +1,4 @@
-"""Define the catalogue of faults, their syntax, and the plan that they produce.
+"""Define the catalogue of faults.
 
 A fault is one function under `@fault`. Its docstring tells users what the fault means, and the
 function yields what happens in a trial. The target may depend on the trial: see `Leader`.
@@ -8,17 +8,14 @@ import math
 import random
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from functools import cache
 from typing import Any, NamedTuple
 
 import msgspec
 
 from algorithms.model import Position
-from bench.trial.fault_plan import NO_NODE as NO_NODE
-from bench.trial.fault_plan import (
+from bench.trial.faults.plan import (
     PARTITIONS,
     SERVICE,
-    SIDES,
     VICTORY,
     WITH_SERVER,
     Action,
@@ -29,12 +26,10 @@ from bench.trial.fault_plan import (
     Injection,
     Leader,
     Leave,
-    LinkFaults,
     LoseAnswer,
     Nobody,
     NodeAt,
     Pause,
-    Plan,
     Recover,
     Rest,
     Resume,
@@ -45,39 +40,9 @@ from bench.trial.fault_plan import (
     Target,
     end_of,
 )
-from bench.trial.fault_plan import cut_links as cut_links
-from bench.trial.network.latency import is_model, make_link_sampler, seconds
-from bench.trial.network.partial_connectivity import is_partial
 
 # What holds the election: nodes, clients of a backend, or real servers
 KINDS = ("algorithms", "recipes", "systems")
-
-
-class Fault(msgspec.Struct, frozen=True):
-    """A fault with its parameters."""
-
-    name: str  # a key of `FAULTS`
-    parameters: dict[str, str] = {}  # texts by name; a parameter without a name is stored under ""
-
-    @property
-    def values(self) -> dict[str, Any]:
-        """Return the parsed parameters: times in seconds, positions as `NodeAt`."""
-        return {key: read_value(self.name, key, text) for key, text in self.parameters.items()}
-
-    @property
-    def covers(self) -> str:
-        """Return which algorithms must tolerate it, as in `fault.covers`."""
-        covers = FAULTS[self.name].covers
-        if isinstance(covers, str):
-            return covers
-        return covers[self.parameters[""]]
-
-    def __str__(self) -> str:
-        if not self.parameters:
-            return self.name
-        # A parameter without a name is written without the equals sign
-        words = [f"{name}={text}".removeprefix("=") for name, text in self.parameters.items()]
-        return f"{self.name}:{','.join(words)}"
 
 
 class FaultContext(NamedTuple):
@@ -117,7 +82,6 @@ class FaultContext(NamedTuple):
 
 
 FaultEffects = Iterable[Injection | CrashPoint | dict[str, Any]]  # a dict sets `LinkFaults`
-Faults = tuple[Fault, ...]  # that happen in one trial
 FAULTS: dict[str, "fault"] = {}
 MAX_PAUSES = 1000  # of one node in a trial, on average
 MAX_FLAPS = 500  # each adds two entries to the row's fault log
@@ -172,89 +136,6 @@ class fault(msgspec.Struct):  # noqa: N801 (a decorator)
             key = "when" if word in CRASH_TIMINGS else name
             found.setdefault(key, []).append(word)
         return found
-
-
-# -- from faults to a plan -----------------------------------------------------------------------
-
-
-# The last two arguments say when the first injection falls
-def make_plan(  # noqa: PLR0913
-    faults: Faults,
-    ids: Sequence[int],
-    dead: tuple[Position, ...],
-    seed: int,
-    period: float,
-    phase: float | None = None,
-) -> Plan:
-    """Build the fault plan of a trial.
-
-    The first injection falls at the fraction `phase` of the heartbeat `period` (s), which may be 0.
-    Without a phase, the seed chooses one.
-    """
-    # This saves seeding two generators, a third of the time to reset a node
-    if faults == (Fault("none"),):
-        return Plan()
-    rng = random.Random(f"{seed}/fault")
-    if phase is None:
-        phase = random.Random(f"{seed}/moment").random()
-    moment = phase * period
-    live = [position for position in range(len(ids)) if position not in dead]
-
-    by_fault: list[list[Injection]] = []
-    crash_point: CrashPoint | None = None
-    link_faults: dict[str, Any] = {"slow": {}}
-    rates: list[str] = []
-    for one in faults:
-        injections: list[Injection] = []
-        context = FaultContext(one.name, str(one), one.values, ids, live, moment, rng)
-        for effect in FAULTS[one.name].effects(context):
-            match effect:
-                case Injection():
-                    injections.append(effect)
-                case CrashPoint():
-                    crash_point = effect
-                case _:
-                    # Each of several faults may slow down a node of its own
-                    slow = link_faults["slow"] | effect.get("slow", {})
-                    link_faults |= effect | {"slow": slow}
-                    rates.append(str(one))
-        by_fault.append(injections)
-
-    in_order = sorted(sequence_leader_faults(by_fault), key=lambda injection: injection.at)
-    return Plan(
-        injections=tuple(in_order),
-        link_faults=LinkFaults(**link_faults),
-        crash_point=crash_point,
-        rates=tuple(rates),
-        settled=any(FAULTS[one.name].settled for one in faults),
-    )
-
-
-def sequence_leader_faults(by_fault: Iterable[list[Injection]]) -> Iterator[Injection]:
-    """Order faults so that no two of them remove the same leader.
-
-    Two simultaneous crashes of the leader would be one crash. So after a fault that removes the
-    leader, the next one that targets the leader waits until all nodes agree on another.
-    """
-    # The nodes have a leader, and so does a recipe's backend: True stands for the latter
-    without_leader = set[bool]()
-    for injections in by_fault:
-        if may_wait(injections):
-            on_service = injections[0].on_service
-            if on_service in without_leader:
-                injections = [msgspec.structs.replace(it, waits=True) for it in injections]
-            elif any(isinstance(it.action, Crash | Leave | Pause) for it in injections):
-                without_leader.add(on_service)
-        yield from injections
-
-
-def may_wait(injections: list[Injection]) -> bool:
-    """Return whether a fault targets the leader and may wait until there is one."""
-    if not injections:
-        return False
-    # An interactive fault has its own time
-    is_interactive = injections[0].fault.startswith("strike:")
-    return injections[0].targets_leader and not is_interactive
 
 
 # -- the catalogue -------------------------------------------------------------------------------
@@ -591,194 +472,3 @@ def partition_of(text: str) -> str:
         if word and "=" not in word:
             return " ".join([INTERACTIVE_PARTITIONS.get(word, word), *side])
     return "leader-alone"
-
-
-# -- as text; a ValueError says what is wrong with one, and what would be accepted ---------------
-
-
-def read_fraction(text: str) -> float:
-    """Parse a fraction such as 0.05 or 5%."""
-    if text.endswith("%"):
-        return float(text.removesuffix("%")) / 100
-    return float(text)
-
-
-def read_node(text: str) -> NodeAt:
-    """Parse a position such as 3."""
-    return NodeAt(int(text))
-
-
-# What users may type instead of a fault's name. These only give a suggestion
-SYNONYMS = {
-    "backend-crash": "service-crash",
-    "backend-partition": "service-cut",
-    "backend-pause": "service-pause",
-    "clock-skew": "clock",
-    "drop": "loss",
-    "freeze": "pause",
-    "hang": "pause",
-    "isolate": "partition",
-    "kill": "leader-crash",
-    "latency": "delay",
-    "netsplit": "partition",
-    "packet-loss": "loss",
-    "restart": "crash-recover",
-    "shutdown": "leader-leave",
-    "sigkill": "leader-crash",
-    "sigstop": "pause",
-    "sigterm": "leader-leave",
-}
-# Outcomes that users may type as a fault, and the faults that provoke them
-OUTCOMES = {
-    "failover": "-f leader-crash",
-    "split-brain": "-f partition or -f pause",
-    "stale-leader": "-f partition or -f pause",
-}
-Read = Callable[[str], Any]
-Accepts = Callable[[Any], object]
-# The parser of each placeholder, and which values it accepts
-PLACEHOLDERS: dict[str, tuple[Read, Accepts]] = {
-    "FACTOR": (float, lambda value: 0 < value <= 1e6),
-    "K": (int, lambda value: value >= 1),
-    "KIND": (str, str.isidentifier),
-    # A file is read where the option enters: a stored fault may name one that is gone
-    "LATENCY": (str, lambda it: not is_model(it) or make_link_sampler(it, 1.0, random.Random(0))),
-    "LINKS": (str, is_partial),
-    "PERIOD": (seconds, lambda value: value >= 0.001),
-    "POSITION": (read_node, lambda node: node.position >= 0),
-    "PROBABILITY": (read_fraction, lambda value: 0 < value <= 1),
-    "RATE": (float, lambda value: 0 < value <= 1000),
-    "SHARE": (read_fraction, lambda value: 0 < value <= 1),
-    "SIDE": (str, lambda value: value in SIDES),
-    "TIME": (seconds, lambda value: True),
-}
-
-
-@cache
-def read_value(name: str, key: str, text: str) -> Any:
-    """Parse a fault's parameter, or raise ValueError if the fault does not accept it."""
-    choices = FAULTS[name].parameters[key]
-    if text in choices and text not in PLACEHOLDERS:
-        return Leader() if text == "leader" else text
-    for choice in choices:
-        if choice in PLACEHOLDERS:
-            read, accepts = PLACEHOLDERS[choice]
-            value = read(text)
-            if accepts(value):
-                return value
-    raise ValueError(text)
-
-
-def parse_fault(text: str) -> Fault:
-    """Parse one fault, such as `crash:random=2,within=5ms` or `pause:leader,for=200ms`."""
-    name, _, rest = text.partition(":")
-    kind = get_fault(name)
-    known = kind.parameters
-    write = f"write {kind.syntax} ({kind.meaning})"
-    parameters: dict[str, str] = {}
-    words = rest.split(",") if rest else []
-    for word in words:
-        key, equals, value = word.partition("=")
-        if not equals:
-            key, value = "", word
-            if word in CRASH_TIMINGS and "when" in known:
-                key = "when"
-        if key not in known:
-            raise ValueError(f"{name} does not take {word!r}; {write}")
-        if key in parameters:
-            raise ValueError(f"{text!r} gives {key or name} twice; {write}")
-        try:
-            read_value(name, key, value)
-        except ValueError:
-            raise ValueError(f"{name} cannot take {word!r}; {write}") from None
-        parameters[key] = value
-    if kind.default is not None and "" not in parameters:
-        parameters = {"": kind.default} | parameters
-    if not is_complete(kind.syntax, parameters):
-        raise ValueError(f"{text!r} lacks a parameter or has one too many; {write}")
-    return Fault(name, parameters)
-
-
-def get_fault(name: str) -> fault:
-    """Return the named kind of fault, or raise ValueError with the alternatives."""
-    if name in FAULTS:
-        return FAULTS[name]
-    from difflib import get_close_matches  # node processes never need it
-
-    hint = f"choose from {', '.join(FAULTS)}"
-    for near in get_close_matches(name.lower(), [*FAULTS, *SYNONYMS, *OUTCOMES], 1):
-        if near in OUTCOMES:
-            hint = f"that is an outcome, which {OUTCOMES[near]} may cause"
-        else:
-            hint = f"did you mean {FAULTS[SYNONYMS.get(near, near)].syntax}?"
-    raise ValueError(f"no fault {name!r}; {hint}")
-
-
-def is_complete(syntax: str, parameters: Mapping[str, str]) -> bool:
-    """Return whether each required parameter is given, and only one of alternatives."""
-    without_brackets = re.sub(r"\[.*?\]", "", syntax)
-    _, _, needed = without_brackets.partition(":")
-    groups = needed.split(",") if needed else []
-    for group in groups:
-        names = re.findall(r"(\w+)=", group) or [""]
-        if len(parameters.keys() & names) != 1:
-            return False
-    return True
-
-
-def is_covered(faults: Faults, timing: str, channels: str) -> bool:
-    """Return whether an algorithm for such timing and channels must tolerate the faults."""
-    exempt = set[str]()  # what it need not tolerate
-    if timing == "synchronous":
-        exempt.add("asynchronous")
-    if channels == "reliable FIFO":
-        exempt.add("unordered")
-    if channels != "lossy":
-        exempt.add("lossy")
-    return not any(fault.covers in exempt for fault in faults)
-
-
-@cache
-def parse_joined(text: str) -> Faults:
-    """Parse the faults of one trial, such as `leader-crash+loss:0.05`."""
-    faults = tuple(parse_fault(word.strip()) for word in text.split("+"))
-    if len(faults) > 1 and Fault("none") in faults:
-        raise ValueError("none cannot be combined with other faults")
-    return faults
-
-
-def with_default_duration(faults: Faults, time: str) -> Faults:
-    """Return the faults, with `time` as the duration of those that need and lack one."""
-    timed = []
-    for one in faults:
-        if FAULTS[one.name].has_duration and "for" not in one.parameters:
-            one = Fault(one.name, one.parameters | {"for": time})
-        timed.append(one)
-    return tuple(timed)
-
-
-def format_joined(faults: Faults) -> str:
-    """Format faults as the text that `parse_joined` reads."""
-    return "+".join(map(str, faults))
-
-
-def list_delays(faults: Faults) -> list[str]:
-    """Return the latencies of the `delay` faults."""
-    return [one.parameters[""] for one in faults if one.name == "delay"]
-
-
-def applicable_kinds(faults: Faults) -> list[str]:
-    """Return the `KINDS` to which all of the faults apply."""
-    return [kind for kind in KINDS if all(kind in FAULTS[it.name].applies_to for it in faults)]
-
-
-def parse_faults(text: str) -> list[Faults]:
-    """Parse comma-separated plans; a parameter after a comma joins the fault before it."""
-    plans: list[str] = []
-    for word in map(str.strip, text.split(",")):
-        is_parameter = re.match(r"\w+=", word) or word in CRASH_TIMINGS
-        if plans and is_parameter:
-            plans[-1] += "," + word
-        else:
-            plans.append(word)
-    return [parse_joined(plan) for plan in plans]

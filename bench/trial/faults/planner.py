@@ -1,0 +1,127 @@
+"""Turn the faults of a trial into its plan: what is injected when, and into which node."""
+
+import random
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any
+
+import msgspec
+
+from algorithms.model import Position
+from bench.trial.faults.catalogue import FAULTS, KINDS, FaultContext
+from bench.trial.faults.parser import Fault, Faults
+from bench.trial.faults.plan import (
+    Crash,
+    CrashPoint,
+    Injection,
+    Leave,
+    LinkFaults,
+    Pause,
+    Plan,
+)
+
+
+# The last two arguments say when the first injection falls
+def make_plan(  # noqa: PLR0913
+    faults: Faults,
+    ids: Sequence[int],
+    dead: tuple[Position, ...],
+    seed: int,
+    period: float,
+    phase: float | None = None,
+) -> Plan:
+    """Build the fault plan of a trial.
+
+    The first injection falls at the fraction `phase` of the heartbeat `period` (s), which may be 0.
+    Without a phase, the seed chooses one.
+    """
+    # This saves seeding two generators, a third of the time to reset a node
+    if faults == (Fault("none"),):
+        return Plan()
+    rng = random.Random(f"{seed}/fault")
+    if phase is None:
+        phase = random.Random(f"{seed}/moment").random()
+    moment = phase * period
+    live = [position for position in range(len(ids)) if position not in dead]
+
+    by_fault: list[list[Injection]] = []
+    crash_point: CrashPoint | None = None
+    link_faults: dict[str, Any] = {"slow": {}}
+    rates: list[str] = []
+    for one in faults:
+        injections: list[Injection] = []
+        context = FaultContext(one.name, str(one), one.values, ids, live, moment, rng)
+        for effect in FAULTS[one.name].effects(context):
+            match effect:
+                case Injection():
+                    injections.append(effect)
+                case CrashPoint():
+                    crash_point = effect
+                case _:
+                    # Each of several faults may slow down a node of its own
+                    slow = link_faults["slow"] | effect.get("slow", {})
+                    link_faults |= effect | {"slow": slow}
+                    rates.append(str(one))
+        by_fault.append(injections)
+
+    in_order = sorted(sequence_leader_faults(by_fault), key=lambda injection: injection.at)
+    return Plan(
+        injections=tuple(in_order),
+        link_faults=LinkFaults(**link_faults),
+        crash_point=crash_point,
+        rates=tuple(rates),
+        settled=any(FAULTS[one.name].settled for one in faults),
+    )
+
+
+def sequence_leader_faults(by_fault: Iterable[list[Injection]]) -> Iterator[Injection]:
+    """Order faults so that no two of them remove the same leader.
+
+    Two simultaneous crashes of the leader would be one crash. So after a fault that removes the
+    leader, the next one that targets the leader waits until all nodes agree on another.
+    """
+    # The nodes have a leader, and so does a recipe's backend: True stands for the latter
+    without_leader = set[bool]()
+    for injections in by_fault:
+        if may_wait(injections):
+            on_service = injections[0].on_service
+            if on_service in without_leader:
+                injections = [msgspec.structs.replace(it, waits=True) for it in injections]
+            elif any(isinstance(it.action, Crash | Leave | Pause) for it in injections):
+                without_leader.add(on_service)
+        yield from injections
+
+
+def may_wait(injections: list[Injection]) -> bool:
+    """Return whether a fault targets the leader and may wait until there is one."""
+    if not injections:
+        return False
+    # An interactive fault has its own time
+    is_interactive = injections[0].fault.startswith("strike:")
+    return injections[0].targets_leader and not is_interactive
+
+
+def is_covered(faults: Faults, timing: str, channels: str) -> bool:
+    """Return whether an algorithm for such timing and channels must tolerate the faults."""
+    exempt = set[str]()  # what it need not tolerate
+    if timing == "synchronous":
+        exempt.add("asynchronous")
+    if channels == "reliable FIFO":
+        exempt.add("unordered")
+    if channels != "lossy":
+        exempt.add("lossy")
+    return not any(fault.covers in exempt for fault in faults)
+
+
+def with_default_duration(faults: Faults, time: str) -> Faults:
+    """Return the faults, with `time` as the duration of those that need and lack one."""
+    timed = []
+    for one in faults:
+        if FAULTS[one.name].has_duration and "for" not in one.parameters:
+            one = Fault(one.name, one.parameters | {"for": time})
+        timed.append(one)
+    return tuple(timed)
+
+
+def applicable_kinds(faults: Faults) -> list[str]:
+    """Return the `KINDS` to which all of the faults apply."""
+    return [kind for kind in KINDS if all(kind in FAULTS[it.name].applies_to for it in faults)]
