@@ -144,7 +144,8 @@ def compare(
     """
     from bench._support.text_files import check_writable, escape_controls
     from bench._support.text_tables import console
-    from bench.report.diff.compare import Difference, compare_runs
+    from bench.report.diff.compare import compare_runs
+    from bench.report.diff.comparison import Difference
     from bench.report.diff.output import (
         changed_table,
         describe_changes,

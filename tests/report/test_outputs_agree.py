@@ -17,7 +17,8 @@ from bench import api
 from bench._support.escaping import escape_latex
 from bench.report.all_cells import list_everything
 from bench.report.data.load import load_results
-from bench.report.diff.compare import COMPARED, compare_results
+from bench.report.diff.compare import compare_results
+from bench.report.diff.comparison import COMPARED
 from bench.report.diff.output import describe_changes
 from bench.report.diff.paired_cells import overlay_runs
 from bench.report.html_report import build_report

@@ -21,7 +21,7 @@ from bench._support.text_tables import as_markdown
 from bench._support.verdict import Decision, Verdict
 from bench.report.data.classification import BROKEN, FAILURES, WORST_FIRST
 from bench.report.data.grouping import Variant
-from bench.report.diff.compare import (
+from bench.report.diff.comparison import (
     COMPARED,
     TIME_COLUMNS,
     ComparedValue,

@@ -6,14 +6,11 @@ import pandas as pd
 import pytest
 
 from bench.errors import BadInputError
-from bench.report.diff.compare import (
-    compare_counts,
-    compare_measure,
-    compare_results,
-    compare_runs,
-    compare_safety,
-)
+from bench.report.diff.compare import compare_results, compare_runs
+from bench.report.diff.exact_counts import compare_counts
+from bench.report.diff.failures import compare_safety
 from bench.report.diff.paired_cells import overlay_runs
+from bench.report.diff.samples import compare_measure
 from tests.helpers.fake_runs import HEARTBEAT
 from tests.helpers.written_runs import FAILED, KILLED, SIMULATED, plain, run_of, system_trials, trials
 

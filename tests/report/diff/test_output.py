@@ -7,7 +7,8 @@ import pytest
 
 from bench.engines.base.interface import Settings
 from bench.report.data.grouping import ElectionKind
-from bench.report.diff.compare import ComparedCell, ComparedValue, Comparison, Difference
+from bench.report.diff.compare import ComparedCell
+from bench.report.diff.comparison import ComparedValue, Comparison, Difference
 from bench.report.diff.output import (
     changed_table,
     describe_changes,

@@ -14,7 +14,8 @@ from bench import BadInputError
 from bench.commands.run import RunVerdict
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
-from bench.report.diff.compare import Comparison, compare_results
+from bench.report.diff.compare import compare_results
+from bench.report.diff.comparison import Comparison
 from bench.report.diff.output import describe_changes
 from bench.report.diff.paired_cells import overlay_runs
 from bench.report.narrative.run_metadata import format_unfinished

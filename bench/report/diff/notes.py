@@ -1,0 +1,78 @@
+"""Name the differences between two runs that may explain a change, such as the machine."""
+
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+from algorithms import ALGORITHMS
+from bench.report.data.results import Results
+from bench.report.diff.paired_cells import ComparedCell
+from bench.report.diff.paired_trials import PAIRED_COLUMNS
+from bench.report.diff.samples import MARGIN_IF_BUSY, slowdown_margin
+from bench.report.narrative.hosts_network import list_hosts
+from bench.trial.format_names_and_units import format_ms
+from bench.trial.loader.checksums import find_changed
+
+
+def note_conditions(before: Results, after: Results, aliases: dict[str, str]) -> list[str]:
+    """List other differences between two runs that may explain a change."""
+    notes = []
+    machines = [_describe_machine(before), _describe_machine(after)]
+    if machines[0] != machines[1] and not before.simulated:
+        notes.append(f"other machines: {'; '.join(machines)}")
+    if changed := _find_changed(before, after, aliases):
+        notes.append(f"other code: {', '.join(changed)}")
+    if files := before.metadata.list_changed_files(after.metadata):
+        notes.append(f"another network under the same name: {', '.join(files)}")
+    if slowdown_margin(before, after) == MARGIN_IF_BUSY:
+        factor = f"a factor of {MARGIN_IF_BUSY:g}"
+        notes.append(f"the machine was busy: only times that differ by more than {factor} count")
+    return notes + _describe_delta(before, after)
+
+
+def note_renames(aliases: dict[str, str]) -> list[str]:
+    """Name the pairs of algorithms that differ in more than their directory."""
+    renamed = [(new, old) for new, old in aliases.items() if Path(new).name != Path(old).name]
+    return [f"{new} is taken for a new name of {old}" for new, old in renamed]
+
+
+def list_edited(before: Results, after: Results, aliases: dict[str, str]) -> set[str]:
+    """Return the users' algorithms whose files differ, by their names in the first run."""
+    pairs = [(new, old) for new, old in aliases.items() if old not in ALGORITHMS]
+    return {old for new, old in pairs if _find_changed(before, after, {new: old})}
+
+
+def _describe_machine(results: Results) -> str:
+    if results.spans_hosts:
+        return ", ".join(list_hosts(results))
+    machine = results.metadata.machine
+    return f"{machine.cpu}, {machine.cores}, {machine.release}"
+
+
+def _find_changed(before: Results, after: Results, aliases: dict[str, str]) -> list[str]:
+    """Return the algorithm files that differ between the runs, whatever their directory."""
+    old = before.metadata.sources
+    new = after.metadata.sources
+    same = {name: other for other, name in aliases.items() if name in old and other in new}
+    return find_changed(
+        {name: old[name] for name in same},
+        {name: new[other] for name, other in same.items()},
+    )
+
+
+def _describe_delta(before: Results, after: Results) -> list[str]:
+    """Return a note if δ, the bound on one hop, differs in a cell that both runs have.
+
+    Engines calibrate it for each run, and nodes wait for multiples of it.
+    """
+    old = before.trials.groupby(PAIRED_COLUMNS)["delta_s"].median()
+    new = after.trials.groupby(PAIRED_COLUMNS)["delta_s"].median()
+    distances = (new / old).dropna().transform("log").abs()  # real systems have no delta
+    if not (distances > np.log(1.05)).any():
+        return []
+    key: Any = distances.idxmax()
+    now = format_ms(new[key])
+    then = format_ms(old[key])
+    what = f"delta is {now} ms instead of {then} ms at n = {ComparedCell(*key).n}"
+    return [f"{what}: times of nodes that wait for it count as other ones only beyond that"]

@@ -1,0 +1,146 @@
+"""Say what a comparison could not decide, and whether that keeps it from passing."""
+
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple
+
+from bench._support.plural import pluralize
+from bench.report.data.grouping import ElectionKinds
+from bench.report.data.results import Results
+from bench.report.diff.comparison import GATED, TIME_COLUMNS, ComparedValue, Difference
+from bench.report.diff.failures import valid_trials
+from bench.report.diff.paired_cells import (
+    ComparedCell,
+    describe_election,
+    find_cells,
+    list_unpaired,
+)
+from bench.report.diff.paired_trials import pair_trials
+from bench.runs.storage.rerun_commands import format_resume
+
+
+class Omission(NamedTuple):
+    """Something that a comparison could not decide."""
+
+    text: str
+    is_gap: bool  # whether it keeps the comparison from passing
+
+
+def describe_changed_rules(
+    changes: list[ComparedValue], affected: set[ComparedCell], edited: set[str]
+) -> Iterator[Omission]:
+    """Describe the cells that the suite has changed. They cannot clear an algorithm's new code."""
+    if not affected:
+        return
+    what = f"the suite itself has changed {pluralize(len(affected), 'cell')} between these runs"
+    worse = {it.cell for it in changes if it.verdict in (Difference.WORSE, Difference.UNCLEAR)}
+    if names := ", ".join(sorted(edited & {cell.algorithm for cell in affected})):
+        is_gap = any(cell.algorithm in edited for cell in worse & affected)
+        yield Omission(f"{what}, and {names} has changed too; record the older run again", is_gap)
+    else:
+        yield Omission(f"{what}, so a difference there is no regression", is_gap=False)
+
+
+def describe_invalid(
+    before: Results, after: Results, shared: set[ComparedCell]
+) -> Iterator[Omission]:
+    old, new = (shared & find_cells(valid_trials(run)) for run in (before, after))
+    if unjudged := shared - (old & new):
+        text = f"a run has no valid trial in {len(unjudged)} of {len(shared)} cells"
+        # A cell that is invalid in both runs hides no change
+        yield Omission(text, is_gap=not old or old != new)
+
+
+def describe_inconclusive(
+    changes: list[ComparedValue], elections: ElectionKinds
+) -> Iterator[Omission]:
+    """Describe what seems worse, but has too few trials to show it."""
+    unclear = [change for change in changes if change.verdict == Difference.UNCLEAR]
+    if not unclear:
+        return
+    first = max(unclear, key=lambda change: change.after / change.trials[1])
+    cell = first.cell
+    old, new = first.trials
+    where = f"{cell.algorithm}, n = {cell.n}, {describe_election(elections, cell)}"
+    counts = f"{first.before:g} of {old} trials before and {first.after:g} of {new} after"
+    more = f" ({len(unclear)} such cells)" if len(unclear) > 1 else ""
+    few = "so few trials cannot show whether that is noise"
+    text = f"{first.what}: {counts} in {where}{more}; {few}, so run more with --trials"
+    yield Omission(text, is_gap=True)
+
+
+def describe_uncounted(
+    before: Results, shared: set[ComparedCell], compared: set[ComparedCell]
+) -> Iterator[Omission]:
+    counted = shared & find_cells(before.trials.dropna(subset="messages"))
+    if uncounted := counted - compared:
+        what = f"no message count could be compared in {len(uncounted)} of {len(counted)} cells"
+        text = f"{what}: they have too few trials, or other seeds"
+        yield Omission(text, is_gap=uncounted == counted)
+
+
+def describe_unpaired(before: Results, after: Results, cells: int) -> Iterator[Omission]:
+    what = f"the trials of {pluralize(cells, 'simulated cell')} could not be paired"
+    if cells and _lost_seeds(before, after):
+        yield Omission(f"{what}: the runs had one --seed, but their rows share none", is_gap=True)
+    elif cells:
+        text = f"{what} (other seeds or settings), so a few more messages may pass"
+        yield Omission(text, is_gap=False)
+
+
+def find_unpaired(before: Results, after: Results) -> set[ComparedCell]:
+    """Return the cells that both runs simulated, but of which no two trials are a pair."""
+    old, new = (run.finished[run.finished["wall_s"].isna()] for run in (before, after))
+    simulated = find_cells(old) & find_cells(new)
+    return simulated and simulated - find_cells(pair_trials(before, after))
+
+
+def _lost_seeds(before: Results, after: Results) -> bool:
+    """Return whether runs that must share seeds do not, as after a spreadsheet has rounded them."""
+    old = before.metadata.settings
+    new = after.metadata.settings
+    if old is None or new is None:
+        return False
+    must_share = (old.seed, old.independent_faults) == (new.seed, new.independent_faults)
+    return must_share and not before.trials["seed"].isin(after.trials["seed"]).any()
+
+
+def find_counted(changes: Iterable[ComparedValue]) -> set[ComparedCell]:
+    """Return the cells whose message counts were compared, in pairs or as samples."""
+    return {it.cell for it in changes if it.pairs[1] or it.what in GATED}
+
+
+def find_untimed(results: Results, changes: list[ComparedValue]) -> set[ComparedCell]:
+    """Return the cells that have a time above 0 which is not among the `changes`."""
+    cells = set[ComparedCell]()
+    for column in TIME_COLUMNS:
+        timed = find_cells(results.finished[results.finished[column] > 0])
+        cells |= timed - {change.cell for change in changes if change.what == column}
+    return cells
+
+
+def find_ambiguous(before: Results, after: Results, aliases: dict[str, str]) -> list[str]:
+    """Explain why runs cannot pass if a renamed algorithm may have escaped the comparison."""
+    old = ", ".join(list_unpaired(before, aliases.values()))
+    new = ", ".join(list_unpaired(after, aliases))
+    if not old or not new:
+        return []
+    return [f"cannot tell which of {old} became which of {new}; keep a file's or a class's name"]
+
+
+def find_interrupted(results: Results) -> list[str]:
+    """Explain why an interrupted run cannot pass."""
+    if not results.metadata.is_interrupted:
+        return []
+    command = format_resume(results.folder, results.metadata)
+    trials = pluralize(len(results.trials), "trial")
+    return [f"{results.folder.name} was interrupted after {trials}; {command} finishes it"]
+
+
+def find_copy(before: Results, after: Results) -> list[str]:
+    """Explain why a run cannot pass against a `latest` that is only a stale copy of it."""
+    manifest = before.metadata
+    is_same = after.folder.name == "latest" and manifest.as_stored() == after.metadata.as_stored()
+    if not is_same or not before.trials.equals(after.trials):
+        return []
+    both = f"{before.folder.name} and {after.folder.name}"
+    return [f"{both} are the same run, begun at {manifest.created}; compare it with a newer one"]
