@@ -40,9 +40,9 @@ from bench.runs.start_or_resume import start_run
 from bench.runs.storage.reader import find_run
 from bench.runs.sweep import sweep
 from bench.services import probe_program
-from bench.trial.loader.caller import loading_anew
 from bench.trial.loader.name_classes import name_class
-from bench.trial.loader.resolve import SHARED_RNGS
+from bench.trial.python_caller import loading_anew
+from bench.trial.resolve import SHARED_RNGS
 from bench.trial.row import Trial
 
 if TYPE_CHECKING:

@@ -60,3 +60,10 @@ class UnrepeatableWarning(ElectionBenchWarning):
 # The environment of processes that run algorithms: a set of strings has the same order in all of
 # them, and only their parent warns
 REPEATABLE = {"PYTHONHASHSEED": "0", "PYTHONWARNINGS": "ignore"}
+
+
+class HandlerTimeoutError(BaseException):
+    """A handler does not return.
+
+    This is not an `Exception`, so that a handler cannot catch it by accident.
+    """

@@ -13,8 +13,8 @@ from msgspec.structs import replace
 from algorithms import ALGORITHMS
 from bench.regress.baseline import Baseline, Entry, Identity, algorithm_label
 from bench.regress.sampled.mean_comparison import CountSample
+from bench.trial.labels import pair, unique_labels
 from bench.trial.loader.infer_class_name import split_name
-from bench.trial.loader.labels import pair, unique_labels
 from bench.trial.loader.origin import find_origin, is_path, read_content
 from bench.trial.row import SCHEMA
 from bench.trial.scenario import find_algorithm

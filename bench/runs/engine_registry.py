@@ -12,7 +12,7 @@ from algorithms.model import Node
 from bench._support.host.platforms import HAS_FORK, IS_LINUX
 from bench.engines.base.interface import Engine, Settings
 from bench.errors import BadInputError
-from bench.trial.loader.resolve import is_users_code
+from bench.trial.resolve import is_users_code
 from bench.trial.scenario import find_algorithm, load_class
 
 ENGINES = {

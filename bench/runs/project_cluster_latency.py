@@ -28,9 +28,9 @@ from bench.runs.storage.reader import read_manifest, read_rows
 from bench.runs.storage.writer import Run
 from bench.runs.sweep import sweep
 from bench.trial.failure_detector import Detector
-from bench.trial.loader.resolve import find_algorithm
 from bench.trial.network.latency import read_matrix
 from bench.trial.parameter_units import join_parameters, max_delta
+from bench.trial.resolve import find_algorithm
 from bench.trial.row import Row, Trial
 
 if TYPE_CHECKING:

@@ -55,7 +55,6 @@ from bench.trial.faults.parser import Fault, Faults, format_joined, parse_fault,
 from bench.trial.faults.planner import applicable_kinds
 from bench.trial.faults.spec import read_fault
 from bench.trial.ids_initiators_seed import EXTREMES
-from bench.trial.loader.resolve import is_users_code
 from bench.trial.network.latency import (
     choose_delta,
     forget_measurements,
@@ -63,6 +62,7 @@ from bench.trial.network.latency import (
     seconds,
     use_measurements,
 )
+from bench.trial.resolve import is_users_code
 
 # The options that every engine supports
 COMMON_OPTIONS = {

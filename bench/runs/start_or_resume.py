@@ -23,16 +23,16 @@ from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.storage.manifest import Earlier, Machine, Manifest
 from bench.runs.storage.reader import read_manifest, read_rows
 from bench.runs.storage.writer import Run
-from bench.trial.loader.checksums import Checksums, find_changed, hash_sources
-from bench.trial.loader.labels import (
+from bench.trial.labels import (
     declared_defaults,
     declared_labels,
     declared_needs,
     list_one_shot,
     list_with_pulse,
 )
-from bench.trial.loader.resolve import list_origins
+from bench.trial.loader.checksums import Checksums, find_changed, hash_sources
 from bench.trial.network.latency import collect_measurements, get_measurement, read_file
+from bench.trial.resolve import list_origins
 
 PACKAGES = ("msgspec", "pandas", "matplotlib", "psutil")  # whose versions matter
 

@@ -22,7 +22,7 @@ from algorithms.model import Id, Message, Position
 from bench._support.plural import pluralize
 from bench.trial.execution_record import EventKind, Execution, classify, name_kinds
 from bench.trial.faults.catalogue import FAULTS
-from bench.trial.loader.labels import own_label
+from bench.trial.labels import own_label
 from bench.trial.row import Trial
 from bench.trial.scenario import Scenario
 

@@ -5,7 +5,7 @@ import re
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 
 from algorithms import ALGORITHMS
-from bench.trial.loader.labels import unique_labels
+from bench.trial.labels import unique_labels
 from bench.trial.network.latency import seconds
 
 

@@ -14,8 +14,8 @@ from bench.errors import BadInputError
 from bench.runs.start_or_resume import resume_run, start_run
 from bench.runs.storage.reader import find_run, read_manifest
 from bench.runs.storage.rerun_commands import format_resume
-from bench.trial.loader.resolve import is_users_code
 from bench.trial.network.latency import forget_measurements, use_measurements
+from bench.trial.resolve import is_users_code
 from bench.tune import output
 from bench.tune.estimates import Candidate
 from bench.tune.experiment import Experiment

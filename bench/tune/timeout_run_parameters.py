@@ -6,7 +6,7 @@ from bench.engines.base.parse_run_options import read_algorithms
 from bench.engines.base.validate_grid import uses_stable_storage
 from bench.errors import BadInputError
 from bench.runs.engine_registry import load_algorithms
-from bench.trial.loader.resolve import parse_parameters
+from bench.trial.resolve import parse_parameters
 from bench.tune import etcd
 from bench.tune.options import DEFAULT_HEARTBEATS, TuneOptions
 from bench.tune.units import format_ms

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from algorithms.model import Node, Periodic
 from bench._support.plural import pluralize
-from bench.trial.loader.external.node import ProgramNode
+from bench.trial.external.node import ProgramNode
 from bench.trial.scenario import allows_recovery
 from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.explorer.model.random_choices import MAX_SEEDED_DRAWS

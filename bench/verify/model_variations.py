@@ -20,7 +20,7 @@ import msgspec
 from algorithms import ALGORITHMS
 from algorithms.model import Id, Model, Node
 from bench._support.plural import pluralize
-from bench.trial.loader.resolve import is_program
+from bench.trial.resolve import is_program
 from bench.trial.scenario import allows_recovery, handles_recovery
 from bench.verify.describe_search_limits import omits_early_timers, omits_false_suspicions
 from bench.verify.explorer.enumerate_moves import StateSpace

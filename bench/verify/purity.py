@@ -23,9 +23,9 @@ from bench.regress.oracle.checked_simulation import (
 from bench.regress.oracle.random_scenarios import draw_scenarios
 from bench.regress.oracle.theorem_check import Runner, measure_trial
 from bench.trial.execution_record import Execution
-from bench.trial.loader.detect_nondeterminism import seed_rngs
-from bench.trial.loader.forbid_shared_state import SHARED_STATE_HINT
-from bench.trial.loader.resolve import SHARED_RNGS, find_algorithm
+from bench.trial.guards.detect_nondeterminism import seed_rngs
+from bench.trial.guards.forbid_shared_state import SHARED_STATE_HINT
+from bench.trial.resolve import SHARED_RNGS, find_algorithm
 from bench.trial.scenario import Scenario
 
 CONTAINERS = (list, dict, set)

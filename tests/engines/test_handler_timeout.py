@@ -13,7 +13,7 @@ from bench import BadInputError
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.recording import record
 from bench.engines.simulate.run_trial import Simulate
-from bench.trial.loader import handler_timeout
+from bench.trial.guards import handler_timeout
 from bench.trial.scenario import Scenario
 from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.explorer.model.states import Scope

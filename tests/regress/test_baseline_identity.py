@@ -13,7 +13,7 @@ from bench.regress.baseline_identity import identify, match_algorithms
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.mean_comparison import make_sample, simulate_trials
 from bench.regress.sampled.payload import PAYLOAD, encode_payload
-from bench.trial.loader import resolve
+from bench.trial import resolve
 from tests import ROOT
 
 SOURCE = (ROOT / "bench/docs/programs/lcr.py").read_text()

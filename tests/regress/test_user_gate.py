@@ -29,7 +29,7 @@ from bench.regress.oracle.checked_simulation import CheckedSimulator
 from bench.regress.oracle.theorem_check import check_trial
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.grid import other_values
-from bench.trial.loader.external.declaration import make_claims, make_kinds, read_declaration
+from bench.trial.external.declaration import make_claims, make_kinds, read_declaration
 from tests import ROOT
 
 ROLL_CALL = (ROOT / "bench/docs/programs/rollcall.py").read_text()

@@ -4,8 +4,8 @@ import os
 
 from algorithms.model import Node, Position
 from bench.engines.base.node_factory import NodeFactory
-from bench.errors import AlgorithmError, BadInputError
-from bench.trial.loader.handler_timeout import LOOK_EVERY, LOOKS, HandlerTimeoutError
+from bench.errors import AlgorithmError, BadInputError, HandlerTimeoutError
+from bench.trial.guards.handler_timeout import LOOK_EVERY, LOOKS
 from bench.trial.loader.tracebacks import name_error as name_error
 from bench.trial.scenario import Scenario
 

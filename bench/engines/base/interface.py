@@ -19,7 +19,7 @@ from bench.trial.failure_detector import Detector
 from bench.trial.faults.parser import Faults, list_delays, parse_joined
 from bench.trial.faults.plan import Injection
 from bench.trial.ids_initiators_seed import SPREAD
-from bench.trial.loader.resolve import is_users_code
+from bench.trial.resolve import is_users_code
 from bench.trial.row import KindCount, Row
 from bench.trial.scenario import Scenario
 

@@ -7,8 +7,8 @@ from typing import Any
 
 from algorithms.model import NEXT, Id, Model, Node, Port, Position, View
 from algorithms.reelection import Links, Reelection
-from bench.trial.loader.resolve import SHARED_RNGS
 from bench.trial.network.topology import TOPOLOGIES, Distances, LinkBuilder
+from bench.trial.resolve import SHARED_RNGS
 from bench.trial.scenario import Scenario
 
 NodeFactory = Callable[[Position, int], Node]  # of the node at a position, in an incarnation
@@ -72,7 +72,7 @@ def node_maker(
         make = _make_alone(scenario, node_class, parameters, fast_class is not None)
     if scenario.algorithm not in SHARED_RNGS:
         return make
-    from bench.trial.loader.detect_nondeterminism import seeding  # most runs need none
+    from bench.trial.guards.detect_nondeterminism import seeding  # most runs need none
 
     return seeding(make, scenario.seed, SHARED_RNGS[scenario.algorithm])
 

@@ -18,9 +18,9 @@ from bench.trial.failure_detector import parse_detector, split_detectors
 from bench.trial.faults.parser import Faults, format_joined, list_delays, parse_fault, parse_faults
 from bench.trial.loader.infer_class_name import add_class_name, split_name
 from bench.trial.loader.origin import is_path
-from bench.trial.loader.resolve import Configurable, is_users_code
 from bench.trial.network.latency import collect_measurements, make_link_sampler, seconds
 from bench.trial.network.topology import GRAPHS, names_graph
+from bench.trial.resolve import Configurable, is_users_code
 from bench.trial.scenario import is_program, parse_parameters
 
 # -- words -----------------------------------------------------------------------------------------

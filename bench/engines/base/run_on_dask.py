@@ -17,7 +17,7 @@ from bench._support.host.worker_pool import make_batches
 from bench._support.shell_commands import format_argument, format_install_command
 from bench.errors import BadInputError, HarnessError, UnrepeatableWarning, reading
 from bench.trial.loader.origin import Origin, adopt, origins, strip_anchor
-from bench.trial.loader.resolve import is_users_code, list_origins, refresh
+from bench.trial.resolve import is_users_code, list_origins, refresh
 from bench.trial.scenario import find_algorithm, is_program, load_class
 
 Task = TypeVar("Task")

@@ -9,7 +9,7 @@ from bench.engines.hosts.remote_nodes import RemoteNodes
 from bench.engines.hosts.scheduled_runner import ScheduledRunner
 from bench.engines.processes.ipc.launcher_protocol import Observation, Opened
 from bench.engines.processes.testbed import Testbed, observe_undisturbed
-from bench.trial.loader.resolve import list_origins
+from bench.trial.resolve import list_origins
 from bench.trial.scenario import Scenario
 
 

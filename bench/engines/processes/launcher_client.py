@@ -21,7 +21,7 @@ from bench.engines.processes.ipc.launcher_protocol import (
 )
 from bench.engines.processes.testbed import Testbed, observe_undisturbed
 from bench.errors import HarnessError
-from bench.trial.loader.resolve import list_origins
+from bench.trial.resolve import list_origins
 from bench.trial.scenario import Scenario
 
 # Larger fault-free rings get pipes only between neighbours

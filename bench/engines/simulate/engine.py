@@ -23,8 +23,8 @@ from bench.errors import BadInputError
 from bench.trial.events import Event, make_log
 from bench.trial.execution_record import Execution
 from bench.trial.faults.parser import Faults
-from bench.trial.loader.resolve import is_users_code
 from bench.trial.network.latency import choose_delta
+from bench.trial.resolve import is_users_code
 from bench.trial.row import make_row
 from bench.trial.scenario import CpuModel, Scenario
 

@@ -9,7 +9,7 @@ from bench.engines.simulate.fast_send import direct_send_class
 from bench.engines.simulate.simulation import Simulation
 from bench.errors import AlgorithmError
 from bench.trial.execution_record import Execution, Monitor, StopReason
-from bench.trial.loader.handler_timeout import watch_handlers
+from bench.trial.guards.handler_timeout import watch_handlers
 from bench.trial.scenario import Scenario
 
 

@@ -13,7 +13,7 @@ from bench.engines.base.handler_errors import make_node
 from bench.engines.base.node_factory import node_maker
 from bench.trial.execution_record import Execution, Monitor, classify, kinds_of
 from bench.trial.faults.plan import Plan
-from bench.trial.loader.handler_timeout import watch_handlers
+from bench.trial.guards.handler_timeout import watch_handlers
 from bench.trial.network.latency import (
     LinkSampler,
     default_latency_bound,

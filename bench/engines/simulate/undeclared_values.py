@@ -5,7 +5,7 @@ The processes that run trials show no warnings, since each of them would repeat 
 
 from bench.engines.simulate.message_delays import MAX_MESSAGES
 from bench.engines.simulate.run_trial import Simulate
-from bench.trial.loader.resolve import LOOSELY_TYPED
+from bench.trial.resolve import LOOSELY_TYPED
 from bench.trial.row import Row, Trial
 from bench.trial.scenario import Scenario
 

@@ -9,7 +9,7 @@ import pandas as pd
 from bench.report.data.grouping import map_faults, mark_faults, needs_quorum
 from bench.runs.storage.manifest import Manifest
 from bench.trial.execution_record import TrialVerdict
-from bench.trial.loader.labels import MAJORITY
+from bench.trial.labels import MAJORITY
 
 
 class Outcome(Enum):

@@ -29,9 +29,9 @@ from bench.trial.format_names_and_units import (
     fault_title,
 )
 from bench.trial.ids_initiators_seed import SPREAD
-from bench.trial.loader.resolve import find_variant, select_variant
 from bench.trial.network.topology import names_graph
 from bench.trial.parameter_units import join_parameters, normalize_parameters, split_parameters
+from bench.trial.resolve import find_variant, select_variant
 from bench.trial.row import NEW_RULES_SCHEMA
 
 CELL_COLUMNS = ["algorithm", "parameters", "n", "fault"]

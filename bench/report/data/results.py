@@ -43,7 +43,7 @@ from bench.trial.format_names_and_units import (
     disambiguating_files,
     join_names,
 )
-from bench.trial.loader.labels import is_one_shot, name_services
+from bench.trial.labels import is_one_shot, name_services
 
 MAX_PANELS = 6  # faults that each get a panel in a figure by size
 

@@ -25,7 +25,7 @@ from bench.report.data.results import Results
 from bench.report.diff.changed_rules import restate_link_delay
 from bench.report.diff.paired_trials import PAIRED_COLUMNS
 from bench.trial.faults.spec import read_fault
-from bench.trial.loader.labels import pair
+from bench.trial.labels import pair
 
 # Two runs may differ in these. They set cells apart only where one run has several values
 LOOSE_CONDITIONS = ("delta", "engine")

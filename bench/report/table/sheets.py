@@ -12,7 +12,7 @@ from bench.report.table.measures import MESSAGES
 from bench.report.table.outcomes import MEANINGS, Outcome
 from bench.report.table.sections import Section, list_sections, order_algorithms
 from bench.report.table.setups import Setup, Stage
-from bench.trial.loader.labels import list_needs
+from bench.trial.labels import list_needs
 
 
 class Sheet(NamedTuple):

@@ -1,1 +1,1 @@
-"""Load an algorithm by name, and check a user's class once, before any engine runs it."""
+"""Import a user's class with the modules of its project, the same in every process."""

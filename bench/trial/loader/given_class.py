@@ -14,9 +14,8 @@ from typing import Any, NamedTuple
 
 from msgspec import Struct, structs
 
-from bench.trial.loader.forbid_shared_state import find_names, is_users_class
 from bench.trial.loader.import_graph import OURS
-from bench.trial.loader.tracebacks import is_users_file
+from bench.trial.loader.user_code import find_names, is_users_class, is_users_file
 from bench.trial.loader.user_modules import package_of
 
 MAX_DEPTH = 6  # of values within values that are compared

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from bench._support.text_files import to_utf8
-from bench.trial.loader.tracebacks import is_users_file
+from bench.trial.loader.user_code import is_users_file
 
 OURS = frozenset(("algorithms", "bench", "election_bench"))
 PROJECT_MARKERS = (".git", "pyproject.toml", "setup.py")

@@ -9,7 +9,7 @@ from types import FunctionType
 from algorithms import ALGORITHMS
 from bench.errors import BadInputError
 from bench.trial.loader.origin import find_file
-from bench.trial.loader.tracebacks import is_users_file
+from bench.trial.loader.user_code import is_users_file
 
 
 def name_class(kind: type) -> str:

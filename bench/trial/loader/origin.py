@@ -20,7 +20,7 @@ from bench.trial.loader.import_graph import (
     list_project_folders,
 )
 from bench.trial.loader.infer_class_name import has_directory, split_name
-from bench.trial.loader.tracebacks import is_users_file
+from bench.trial.loader.user_code import is_users_file
 
 
 class Origin(msgspec.Struct, frozen=True):

@@ -4,12 +4,11 @@ Node processes import this module, so functions import their dependencies lazily
 """
 
 import os
-from functools import cache
 
 from algorithms import model
 from bench._support.exec_errors import explain_format
-from bench._support.import_path import SUITE_ROOT
-from bench.trial.loader.handler_timeout import HandlerTimeoutError
+from bench.errors import HandlerTimeoutError
+from bench.trial.loader.user_code import is_users_file
 
 
 def explain_class_file(path: str) -> str:
@@ -19,23 +18,6 @@ def explain_class_file(path: str) -> str:
         return unfit
     stem, _ = os.path.splitext(path)
     return f"{path} does not end in .py; if it is a file of Python, rename it to {stem}.py"
-
-
-@cache
-def list_foreign() -> tuple[str, ...]:
-    """List the directories of code that is not the user's."""
-    from sysconfig import get_path
-
-    folders = [os.path.join(SUITE_ROOT, part) for part in ("algorithms", "bench")]
-    folders += [get_path(part) for part in ("stdlib", "purelib", "platlib")]
-    folders += [os.path.realpath(folder) for folder in folders]
-    return tuple(os.path.join(folder, "") for folder in folders)
-
-
-def is_users_file(path: str) -> bool:
-    """Return whether a file is the user's, and not part of Python, a library or the suite."""
-    is_installed = not {"site-packages", "dist-packages"}.isdisjoint(path.split(os.sep))
-    return not is_installed and not path.startswith(list_foreign())
 
 
 def find_user_line(error: BaseException) -> str:

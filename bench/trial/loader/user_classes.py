@@ -24,12 +24,8 @@ from bench.trial.loader.origin import (
     resolve_folder,
     trace_imports,
 )
-from bench.trial.loader.tracebacks import (
-    explain_class_file,
-    explain_loading,
-    find_user_line,
-    is_users_file,
-)
+from bench.trial.loader.tracebacks import explain_class_file, explain_loading, find_user_line
+from bench.trial.loader.user_code import is_users_file
 from bench.trial.loader.user_modules import UserModuleFinder, UserPackage, package_of
 
 Annotated = type | FunctionType | ModuleType

@@ -24,8 +24,7 @@ from bench._support.host.platforms import IS_WINDOWS
 from bench._support.progress_clock import count_progress
 from bench._support.text_files import read_text
 from bench._support.verdict import Decision
-from bench.errors import BadInputError
-from bench.trial.loader.handler_timeout import HandlerTimeoutError
+from bench.errors import BadInputError, HandlerTimeoutError
 from bench.trial.loader.infer_class_name import add_class_name, split_name
 from bench.trial.loader.tracebacks import name_error
 from bench.trial.scenario import find_algorithm

@@ -24,7 +24,7 @@ from bench.errors import BadInputError
 from bench.regress.oracle.checked_simulation import CheckedSimulator, NonconformingError
 from bench.regress.oracle.theorem_check import Runner, claims_of
 from bench.regress.verdict_output import conclude, note_missing_parity
-from bench.trial.loader.resolve import is_program
+from bench.trial.resolve import is_program
 from bench.trial.scenario import find_algorithm
 from bench.verify.conformance.cost_checks import check_claims, check_witness
 from bench.verify.conformance.fault_checks import (

@@ -10,8 +10,8 @@ from pathlib import Path
 from algorithms.model import Message, Node
 from bench.regress.oracle.checked_simulation import raise_nonconforming
 from bench.regress.oracle.theorem_check import Runner
-from bench.trial.loader.forbid_shared_state import list_own_classes
-from bench.trial.loader.resolve import is_users_code
+from bench.trial.guards.forbid_shared_state import list_own_classes
+from bench.trial.resolve import is_users_code
 from bench.trial.scenario import find_algorithm
 
 DOCSTRING_HEADINGS = (

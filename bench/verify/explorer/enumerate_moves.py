@@ -66,7 +66,7 @@ import msgspec
 
 from algorithms.model import Position
 from bench.trial.execution_record import EventKind
-from bench.trial.loader.resolve import is_program
+from bench.trial.resolve import is_program
 from bench.trial.scenario import Scenario, choose_initiators
 from bench.verify.explorer.model import clock_zones
 from bench.verify.explorer.model.assumptions import Rules

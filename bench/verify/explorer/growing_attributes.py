@@ -8,7 +8,7 @@ import msgspec
 
 from algorithms.model import Id, Node
 from algorithms.reelection import Reelection
-from bench.trial.loader.external.node import ProgramNode
+from bench.trial.external.node import ProgramNode
 from bench.verify.explorer.model.local_transitions import LocalTransitions
 
 ENDLESS_VALUES = 500  # an attribute that has had so many sizes at one node ends the search

@@ -125,7 +125,7 @@ def test_a_program_and_its_children_do_not_outlive_a_sigkill(tmp_path: Path) -> 
     program.chmod(0o755)
     script = """
 import sys
-from bench.trial.loader.external.process import Process
+from bench.trial.external.process import Process
 print(Process(sys.argv[1]).read(), flush=True)
 input()
 """

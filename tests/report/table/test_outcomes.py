@@ -4,7 +4,7 @@ import pytest
 
 from bench.report.table.outcomes import Outcome
 from bench.report.table.sections import list_sections
-from bench.trial.loader.labels import MAJORITY
+from bench.trial.labels import MAJORITY
 from tests.helpers.written_runs import FAILED, KILLED, run_of, trials
 
 pytestmark = pytest.mark.quick

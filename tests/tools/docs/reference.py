@@ -18,8 +18,8 @@ from bench.engines.simulate.engine import MAX_SIMULATED_NODES
 from bench.runs.plan.parameter_sweep import MAX_COMBINATIONS
 from bench.runs.plan.trial_numbering import MAX_TRIALS
 from bench.trial.events import MAX_EVENTS
+from bench.trial.external.process import MAX_REPLY_BYTES
 from bench.trial.faults.catalogue import MAX_FLAPS, MAX_PAUSES
-from bench.trial.loader.external.process import MAX_REPLY_BYTES
 from bench.verify.model_check import MAX_MEMORY
 from bench.verify.options import MAX_VERIFIED_NODES
 from tests.helpers.commands import bench

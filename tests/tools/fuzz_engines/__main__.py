@@ -16,9 +16,9 @@ from pathlib import Path
 from tempfile import mkdtemp
 
 from bench.errors import AlgorithmError, BadInputError
-from bench.trial.loader import handler_timeout
-from bench.trial.loader.resolve import find_algorithm
+from bench.trial.guards import handler_timeout
 from bench.trial.network.latency import seconds
+from bench.trial.resolve import find_algorithm
 from tests.tools.fuzz_engines.algorithms import Sample, draw_sample
 from tests.tools.fuzz_engines.judges import Case, find_contradictions, write_case
 

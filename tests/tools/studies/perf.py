@@ -30,8 +30,8 @@ from bench.commands.calibrate.reference_programs import compile_c, measure_comma
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.processes.measure_hop_bound import BURST, HOP_ALGORITHM, make_fault_free_scenario, observe
 from bench.engines.simulate.run_trial import Simulate
+from bench.trial.external.node import load_program
 from bench.trial.ids_initiators_seed import shuffle_ids
-from bench.trial.loader.external.node import load_program
 from bench.trial.scenario import Scenario
 from tests.tools.studies.perf_spin import verify_and_spin
 

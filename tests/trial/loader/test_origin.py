@@ -17,8 +17,8 @@ from bench.trial.loader.checksums import find_sources
 from bench.trial.loader.infer_class_name import add_class_name
 from bench.trial.loader.name_classes import name_class
 from bench.trial.loader.origin import adopt, origins
-from bench.trial.loader.resolve import find_algorithm, list_origins, refresh
 from bench.trial.loader.user_classes import load_class
+from bench.trial.resolve import find_algorithm, list_origins, refresh
 from tests.helpers.projects import CALLER, count_calls, make_scenario, write_files
 
 LAZY = "def copies():\n    from proj.common import copies\n    return copies()"

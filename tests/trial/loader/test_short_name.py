@@ -11,7 +11,7 @@ from bench.errors import BadInputError, LoadError
 from bench.regress.oracle.checked_simulation import CheckedSimulator, NonconformingError
 from bench.runs.settings import check_resumed, make_settings, settings_of
 from bench.runs.storage.manifest import Manifest
-from bench.trial.loader.resolve import find_algorithm
+from bench.trial.resolve import find_algorithm
 from bench.verify.conformance import grade_submissions
 from bench.verify.conformance.schedule_checks import check_order
 from bench.verify.conformance.static_checks import check_imports, check_knowledge

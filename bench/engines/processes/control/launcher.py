@@ -41,7 +41,7 @@ from bench.engines.processes.ipc.message_kinds import get_codec
 from bench.engines.processes.ipc.pipe_frames import NodeCommand
 from bench.engines.processes.ipc.shared_memory import SharedMemory
 from bench.engines.processes.node.worker import Worker
-from bench.trial.loader.handler_timeout import check_main_thread
+from bench.trial.guards.handler_timeout import check_main_thread
 from bench.trial.loader.origin import adopt
 from bench.trial.scenario import Scenario
 

@@ -32,7 +32,7 @@ from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.ipc.log_records import CRASH_POINT, RECORD, last_record
 from bench.engines.processes.ipc.pipe_frames import NodeCommand
 from bench.engines.processes.node.worker import Worker
-from bench.trial.loader.handler_timeout import LOOK_EVERY
+from bench.trial.guards.handler_timeout import LOOK_EVERY
 from bench.trial.scenario import Scenario
 
 # Frames that do not complete an election message

@@ -11,7 +11,7 @@ from bench.engines.processes.control.nodes import Nodes
 from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.ipc.pipe_frames import NodeCommand
 from bench.trial.execution_record import FOREVER, StopReason
-from bench.trial.loader.handler_timeout import LOOK_EVERY
+from bench.trial.guards.handler_timeout import LOOK_EVERY
 from bench.trial.scenario import Scenario
 
 MAX_WATCHDOG_NODES = 256  # most idle nodes that are signalled while others exchange messages

@@ -22,7 +22,7 @@ from bench.engines.processes.ipc.launcher_protocol import NodeState, Observation
 from bench.engines.processes.ipc.log_records import last_record
 from bench.engines.processes.ipc.pipe_frames import NodeCommand
 from bench.trial.execution_record import COMPLETE, FOREVER, EventKind, FiredFault, StopReason
-from bench.trial.loader.external import START_TIMEOUT
+from bench.trial.external import START_TIMEOUT
 from bench.trial.scenario import Scenario, is_program
 
 

@@ -11,7 +11,7 @@ from bench.trial.execution_record import classify, kinds_of
 from bench.trial.scenario import find_algorithm, is_program
 
 if TYPE_CHECKING:
-    from bench.trial.loader.external.node import ProgramNode
+    from bench.trial.external.node import ProgramNode
 
 
 class Codec(NamedTuple):

@@ -47,10 +47,10 @@ from bench.engines.processes.ipc.shared_memory import (
 from bench.engines.processes.node.counters_and_log import RECORD_SIZE, Journal
 from bench.engines.processes.node.delay_queue import DelayQueue
 from bench.engines.processes.node.transport import Transport
+from bench.errors import HandlerTimeoutError
 from bench.trial.execution_record import name_kinds
 from bench.trial.failure_detector import Heartbeat, HeartbeatDetector, Reaction
 from bench.trial.faults.plan import cut_links
-from bench.trial.loader.handler_timeout import HandlerTimeoutError
 from bench.trial.network.latency import use_measurements
 from bench.trial.scenario import Scenario
 

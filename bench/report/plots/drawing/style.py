@@ -27,7 +27,7 @@ from algorithms import ALGORITHMS
 from bench.report.data.results import Results
 from bench.report.table.outcomes import Outcome
 from bench.trace.figure_style_and_save import FIGURE_STYLE
-from bench.trial.loader.resolve import is_users_code
+from bench.trial.resolve import is_users_code
 
 COLOURS = (
     "#0072B2",

@@ -17,7 +17,7 @@ import msgspec
 from algorithms.model import Node
 from algorithms.reelection import Reelection
 from bench.errors import BadInputError
-from bench.trial.loader.external.node import ProgramNode
+from bench.trial.external.node import ProgramNode
 from bench.verify.explorer.model.node_copy import list_slots
 
 IMMUTABLE_TYPES = frozenset({int, str, bytes, range, type(None)})  # equal values behave alike

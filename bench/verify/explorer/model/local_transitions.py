@@ -26,8 +26,9 @@ from bench.engines.base.handler_errors import (
     name_error,
 )
 from bench.engines.base.node_factory import node_maker
+from bench.errors import HandlerTimeoutError
 from bench.trial.execution_record import EventKind, kinds_of
-from bench.trial.loader.handler_timeout import HandlerTimeoutError, watch_handlers
+from bench.trial.guards.handler_timeout import watch_handlers
 from bench.verify.explorer.model.assumptions import Rules
 from bench.verify.explorer.model.canonical_form import freeze
 from bench.verify.explorer.model.node_copy import copy_node

@@ -10,8 +10,8 @@ from typing import Any, ClassVar
 import msgspec
 
 from algorithms.model import Node
-from bench.trial.loader.forbid_shared_state import list_own_classes
-from bench.trial.loader.resolve import SHARED_RNGS
+from bench.trial.guards.forbid_shared_state import list_own_classes
+from bench.trial.resolve import SHARED_RNGS
 from bench.verify.explorer.model.assumptions import Rules
 from bench.verify.explorer.model.states import Draws, LocalInput
 

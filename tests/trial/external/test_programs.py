@@ -15,7 +15,7 @@ from bench.cli import cli
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.errors import BadInputError
-from bench.trial.loader.external import process
+from bench.trial.external import process
 from bench.trial.row import make_row
 from bench.trial.scenario import Scenario, find_algorithm
 from tests import ROOT

@@ -8,7 +8,7 @@ import pytest
 
 from algorithms.model import Message
 from bench.errors import ElectionBenchWarning
-from bench.trial.loader.message_copy import has_undeclared_parts, make_copier
+from bench.trial.guards.message_copy import has_undeclared_parts, make_copier
 
 
 def send(declared: Any, value: Any) -> Any:

@@ -17,20 +17,14 @@ from typing import Any
 
 from algorithms.model import Node
 from bench._support.host.platforms import IS_WINDOWS
+from bench.errors import HandlerTimeoutError
 
 LOOKS = 5  # after the first one, until a handler times out
 LOOK_EVERY = 1.0  # seconds
 # A program in another language has a limit of its own, and a debugger needs none
-EXEMPT = ("bench.trial.loader.external.", "bdb", "pydevd", "_pydevd")
+EXEMPT = ("bench.trial.external.", "bdb", "pydevd", "_pydevd")
 TraceFunction = Callable[[FrameType, str, object], Any]
 _watches: dict[int, "Watchdog"] = {}  # by thread
-
-
-class HandlerTimeoutError(BaseException):
-    """A handler does not return.
-
-    This is not an `Exception`, so that a handler cannot catch it by accident.
-    """
 
 
 class Watchdog:

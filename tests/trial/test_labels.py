@@ -2,7 +2,7 @@
 
 import pytest
 
-from bench.trial.loader.labels import name_services, pair, unique_labels
+from bench.trial.labels import name_services, pair, unique_labels
 
 pytestmark = pytest.mark.quick
 

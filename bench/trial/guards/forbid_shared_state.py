@@ -8,7 +8,6 @@ the same for the contents of a message.
 import ast
 import inspect
 import os
-import sys
 import textwrap
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Iterator, Sequence
@@ -21,9 +20,9 @@ from typing import Any
 
 from algorithms.model import Node
 from bench.errors import ElectionBenchError, LoadError
+from bench.trial.guards.message_copy import copy_messages
 from bench.trial.loader.import_graph import OURS
-from bench.trial.loader.message_copy import copy_messages
-from bench.trial.loader.tracebacks import is_users_file
+from bench.trial.loader.user_code import find_names, is_users_class
 from bench.trial.loader.user_modules import package_of
 
 SHARED_STATE_HINT = "create it on self in init"
@@ -108,13 +107,6 @@ def protect(value: Any, name: str, depth: int = 0) -> Any:
     return value
 
 
-def is_users_class(kind: type) -> bool:
-    """Return whether a class is the user's."""
-    module = sys.modules.get(kind.__module__)
-    file = getattr(module, "__file__", None)
-    return file is not None and is_users_file(file)
-
-
 def protect_contents(value: Any, refuse: Refuse, protect_inner: Protect) -> Any:
     """Return a read-only version of a list, a dict or a similar container."""
     kind: Any = type(value)
@@ -173,15 +165,6 @@ def protect_attributes(value: Any, refuse: Refuse, protect_inner: Protect) -> No
 
 
 # -- the functions that nodes run ----------------------------------------------------------------
-
-
-def find_names(code: CodeType) -> set[str]:
-    """Return the globals and attributes that a function or its nested functions name."""
-    names = set(code.co_names)
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            names |= find_names(constant)
-    return names
 
 
 def find_namespaces(function: FunctionType, packages: set[str]) -> Iterator[dict[str, Any]]:

@@ -2,7 +2,7 @@
 
 import sys
 
-from bench.trial.loader.handler_timeout import Watchdog
+from bench.trial.guards.handler_timeout import Watchdog
 
 
 class Lazy:

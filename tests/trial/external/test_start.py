@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from bench.engines.simulate.run_trial import Simulate
-from bench.trial.loader.external.node import load_program
-from bench.trial.loader.external.process import Process, ProgramError
+from bench.trial.external.node import load_program
+from bench.trial.external.process import Process, ProgramError
 from bench.trial.row import make_row
 from bench.trial.scenario import Scenario
 from tests import ROOT
@@ -45,7 +45,7 @@ def test_a_disk_that_forbids_programs_is_named(tmp_path: Path) -> None:
     need("unshare")
     mount = 'mount -t tmpfs -o noexec none "$0" && cp "$1" "$0/elector" && chmod +x "$0/elector" && '
     mount += 'exec "$2" -c "$3" "$0/elector"'
-    load = "import sys; from bench.trial.loader.external.node import load_program; load_program(sys.argv[1])"
+    load = "import sys; from bench.trial.external.node import load_program; load_program(sys.argv[1])"
     words = ["sh", "-c", mount, tmp_path, SOURCES / "chang_roberts.js", sys.executable, load]
     done = subprocess.run(["unshare", "-rm", *words], cwd=ROOT, capture_output=True, text=True, check=False)
     if "ValueError" not in done.stderr:
@@ -73,7 +73,7 @@ def test_a_program_that_keeps_its_answer_back_is_asked_for_it(
 
 THREADED = """
 import os, sys, threading
-from bench.trial.loader.external.process import Process
+from bench.trial.external.process import Process
 os.register_at_fork(before=lambda: print("forked"))
 threading.Thread(target=threading.Event().wait, daemon=True).start()
 process = Process(sys.argv[1])

@@ -18,9 +18,9 @@ from bench.errors import ElectionBenchWarning, LoadError
 from bench.trial.loader.given_class import compare_classes, set_constants
 from bench.trial.loader.name_classes import name_class
 from bench.trial.loader.origin import is_built_in, locate, origins
-from bench.trial.loader.resolve import forget_loaded
 from bench.trial.loader.user_classes import callers_modules, forget_modules, load_class
 from bench.trial.loader.user_modules import UserModuleFinder, package_of
+from bench.trial.resolve import forget_loaded
 
 # Calls from several threads share one interpreter, which the last of them restores
 _lock = Lock()

@@ -15,8 +15,8 @@ from bench._support.host.fork import is_fork_safe
 from bench._support.import_path import SUITE_ROOT
 from bench._support.text_files import MAX_NESTING
 from bench.errors import ElectionBenchError
-from bench.trial.loader.external import START_TIMEOUT
-from bench.trial.loader.external.reaper import supervise_program
+from bench.trial.external import START_TIMEOUT
+from bench.trial.external.reaper import supervise_program
 
 ANSWERS_WITHIN = 5.0  # seconds that an answer may take
 MAX_REPLY_BYTES = 1 << 20  # bytes
@@ -74,7 +74,7 @@ def spawn_reaper(path: str, *descriptors: int) -> int:
     its_input, its_output, lifeline, report = there
     code = (
         f"import sys; sys.path.insert(0, {SUITE_ROOT!r}); "
-        "from bench.trial.loader.external.reaper import supervise_program; "
+        "from bench.trial.external.reaper import supervise_program; "
         f"supervise_program({path!r}, ({its_input}, {its_output}), {lifeline}, {report})"
     )
     command = [sys.executable, "-S", "-P", "-c", code]

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from bench.trial.loader.external.process import Process, ProgramError
+from bench.trial.external.process import Process, ProgramError
 
 # A line that would be complete after 3 s, without ever being silent for long
 DRIPS = f"""#!{sys.executable}

@@ -8,8 +8,8 @@ from typing import Any
 import msgspec
 
 from algorithms.model import Id, Message, Port
-from bench.trial.loader.external.declaration import Value
-from bench.trial.loader.external.process import Process, quote
+from bench.trial.external.declaration import Value
+from bench.trial.external.process import Process, quote
 
 LONG_NUMBER = re.compile(rb"(?<=[\[,: ])\d{16,}")  # that may have more than 53 bits
 NO_STATE = msgspec.Raw()

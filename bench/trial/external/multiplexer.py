@@ -8,10 +8,10 @@ import msgspec
 
 from algorithms.model import Id, Message, Port
 from bench._support.exec_errors import LINE_ENDING_HINT, has_crlf_shebang
-from bench.trial.loader.external.declaration import Value, make_kinds, read_declaration
-from bench.trial.loader.external.process import Process, ProgramError, quote
-from bench.trial.loader.external.reaper import UNSTARTED
-from bench.trial.loader.external.replies import (
+from bench.trial.external.declaration import Value, make_kinds, read_declaration
+from bench.trial.external.process import Process, ProgramError, quote
+from bench.trial.external.reaper import UNSTARTED
+from bench.trial.external.replies import (
     LONG_NUMBER,
     NO_STATE,
     check_digits,

@@ -20,8 +20,8 @@ from algorithms.model import (
     Periodic,
     Pulse,
 )
-from bench.trial.loader.external.declared_claims import DeclaredClaims, count_function
-from bench.trial.loader.external.process import quote
+from bench.trial.external.declared_claims import DeclaredClaims, count_function
+from bench.trial.external.process import quote
 
 PROTOCOL_VERSION = 1  # a program of an older version stays valid
 

@@ -44,7 +44,7 @@ def find_algorithm(name: str) -> type[Node]:
     if name in ALGORITHMS:
         return ALGORITHMS[name]
     if is_program(name) and HAS_FORK:
-        from bench.trial.loader.external.node import load_program  # most runs need none
+        from bench.trial.external.node import load_program  # most runs need none
 
         origin = find_origin(name)
         if origin is None:
@@ -118,9 +118,9 @@ def prepare_class(name: str) -> type[Node]:
         raise ValueError(f"{name!r} is not an algorithm; write: class {found.__name__}(Node)")
     if not hasattr(found, "model"):
         raise ValueError(f"{name!r} declares no system model; add: model = Model(...)")
-    from bench.trial.loader.detect_nondeterminism import check_determinism  # most runs need none
-    from bench.trial.loader.forbid_shared_state import isolate_nodes
-    from bench.trial.loader.message_copy import has_undeclared_parts
+    from bench.trial.guards.detect_nondeterminism import check_determinism  # most runs need none
+    from bench.trial.guards.forbid_shared_state import isolate_nodes
+    from bench.trial.guards.message_copy import has_undeclared_parts
 
     check_pulse(name, found)
     isolate_nodes(found)
@@ -155,7 +155,7 @@ def forget_loaded() -> None:
     LOOSELY_TYPED.clear()
     find_algorithm.cache_clear()
     _derive_variant.cache_clear()
-    programs = sys.modules.get("bench.trial.loader.external.node")
+    programs = sys.modules.get("bench.trial.external.node")
     if programs is not None:
         programs.forget()
 

@@ -17,7 +17,7 @@ from zlib import crc32
 
 from algorithms.model import Node, Position
 from bench.errors import UnrepeatableWarning
-from bench.trial.loader.forbid_shared_state import find_functions, list_own_classes
+from bench.trial.guards.forbid_shared_state import find_functions, list_own_classes
 from bench.trial.loader.user_modules import package_of
 
 CLOCKS: set[Any] = {

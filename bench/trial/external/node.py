@@ -7,15 +7,15 @@ import msgspec
 
 from algorithms.model import Message, Node, Port
 from bench._support.exec_errors import explain_exec_error, explain_format, is_on_noexec_mount
-from bench.trial.loader.external.declaration import Value, make_claims, make_parameter
-from bench.trial.loader.external.multiplexer import (
+from bench.trial.external.declaration import Value, make_claims, make_parameter
+from bench.trial.external.multiplexer import (
     DeclaredProgram,
     FirstEvent,
     LaterEvent,
     NodeSlot,
 )
-from bench.trial.loader.external.reaper import UNSTARTED
-from bench.trial.loader.external.replies import NO_STATE
+from bench.trial.external.reaper import UNSTARTED
+from bench.trial.external.replies import NO_STATE
 
 loaded: dict[str, "type[ProgramNode] | str"] = {}  # each program's algorithm, or why there is none
 

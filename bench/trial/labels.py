@@ -6,7 +6,7 @@ from pathlib import PurePath, PurePosixPath
 
 from algorithms import ALGORITHMS
 from algorithms.model import Model
-from bench.trial.loader.resolve import find_algorithm, is_program, is_users_code, select_variant
+from bench.trial.resolve import find_algorithm, is_program, is_users_code, select_variant
 
 Parts = tuple[str, ...]  # the file of an algorithm, then its folders from the inside out
 

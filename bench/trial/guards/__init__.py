@@ -1,0 +1,1 @@
+"""Guard against what a user's class may do wrong: shared state, unseeded randomness, a hang."""
