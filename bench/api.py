@@ -34,11 +34,10 @@ from bench.report.plots.drawing.style import distinct_styles, obeying_rc_params
 from bench.report.table.query import Question, make_frame, query
 from bench.report.table.questions import drop_single_values
 from bench.runs.plan.time_budget import parse_time_budget
-from bench.runs.project_cluster_latency import store_projections
 from bench.runs.settings import choose_settings
 from bench.runs.start_or_resume import start_run
 from bench.runs.storage.reader import find_run
-from bench.runs.sweep import sweep
+from bench.runs.sweep import store_projections, sweep
 from bench.services import probe_program
 from bench.trial.loader.name_classes import name_class
 from bench.trial.python_caller import loading_anew

@@ -8,10 +8,10 @@ import msgspec
 from bench.engines.base.interface import Job
 from bench.engines.simulate.undeclared_values import warn_of_changed_values
 from bench.errors import BadInputError
-from bench.runs.choose_cpu_costs import find_costs
 from bench.runs.engine_registry import get_engine
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.profiles import check_known
+from bench.runs.projection.find_costs import find_costs
 from bench.runs.single_trial import single_trial_settings
 from bench.trial.execution_record import EventKind
 from bench.trial.row import Trial

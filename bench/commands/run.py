@@ -18,14 +18,13 @@ from bench.commands.progress import Progress, estimate_tail
 from bench.engines.base.interface import Planned, Settings
 from bench.errors import HarnessError
 from bench.runs.plan.time_budget import TimeBudget
-from bench.runs.project_cluster_latency import store_projections
 from bench.runs.run_warnings import RunWarnings, describe_failure, format_exclusions
 from bench.runs.single_trial import rerun_trial
 from bench.runs.start_or_resume import describe_source_changes
 from bench.runs.storage.reader import read_manifest, read_rows, stored_events
 from bench.runs.storage.rerun_commands import format_replay, format_resume
 from bench.runs.storage.writer import Run
-from bench.runs.sweep import sweep
+from bench.runs.sweep import store_projections, sweep
 from bench.trial.row import Row, SystemTrial
 from bench.trial.tolerated_failure_rate import FailureRateTracker
 

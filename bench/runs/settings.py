@@ -48,7 +48,7 @@ from bench.runs.profiles import (
     split_first_election,
     without_also,
 )
-from bench.runs.project_cluster_latency import check_projectable
+from bench.runs.projection.deployments import check_projectable
 from bench.runs.storage.manifest import Manifest
 from bench.trial.faults.catalogue import KINDS
 from bench.trial.faults.parser import Fault, Faults, format_joined, parse_fault, parse_faults

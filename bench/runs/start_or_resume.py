@@ -17,9 +17,9 @@ from bench._support.plural import pluralize
 from bench.engines.base.interface import Settings
 from bench.engines.extremes.searched_ids import list_searched
 from bench.errors import BadInputError, __version__
-from bench.runs.choose_cpu_costs import find_costs
 from bench.runs.engine_registry import get_engine
 from bench.runs.plan.trial_numbering import Schedule
+from bench.runs.projection.find_costs import find_costs
 from bench.runs.storage.manifest import Earlier, Machine, Manifest
 from bench.runs.storage.reader import read_manifest, read_rows
 from bench.runs.storage.writer import Run

@@ -2,7 +2,7 @@
 
 import platform
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from typing import TYPE_CHECKING, NamedTuple
 
 from bench._support.host.other_load import OtherLoad
@@ -12,7 +12,8 @@ from bench.runs.engine_registry import check_distributable, get_engine
 from bench.runs.plan.shuffled_rounds import ROUNDS, round_of, shuffle
 from bench.runs.plan.time_budget import TimeBudget
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.start_or_resume import record_environment, stable_host_name
+from bench.runs.projection.deployments import plan_projections, remove_projections
+from bench.runs.start_or_resume import record_environment, stable_host_name, start_run
 from bench.runs.storage.writer import Run
 from bench.trial.row import Row, Trial
 
@@ -144,3 +145,14 @@ def join_cluster(address: str, settings: Settings) -> "Cluster":
         with engine.open(grids, {}, cluster):
             pass
     return cluster
+
+
+def store_projections(run: Run, settings: Settings) -> None:
+    """Simulate the headline cells of a finished run, replacing any earlier projections."""
+    planned = plan_projections(run, settings)
+    if planned:
+        remove_projections(run.folder)
+    for folder, simulated in planned.items():
+        with closing(start_run(simulated, str(folder), run.manifest.command)) as projection:
+            for _ in sweep(projection, simulated, begin=lambda _: None):
+                pass

@@ -5,10 +5,14 @@ Once it has a core, it pays for the wake-up, handles its inbox in order until th
 sleeps again. Nothing is preempted. Messages leave one after another, as their costs are paid.
 """
 
+import math
 from collections import deque
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterable
 from heapq import heappush
 from itertools import chain
+from typing import Annotated
+
+import msgspec
 
 from algorithms.model import Position
 from bench.engines.simulate.state import (
@@ -21,7 +25,7 @@ from bench.engines.simulate.state import (
     QueuedEvent,
     SimulationState,
 )
-from bench.trial.scenario import CpuModel
+from bench.trial.scenario import CpuCosts, CpuModel, Scenario
 
 
 class CpuScheduler:
@@ -111,3 +115,26 @@ class CpuScheduler:
     def queued(self) -> list[QueuedEvent]:
         """Return the events that wait in inboxes."""
         return list(chain.from_iterable(self.inboxes.values()))
+
+
+class FittedCosts(msgspec.Struct, frozen=True):
+    """The costs of one algorithm at one size; the manifest has a list of these."""
+
+    algorithm: str
+    n: Annotated[int, msgspec.Meta(gt=0)]
+    after_fault: bool  # otherwise they are those of the first election
+    costs: CpuCosts
+
+
+def choose_costs(fitted: Iterable[FittedCosts], scenario: Scenario) -> CpuCosts:
+    """Return the costs of a scenario's algorithm, from the nearest size of the same phase.
+
+    The costs are zero if none have been fitted yet, as while the options are checked.
+    """
+
+    def distance(candidate: FittedCosts) -> tuple[bool, float]:
+        other_phase = candidate.after_fault != scenario.plan.settled
+        return other_phase, abs(math.log(candidate.n / scenario.n))
+
+    own = [candidate for candidate in fitted if candidate.algorithm == scenario.algorithm]
+    return min(own, key=distance).costs if own else CpuCosts()

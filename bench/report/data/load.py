@@ -21,7 +21,7 @@ from bench.report.data.grouping import (
 from bench.report.data.results import Results, may_average
 from bench.report.data.swept_parameter import add_swept_values
 from bench.runs.merge import join_runs
-from bench.runs.project_cluster_latency import load_projections
+from bench.runs.projection.projections import load_projections
 from bench.runs.storage.manifest import Manifest
 from bench.runs.storage.reader import check_readable, read_kinds, read_manifest, read_rows
 from bench.runs.storage.rounded_seeds import look_rounded

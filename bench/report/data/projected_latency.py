@@ -3,7 +3,7 @@
 import pandas as pd
 
 from bench.report.data.results import Results
-from bench.runs.project_cluster_latency import MATRICES, Deployment
+from bench.runs.projection.deployments import MATRICES, Deployment
 from bench.trial.format_names_and_units import BASELINE_FAULTS
 
 

@@ -35,7 +35,7 @@ from bench.report.data.grouping import (
     name_groups,
 )
 from bench.report.data.summary_frames import make_system_summary
-from bench.runs.project_cluster_latency import Projections
+from bench.runs.projection.projections import Projections
 from bench.runs.storage.manifest import Manifest
 from bench.trial.faults.spec import read_fault
 from bench.trial.format_names_and_units import (

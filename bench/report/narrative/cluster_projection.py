@@ -10,7 +10,8 @@ from typing import Any, NamedTuple
 from bench.report.data.grouping import read_cells
 from bench.report.data.projected_latency import list_clusters, projected_at, projected_sizes
 from bench.report.data.results import Results
-from bench.runs.project_cluster_latency import Deployment, Projections
+from bench.runs.projection.deployments import Deployment
+from bench.runs.projection.projections import Projections
 from bench.trial.format_names_and_units import FAILS, fault_title, format_count, format_range
 
 DEPLOYMENT_LABELS = {

@@ -19,7 +19,7 @@ from bench.report.table.captions import format_caption
 from bench.report.table.estimators import TIME
 from bench.report.table.measures import LATENCY, MESSAGES
 from bench.report.table.questions import tabulate_by_size
-from bench.runs.project_cluster_latency import Deployment
+from bench.runs.projection.deployments import Deployment
 
 
 @report_figure("main", CAPTION, rank=1)

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from bench._compat.old_members import UsedAsDict
 from bench.engines.base.interface import Settings
-from bench.engines.fit_cpu_costs import FittedCosts
+from bench.engines.simulate.cpu_scheduler import FittedCosts
 from bench.trial.network.measurements import Measurement
 from bench.trial.row import NEW_RULES_SCHEMA, SCHEMA
 

@@ -14,7 +14,8 @@ from bench.report.data.grouping import (
 )
 from bench.report.data.projected_latency import list_clusters, projected_at, projected_sizes
 from bench.report.page_views import explain_gap
-from bench.runs.project_cluster_latency import Deployment, Latency, ProjectedCell, Projections
+from bench.runs.projection.deployments import Deployment
+from bench.runs.projection.projections import Latency, ProjectedCell, Projections
 from tests.helpers.fake_runs import HEARTBEAT
 from tests.helpers.written_runs import FAILED, KILLED, SIMULATED, plain, run_of, system_trials, trials
 

@@ -15,7 +15,7 @@ from statistics import median
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
-from bench.runs.project_cluster_latency import CellKey, median_latencies
+from bench.runs.projection.projections import CellKey, median_latencies
 from bench.runs.storage.reader import read_manifest, read_rows
 
 PAGE = Path(__file__).parents[3] / "bench/docs/methodology.md"

@@ -14,7 +14,7 @@ from pathlib import Path
 from statistics import median
 from tempfile import TemporaryDirectory
 
-from bench.runs.project_cluster_latency import median_latencies
+from bench.runs.projection.projections import median_latencies
 from bench.runs.storage.reader import read_manifest, read_rows
 from bench.trial.format_names_and_units import algorithm_label
 from tests import ROOT

@@ -8,7 +8,8 @@ import pytest
 from bench import api
 from bench.errors import BadInputError
 from bench.report.data.grouping import trial_conditions
-from bench.runs.project_cluster_latency import Deployment, ProjectedCell, Projections, load_projections
+from bench.runs.projection.deployments import Deployment
+from bench.runs.projection.projections import ProjectedCell, Projections, load_projections
 from bench.runs.settings import choose_settings
 from bench.runs.single_trial import rerun_trial
 from bench.runs.storage.reader import read_manifest, read_rows

@@ -6,28 +6,16 @@ first elections and for elections after a fault. They are then scaled for each a
 so that they add up to its CPU time: handlers differ, and so do cache misses. No latency is read.
 """
 
-import math
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from itertools import combinations
 from operator import mul
 from statistics import median
-from typing import Annotated
 
-import msgspec
-
+from bench.engines.simulate.cpu_scheduler import FittedCosts
 from bench.trial.failure_detector import Detector
 from bench.trial.row import Row, Trial
-from bench.trial.scenario import CpuCosts, Scenario
-
-
-class FittedCosts(msgspec.Struct, frozen=True):
-    """The costs of one algorithm at one size; the manifest has a list of these."""
-
-    algorithm: str
-    n: Annotated[int, msgspec.Meta(gt=0)]
-    after_fault: bool  # otherwise they are those of the first election
-    costs: CpuCosts
+from bench.trial.scenario import CpuCosts
 
 
 def is_usable(row: Row) -> bool:
@@ -92,17 +80,3 @@ def solve_nonnegative(rows: Sequence[Sequence[float]]) -> list[float]:
                 candidates.append(solution)
     best = min(candidates, key=lambda solution: float(np.linalg.norm(matrix @ solution - ones)))
     return [float(value) for value in best]
-
-
-def choose_costs(fitted: Iterable[FittedCosts], scenario: Scenario) -> CpuCosts:
-    """Return the costs of a scenario's algorithm, from the nearest size of the same phase.
-
-    The costs are zero if none have been fitted yet, as while the options are checked.
-    """
-
-    def distance(candidate: FittedCosts) -> tuple[bool, float]:
-        other_phase = candidate.after_fault != scenario.plan.settled
-        return other_phase, abs(math.log(candidate.n / scenario.n))
-
-    own = [candidate for candidate in fitted if candidate.algorithm == scenario.algorithm]
-    return min(own, key=distance).costs if own else CpuCosts()

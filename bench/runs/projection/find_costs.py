@@ -4,10 +4,11 @@ from msgspec.structs import replace
 
 from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
 from bench.engines.base.interface import Job, Settings
-from bench.engines.fit_cpu_costs import FittedCosts, fit_costs
+from bench.engines.simulate.cpu_scheduler import FittedCosts
 from bench.errors import BadInputError
 from bench.runs.engine_registry import get_engine
 from bench.runs.plan.trial_numbering import Schedule
+from bench.runs.projection.fit_costs import fit_costs
 from bench.runs.storage.reader import find_run, read_manifest, read_rows
 from bench.trial.row import Row, Trial
 

@@ -5,8 +5,9 @@ from itertools import product
 import pytest
 from msgspec.structs import astuple, replace
 
-from bench.engines.fit_cpu_costs import choose_costs, fit_costs, solve_nonnegative
+from bench.engines.simulate.cpu_scheduler import choose_costs
 from bench.engines.simulate.run_trial import Simulate
+from bench.runs.projection.fit_costs import fit_costs, solve_nonnegative
 from bench.trial.faults.parser import parse_joined
 from bench.trial.row import Trial, make_row
 from bench.trial.scenario import CpuCosts, Scenario
