@@ -17,7 +17,6 @@ from matplotlib.figure import Figure
 
 from bench._support.text_files import expand_home
 from bench.commands.pytest_benchmark_helper import benchmark_trials
-from bench.engines.base.parse_run_options import OPTIONS
 from bench.errors import BadInputError
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
@@ -33,6 +32,7 @@ from bench.report.plots.drawing.plain_figure import (
 from bench.report.plots.drawing.style import distinct_styles, obeying_rc_params
 from bench.report.table.query import Question, make_frame, query
 from bench.report.table.questions import drop_single_values
+from bench.runs.parse_options import OPTIONS
 from bench.runs.plan.time_budget import parse_time_budget
 from bench.runs.settings import choose_settings
 from bench.runs.start_or_resume import start_run

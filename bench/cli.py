@@ -536,8 +536,8 @@ def calibrate(nodes: str, quick: bool, as_json: bool) -> None:
         raise BadInputError(f"calibrate: {NEEDS_FORK}")
     from bench._support.text_tables import print_rows
     from bench.commands.calibrate.measure_overhead import measure_machine
-    from bench.engines.base.parse_run_options import parse_int
     from bench.engines.processes.engine import ProcessesEngine
+    from bench.runs.parse_options import parse_int
 
     sizes = tuple(parse_int("nodes", word, 1) for word in nodes.split(","))
     ProcessesEngine().check_sizes(sizes if quick else (*sizes, 256))

@@ -22,7 +22,7 @@ def complete_algorithms(
 ) -> list[CompletionItem]:
     """Complete a list of algorithms, or else the path of a file."""
     from algorithms import ALGORITHMS
-    from bench.runs.settings import known_names
+    from bench.runs.parse_options import known_names
 
     takes_systems = context.command.name in ("run", "replay", "trace", "live")
     names = complete_last_word(typed, known_names() if takes_systems else ALGORITHMS)

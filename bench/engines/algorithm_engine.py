@@ -15,13 +15,12 @@ from algorithms.model import Node
 from bench.engines.base.extreme_ids import needs_search
 from bench.engines.base.grid_scenario import make_grid_scenario
 from bench.engines.base.interface import Engine, Finished, Job, Planned, Session, Settings
-from bench.engines.base.parse_run_options import (
+from bench.engines.base.options import (
     Options,
+    check_topology,
     group_parameters,
     pick_options,
     read_common,
-    read_initiators,
-    read_topology,
 )
 from bench.engines.base.validate_grid import check_settings, exclusion_reason
 from bench.engines.extremes.searched_ids import make_searched_scenario
@@ -30,7 +29,7 @@ from bench.engines.simulate.trial_cost_estimate import estimate_cost
 from bench.errors import BadInputError, reading
 from bench.trial.events import MAX_EVENTS, Event, Log, make_log
 from bench.trial.execution_record import Execution
-from bench.trial.failure_detector import Detector, parse_detector, split_detectors
+from bench.trial.failure_detector import Detector, parse_detector
 from bench.trial.faults.catalogue import FAULTS
 from bench.trial.faults.parser import Faults, parse_joined
 from bench.trial.faults.planner import with_default_duration
@@ -88,38 +87,36 @@ class AlgorithmEngine(Engine):
             detectable = list(plans)
 
         if "detector" in options:
-            by_detector = dict.fromkeys(split_detectors(options["detector"]), plans)
+            by_detector = dict.fromkeys(options["detector"], plans)
         else:
             undetectable = [plan for plan in plans if plan not in detectable]
             by_detector = {Detector.PERFECT: detectable, Detector.HEARTBEAT: undetectable}
         if len(by_detector) > 1 and Detector.PERFECT in by_detector:
             by_detector[Detector.PERFECT] = detectable
-        ids = options.get("ids", "random")
-        policies = ids.split(",") if ids.replace(",", "").isalpha() else [ids]
         return [
-            self.make_grid({**options, "ids": policy, "detector": detector}, own, profile)
-            for policy in dict.fromkeys(policies)
+            self.make_grid({**options, "ids": (policy,), "detector": (detector,)}, own, profile)
+            for policy in options.get("ids", ("random",))
             for detector, own in by_detector.items()
             if own
         ]
 
     def make_grid(self, options: Options, plans: Sequence[Faults], profile: str) -> Settings:
-        """Build and validate one grid."""
+        """Build and validate one grid, whose options have one arrangement and one detector."""
         node_classes = {name: find_algorithm(name) for name in options["algorithms"]}
         parameters = group_parameters(options["param"], node_classes)
         timed_plans = [with_default_duration(plan, DEFAULT_FAULT_DURATION) for plan in plans]
-        # The others are left out of a grid with initiators: see `exclusion_reason`
-        startable = {name: it for name, it in node_classes.items() if it.model.start != "all"}
+        (ids,) = options["ids"]
+        (detector,) = options["detector"]
         settings = Settings(
             **read_common(options, timed_plans, profile),
-            **pick_options(options, ("ids", "dead", "detector", "delta")),
+            **pick_options(options, ("dead", "delta", "topology", "initiators", "latency")),
             **pick_options(options, ("within_model", "even_phases", "independent_faults")),
-            topology=read_topology(options, node_classes),
-            initiators=read_initiators(options, startable),
-            all_start=options.get("initiators") == "all" and options.get("ids") in EXTREMES,
-            latency=options.get("latency", ""),
+            ids=ids,
+            detector=detector,
+            all_start=options.get("initiators") == "all" and ids in EXTREMES,
             parameters=parameters,
         )
+        check_topology(settings.topology, node_classes)
         check_parameters(settings)
         check_detectable(settings.detector, timed_plans, node_classes.values())
         self.check_sizes(settings.nodes)  # before creating anything that grows with n

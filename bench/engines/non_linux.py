@@ -6,7 +6,7 @@ from typing import NoReturn
 from bench._support.host.platforms import NEEDS_FORK
 from bench.engines.algorithm_engine import AlgorithmEngine
 from bench.engines.base.interface import Settings
-from bench.engines.base.parse_run_options import Options
+from bench.engines.base.options import Options
 from bench.errors import BadInputError
 from bench.trial.events import Event
 from bench.trial.execution_record import Execution

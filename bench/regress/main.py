@@ -15,7 +15,6 @@ import click
 from algorithms import ALGORITHMS
 from bench._support.text_files import check_writable, escape_controls
 from bench._support.verdict import Verdict
-from bench.engines.base.parse_run_options import read_algorithms
 from bench.errors import BadInputError
 from bench.regress.baseline import (
     BASELINE,
@@ -48,6 +47,7 @@ from bench.regress.output import (
 from bench.regress.show_side_by_side import format_side_by_side
 from bench.regress.verdict_output import conclude, note_missing_parity
 from bench.runs.engine_registry import load_algorithms
+from bench.runs.parse_options import read_algorithms
 from bench.trial.scenario import find_algorithm
 
 Writer = Callable[[Path, Sequence[CaseResult]], None]

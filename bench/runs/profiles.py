@@ -14,19 +14,18 @@ import msgspec
 
 from algorithms import ALGORITHMS
 from bench._support.text_files import expand_home, read_toml
-from bench.engines.base.parse_run_options import (
+from bench.engines.base.options import Assignment
+from bench.errors import BadInputError
+from bench.runs.parse_options import (
     OPTIONS,
-    Assignment,
     Option,
-    canonical_name,
-    canonical_names,
     parse_assignments,
     read_algorithms,
     split_words,
 )
-from bench.errors import BadInputError
 from bench.runs.plan.parameter_sweep import DETECTOR
 from bench.runs.plan.value_sweep import expand_options
+from bench.trial.algorithm_names import canonical_name, canonical_names
 from bench.trial.failure_detector import Detector
 
 PROFILES = Path(__file__).parents[1] / "profiles"

@@ -9,30 +9,26 @@ from typing import Any
 
 import msgspec
 
-import bench.services as services
-from algorithms import ALGORITHMS
 from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
 from bench._support.shell_commands import format_arguments, format_command
 from bench.engines.base.interface import Engine, Settings
-from bench.engines.base.parse_run_options import (
-    Options,
-    canonical_name,
-    canonical_names,
-    canonical_spelling,
-    parse_assignments,
-    parse_options,
-    read_algorithms,
-    split_words,
-)
+from bench.engines.base.options import Options
 from bench.engines.base.validate_grid import check_start
 from bench.errors import BadInputError, LoadError, reading
 from bench.runs.engine_registry import (
     DEFAULT_ENGINE,
-    ENGINES,
     check_distributable,
     check_local,
     get_engine,
     select_engine,
+)
+from bench.runs.parse_options import (
+    is_algorithm,
+    known_names,
+    parse_assignments,
+    parse_options,
+    read_algorithms,
+    split_words,
 )
 from bench.runs.plan.divide_grids import drop_repeated_cells, limit_trials
 from bench.runs.plan.parameter_sweep import expand_sweeps, has_values
@@ -50,6 +46,7 @@ from bench.runs.profiles import (
 )
 from bench.runs.projection.deployments import check_projectable
 from bench.runs.storage.manifest import Manifest
+from bench.trial.algorithm_names import canonical_name, canonical_names, canonical_spelling
 from bench.trial.faults.catalogue import KINDS
 from bench.trial.faults.parser import Fault, Faults, format_joined, parse_fault, parse_faults
 from bench.trial.faults.planner import applicable_kinds
@@ -86,22 +83,6 @@ SINGLE_FAULTS = {"crash-at", "delay", "duplicate", "loss", "reorder", "slow", "w
 
 
 # -- names ---------------------------------------------------------------------------------------
-
-
-def known_names(words: Iterable[str] | None = None) -> list[str]:
-    """Return the names of all algorithms, recipes and real systems.
-
-    If all `words` are algorithms, return only algorithms: importing the adapters would slow down
-    every run.
-    """
-    if words is not None and all(word == "all" or is_algorithm(word) for word in words):
-        return [*ALGORITHMS]
-    return [*ALGORITHMS, *services.list_recipes(), *services.list_systems()]
-
-
-def is_algorithm(word: str) -> bool:
-    """Return whether a word names a built-in algorithm."""
-    return canonical_spelling(word, ALGORITHMS) in ALGORITHMS
 
 
 def choose_profile(algorithms: str) -> str:
@@ -234,10 +215,8 @@ def make_grids(options: Options, profile: str, chosen: bool) -> list[Settings]:
     for option, example in REQUIRED_OPTIONS.items():
         if not options.get(option):
             raise BadInputError(f"--{option}: nothing is given; write for example {example}")
-    known = known_names(options["algorithms"])
-    names = read_algorithms(options["algorithms"], known)
-    preferred = get_engine(canonical_spelling(options.get("engine", DEFAULT_ENGINE), ENGINES))
-    groups = group_names(names, known, preferred)
+    names = options["algorithms"]
+    groups = group_names(names, get_engine(options.get("engine", DEFAULT_ENGINE)))
     check_supported(options, names[0], [engine for engine, _ in groups])
     plans = read_faults(options, chosen=chosen)
     if chosen:
@@ -263,10 +242,9 @@ def make_grids(options: Options, profile: str, chosen: bool) -> list[Settings]:
     return grids
 
 
-def group_names(
-    names: Sequence[str], known: Sequence[str], preferred: Engine
-) -> dict[tuple[Engine, str], list[str]]:
+def group_names(names: Sequence[str], preferred: Engine) -> dict[tuple[Engine, str], list[str]]:
     """Group the names by the engine that runs them and by their kind."""
+    known = known_names(names)
     groups = dict[tuple[Engine, str], list[str]]()
     for name in names:
         if not is_users_code(name) and name not in known:
@@ -283,9 +261,11 @@ def group_names(
 def check_supported(options: Options, name: str, engines: Iterable[Engine]) -> None:
     """Check that an engine supports each option that differs from its default."""
     understood = COMMON_OPTIONS.union(*(engine.options for engine in engines))
-    usual = Settings(algorithms=(), nodes=())
+    defaults = Settings(algorithms=(), nodes=())
+    usual = msgspec.structs.asdict(defaults)
+    usual |= {"ids": (defaults.ids,), "detector": (defaults.detector,), "loss": None}
     for option, value in options.items():
-        if option not in understood and value != getattr(usual, option, ""):
+        if option not in understood and value != usual[option]:
             if option in ("cores", "costs") and is_algorithm(name):
                 raise BadInputError(
                     f"--{option}: it applies only to the simulator; add -e simulate"
@@ -314,9 +294,8 @@ def read_faults(options: Options, takes_latency: bool = True, chosen: bool = Fal
     It replaces a fault of the same name, unless the user has `chosen` that. `takes_latency` is
     ignored: every engine does.
     """
-    link_faults = []
-    if loss := options.get("loss", ""):
-        link_faults.append(parse_fault(f"loss:{loss}"))
+    loss = options.get("loss")
+    link_faults = [loss] if loss else []
     measured = measured_network(options.get("latency", ""))
 
     plans = list[Faults]()

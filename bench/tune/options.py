@@ -10,14 +10,9 @@ from statistics import fmean, median
 from typing import Any, NamedTuple
 
 import bench.services as services
-from bench.engines.base.parse_run_options import (
-    Assignment,
-    Options,
-    parse_int,
-    parse_options,
-    split_words,
-)
+from bench.engines.base.options import Assignment, Options
 from bench.errors import BadInputError, reading
+from bench.runs.parse_options import parse_int, parse_options, split_words
 from bench.trial.faults.parser import read_fraction
 from bench.trial.network.latency import (
     choose_delta,

@@ -2,10 +2,10 @@
 
 from typing import Any
 
-from bench.engines.base.parse_run_options import read_algorithms
 from bench.engines.base.validate_grid import uses_stable_storage
 from bench.errors import BadInputError
 from bench.runs.engine_registry import load_algorithms
+from bench.runs.parse_options import read_algorithms
 from bench.trial.resolve import parse_parameters
 from bench.tune import etcd
 from bench.tune.options import DEFAULT_HEARTBEATS, TuneOptions

@@ -8,7 +8,10 @@ from typing import Any
 from algorithms import ALGORITHMS
 from algorithms.model import Id, Node
 from bench._support.shell_commands import format_command
-from bench.engines.base.parse_run_options import (
+from bench.engines.base.validate_grid import name_option, undetectable_crash_reason
+from bench.errors import BadInputError
+from bench.runs.engine_registry import load_algorithms
+from bench.runs.parse_options import (
     collect_parameters,
     parse_int,
     read_algorithms,
@@ -16,9 +19,6 @@ from bench.engines.base.parse_run_options import (
     read_topology,
     split_words,
 )
-from bench.engines.base.validate_grid import name_option, undetectable_crash_reason
-from bench.errors import BadInputError
-from bench.runs.engine_registry import load_algorithms
 from bench.trial.scenario import (
     Scenario,
     allows_recovery,

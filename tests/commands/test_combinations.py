@@ -9,7 +9,7 @@ from algorithms import ALGORITHMS
 from bench import BadInputError
 from bench.cli import cli
 from bench.engines.base.validate_grid import uses_stable_storage
-from bench.runs.settings import known_names
+from bench.runs.parse_options import known_names
 from bench.runs.single_trial import run_one
 from bench.trial.faults.catalogue import FAULTS
 from tests.conftest import list_examples

@@ -9,7 +9,6 @@ import pytest
 
 from algorithms import ALGORITHMS
 from algorithms.model import Arrangement, Bounds, Claims, Formula
-from bench.engines.base.parse_run_options import read_algorithms
 from bench.errors import BadInputError
 from bench.regress import gate, main
 from bench.regress.baseline import BASELINE, read_baseline
@@ -29,6 +28,7 @@ from bench.regress.oracle.checked_simulation import CheckedSimulator
 from bench.regress.oracle.theorem_check import check_trial
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.grid import other_values
+from bench.runs.parse_options import read_algorithms
 from bench.trial.external.declaration import make_claims, make_kinds, read_declaration
 from tests import ROOT
 

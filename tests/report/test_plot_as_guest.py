@@ -5,8 +5,8 @@ from matplotlib.figure import Figure
 
 from algorithms import ALGORITHMS
 from bench import api
-from bench.engines.base.parse_run_options import select_algorithms
 from bench.errors import ElectionBenchWarning
+from bench.trial.algorithm_names import select_algorithms
 from tests.helpers.fake_runs import make_trial, read
 
 # Messages and seconds for each node: the two measures rank them in opposite orders

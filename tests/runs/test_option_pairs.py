@@ -7,8 +7,8 @@ from typing import Any, NamedTuple
 import pytest
 
 from bench._support.host.platforms import IS_LINUX
-from bench.engines.base.parse_run_options import OPTIONS
 from bench.errors import BadInputError
+from bench.runs.parse_options import OPTIONS
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import check_resumed, choose_settings, make_settings
 from bench.runs.single_trial import single_trial_settings

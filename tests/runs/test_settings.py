@@ -7,8 +7,9 @@ import pytest
 from algorithms import ALGORITHMS
 from bench import BadInputError, api
 from bench.engines.base.interface import Settings
-from bench.engines.base.parse_run_options import OPTIONS, Options
+from bench.engines.base.options import Options
 from bench.regress import main as regress
+from bench.runs.parse_options import OPTIONS
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.profiles import check_profile_table, read_profile
 from bench.runs.settings import check_resumed, choose_settings, make_settings, settings_of

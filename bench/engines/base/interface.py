@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, NoReturn, Protocol
 
 import msgspec
 
-from bench.engines.base.parse_run_options import Options
+from bench.engines.base.options import Options
 from bench.errors import BadInputError
 from bench.trial.events import Event, Log
 from bench.trial.failure_detector import Detector

@@ -13,7 +13,7 @@ from bench._support.host.info import count_cores
 from bench._support.host.worker_pool import map_in_order
 from bench.engines.algorithm_engine import AlgorithmEngine, should_keep_events
 from bench.engines.base.interface import Finished, Job, Planned, Session, Settings
-from bench.engines.base.parse_run_options import Options
+from bench.engines.base.options import Options
 from bench.engines.simulate.cpu_scheduler import FittedCosts, choose_costs
 from bench.engines.simulate.message_delays import count_message_delays
 from bench.engines.simulate.recording import record

@@ -5,7 +5,6 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
-from bench.engines.base.parse_run_options import normalize_name, select_algorithms
 from bench.errors import BadInputError
 from bench.report.data.aggregates import SUMMARY_COLUMNS
 from bench.report.data.axes import Axis, CellKey, Coordinates, find_axes
@@ -17,6 +16,7 @@ from bench.report.table.effects import changes_only_time
 from bench.report.table.estimators import Statistic, find_measure, key_of
 from bench.report.table.questions import tabulate_sweep
 from bench.report.table.sections import list_sections
+from bench.trial.algorithm_names import normalize_name, select_algorithms
 from bench.trial.faults.spec import read_fault
 from bench.trial.parameter_units import split_parameters
 

@@ -7,8 +7,8 @@ from itertools import groupby, product
 from msgspec.structs import replace
 
 from bench.engines.base.interface import Settings
-from bench.engines.base.parse_run_options import canonical_name
 from bench.runs.engine_registry import get_engine
+from bench.trial.algorithm_names import canonical_name
 
 
 def limit_trials(grid: Settings, limits: Mapping[str, int]) -> Iterator[Settings]:

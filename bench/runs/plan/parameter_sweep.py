@@ -8,10 +8,12 @@ from math import prod
 import bench.services as services
 from algorithms.model import Parameter
 from bench.engines.base.interface import Settings
-from bench.engines.base.parse_run_options import Assignment, Options, canonical_name, split_words
+from bench.engines.base.options import Assignment, Options
 from bench.errors import BadInputError, reading
+from bench.runs.parse_options import split_words
 from bench.runs.plan.value_sweep import MAX_COMBINATIONS, expand_ranges
-from bench.trial.failure_detector import Detector, parse_detector, split_detectors
+from bench.trial.algorithm_names import canonical_name
+from bench.trial.failure_detector import Detector, parse_detector
 from bench.trial.parameter_units import accepts, durations, normalize_value, split_parameters
 from bench.trial.scenario import find_algorithm
 
@@ -46,7 +48,9 @@ def expand_sweeps(options: Options, are_algorithms: bool) -> Iterator[Options]:
         declared = find_algorithm(name).parameters if are_algorithms else _declared_by_system(name)
         combinations[name] = _combine(assignments, declared)
     if of_detector:
-        detectors = _sweep_detectors(options.get("detector", DETECTOR), _combine(of_detector, {}))
+        detectors = _sweep_detectors(
+            options.get("detector", (DETECTOR,)), _combine(of_detector, {})
+        )
         options = {**options, "detector": detectors}
     for place in range(max(map(len, combinations.values()))):
         swept = {name: own[place] for name, own in combinations.items() if place < len(own)}
@@ -107,18 +111,18 @@ def _in_own_unit(assignment: Assignment, declared: Mapping[str, Parameter]) -> A
     return assignment._replace(text=f"{duration / unit_s:.12g}")
 
 
-def _sweep_detectors(given: str, timings: list[Combination]) -> str:
+def _sweep_detectors(given: tuple[str, ...], timings: list[Combination]) -> tuple[str, ...]:
     """Return the list of `--detector`, with each heartbeat detector once for each timing."""
-    if given == Detector.PERFECT:
-        reason = f"{timings[0][0]} is for the heartbeat detector; leave out --detector {given}"
+    if given == (Detector.PERFECT,):
+        reason = f"{timings[0][0]} is for the heartbeat detector; leave out --detector perfect"
         raise BadInputError(f"--param: {reason}")
     detectors = []
-    for detector in split_detectors(given):
+    for detector in given:
         if detector == Detector.PERFECT:
             detectors.append(detector)
         else:
             detectors += [_format_detector(detector, timing) for timing in timings]
-    return ",".join(detectors)
+    return tuple(detectors)
 
 
 def _format_detector(detector: str, timing: Combination) -> str:

@@ -8,8 +8,8 @@ import time
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from bench.engines.base.parse_run_options import parse_int
 from bench.errors import reading
+from bench.runs.parse_options import parse_int
 from bench.runs.plan.duration_estimate import read_pace
 from bench.trial.network.latency import seconds
 

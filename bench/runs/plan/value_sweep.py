@@ -11,8 +11,8 @@ from itertools import product
 from math import prod
 from typing import Any
 
-from bench.engines.base.parse_run_options import split_words
 from bench.errors import BadInputError, reading
+from bench.runs.parse_options import split_words
 from bench.trial.faults.catalogue import CRASH_TIMINGS
 
 # A grid has one value of these, so a list of values makes several grids

@@ -17,7 +17,7 @@ from bench.engines.base.interface import (
     Session,
     Settings,
 )
-from bench.engines.base.parse_run_options import Options, collect_parameters, read_common
+from bench.engines.base.options import Options, check_assignments, read_common
 from bench.errors import BadInputError
 from bench.services.harness.interactive import LiveSystem
 from bench.services.harness.options_and_rows import (
@@ -72,7 +72,7 @@ class SystemsEngine(Engine):
         if self.kind_of(options["algorithms"][0]) == "recipes":
             return [self.make_grid(options, plans, profile)]
         adapters = {name: load_adapter(name) for name in options["algorithms"]}
-        collect_parameters(options["param"], adapters)  # rejects parameters that none of them has
+        check_assignments(options["param"], adapters)  # rejects parameters that none of them has
         grids = []
         for name in adapters:  # each has its own timescale
             parameters = tuple(one for one in options["param"] if one.owner == name)
@@ -83,7 +83,7 @@ class SystemsEngine(Engine):
     def make_grid(self, options: Options, plans: Sequence[Faults], profile: str) -> Settings:
         """Build one grid, for several recipes or for one system."""
         adapters = {name: load_adapter(name) for name in options["algorithms"]}
-        parameters = collect_parameters(options["param"], adapters)
+        parameters = check_assignments(options["param"], adapters)
         for name in adapters:
             check_library_settings(name, parameters.get(name, {}))
         recipes = self.kind_of(options["algorithms"][0]) == "recipes"

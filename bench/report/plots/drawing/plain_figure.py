@@ -13,13 +13,13 @@ from matplotlib.figure import Figure
 from matplotlib.transforms import offset_copy
 
 from algorithms import ALGORITHMS
-from bench.engines.base.parse_run_options import canonical_spelling
 from bench.errors import BadInputError, ElectionBenchWarning
 from bench.report.plots.drawing.layout import POINTS, fit_legend, wrap_text
 from bench.report.plots.drawing.panel import Look, draw_panel, list_extents, list_failure_handles
 from bench.report.plots.drawing.style import MARKERS, Style
 from bench.report.table.by_axis import AxisTable, Panel
 from bench.report.table.query import find_variants
+from bench.trial.algorithm_names import canonical_spelling
 
 OVERLAID_LINES = ("solid", "dashed", "dotted", "dashdot")  # one for each panel
 MAX_INSIDE = 4  # entries of a legend within the axes

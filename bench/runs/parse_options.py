@@ -3,27 +3,29 @@
 `BadInputError` names the first invalid option.
 """
 
-import os
 import re
-from collections.abc import Callable, Collection, Container, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping
 from functools import partial
-from pathlib import PurePath
 from random import Random
-from typing import Any, NamedTuple, TypedDict, cast
+from typing import Any, NamedTuple, cast
 
+import bench.services as services
 from algorithms import ALGORITHMS
 from algorithms.model import Node
+from bench.engines.base.options import Assignment, Options, check_assignments, check_topology
 from bench.errors import BadInputError, reading
+from bench.runs.engine_registry import ENGINES
+from bench.trial.algorithm_names import canonical_name, canonical_spelling
 from bench.trial.failure_detector import parse_detector, split_detectors
-from bench.trial.faults.parser import Faults, format_joined, list_delays, parse_fault, parse_faults
-from bench.trial.loader.infer_class_name import add_class_name, split_name
-from bench.trial.loader.origin import is_path
-from bench.trial.network.latency import collect_measurements, make_link_sampler, seconds
+from bench.trial.faults.parser import Fault, Faults, list_delays, parse_fault, parse_faults
+from bench.trial.loader.infer_class_name import add_class_name
+from bench.trial.network.latency import (
+    collect_measurements,
+    make_link_sampler,
+    seconds,
+)
 from bench.trial.network.topology import GRAPHS, names_graph
-from bench.trial.resolve import Configurable, is_users_code
-from bench.trial.scenario import is_program, parse_parameters
-
-# -- words -----------------------------------------------------------------------------------------
+from bench.trial.resolve import Configurable
 
 
 def split_words(value: Any) -> list[str]:
@@ -68,69 +70,6 @@ def read_time(options: Mapping[str, Any], option: str) -> str:
     return text
 
 
-# -- names of algorithms ---------------------------------------------------------------------------
-
-
-def normalize_name(name: str) -> str:
-    """Drop case and separators, so that spellings of one name compare equal."""
-    return re.sub(r"[-_ –]", "", name).lower()
-
-
-def canonical_spelling(word: str, known: Iterable[str]) -> str:
-    """Return the known name that `word` spells, such as `chang_roberts` for `Chang-Roberts`.
-
-    Return `word` itself if no name matches, or several do.
-    """
-    names = list(known)
-    meant = [name for name in names if normalize_name(name) == normalize_name(word)]
-    if word in names or len(meant) != 1:
-        return word
-    return meant[0]
-
-
-def canonical_name(name: str) -> str:
-    """Return one name for all paths to an algorithm, such as `./a.py:Mine` and `a.py`."""
-    path, its_class = split_name(add_class_name(name))
-    if not path.endswith(".py") and not is_program(name):
-        return name
-    place = os.path.realpath(path)
-    return f"{place}:{its_class}" if its_class else place
-
-
-def canonical_names(names: Iterable[str]) -> set[str]:
-    return {canonical_name(name) for name in names}
-
-
-def select_algorithms(word: str, names: Collection[str]) -> list[str]:
-    """Return those `names` of a stored run that a word of `--algorithms` means.
-
-    The run may come from another directory, and its files may be gone. So if no path is the same,
-    it is enough that one ends as the other does.
-    """
-    if word == "all":
-        return [name for name in names if name in ALGORITHMS]
-    spelled = canonical_name(canonical_spelling(word, names))
-    same = [name for name in names if canonical_name(name) == spelled]
-    if same or not (is_users_code(word) or word.endswith(".py")):
-        return same
-    return [name for name in names if is_users_code(name) and _ends_alike(word, name)]
-
-
-def _ends_alike(word: str, name: str) -> bool:
-    """Return whether two files or modules end alike, and have one class unless `word` has none."""
-    place, its_class = split_name(word)
-    other, other_class = split_name(name)
-    pairs = zip(reversed(_split_place(place)), reversed(_split_place(other)), strict=False)
-    return its_class in ("", other_class) and all(ours == theirs for ours, theirs in pairs)
-
-
-def _split_place(place: str) -> list[str]:
-    """Split `proj/ring.py` and `proj.ring` into the same parts."""
-    if not is_path(place):
-        return place.split(".")
-    return [part for part in PurePath(place.removesuffix(".py")).parts if part != os.pardir]
-
-
 def read_algorithms(value: Any, known: Iterable[str] = ALGORITHMS) -> tuple[str, ...]:
     """Return the algorithms in a list, without duplicates and spelled as in the catalogue.
 
@@ -148,32 +87,18 @@ def read_algorithms(value: Any, known: Iterable[str] = ALGORITHMS) -> tuple[str,
     return tuple(found.values())
 
 
-# -- options that depend on the algorithms ---------------------------------------------------------
-
-
 def read_topology(options: Mapping[str, Any], node_classes: Mapping[str, type[Node]]) -> str:
-    """Return the name of the graph, which applies only to algorithms for arbitrary graphs."""
-    with reading("--topology"):
-        topology = _parse_topology(options.get("topology", "grid"))
-    users = ("any", "tree") if topology == "tree" or topology not in GRAPHS else ("any",)
-    has_use = any(node_class.model.topology in users for node_class in node_classes.values())
-    if topology != "grid" and not has_use:
-        own = f"{next(iter(node_classes))} has its own topology"
-        raise BadInputError(f"--topology: {own}; this option is only for algorithms on any graph")
+    """Parse `--topology` for a command that knows its algorithms."""
+    topology = parse_options({"topology": options.get("topology", "grid")})["topology"]
+    check_topology(topology, node_classes)
     return topology
 
 
 def read_initiators(
     options: Mapping[str, Any], node_classes: Mapping[str, type[Node]], usual: str = "all"
 ) -> str:
-    """Return which nodes start the election.
-
-    The option is refused for algorithms whose nodes all start simultaneously.
-    """
-    initiators = ",".join(split_words(options.get("initiators", usual)))
-    if not initiators:
-        hint = "write all, one, random:K or positions"
-        raise BadInputError(f"--initiators: no node would start; {hint}")
+    """Parse `--initiators` for a command that knows its algorithms."""
+    initiators = parse_options({"initiators": options.get("initiators", usual)})["initiators"]
     if initiators in ("all", usual):
         return initiators
     for name, node_class in node_classes.items():
@@ -181,20 +106,6 @@ def read_initiators(
             reason = f"all nodes of {name} start at the same time"
             raise BadInputError(f"--initiators: {reason}; leave this option out")
     return initiators
-
-
-# -- parameters ------------------------------------------------------------------------------------
-
-
-class Assignment(NamedTuple):
-    """One `--param`, such as `bully.coordinator=lower`."""
-
-    owner: str  # the algorithm, as it was typed
-    name: str
-    text: str  # the value, or several with commas between them
-
-    def __str__(self) -> str:
-        return f"{self.owner}.{self.name}={self.text}"
 
 
 def parse_assignments(value: str | Iterable[object]) -> tuple[Assignment, ...]:
@@ -212,68 +123,11 @@ def parse_assignments(value: str | Iterable[object]) -> tuple[Assignment, ...]:
     return tuple(assignments)
 
 
-def group_parameters(
-    assignments: Iterable[Assignment], algorithms: Iterable[str]
-) -> dict[str, dict[str, str]]:
-    """Return the values by algorithm and name. Each parameter may have only one."""
-    parameters: dict[str, dict[str, str]] = {}
-    known = {canonical_name(name): name for name in algorithms}
-    for assignment in assignments:
-        owner, name, text = assignment
-        algorithm = known.get(canonical_name(owner))
-        if algorithm is None:
-            reason = f"is for {owner!r}, which is not among --algorithms"
-            raise BadInputError(f"--param: {str(assignment)!r} {reason}")
-        other = parameters.setdefault(algorithm, {}).setdefault(name, text)
-        if other != text:
-            both = f"{owner}.{name} is given twice, as {other!r} and {text!r}"
-            raise BadInputError(f"--param: {both}; give only one")
-    return parameters
-
-
 def collect_parameters(
     words: Iterable[str | Assignment], node_classes: Mapping[str, type[Configurable]]
 ) -> dict[str, dict[str, str]]:
     """Validate words like `bully.coordinator=lower`, and group them by algorithm and name."""
-    parameters = group_parameters(parse_assignments(words), node_classes)
-    for algorithm, node_class in node_classes.items():
-        with reading(f"--param: {algorithm}"):
-            parse_parameters(node_class, parameters.get(algorithm, {}))
-    return parameters
-
-
-# -- all options of `run`, in one pass -------------------------------------------------------------
-
-
-class Options(TypedDict, total=False):
-    """The options of `run` that were given, as validated values. `parse_options` makes them.
-
-    To add an option, add a key here, a line to `OPTIONS`, the field of `Settings` that stores it,
-    and a keyword of `bench.api.run`. Profiles then accept it, too.
-    """
-
-    algorithms: tuple[str, ...]
-    nodes: tuple[int, ...]
-    faults: tuple[Faults, ...]
-    engine: str
-    trials: int
-    seed: int
-    ids: str
-    initiators: str
-    within_model: bool
-    even_phases: bool
-    independent_faults: bool
-    dead: tuple[int, ...]
-    topology: str
-    detector: str  # one, or a list for `split_detectors`
-    latency: str
-    loss: str
-    delta: str
-    horizon: str
-    cores: str
-    costs: str
-    project: bool
-    param: tuple[Assignment, ...]
+    return check_assignments(parse_assignments(words), node_classes)
 
 
 class Option(NamedTuple):
@@ -294,7 +148,25 @@ def _parse_integers(option: str, value: Any, least: int) -> list[int]:
 
 
 def _parse_names(value: Any) -> tuple[str, ...]:
-    return tuple(read_words({"algorithms": value}, "algorithms"))
+    words = read_words({"algorithms": value}, "algorithms")
+    return read_algorithms(words, known_names(words))
+
+
+def _parse_ids(value: Any) -> tuple[str, ...]:
+    text = _parse_list(value)
+    is_named = text.replace(",", "").isalpha()  # or else it lists the ids of one arrangement
+    return tuple(dict.fromkeys(text.split(","))) if is_named else (text,)
+
+
+def _parse_initiators(value: Any) -> str:
+    text = _parse_list(value)
+    if not text:
+        raise ValueError("no node would start; write all, one, random:K or positions")
+    return text
+
+
+def _parse_engine(value: Any) -> str:
+    return canonical_spelling(str(value), ENGINES)
 
 
 def _parse_sizes(value: Any) -> tuple[int, ...]:
@@ -319,11 +191,11 @@ def _parse_topology(value: Any) -> str:
     return str(value)
 
 
-def _parse_detectors(value: Any) -> str:
+def _parse_detectors(value: Any) -> tuple[str, ...]:
     detectors = split_detectors(_parse_list(value))
     for detector in detectors:
         parse_detector(detector, 1.0)
-    return ",".join(detectors)
+    return tuple(detectors)
 
 
 def _parse_latency(value: Any) -> str:
@@ -331,10 +203,8 @@ def _parse_latency(value: Any) -> str:
     return str(value)
 
 
-def _parse_loss(value: Any) -> str:
-    if value != "":
-        parse_fault(f"loss:{value}")
-    return str(value)
+def _parse_loss(value: Any) -> Fault | None:
+    return parse_fault(f"loss:{value}") if value != "" else None
 
 
 def _parse_cores(value: Any) -> str:
@@ -360,11 +230,11 @@ OPTIONS = {
     "algorithms": Option(_parse_names, _WORDS, '["bully", "ring"]'),
     "nodes": Option(_parse_sizes, _NUMBERS, "[4, 8]"),
     "faults": Option(_parse_plans, _WORDS, '"none,leader-crash"'),
-    "engine": Option(str, str, '"simulate"'),
+    "engine": Option(_parse_engine, str, '"simulate"'),
     "trials": Option(partial(parse_int, "trials", least=1), int | str, "20"),
     "seed": Option(partial(parse_int, "seed", least=0), int | str, "1"),
-    "ids": Option(_parse_list, _NUMBERS, '"random"'),
-    "initiators": Option(_parse_list, _NUMBERS, '"one"'),
+    "ids": Option(_parse_ids, _NUMBERS, '"random"'),
+    "initiators": Option(_parse_initiators, _NUMBERS, '"one"'),
     "within_model": Option(_parse_switch, bool, "true"),
     "even_phases": Option(_parse_switch, bool, "false"),
     "independent_faults": Option(_parse_switch, bool, "true"),
@@ -391,13 +261,17 @@ def parse_options(given: Mapping[str, Any]) -> Options:
     return cast(Options, parsed)
 
 
-def read_common(options: Options, plans: Sequence[Faults], profile: str) -> dict[str, Any]:
-    """Return the fields of `Settings` that every engine supports."""
-    names = ("algorithms", "nodes", "engine", "trials", "seed", "horizon")
-    faults = tuple(dict.fromkeys(map(format_joined, plans)))
-    return pick_options(options, names) | {"faults": faults, "profile": profile}
+def known_names(words: Iterable[str] | None = None) -> list[str]:
+    """Return the names of all algorithms, recipes and real systems.
+
+    If all `words` are algorithms, return only algorithms: importing the adapters would slow down
+    every run.
+    """
+    if words is not None and all(word == "all" or is_algorithm(word) for word in words):
+        return [*ALGORITHMS]
+    return [*ALGORITHMS, *services.list_recipes(), *services.list_systems()]
 
 
-def pick_options(options: Options, names: Container[str]) -> dict[str, Any]:
-    """Return those of the named options that were given."""
-    return {name: value for name, value in options.items() if name in names}
+def is_algorithm(word: str) -> bool:
+    """Return whether a word names a built-in algorithm."""
+    return canonical_spelling(word, ALGORITHMS) in ALGORITHMS

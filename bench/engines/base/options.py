@@ -1,0 +1,108 @@
+"""Define the parsed options that engines get, and the checks that need their algorithms."""
+
+from collections.abc import Container, Iterable, Mapping, Sequence
+from typing import Any, NamedTuple, TypedDict
+
+from algorithms.model import Node
+from bench.errors import BadInputError, reading
+from bench.trial.algorithm_names import canonical_name
+from bench.trial.faults.parser import (
+    Fault,
+    Faults,
+    format_joined,
+)
+from bench.trial.network.topology import GRAPHS
+from bench.trial.resolve import Configurable
+from bench.trial.scenario import parse_parameters
+
+
+class Assignment(NamedTuple):
+    """One `--param`, such as `bully.coordinator=lower`."""
+
+    owner: str  # the algorithm, as it was typed
+    name: str
+    text: str  # the value, or several with commas between them
+
+    def __str__(self) -> str:
+        return f"{self.owner}.{self.name}={self.text}"
+
+
+class Options(TypedDict, total=False):
+    """The options of `run` that were given, as validated values. Engines get nothing else.
+
+    `runs/parse_options.py` makes them. A value stays text if `Settings` stores it as text.
+    """
+
+    algorithms: tuple[str, ...]
+    nodes: tuple[int, ...]
+    faults: tuple[Faults, ...]
+    engine: str
+    trials: int
+    seed: int
+    ids: tuple[str, ...]  # each arrangement gets a grid of its own
+    initiators: str
+    within_model: bool
+    even_phases: bool
+    independent_faults: bool
+    dead: tuple[int, ...]
+    topology: str
+    detector: tuple[str, ...]  # likewise each detector
+    latency: str
+    loss: Fault | None
+    delta: str
+    horizon: str
+    cores: str
+    costs: str
+    project: bool
+    param: tuple[Assignment, ...]
+
+
+def read_common(options: Options, plans: Sequence[Faults], profile: str) -> dict[str, Any]:
+    """Return the fields of `Settings` that every engine supports."""
+    names = ("algorithms", "nodes", "engine", "trials", "seed", "horizon")
+    faults = tuple(dict.fromkeys(map(format_joined, plans)))
+    return pick_options(options, names) | {"faults": faults, "profile": profile}
+
+
+def pick_options(options: Options, names: Container[str]) -> dict[str, Any]:
+    """Return those of the named options that were given."""
+    return {name: value for name, value in options.items() if name in names}
+
+
+def group_parameters(
+    assignments: Iterable[Assignment], algorithms: Iterable[str]
+) -> dict[str, dict[str, str]]:
+    """Return the values by algorithm and name. Each parameter may have only one."""
+    parameters: dict[str, dict[str, str]] = {}
+    known = {canonical_name(name): name for name in algorithms}
+    for assignment in assignments:
+        owner, name, text = assignment
+        algorithm = known.get(canonical_name(owner))
+        if algorithm is None:
+            reason = f"is for {owner!r}, which is not among --algorithms"
+            raise BadInputError(f"--param: {str(assignment)!r} {reason}")
+        other = parameters.setdefault(algorithm, {}).setdefault(name, text)
+        if other != text:
+            both = f"{owner}.{name} is given twice, as {other!r} and {text!r}"
+            raise BadInputError(f"--param: {both}; give only one")
+    return parameters
+
+
+def check_assignments(
+    assignments: Iterable[Assignment], node_classes: Mapping[str, type[Configurable]]
+) -> dict[str, dict[str, str]]:
+    """Check that the algorithms accept these values, and return them by algorithm and name."""
+    parameters = group_parameters(assignments, node_classes)
+    for algorithm, node_class in node_classes.items():
+        with reading(f"--param: {algorithm}"):
+            parse_parameters(node_class, parameters.get(algorithm, {}))
+    return parameters
+
+
+def check_topology(topology: str, node_classes: Mapping[str, type[Node]]) -> None:
+    """Refuse a graph if none of the algorithms runs on arbitrary graphs."""
+    users = ("any", "tree") if topology == "tree" or topology not in GRAPHS else ("any",)
+    has_use = any(node_class.model.topology in users for node_class in node_classes.values())
+    if topology != "grid" and not has_use:
+        own = f"{next(iter(node_classes))} has its own topology"
+        raise BadInputError(f"--topology: {own}; this option is only for algorithms on any graph")

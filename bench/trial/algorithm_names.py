@@ -1,0 +1,72 @@
+"""Tell which spellings and paths name the same algorithm."""
+
+import os
+import re
+from collections.abc import Collection, Iterable
+from pathlib import PurePath
+
+from algorithms import ALGORITHMS
+from bench.trial.loader.infer_class_name import add_class_name, split_name
+from bench.trial.loader.origin import is_path
+from bench.trial.resolve import is_users_code
+from bench.trial.scenario import is_program
+
+
+def normalize_name(name: str) -> str:
+    """Drop case and separators, so that spellings of one name compare equal."""
+    return re.sub(r"[-_ –]", "", name).lower()
+
+
+def canonical_spelling(word: str, known: Iterable[str]) -> str:
+    """Return the known name that `word` spells, such as `chang_roberts` for `Chang-Roberts`.
+
+    Return `word` itself if no name matches, or several do.
+    """
+    names = list(known)
+    meant = [name for name in names if normalize_name(name) == normalize_name(word)]
+    if word in names or len(meant) != 1:
+        return word
+    return meant[0]
+
+
+def canonical_name(name: str) -> str:
+    """Return one name for all paths to an algorithm, such as `./a.py:Mine` and `a.py`."""
+    path, its_class = split_name(add_class_name(name))
+    if not path.endswith(".py") and not is_program(name):
+        return name
+    place = os.path.realpath(path)
+    return f"{place}:{its_class}" if its_class else place
+
+
+def canonical_names(names: Iterable[str]) -> set[str]:
+    return {canonical_name(name) for name in names}
+
+
+def select_algorithms(word: str, names: Collection[str]) -> list[str]:
+    """Return those `names` of a stored run that a word of `--algorithms` means.
+
+    The run may come from another directory, and its files may be gone. So if no path is the same,
+    it is enough that one ends as the other does.
+    """
+    if word == "all":
+        return [name for name in names if name in ALGORITHMS]
+    spelled = canonical_name(canonical_spelling(word, names))
+    same = [name for name in names if canonical_name(name) == spelled]
+    if same or not (is_users_code(word) or word.endswith(".py")):
+        return same
+    return [name for name in names if is_users_code(name) and _ends_alike(word, name)]
+
+
+def _ends_alike(word: str, name: str) -> bool:
+    """Return whether two files or modules end alike, and have one class unless `word` has none."""
+    place, its_class = split_name(word)
+    other, other_class = split_name(name)
+    pairs = zip(reversed(_split_place(place)), reversed(_split_place(other)), strict=False)
+    return its_class in ("", other_class) and all(ours == theirs for ours, theirs in pairs)
+
+
+def _split_place(place: str) -> list[str]:
+    """Split `proj/ring.py` and `proj.ring` into the same parts."""
+    if not is_path(place):
+        return place.split(".")
+    return [part for part in PurePath(place.removesuffix(".py")).parts if part != os.pardir]
