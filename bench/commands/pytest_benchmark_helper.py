@@ -14,6 +14,7 @@ from bench.runs.profiles import check_known
 from bench.runs.projection.find_costs import find_costs
 from bench.runs.single_trial import single_trial_settings
 from bench.trial.execution_record import EventKind
+from bench.trial.fault_log import read_fault_log
 from bench.trial.row import Trial
 
 # Columns whose medians go into `extra_info`
@@ -66,7 +67,7 @@ def measure_election(row: Trial) -> float:
     time is that until the successor took office.
     """
     endings = (EventKind.RESUME, EventKind.HEAL, EventKind.RECOVER)
-    if not any(f": {ending} " in row.fault_log for ending in endings):
+    if not any(entry.action in endings for entry in read_fault_log(row.fault_log)):
         return time_to_agreement(row)
     if row.failover_s is None:
         hint = "there is no election to time; aim the fault at the leader, or make it longer"

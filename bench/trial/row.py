@@ -27,7 +27,6 @@ from bench.trial.execution_record import (
     COMPLETE,
     EventKind,
     Execution,
-    FiredFault,
     Monitor,
     StopReason,
     TrialVerdict,
@@ -35,6 +34,7 @@ from bench.trial.execution_record import (
     measure_leadership,
     name_kinds,
 )
+from bench.trial.fault_log import format_fault_log
 from bench.trial.faults.parser import Faults
 from bench.trial.faults.planner import is_covered
 from bench.trial.parameter_units import join_parameters
@@ -364,17 +364,6 @@ def may_fail(node_class: type[Node], verdict: str) -> bool:
 # -- the row -------------------------------------------------------------------------------------
 
 
-def format_injection(fired: FiredFault, since: int) -> str:
-    """Format a fault log entry: action, target, role, and time after `since` (ns)."""
-    whom = ""
-    if fired.position >= 0:
-        whom = f" {fired.position}"
-        if fired.role:
-            whom += f" ({fired.role})"
-    after = (fired.time - since) / 1e9
-    return f"{fired.name}: {fired.what}{whom} after {after:.6f}s"
-
-
 def count_kinds(execution: Execution, node_class: type[Node], trial: int) -> list[KindCount]:
     """Count the messages of a trial by kind.
 
@@ -450,7 +439,6 @@ def make_row(  # noqa: PLR0913
     leaderless, overlap = measure_leadership(
         monitor.intervals, execution.began, execution.end, monitor.pauses
     )
-    injections = [format_injection(fired, execution.counted_from) for fired in execution.fired]
     heartbeats = scenario.heartbeats
     row = Trial(
         run=run,
@@ -475,7 +463,7 @@ def make_row(  # noqa: PLR0913
         violations=monitor.violations,
         faults_planned=execution.planned,
         faults_fired=sum(fired.planned for fired in execution.fired),
-        fault_log="; ".join(injections),
+        fault_log=format_fault_log(execution.fired, execution.counted_from),
         **measure_phases(execution, outcome, scenario.old_rules),
         leaderless_s=leaderless / 1e9,
         overlap_s=overlap / 1e9,

@@ -6,15 +6,8 @@ from algorithms.model import Model
 from algorithms.quorum import raft
 from bench.trial.execution_record import FiredFault, StopReason
 from bench.trial.failure_detector import Heartbeat
-from bench.trial.row import (
-    CLOCK_SET,
-    FinalState,
-    KindCount,
-    compute_outcome,
-    format_injection,
-    is_within_model,
-    make_row,
-)
+from bench.trial.fault_log import format_injection
+from bench.trial.row import CLOCK_SET, FinalState, KindCount, compute_outcome, is_within_model, make_row
 from tests.helpers.fake_runs import make_trial
 from tests.helpers.fake_system_runs import systems
 from tests.helpers.histories import MS, History

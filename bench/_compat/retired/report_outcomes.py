@@ -4,10 +4,11 @@ import pandas as pd
 
 from bench.report.data.aggregates import count_trials, estimate
 from bench.report.data.classification import Outcome, mark_outcome, mark_shared_terms
+from bench.report.data.grouping import count_logged
 from bench.report.data.results import Results, trials_at_largest_n
 from bench.report.table.measures import LEADERLESS
 from bench.report.table.outcomes import list_endings
-from bench.trial.execution_record import TrialVerdict
+from bench.trial.execution_record import EventKind, TrialVerdict
 
 
 def count_crashes(trials: pd.DataFrame) -> "pd.Series[int]":
@@ -15,7 +16,7 @@ def count_crashes(trials: pd.DataFrame) -> "pd.Series[int]":
 
     Phases are measured from the last crash, but messages are counted from the first.
     """
-    return trials["fault_log"].str.count(": crash ")
+    return count_logged(trials, lambda entry: entry.action == EventKind.CRASH)
 
 
 def outcomes_by_fault(results: Results) -> pd.DataFrame:

@@ -6,7 +6,7 @@ from enum import Enum
 import numpy as np
 import pandas as pd
 
-from bench.report.data.grouping import map_faults, mark_faults, needs_quorum
+from bench.report.data.grouping import count_logged, map_faults, mark_faults, needs_quorum
 from bench.runs.storage.manifest import Manifest
 from bench.trial.execution_record import TrialVerdict
 from bench.trial.labels import MAJORITY
@@ -112,6 +112,6 @@ def _mark_unseated(trials: pd.DataFrame) -> "pd.Series[bool]":
     """Mark the trials whose leader could not serve during the fault."""
     by_design = mark_faults(trials, lambda fault: fault.unseats_leader)
     # A fault that names a position hits the leader in some trials only
-    hit_leader = trials["fault_log"].str.contains("(leader)", regex=False)
+    hit_leader = count_logged(trials, lambda entry: entry.hit_leader) > 0
     disables = mark_faults(trials, lambda fault: fault.disables_target)
     return by_design | (hit_leader & disables)

@@ -21,6 +21,7 @@ from bench.engines.base.interface import Settings
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.storage.manifest import Manifest
 from bench.trial.failure_detector import Detector
+from bench.trial.fault_log import LoggedFault, read_fault_log
 from bench.trial.faults.spec import FaultSpec, read_fault
 from bench.trial.format_names_and_units import (
     BASELINE_FAULTS,
@@ -73,9 +74,15 @@ def mark_faults(trials: pd.DataFrame, holds: Callable[[FaultSpec], bool]) -> "pd
     return map_faults(trials, holds).astype(bool)
 
 
+def count_logged(trials: pd.DataFrame, holds: Callable[[LoggedFault], bool]) -> "pd.Series[int]":
+    """Count in each trial the entries of its fault log that satisfy `holds`."""
+    counts = [sum(map(holds, read_fault_log(text))) for text in trials["fault_log"]]
+    return pd.Series(counts, trials.index, dtype=int)
+
+
 def count_leader_faults(trials: pd.DataFrame) -> "pd.Series[int]":
     """Count in each trial how often a leader was crashed, paused or partitioned."""
-    return trials["fault_log"].str.count(r": (?:crash|pause|cut) [^;]*\(leader\)")
+    return count_logged(trials, lambda entry: entry.removes_leader)
 
 
 def read_records(table: pd.DataFrame) -> list[dict[Any, Any]]:

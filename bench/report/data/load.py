@@ -10,6 +10,7 @@ from bench.report.data.classification import classify_trials, mark_quorums
 from bench.report.data.frames import Frames, check_memory, make_frames, stream_frames
 from bench.report.data.grouping import (
     count_leader_faults,
+    count_logged,
     distinguishing_conditions,
     find_link_delay,
     mark_faults,
@@ -25,8 +26,9 @@ from bench.runs.projection.projections import load_projections
 from bench.runs.storage.manifest import Manifest
 from bench.runs.storage.reader import check_readable, read_kinds, read_manifest, read_rows
 from bench.runs.storage.rounded_seeds import look_rounded
-from bench.trial.execution_record import TrialVerdict
+from bench.trial.execution_record import EventKind, TrialVerdict
 from bench.trial.failure_detector import parse_detector
+from bench.trial.fault_log import LoggedFault
 from bench.trial.format_names_and_units import MIN_DISPLAYED_TIME_S
 
 # An election is CPU-bound if it keeps the free cores busy for this fraction of its latency
@@ -153,10 +155,14 @@ def _add_times(trials: pd.DataFrame) -> None:
     trials["traffic"] = _relative_traffic(trials)
 
 
+def _is_leader_crash(entry: LoggedFault) -> bool:
+    return entry.action == EventKind.CRASH and entry.hit_leader and not entry.on_server
+
+
 def _failover_times(trials: pd.DataFrame) -> "pd.Series[float]":
     """Compute column `failover_time_s`, as `Results` describes it."""
     # Older runs lack `failover_s`, which after a crash of the leader equals the leaderless time
-    lost_leader = trials["fault_log"].str.contains(r": crash \d+ \(leader\)")
+    lost_leader = count_logged(trials, _is_leader_crash) > 0
     lost_leader |= mark_faults(trials, lambda fault: fault.is_leader_crash)
     is_older = trials["observed_s"].isna() & lost_leader
     has_failover = trials["failover_s"].notna() | is_older

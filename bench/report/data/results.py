@@ -37,6 +37,8 @@ from bench.report.data.grouping import (
 from bench.report.data.summary_frames import make_system_summary
 from bench.runs.projection.projections import Projections
 from bench.runs.storage.manifest import Manifest
+from bench.trial.execution_record import EventKind
+from bench.trial.fault_log import list_targets
 from bench.trial.faults.spec import read_fault
 from bench.trial.format_names_and_units import (
     BASELINE_FAULTS,
@@ -467,8 +469,8 @@ def count_messages_by_kind(results: Results, fault: str) -> pd.DataFrame:
 def paused_ids(trials: pd.DataFrame) -> "pd.Series[float]":
     """Return the id that was paused in each trial of a real system; NaN if none was."""
     # The log has positions, and column `leader` has ids: those of real systems are one higher
-    position = trials["fault_log"].str.extract(r": pause (\d+)", expand=False)
-    return position.astype(float) + 1
+    paused = [list_targets(text, EventKind.PAUSE) for text in trials["fault_log"]]
+    return pd.Series([it[0] + 1 if it else None for it in paused], trials.index, dtype=float)
 
 
 def trials_at_largest_n(results: Results, *faults: str) -> pd.DataFrame:

@@ -10,6 +10,8 @@ from algorithms import ALGORITHMS
 from algorithms.model import Arrangement
 from bench.report.data.grouping import Variant
 from bench.report.data.results import Results
+from bench.trial.execution_record import EventKind
+from bench.trial.fault_log import list_targets
 from bench.trial.network.topology import make_arrangement
 from bench.trial.parameter_units import resolve_units, split_parameters
 from bench.trial.scenario import find_variant, parse_parameters
@@ -85,7 +87,7 @@ def _predict_all(results: Results) -> "pd.Series[str]":
     for name, node_class in ALGORITHMS.items():
         if node_class.model.topology == "any" or node_class.claims.drawn:
             seeded.append(name)
-    crashes = rows["fault_log"].str.findall(r": crash (\d+)").str.join(",")
+    crashes = [",".join(map(str, list_targets(it, EventKind.CRASH))) for it in rows["fault_log"]]
     is_seeded = rows["algorithm"].isin(seeded)
     seeds = rows["seed"].where(is_seeded, 0)
     elections = rows.assign(crashed=crashes, seed=seeds)

@@ -4,9 +4,8 @@ As in `try`, a fault of the leader needs a successor. A leader may also outlive 
 fault of its backend, which then has to last as long as a failover takes.
 """
 
-import re
-
 from bench.trial.execution_record import TrialVerdict
+from bench.trial.fault_log import read_fault_log
 from bench.trial.faults.parser import Fault, parse_joined
 from bench.trial.row import SystemTrial
 
@@ -18,7 +17,6 @@ LEADER_FAULTS = {
     ("service-split", None),
 }
 SURVIVABLE_FAULTS = {"service-crash", "service-pause", "service-cut", "starve"}
-VICTIM = re.compile(r"(?:pause|partition):[^;]*: (?:pause|cut) (\d+)")  # in a fault log
 
 
 def missing_effect(row: SystemTrial, min_duration: float) -> str | None:
@@ -58,5 +56,8 @@ def has_successor(row: SystemTrial, within: float) -> bool:
     if row.failover_s is not None:
         return row.failover_s < within
     # Older rows lack that column. Their logs have positions, which are one less than ids
-    victim = VICTIM.match(row.fault_log)
-    return victim is not None and row.leader != int(victim[1]) + 1 and row.leaderless_s < within
+    first = next(iter(read_fault_log(row.fault_log)), None)
+    if first is None or first.position is None:
+        return False
+    is_victim = first.fault.startswith(("pause:", "partition:"))
+    return is_victim and row.leader != first.position + 1 and row.leaderless_s < within

@@ -16,6 +16,7 @@ from bench.services.infra.wan_delay import delay_skip_reason
 from bench.services.model import Recipe, System
 from bench.services.workload.service_toml import Service
 from bench.trial.execution_record import StopReason, TrialVerdict
+from bench.trial.fault_log import format_fault_log
 from bench.trial.faults.parser import parse_joined
 from bench.trial.faults.plan import (
     SERVICE,
@@ -28,7 +29,7 @@ from bench.trial.faults.plan import (
     Rest,
 )
 from bench.trial.faults.planner import make_plan
-from bench.trial.row import SystemTrial, format_injection
+from bench.trial.row import SystemTrial
 from bench.trial.scenario import Scenario, parse_parameters
 
 INFINITE_TTL_SUBSTITUTE = 10.0  # seconds assumed for an infinite TTL, since a trial must end
@@ -197,7 +198,7 @@ def make_system_row(
         leader=min(result.leaders) + 1 if settled else None,
         faults_planned=make_request(scenario).plan.planned,
         faults_fired=sum(fired.planned for fired in result.fired),
-        fault_log="; ".join(format_injection(fired, result.began) for fired in result.fired),
+        fault_log=format_fault_log(result.fired, result.began),
         wall_s=(result.end - result.began) / 1e9,
         version=result.version,
         in_force=",".join(f"{name}={value:g}" for name, value in sorted(result.settings.items())),

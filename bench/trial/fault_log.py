@@ -1,0 +1,70 @@
+"""Write and read the column `fault_log`, which says what each fault of a trial did.
+
+An entry is `leader-crash: crash 3 (leader) after 0.001200s`, and semicolons separate the entries.
+"""
+
+import re
+from collections.abc import Iterable
+from functools import lru_cache
+from typing import NamedTuple
+
+from algorithms.model import Position
+from bench.trial.execution_record import EventKind, FiredFault
+
+ENTRY = re.compile(
+    r"(?P<fault>.*): (?P<action>[a-z ]+?)(?P<server> server)?"
+    r"(?: (?P<position>\d+))?(?: \((?P<role>[^)]*)\))?(?: after \S+)?"
+)
+REMOVALS = (EventKind.CRASH, EventKind.PAUSE, EventKind.CUT)
+
+
+class LoggedFault(NamedTuple):
+    """One entry of a fault log."""
+
+    fault: str  # as it was typed
+    action: str  # such as `crash` or `heal`
+    position: Position | None  # of its target, if it has one
+    hit_leader: bool
+    on_server: bool  # whether the target is a server of the backend, and not a node
+
+    @property
+    def removes_leader(self) -> bool:
+        """Return whether it crashed, paused or isolated a leader."""
+        return self.hit_leader and self.action in REMOVALS
+
+
+def format_fault_log(fired: Iterable[FiredFault], since: int) -> str:
+    """Format what the faults did, with times after `since` (ns)."""
+    return "; ".join(format_injection(one, since) for one in fired)
+
+
+# Loading a run asks several questions of each row
+@lru_cache(maxsize=1 << 16)
+def read_fault_log(text: str) -> tuple[LoggedFault, ...]:
+    """Parse a fault log. A stored run may be damaged, so what is no entry is left out."""
+    entries = []
+    for found in filter(None, map(ENTRY.fullmatch, text.split("; "))):
+        position = int(found["position"]) if found["position"] else None
+        hit_leader = found["role"] == "leader"
+        on_server = bool(found["server"])
+        entries.append(
+            LoggedFault(found["fault"], found["action"], position, hit_leader, on_server)
+        )
+    return tuple(entries)
+
+
+def list_targets(text: str, action: str) -> list[Position]:
+    """List the nodes that an action, such as a crash, has hit according to a fault log."""
+    entries = [it for it in read_fault_log(text) if it.action == action and not it.on_server]
+    return [it.position for it in entries if it.position is not None]
+
+
+def format_injection(fired: FiredFault, since: int) -> str:
+    """Format a fault log entry: action, target, role, and time after `since` (ns)."""
+    whom = ""
+    if fired.position >= 0:
+        whom = f" {fired.position}"
+        if fired.role:
+            whom += f" ({fired.role})"
+    after = (fired.time - since) / 1e9
+    return f"{fired.name}: {fired.what}{whom} after {after:.6f}s"
