@@ -77,28 +77,3 @@ def pair_overrides(owner: type, renamed: dict[str, str]) -> None:
                 setattr(owner, old, defined[new])
         elif new not in defined and not isinstance(defined[old], OldAttribute):
             setattr(owner, new, defined[old])
-
-
-class UsedAsDict:
-    """Lets older programs use a `Manifest` as the dict that it was."""
-
-    __slots__ = ()
-
-    def __getitem__(self: Any, key: str) -> Any:
-        return self.as_stored()[key]
-
-    def __setitem__(self: Any, key: str, value: object) -> None:
-        changed = self.parse(self | {key: value})
-        for name in self.__struct_fields__:
-            setattr(self, name, getattr(changed, name))
-
-    def __iter__(self: Any) -> Any:
-        return iter(self.as_stored())
-
-    def __or__(self: Any, other: dict[str, Any]) -> Any:
-        return self.as_stored() | other
-
-    def __getattr__(self: Any, name: str) -> Any:
-        if name not in ("get", "keys", "items", "values"):
-            raise AttributeError(name)
-        return getattr(self.as_stored(), name)

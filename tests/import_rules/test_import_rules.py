@@ -35,7 +35,7 @@ def test_algorithms_never_import_the_bench() -> None:
 
 # from the ground up: each part imports only what stands below it, and modules of its own
 FLOORS = (
-    "_compat errors algorithms",
+    "errors algorithms",
     "_support",
     "trial",
     "engines",
@@ -51,6 +51,7 @@ FLOORS = (
     "api",
     "cli",
     "__main__",
+    "_compat",  # only the entries of the packages install it
     "package",
 )
 FLOOR = {part: floor for floor, parts in enumerate(FLOORS) for part in parts.split()}
@@ -72,9 +73,7 @@ def misplaced(module: str, source: str) -> set[str]:
 def test_no_import_points_upwards() -> None:
     modules = {".".join(path.relative_to(ROOT).with_suffix("").parts): path for path in (ROOT / "bench").rglob("*.py")}
     for module, path in modules.items():
-        # Only the table of old names leads to retired code, so nothing below imports it
-        is_exempt = module.endswith("__init__") or "._compat.retired." in module
-        assert is_exempt or not misplaced(module, path.read_text()), module
+        assert module.endswith("__init__") or not misplaced(module, path.read_text()), module
     assert misplaced("bench.runs.sweep", "from bench.report import document") == {"bench.report"}
     assert misplaced("bench.trial.row", "from bench.engines import director") == {"bench.engines"}
 
@@ -178,7 +177,7 @@ def directory_imports(sources: dict[str, str]) -> dict[str, set[str]]:
 
 
 def test_imports_between_directories_run_one_way() -> None:
-    sources = {name: text for name, text in read_sources().items() if "._compat.retired" not in name}
+    sources = read_sources()
     TopologicalSorter(directory_imports(sources)).prepare()
     # No module imports this one, so only the directories form a cycle
     sources["bench.report.data.planted"] = "from bench.report.plots import render"

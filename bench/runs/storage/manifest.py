@@ -7,7 +7,6 @@ from typing import Annotated, Any
 from msgspec import Meta, Struct, convert, field, to_builtins
 from msgspec.structs import replace
 
-from bench._compat.old_members import UsedAsDict
 from bench.engines.base.interface import Settings
 from bench.engines.simulate.cpu_scheduler import FittedCosts
 from bench.trial.network.measurements import Measurement
@@ -64,7 +63,7 @@ class Excluded(Struct, frozen=True):
     reason: str
 
 
-class Manifest(Struct, UsedAsDict):
+class Manifest(Struct):
     """The manifest of a run. What an older run lacks has its default."""
 
     schema: int = SCHEMA

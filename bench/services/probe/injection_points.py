@@ -9,7 +9,7 @@ from enum import StrEnum
 
 import msgspec
 
-from bench._compat.old_injection_points import OLD_TEMPLATES, OLD_TERMINATING
+from bench.services.probe.old_injection_points import OLD_TEMPLATES, OLD_TERMINATING
 
 
 class RequestFault(StrEnum):
