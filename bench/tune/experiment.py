@@ -11,9 +11,11 @@ from math import ceil, isfinite, log, log10
 import msgspec
 
 from bench.engines.base.interface import Settings
+from bench.engines.base.validate_grid import check_start
 from bench.errors import AlgorithmError, BadInputError
+from bench.runs.parse_options import parse_options
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import make_settings
+from bench.runs.settings import make_grids
 from bench.runs.storage.reader import read_rows
 from bench.runs.storage.writer import Run
 from bench.runs.sweep import sweep
@@ -258,15 +260,17 @@ class Experiment:
         self.add(grid, self.steady[timeout])
 
     def make_grid(self, timeout: float, fault: str, trials: int, horizon_s: float) -> Settings:
-        options = {**self.options.run, **self.timing.run_options(timeout)}
+        options = self.timing.run_options(timeout)
         if self.options.disk_s and self.timing.writes:
             fault += f"+write:{format_ms(self.options.disk_s)}"
         # Grids with equal seeds would repeat each other's trials
         seed = 1000 * self.options.run.get("seed", 1) + len(self.grids)
         options |= {"engine": "simulate", "faults": fault, "trials": trials, "seed": seed}
-        grid = make_settings(options | {"horizon": format_ms(horizon_s)}, "tune")
-        if grid.also:
+        options["horizon"] = format_ms(horizon_s)
+        grid, *others = make_grids(self.options.run | parse_options(options), "tune", chosen=True)
+        if others:
             raise BadInputError("--param: tune varies only the timeout; give one value")
+        check_start(grid)
         return grid
 
     def add(self, grid: Settings, rows: list[Trial]) -> None:

@@ -13,7 +13,7 @@ import bench.services as services
 from bench.engines.base.options import Assignment, Options
 from bench.errors import BadInputError, reading
 from bench.runs.parse_options import parse_int, parse_options, split_words
-from bench.trial.faults.parser import read_fraction
+from bench.trial.faults.parser import parse_fault
 from bench.trial.network.latency import (
     choose_delta,
     make_link_sampler,
@@ -80,7 +80,8 @@ class TuneOptions(NamedTuple):
     @property
     def loss(self) -> float:
         """Return the probability that a message is lost, outside of outages."""
-        return read_fraction(self.run.get("loss") or "0")
+        loss = self.run.get("loss")
+        return float(loss.values[""]) if loss else 0.0
 
     @property
     def measured(self) -> RoundTrips | None:
@@ -136,7 +137,7 @@ def parse_tune_options(given: Mapping[str, Any]) -> TuneOptions:
     outages = list[RareEvent]()
     if measured:
         outages, loss = _split_losses(measured, interval)
-        run.setdefault("loss", f"{loss:.3g}" if loss else "")
+        run.setdefault("loss", parse_fault(f"loss:{loss:.3g}") if loss else None)
 
     pauses = [] if given["pauses"] is None else _parse_pauses(given["pauses"])
     # Long pauses say nothing about the everyday stalls that limit a timeout
@@ -189,7 +190,7 @@ def _parse_run(given: Mapping[str, Any], is_etcd: bool) -> Options:
                 raise BadInputError(f"--{name}: the model of etcd is fixed; use -a raft")
     run = parse_options(typed)
     for name, values in (("algorithms", run["algorithms"]), ("nodes", run["nodes"])):
-        if len(values) != 1 or values == ("all",):
+        if len(values) != 1:
             raise BadInputError(f"--{name}: tune takes one, such as: tune -a etcd -n 5")
     if run["nodes"][0] < 3:
         raise BadInputError("--nodes: a quorum must survive the leader's crash; use at least 3")

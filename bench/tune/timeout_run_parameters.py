@@ -5,7 +5,6 @@ from typing import Any
 from bench.engines.base.validate_grid import uses_stable_storage
 from bench.errors import BadInputError
 from bench.runs.engine_registry import load_algorithms
-from bench.runs.parse_options import read_algorithms
 from bench.trial.resolve import parse_parameters
 from bench.tune import etcd
 from bench.tune.options import DEFAULT_HEARTBEATS, TuneOptions
@@ -24,7 +23,7 @@ class Timing:
     def __init__(self, options: TuneOptions) -> None:
         self.options = options
         self.heartbeats = options.heartbeats
-        (self.algorithm,) = read_algorithms(options.run["algorithms"])
+        (self.algorithm,) = options.run["algorithms"]
         self.node_class = load_algorithms([self.algorithm])[self.algorithm]
         self.pulse = self.node_class.model.pulse
         self.writes = uses_stable_storage(self.node_class)
@@ -78,7 +77,7 @@ class Timing:
     def run_options(self, timeout_s: float) -> dict[str, Any]:
         """Return the options of `run` that give the algorithm this timeout."""
         words = [str(assignment) for assignment in self.fixed]
-        options: dict[str, Any] = {"algorithms": self.algorithm, "param": words}
+        options: dict[str, Any] = {"param": words}
         if self.options.is_etcd:
             words += etcd.raft_parameters(timeout_s, self.options.heartbeat_s(timeout_s))
         elif self.pulse is None:
