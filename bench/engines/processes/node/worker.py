@@ -1,6 +1,7 @@
 """Run the event loop of one node process.
 
-It executes the effects of its node without help from any other process.
+It executes the effects of its node without help from any other process. `commands.py` handles what
+the launcher sends, and `suspicions.py` the failure detector.
 """
 
 import os
@@ -9,16 +10,10 @@ import signal
 import struct
 import time
 import zlib
-from array import array
 from collections.abc import Callable
-from functools import partial
 from typing import assert_never
 
-import msgspec
-
 from algorithms.model import CancelTimer, Elect, Key, Message, Node, Position, Save, Send, SetTimer
-from algorithms.reelection import Reelection
-from bench.engines.base.fault_injector import choose_suspicions
 from bench.engines.base.handler_errors import HANDLER_ERRORS, format_handler_error
 from bench.engines.base.node_factory import node_maker
 from bench.engines.processes.ipc import log_records as records
@@ -44,13 +39,14 @@ from bench.engines.processes.ipc.shared_memory import (
     TRAFFIC,
     SharedMemory,
 )
+from bench.engines.processes.node.commands import handle_command
 from bench.engines.processes.node.counters_and_log import RECORD_SIZE, Journal
 from bench.engines.processes.node.delay_queue import DelayQueue
+from bench.engines.processes.node.suspicions import Suspicions
 from bench.engines.processes.node.transport import Transport
 from bench.errors import HandlerTimeoutError
 from bench.trial.execution_record import name_kinds
-from bench.trial.failure_detector import Heartbeat, HeartbeatDetector, Reaction
-from bench.trial.faults.plan import cut_links
+from bench.trial.failure_detector import Heartbeat
 from bench.trial.network.latency import use_measurements
 from bench.trial.scenario import Scenario
 
@@ -78,7 +74,6 @@ class Worker(Journal):
 
     # Without slots a hop takes 1.04 times as long: Python shares keys only up to 30 attributes
     __slots__ = {
-        "changed": "when the suspicions last changed (ns)",
         "check": "a checksum of `down`",
         "claim": "see above",
         "clock": "returns the time (ns)",
@@ -88,7 +83,6 @@ class Worker(Journal):
         "delayed": "messages that it has read, and that are not due yet",
         "delta_ns": "the bound on one hop",
         "depth": "length of the longest chain that ended here",
-        "detector": "the heartbeat detector, while there is one",
         "detector_kinds": "those of the codec",
         "dies_after": "whether it then sends that message before it kills itself",
         "down": "the positions that the key excludes, as a frame has them",
@@ -105,7 +99,6 @@ class Worker(Journal):
         "last_kind": "its kind",
         "max_hop": "the longest time (ns) that a message took to get here",
         "node": "the instance of the algorithm",
-        "noticed": "positions that the detector has come to suspect, before the node is notified",
         "pieces": "what has arrived of long messages, by source",
         "poll": "waits for messages, and for room in full inboxes",
         "read": "returns whole frames from the inbox",
@@ -115,11 +108,10 @@ class Worker(Journal):
         "sequence": "the number of the last message sent",
         "silenced": "whether the node hears and does nothing any more",
         "slow": "how long (s) it waits before it handles a message",
-        "suspected": "positions that are down, as far as the node knows",
+        "suspicions": "its failure detector",
         "timers": "when each is due (ns), by name",
         "traffic": "the word of that name",
         "transport": "sends its messages",
-        "victims": "reported crashes on which it has not acted yet",
     }
 
     def __init__(  # noqa: PLR0913 (the last is optional)
@@ -140,13 +132,12 @@ class Worker(Journal):
         self.traffic = 0
         self.timers: dict[str, int] = {}
         self.ready: list[Callable[[], None]] = []
-        self.noticed: list[Position] = []
         self.delayed = DelayQueue()
         self.is_ending = False
         self.poll = select.poll()
         self.poll.register(inbox, select.POLLIN)
         self.transport = Transport(position, outboxes, self.poll, io)
-        self.detector: HeartbeatDetector | None = None
+        self.suspicions = Suspicions(self)
 
     # -- a trial -----------------------------------------------------------------------------------
 
@@ -190,7 +181,6 @@ class Worker(Journal):
         self.check = 0
         self.timers.clear()
         self.ready.clear()
-        self.noticed.clear()
         make_node = node_maker(self.scenario, self.scenario.steady)
         self.node: Node = make_node(self.position, incarnation)
 
@@ -198,9 +188,7 @@ class Worker(Journal):
         self.slow = 0.0
         self.sends_left = 0
         self.dies_after = False
-        self.suspected = set(self.scenario.dead)
-        self.victims: list[Position] = []
-        self.detector = None
+        self.suspicions.reset()
         self.silenced = False
         self.is_ending = False
 
@@ -252,8 +240,9 @@ class Worker(Journal):
         inbox = self.inbox
         transport = self.transport
         delayed = self.delayed
+        suspicions = self.suspicions
         while True:
-            if self.timers or transport.queues or delayed.held or self.detector is not None:
+            if self.timers or transport.queues or delayed.held or suspicions.detector is not None:
                 self.poll_once()
             else:  # only a message can make a difference
                 self.receive(self.read(inbox))
@@ -269,8 +258,8 @@ class Worker(Journal):
         has_delivered = self.deliver_due()
         if self.timers and not has_message and not has_delivered:
             self.fire(self.clock())
-        if self.detector is not None and self.detector.due <= self.clock():
-            self.tick_detector(self.clock())
+        if self.suspicions.detector is not None and self.suspicions.detector.due <= self.clock():
+            self.suspicions.tick_detector(self.clock())
         if ready and transport.queues:
             transport.flush()
             self.publish_pending()
@@ -299,8 +288,8 @@ class Worker(Journal):
         due = list(self.timers.values())
         if self.delayed.held:
             due.append(self.delayed.held[0].due)
-        if self.detector is not None:
-            due.append(self.detector.due)
+        if self.suspicions.detector is not None:
+            due.append(self.suspicions.detector.due)
         if not due:
             return None
         return max(0.0, (min(due) - self.clock()) / 1e6)
@@ -315,7 +304,7 @@ class Worker(Journal):
         self.log(Record(records.TIMER, body=name.encode(), time=now))
         sequence = self.sequence
         self.run_handler(f"the timer {name!r}", lambda: self.node.fire(name), now)
-        if self.detector is None and self.sequence > sequence:
+        if self.suspicions.detector is None and self.sequence > sequence:
             self.words[shm.LAST_BEAT] = now
 
     def publish_pending(self) -> None:
@@ -359,125 +348,6 @@ class Worker(Journal):
             del self.ready[0]  # not before it has run: until then this node is busy
         self.publish_pending()
 
-    def start(self) -> None:
-        now = self.clock()
-        self.log(Record(records.STARTED, time=now))
-        self.run_handler("on_start", self.node.on_start, now)
-
-    def suspicions_to_handle(self, *victims: Position) -> list[Position]:
-        """Return the suspicions that this node acts on, given these new `victims`."""
-        leader = self.node.leader
-        return choose_suspicions(self.scenario, self.position, leader, self.suspected, *victims)
-
-    def handle_crashes(self) -> None:
-        """Handle the crashes that the launcher reported; all nodes do so simultaneously."""
-        victims = self.victims
-        self.victims = []
-        for victim in self.suspicions_to_handle(*victims):
-            self.suspect(victim)
-
-    def suspect(self, position: Position, again: bool = False) -> None:
-        """Run `on_suspect`, perhaps for a suspicion that was already logged."""
-        now = self.clock()
-        self.log(Record(records.SUSPECTED, position, value=again, time=now))
-        self.run_on_suspect(position, now)
-
-    def run_on_suspect(self, position: Position, now: int) -> None:
-        self.run_handler(
-            "on_suspect", lambda: self.node.on_suspect(self.node.port_to(position)), now
-        )
-
-    def trust(self, position: Position) -> None:
-        now = self.clock()
-        self.node.suspected -= {self.node.port_to(position)}
-        self.log(Record(records.TRUSTED, position, time=now))
-        self.run_handler("on_trust", lambda: self.node.on_trust(self.node.port_to(position)), now)
-
-    def recover(self) -> None:
-        """Run `on_recover` with the saved record."""
-        data = self.memory.read_saved(self.position)
-        record_class = self.node.record
-        saved = None
-        if data and record_class is not None:
-            saved = msgspec.msgpack.decode(data, type=record_class)
-        self.run_handler("on_recover", lambda: self.node.on_recover(saved), self.clock())
-        self.start_detector()  # a heartbeat may have woken it, before the command to wake came
-
-    # -- the heartbeat detector --------------------------------------------------------------------
-
-    def start_detector(self) -> None:
-        """Start the heartbeat detector, if the scenario has one."""
-        if self.scenario.detector_timing is None or self.detector is not None:
-            return
-        now = self.clock()
-        self.changed = now
-        back = self.incarnation > 0
-        self.detector = self.scenario.start_detector(self.position, self.suspected, now, back)
-        self.publish_suspects()
-
-    def tick_detector(self, now: int) -> None:
-        """Let the heartbeat detector begin a period, or act on a timeout."""
-        assert self.detector is not None
-        if now >= self.detector.next_beat:
-            self.words[shm.LAST_BEAT] = now
-        leader = self.scenario.position_of(self.node.leader)
-        leader_id = self.scenario.ids[self.position] if leader == self.position else 0
-        self.react(self.detector.tick(now, leader, leader_id), now)
-        self.notify_suspicions()
-        if now - self.changed > self.detector.timeout:
-            for followed in self.suspicions_to_handle():
-                self.changed = now
-                self.suspect(followed, again=True)
-
-    def react(self, reaction: Reaction, now: int) -> None:
-        """Execute the detector's output: send its messages, and note whom it suspects."""
-        for target, msg in reaction.sends:
-            kind = self.kind_of[type(msg)]
-            self.dispatch(target, kind, pipe_frames.encode(msg), ~self.position, 0, now, now)
-        for position in reaction.trusts:
-            self.trust(position)
-        for position in reaction.suspects:
-            self.node.suspected |= {self.node.port_to(position)}
-            self.noticed.append(position)
-        if reaction.trusts or reaction.suspects:
-            self.changed = now
-            self.publish_suspects()
-            self.publish_pending()
-
-    def notify_suspicions(self) -> None:
-        """Notify the node of the suspicions that came together, as the simulator does.
-
-        It knows of all before it handles one, and so opens one election and not one for each. The
-        other nodes get a suspicion before the election that it starts, and start that themselves.
-        """
-        noticed = [position for position in self.noticed if position in self.suspected]
-        self.noticed.clear()
-        for position in noticed:
-            self.log(Record(records.SUSPECTED, position, time=self.clock()))
-        for position in noticed:
-            for victim in self.suspicions_to_handle(position):
-                if victim == position:
-                    self.run_on_suspect(victim, self.clock())
-                else:
-                    self.suspect(victim, again=True)
-
-    def publish_suspects(self) -> None:
-        """Publish a checksum of the positions that the detector suspects."""
-        assert self.detector is not None
-        self.words[shm.SUSPECTS] = zlib.crc32(array("H", sorted(self.detector.suspected)))
-
-    def receive_heartbeat(
-        self, source: Position, kind: int, key: Key, body: bytes, now: int
-    ) -> None:
-        """Handle a message for the heartbeat detector."""
-        if self.detector is None:
-            return
-        msg = self.decoders[kind](body)
-        self.react(self.detector.hear(source, msg, now), now)
-        if isinstance(msg, Heartbeat) and msg.leader and isinstance(self.node, Reelection):
-            hear = partial(self.node.hear_leader, source, key, msg.leader)
-            self.run_handler("a heartbeat", hear, now)
-
     # -- incoming messages -------------------------------------------------------------------------
 
     def reassemble(self, source: Position, flags: int, piece: bytes) -> bytes | None:
@@ -500,6 +370,7 @@ class Worker(Journal):
     def receive(self, data: bytes, is_due: bool = False) -> None:  # noqa: C901, PLR0912, PLR0915
         """Handle every frame of one read, but hold those that are delayed unless `is_due`."""
         words = self.words
+        noticed = self.suspicions.noticed
         offset = 0
         end = len(data)
         while offset < end:
@@ -520,7 +391,7 @@ class Worker(Journal):
             offset += length
             if flags & IS_COMMAND:
                 words[TRAFFIC] = self.traffic
-                self.handle_command(NodeCommand(kind), generation, sequence, number, port)
+                handle_command(self, NodeCommand(kind), generation, sequence, number, port)
                 continue
             # Before the generation is checked: a node that recovers gets its own only later
             if flags & IS_DELAYED:
@@ -545,8 +416,8 @@ class Worker(Journal):
                 body = body[:end_of_body]
             if self.slow:
                 time.sleep(self.slow)
-            if self.noticed and kind <= self.heartbeat_kind:  # it is no further suspicion
-                self.notify_suspicions()
+            if noticed and kind <= self.heartbeat_kind:  # it is no further suspicion
+                self.suspicions.notify_suspicions()
 
             now = self.clock()
             if now - sent_ns > self.max_hop:
@@ -564,7 +435,7 @@ class Worker(Journal):
             if self.silenced:
                 continue
             if kind >= self.heartbeat_kind:
-                self.receive_heartbeat(source, kind, (number, down), body, now)
+                self.suspicions.receive_heartbeat(source, kind, (number, down), body, now)
                 continue
             try:
                 msg = self.decoders[kind](body)
@@ -580,8 +451,8 @@ class Worker(Journal):
                 self.fail(f"{self.codec.kinds[kind].__name__} from node {source}", error)
             if not flags & FROM_DETECTOR:
                 self.traffic += 1
-        if self.noticed:
-            self.notify_suspicions()
+        if noticed:
+            self.suspicions.notify_suspicions()
         # Writing it late is safe: handled messages then seem to be in flight
         words[TRAFFIC] = self.traffic
 
@@ -753,86 +624,3 @@ class Worker(Journal):
         # This timestamp is later than those of the event's other records
         self.log(Record(records.CRASH_POINT, time=self.clock()))
         os.kill(os.getpid(), signal.SIGKILL)
-
-    # -- commands ---------------------------------------------------------------------------
-
-    # One case for each command: splitting the function would hide the list
-    def handle_command(  # noqa: C901, PLR0912
-        self, command: NodeCommand, generation: int, sequence: int, number: int, flags: int
-    ) -> None:
-        """Execute a command from the launcher and acknowledge it."""
-        if generation != self.generation and command != NodeCommand.RESET:
-            return
-        match command:
-            case NodeCommand.RESET:
-                self.handle_reset(generation, number, flags)
-            case NodeCommand.WAKE:
-                self.wake()
-                self.start_detector()
-            case NodeCommand.BEGIN:
-                self.begin()
-            case NodeCommand.SUSPECT:
-                self.note_crash(number, is_old=bool(flags & pipe_frames.RECOVERS))
-            case NodeCommand.TRUST:
-                self.suspected.discard(number)
-                self.trust(number)
-            case NodeCommand.CUT:
-                cut = cut_links(self.scenario.partitions[flags], list(self.scenario.live), number)
-                mine = {target for source, target in cut if source == self.position}
-                self.transport.set_partition(self.transport.cut | mine)
-                self.log(Record(records.PARTITIONED, value=len(mine), time=self.clock()))
-            case NodeCommand.HEAL:
-                self.transport.set_partition(set())
-            case NodeCommand.SILENCE:
-                self.stop_heartbeats()
-            case NodeCommand.CATCH_UP:
-                self.catch_up()
-            case NodeCommand.COLLECT:
-                self.measure_usage()
-            case NodeCommand.MARKER:
-                pass
-            case _:
-                assert_never(command)
-        self.words[shm.ACK] = sequence
-
-    def handle_reset(self, generation: int, incarnation: int, flags: int) -> None:
-        """Reset for the next trial, reporting any exception that the algorithm raises."""
-        recovers = bool(flags & pipe_frames.RECOVERS)
-        try:
-            self.reset(generation, incarnation if recovers else 0)
-            if flags & pipe_frames.BEGINS:
-                self.begin()
-        except HANDLER_ERRORS as error:
-            self.fail("its birth", error)
-        if flags & pipe_frames.INITIATOR:
-            self.ready.append(self.recover if recovers else self.start)
-        self.publish_pending()
-
-    def note_crash(self, position: Position, is_old: bool) -> None:
-        """Suspect a node; unless the crash `is_old`, also prepare to act on it."""
-        self.node.suspected |= {self.node.port_to(position)}
-        if not is_old:
-            if not self.victims:
-                self.ready.append(self.handle_crashes)
-            if position not in self.suspected:  # otherwise this only reminds the node
-                self.victims.append(position)
-        self.suspected.add(position)
-        self.publish_pending()
-
-    def stop_heartbeats(self) -> None:
-        """Stop heartbeats. Those in flight still arrive."""
-        self.detector = None
-        self.is_ending = True
-        # Nodes without heartbeats of their own may still finish an election that has just begun
-        if self.scenario.own_heartbeat is not None:
-            self.silenced = True
-            self.timers.clear()
-        self.publish_pending()
-
-    def catch_up(self) -> None:
-        """Handle the messages and timers that became due during a pause, and log its end."""
-        self.deliver_due()
-        now = self.clock()
-        while self.timers and min(self.timers.values()) <= now:
-            self.fire(self.clock())
-        self.log(Record(records.CAUGHT_UP, time=self.clock()))
