@@ -1,16 +1,9 @@
 """Lamport: the highest (timestamp, id) wins on a complete graph, by logical clocks and objections.
 
 An initiator stamps its candidacy with its logical clock and asks all other nodes. A node with a
-higher (stamp, id) objects, and in `cascade` mode also becomes a candidate; the others acknowledge.
-A candidate that received replies from all nodes and no objection is the leader and announces
-itself. In `collect` mode no node joins: an initiator with objections appoints the best objector. A
-node fixes its stamp *before* it merges the clock of the message that told it of the election.
-Otherwise every joiner would outrank the initiator, and the schedule would choose the leader.
-
-Those two modes begin each election with fresh clocks, so the initiator with the highest id wins. In
-`clock` mode a node keeps its clock across elections (a crash resets it), and merges the timestamp
-of every message. Only higher nodes reply, and join; a candidate that hears of none within 2 delta
-leads. `Object` and `Coordinator` are then stamped with the time at which they are sent.
+higher (stamp, id) objects. What follows depends on the parameter `mode`, which selects one of three
+protocols: `Cascade` (the default), `Collect` or `Clock`. Each can be read on its own, with the few
+steps that `Lamport` gives to all of them.
 
 Model        complete graph · asynchronous · reliable channels · no failures · unique ids · n known
              through the ports · `clock` mode is synchronous
@@ -174,6 +167,131 @@ def _parse_clock(text: str) -> int:
     return highest
 
 
+class Protocol:
+    """What a node does in one mode. It has no state of its own: all of that is the node's."""
+
+    def on_start(self, node: "Lamport") -> None: ...
+
+    def on_election(self, node: "Lamport", port: Port, msg: Election) -> None: ...
+
+    def on_object(self, node: "Lamport", port: Port, msg: Object) -> None: ...
+
+    def on_ack(self, node: "Lamport") -> None: ...
+
+    def on_appoint(self, node: "Lamport") -> None: ...
+
+    def on_timeout(self, node: "Lamport") -> None: ...
+
+    def on_coordinator(self, node: "Lamport", msg: Coordinator) -> None: ...
+
+
+class Cascade(Protocol):
+    """Every objector becomes a candidate, too. A candidate that all others acknowledge leads.
+
+    Each election begins with fresh clocks, so the initiator with the highest id wins.
+    """
+
+    def on_start(self, node: "Lamport") -> None:
+        node.join()
+
+    def on_election(self, node: "Lamport", port: Port, msg: Election) -> None:
+        if node.outranks(msg):
+            node.send(port, Object(node.freeze(), node.id))
+            node.join()
+        else:
+            node.send(port, Ack())
+
+    def on_object(self, node: "Lamport", port: Port, msg: Object) -> None:
+        node.note_objection(port, msg)
+        node.replies += 1
+
+    def on_ack(self, node: "Lamport") -> None:
+        node.replies += 1
+        if node.has_all_replies() and node.best is None:
+            node.announce()
+
+    def on_coordinator(self, node: "Lamport", msg: Coordinator) -> None:
+        node.elect(msg.id)
+
+
+class Collect(Protocol):
+    """No objector becomes a candidate. An initiator awaits all replies, and appoints the best.
+
+    Each election begins with fresh clocks, so the initiator with the highest id wins.
+    """
+
+    def on_start(self, node: "Lamport") -> None:
+        node.join()
+
+    def on_election(self, node: "Lamport", port: Port, msg: Election) -> None:
+        reply = Object(node.freeze(), node.id) if node.outranks(msg) else Ack()
+        node.send(port, reply)
+
+    def on_object(self, node: "Lamport", port: Port, msg: Object) -> None:
+        node.note_objection(port, msg)
+        self.count_reply(node)
+
+    def on_ack(self, node: "Lamport") -> None:
+        self.count_reply(node)
+
+    def count_reply(self, node: "Lamport") -> None:
+        """Count a reply. After the last, lead or appoint the best objector."""
+        node.replies += 1
+        if not node.has_all_replies():
+            return
+        if node.best is None:
+            node.announce()
+        else:
+            _, _, objector = node.best
+            node.send(objector, Appoint())
+
+    def on_appoint(self, node: "Lamport") -> None:
+        node.announce()
+
+    def on_coordinator(self, node: "Lamport", msg: Coordinator) -> None:
+        node.elect(msg.id)
+
+
+class Clock(Protocol):
+    """Only higher nodes reply, and become candidates. One that hears of none in 2 delta leads.
+
+    A node keeps its clock across elections, and only a crash resets it. It merges the timestamp of
+    every message, and stamps `Object` and `Coordinator` with the time at which it sends them.
+    """
+
+    def on_start(self, node: "Lamport") -> None:
+        if not node.joined:
+            node.join()
+            node.set_timer("objection", OBJECTION_TIMEOUT)
+
+    def on_election(self, node: "Lamport", port: Port, msg: Election) -> None:
+        if node.outranks(msg):
+            node.send(port, Object(node.clock, node.id))
+            self.on_start(node)
+        else:
+            node.cancel_timer("objection")
+
+    def on_object(self, node: "Lamport", port: Port, msg: Object) -> None:
+        node.merge(msg.stamp)
+        node.cancel_timer("objection")
+
+    def on_timeout(self, node: "Lamport") -> None:
+        node.clock += 1
+        node.followed = (node.clock, node.id)
+        node.announce(node.clock)
+
+    def on_coordinator(self, node: "Lamport", msg: Coordinator) -> None:
+        node.merge(msg.stamp)
+        node.cancel_timer("objection")
+        # Two leaders, after late or lost messages, must not follow each other
+        if (msg.stamp, msg.id) >= node.followed:
+            node.followed = (msg.stamp, msg.id)
+            node.elect(msg.id)
+
+
+PROTOCOLS = {"cascade": Cascade(), "collect": Collect(), "clock": Clock()}
+
+
 class Lamport(Node):
     model = Model(
         topology="complete",
@@ -221,13 +339,11 @@ class Lamport(Node):
     def state_for_next_election(self) -> dict[str, int]:
         return {"clock": self.clock} if self.mode == "clock" else {}
 
+    # -- the steps that the protocols share --------------------------------------------------------
+
     def merge(self, timestamp: int) -> None:
         """Advance the clock past the timestamp of a received message."""
         self.clock = max(self.clock, timestamp) + 1
-
-    def timestamp(self) -> int:
-        """Return the stamp of an objection or an announcement."""
-        return self.clock if self.mode == "clock" else self.freeze()
 
     def freeze(self) -> int:
         """Fix and return the stamp with which this node enters the election."""
@@ -235,76 +351,53 @@ class Lamport(Node):
             self.stamp = self.clock
         return self.stamp
 
-    def on_start(self) -> None:
-        self.clock += 1
-        self.join()
+    def outranks(self, msg: Election) -> bool:
+        return (self.freeze(), self.id) >= (msg.stamp, msg.id)
 
     def join(self) -> None:
         """Become a candidate, at most once."""
         if not self.joined:
             self.joined = True
             self.broadcast(Election(self.freeze(), self.id, self.clock))
-            if self.mode == "clock":
-                self.set_timer("objection", OBJECTION_TIMEOUT)
 
-    def on_election(self, port: Port, msg: Election) -> None:
-        # Before the clock is merged: otherwise every node that joins would outrank the initiator
-        stamp = self.freeze()
-        self.merge(msg.clock)
-        if (stamp, self.id) < (msg.stamp, msg.id):
-            if self.mode == "clock":
-                self.cancel_timer("objection")
-            else:
-                self.send(port, Ack())
-            return
-        self.send(port, Object(self.timestamp(), self.id))
-        if self.mode != "collect":
-            self.join()
-
-    def on_object(self, port: Port, msg: Object) -> None:
-        if self.mode == "clock":
-            self.merge(msg.stamp)
-            self.cancel_timer("objection")
-            return
+    def note_objection(self, port: Port, msg: Object) -> None:
         if self.best is None or (msg.stamp, msg.id) > self.best[:2]:
             self.best = (msg.stamp, msg.id, port)
-        self.count_reply()
 
-    def on_ack(self, port: Port, msg: Ack) -> None:
-        self.count_reply()
+    def has_all_replies(self) -> bool:
+        return self.replies >= len(self.ports)
 
-    def count_reply(self) -> None:
-        """Count a reply. After the last, lead, or (collect) appoint the best objector."""
-        self.replies += 1
-        if self.replies < len(self.ports):
-            return
-        if self.best is None:
-            self.announce()
-        elif self.mode == "collect":
-            _, _, objector = self.best
-            self.send(objector, Appoint())
-
-    def on_appoint(self, port: Port, msg: Appoint) -> None:
-        self.announce()
-
-    def on_timeout(self, name: str) -> None:
-        self.clock += 1
-        self.followed = (self.clock, self.id)
-        self.announce()
-
-    def announce(self) -> None:
-        """Lead, and announce it once."""
+    def announce(self, stamp: int | None = None) -> None:
+        """Lead, and announce it once; by default with the stamp of its candidacy."""
         if not self.announced:
             self.announced = True
             self.elect(self.id)
-            self.broadcast(Coordinator(self.timestamp(), self.id))
+            stamp = self.freeze() if stamp is None else stamp
+            self.broadcast(Coordinator(stamp, self.id))
+
+    # -- each event goes to the protocol of this mode ----------------------------------------------
+
+    def on_start(self) -> None:
+        self.clock += 1
+        PROTOCOLS[self.mode].on_start(self)
+
+    def on_election(self, port: Port, msg: Election) -> None:
+        # Before the clock is merged: otherwise every node that joins would outrank the initiator
+        self.freeze()
+        self.merge(msg.clock)
+        PROTOCOLS[self.mode].on_election(self, port, msg)
+
+    def on_object(self, port: Port, msg: Object) -> None:
+        PROTOCOLS[self.mode].on_object(self, port, msg)
+
+    def on_ack(self, port: Port, msg: Ack) -> None:
+        PROTOCOLS[self.mode].on_ack(self)
+
+    def on_appoint(self, port: Port, msg: Appoint) -> None:
+        PROTOCOLS[self.mode].on_appoint(self)
+
+    def on_timeout(self, name: str) -> None:
+        PROTOCOLS[self.mode].on_timeout(self)
 
     def on_coordinator(self, port: Port, msg: Coordinator) -> None:
-        if self.mode == "clock":
-            self.merge(msg.stamp)
-            self.cancel_timer("objection")
-            # Two leaders, after late or lost messages, must not follow each other
-            if (msg.stamp, msg.id) < self.followed:
-                return
-            self.followed = (msg.stamp, msg.id)
-        self.elect(msg.id)
+        PROTOCOLS[self.mode].on_coordinator(self, msg)

@@ -273,7 +273,7 @@ def test_words_and_small_and_large_numbers_are_tried() -> None:
 
 def test_a_message_that_only_a_large_parameter_causes_fails(tmp_path: Path) -> None:
     source = (ROOT / "algorithms/complete/lamport.py").read_text()
-    send = "self.broadcast(Coordinator(self.timestamp(), self.id))"
+    send = "self.broadcast(Coordinator(stamp, self.id))"
     (tmp_path / "loud.py").write_text(source.replace(send, f"{send}; self.clock > 50 and {send}"))
     labels = {f"{tmp_path}/loud.py:Lamport": "lamport"}
     known = read_baseline(ROOT / BASELINE).entries
