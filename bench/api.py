@@ -7,6 +7,7 @@ import random
 import shlex
 from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from contextlib import closing, contextmanager
+from itertools import islice
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Never
 
@@ -48,6 +49,7 @@ if TYPE_CHECKING:
     from bench.services.probe.result import Tried
 
 Numbers = int | Iterable[int | str]  # such as 4, [4, 8] or "4,8"
+MAX_COLOURS = 1000  # of a palette, which may be an endless cycle
 
 
 def format_option(value: Any) -> str:
@@ -277,9 +279,7 @@ def plot(  # noqa: PLR0913 (those of `table`, and where and how to draw)
     with obeying_rc_params():
         styles = distinct_styles(found.names)
     if palette is not None:
-        if isinstance(palette, Mapping):
-            palette = {format_option(key): colour for key, colour in palette.items()}
-        styles = recolour(styles, found, palette, question.algorithms)
+        styles = recolour(styles, found, _read_palette(palette), question.algorithms)
     if ax is not None:
         fill_axes(ax, found, styles)
         return ax
@@ -288,6 +288,16 @@ def plot(  # noqa: PLR0913 (those of `table`, and where and how to draw)
 
     figure = plt.figure(figsize=choose_size(found.panels), layout="constrained")
     return fill_figure(figure, found.panels, Look(styles, is_guest=True))[0]
+
+
+def _read_palette(palette: Any) -> list[Any] | dict[str, Any]:
+    """Return colours by name, also those of a pandas series, or else as a list."""
+    if hasattr(palette, "items") and not any(isinstance(key, int) for key, _ in palette.items()):
+        return {format_option(key): colour for key, colour in palette.items()}
+    colours = getattr(palette, "colors", palette)  # of a colormap such as tab10
+    if isinstance(colours, str) or not isinstance(colours, Iterable):
+        raise BadInputError(f"palette: give a list or a dict of colours, not {palette!r}")
+    return list(islice(colours, MAX_COLOURS))
 
 
 def _format_selection(where: Mapping[str, object]) -> dict[str, list[str]]:

@@ -54,19 +54,23 @@ def select_algorithms(word: str, names: Collection[str]) -> list[str]:
     same = [name for name in names if canonical_name(name) == spelled]
     if same or not (is_users_code(word) or word.endswith(".py")):
         return same
-    return [name for name in names if is_users_code(name) and _ends_alike(word, name)]
+    alike = [name for name in names if is_users_code(name) and _ends_alike(word, name)]
+    # `proj.ring` is `proj/ring.py` rather than `old/proj/ring.py`
+    distances = {name: abs(len(_split_place(name)) - len(_split_place(word))) for name in alike}
+    return [name for name in alike if distances[name] == min(distances.values())]
 
 
 def _ends_alike(word: str, name: str) -> bool:
     """Return whether two files or modules end alike, and have one class unless `word` has none."""
-    place, its_class = split_name(word)
-    other, other_class = split_name(name)
-    pairs = zip(reversed(_split_place(place)), reversed(_split_place(other)), strict=False)
+    _, its_class = split_name(word)
+    _, other_class = split_name(name)
+    pairs = zip(reversed(_split_place(word)), reversed(_split_place(name)), strict=False)
     return its_class in ("", other_class) and all(ours == theirs for ours, theirs in pairs)
 
 
-def _split_place(place: str) -> list[str]:
-    """Split `proj/ring.py` and `proj.ring` into the same parts."""
+def _split_place(name: str) -> list[str]:
+    """Split `proj/ring.py` and `proj.ring` into the same parts, without a class."""
+    place, _ = split_name(name)
     if not is_path(place):
         return place.split(".")
     return [part for part in PurePath(place.removesuffix(".py")).parts if part != os.pardir]

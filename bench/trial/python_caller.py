@@ -15,7 +15,12 @@ from msgspec.structs import replace
 
 from bench._support import import_path
 from bench.errors import ElectionBenchWarning, LoadError
-from bench.trial.loader.given_class import compare_classes, set_constants
+from bench.trial.loader.given_class import (
+    compare_classes,
+    describe_given,
+    find_patched,
+    set_constants,
+)
 from bench.trial.loader.name_classes import name_class
 from bench.trial.loader.origin import is_built_in, locate, origins
 from bench.trial.loader.user_classes import callers_modules, forget_modules, load_class
@@ -78,23 +83,29 @@ def _forget_algorithms() -> None:
 
 def _adopt_constants(given: dict[str, type]) -> None:
     """Load the files of classes, by name, and set the constants that the caller has changed."""
+    for kind in given.values():
+        if patched := find_patched(kind):
+            why = f"other processes do not see that {patched[0]} has been replaced"
+            _warn(f"{why}; pass param=..., or write a subclass in a file")
     # Before any module is hidden: the import path may no longer lead to it
     located = filter(None, (locate(name) for name in given if not is_built_in(name)))
     origins.update({origin.name: origin for origin in located if origin.name not in origins})
+    described = {name: describe_given(kind) for name, kind in given.items() if name in origins}
     differences = {}
-    for name in given.keys() & origins.keys():
+    for name, definitions in described.items():
         with suppress(LoadError):  # which the check of the options reports
-            differences[name] = compare_classes(given[name], load_class(name))
+            differences[name] = compare_classes(definitions, load_class(name), origins[name].files)
     # Not before all are compared, since two classes may share a constant
     for name, (constants, others) in differences.items():
+        origin = origins[name]
         if others:
-            warnings.warn(_explain(others[0], origins[name].file), ElectionBenchWarning, 5)
+            why = f"{others[0]} is not what its file defines, and other processes only load files"
+            hint = "reload the module, or make the change in the file"
+            _warn(f"measuring {Path(origin.file).name} as it is on disk: {why}; {hint}")
         elif constants:
-            origins[name] = replace(origins[name], constants=constants)
-            set_constants(load_class(name), constants)
+            origins[name] = replace(origin, constants=constants)
+            set_constants(load_class(name), origin.files, constants)
 
 
-def _explain(label: str, file: str) -> str:
-    why = f"{label} is not what its file defines, and other processes can only load files"
-    hint = "reload the module, or make the change in the file"
-    return f"measuring {Path(file).name} as it is on disk: {why}; {hint}"
+def _warn(text: str) -> None:
+    warnings.warn(text, ElectionBenchWarning, stacklevel=6)  # the line that called the API

@@ -1,5 +1,6 @@
 """`plot` draws into a user's axes as `DataFrame.plot` does, and takes every name of an algorithm."""
 
+import pandas as pd
 import pytest
 from matplotlib.figure import Figure
 
@@ -92,7 +93,15 @@ def test_a_palette_is_not_ignored_in_silence(run, palette):
         api.plot(run, "messages", "n", ax=Figure().subplots(), palette=palette)
 
 
-STORED = ["chang_roberts", "ring", "ann/ring.py:Mine", "bob/ring.py:Mine", "proj.vote:Vote", "./elect"]
+STORED = [
+    "chang_roberts",
+    "ring",
+    "ann/ring.py:Mine",
+    "bob/ring.py:Mine",
+    "old/bob/ring.py:Mine",
+    "proj.vote:Vote",
+    "./elect",
+]
 
 
 @pytest.mark.parametrize(
@@ -106,8 +115,29 @@ STORED = ["chang_roberts", "ring", "ann/ring.py:Mine", "bob/ring.py:Mine", "proj
         ("bob.ring:Mine", ["bob/ring.py:Mine"]),
         ("src/proj/vote.py", ["proj.vote:Vote"]),
         ("ann/ring.py:Other", []),
+        ("ring.py", ["ann/ring.py:Mine", "bob/ring.py:Mine"]),
         ("../bin/../elect", ["./elect"]),
     ],
 )
 def test_every_name_of_an_algorithm_selects_it(word, meant):
     assert select_algorithms(word, STORED) == meant
+
+
+def test_rows_that_pandas_has_labelled_keep_their_algorithms(run):
+    axes = Figure().subplots()
+    pd.Series({"Ring": 1, "Mine": 2, "Bully": 3}).plot.barh(ax=axes)
+    axes.legend(axes.patches[:1], ["bars"])
+    api.plot(run, "messages", "algorithm", n=4, ax=axes, palette=pd.Series({"ring": "r", "bully": "b"}))
+    rows = dict(zip(axes.get_yticks(), (it.get_text() for it in axes.get_yticklabels()), strict=True))
+    assert all(rows[line.get_ydata()[0]] == label for label, line in labelled(axes).items())
+    assert (rows[1], labelled(axes)["Ring"].get_color()) == ("Mine", "r")
+    assert is_in_view(axes)
+
+
+def test_a_legend_keeps_its_entries_and_hidden_lines_give_a_warning(run):
+    axes = Figure().subplots()
+    pd.Series({4: 10, 8: 50}).plot.bar(ax=axes)
+    axes.legend(axes.patches[:1], ["bars"])
+    with pytest.warns(ElectionBenchWarning, match="all values lie outside the x limits"):
+        api.plot(run, "messages", "n", algorithm="ring", ax=axes)
+    assert [text.get_text() for text in axes.get_legend().get_texts()] == ["bars", "Ring"]

@@ -4,12 +4,17 @@ Other processes can only load the file. So a constant that the program has set, 
 `Circle.copies = 2`, travels with the algorithm's `Origin`, and each process sets it again.
 """
 
-import ast
 import re
-from collections.abc import Iterator, Mapping
+import sys
+from collections import Counter
+from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import suppress
+from dis import get_instructions
+from functools import partial
+from importlib.util import resolve_name
+from math import inf
 from pathlib import Path
-from types import CodeType, FunctionType, ModuleType
+from types import CodeType, FunctionType, MethodType, ModuleType
 from typing import Any, NamedTuple
 
 from msgspec import Struct, structs
@@ -18,50 +23,84 @@ from bench.trial.loader.import_graph import OURS
 from bench.trial.loader.user_code import find_names, is_users_class, is_users_file
 from bench.trial.loader.user_modules import package_of
 
-MAX_DEPTH = 6  # of values within values that are compared
+MAX_DEPTH = 8  # of values within values that are compared
 ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+")
 # Python and `Node` derive these from the other attributes of a class
 DERIVED = ("_handlers", "_abc_impl", "__annotate_func__")
+# All that the text of a constant may name
+LITERAL_NAMES = {"__builtins__": {}, "inf": inf, "frozenset": frozenset, "set": set, "range": range}
+
+Owner = type | dict[str, Any]  # a class, or the globals of a module
+# Returns the modules that an import within a function leads to, given its globals, name, members
+# and level
+FindModules = Callable[[dict[str, Any], str, tuple[str, ...], int], list[Any]]
 
 
-class Binding(NamedTuple):
-    """A name in a class or a module, and its value."""
+class Definitions(NamedTuple):
+    """What a class consists of. A label is `Class.attribute` or `module.NAME`."""
 
-    value: Any
-    owner: type | dict[str, Any]  # a class, or the globals of a module
+    values: dict[str, Any]  # by label
+    owners: dict[str, Owner]  # by the first part of a label
 
 
 class Differences(NamedTuple):
-    """How a class differs from its file. A label is `Class.attribute` or `module.NAME`."""
+    """How a class differs from its file."""
 
     constants: dict[str, str]  # by label, the Python literals that the class has instead
     others: list[str]  # the labels of what no other process can be given, such as a method
 
 
-def compare_classes(given: type, loaded: type) -> Differences:
-    """Return how the class that was `given` differs from the one `loaded` from its file."""
-    ours = list_bindings(given)
-    theirs = list_bindings(loaded)
+def describe_given(kind: type) -> Definitions:
+    """Return the definitions of a caller's class, without importing anything."""
+    return list_definitions(kind, find_imported)
+
+
+def describe_loaded(kind: type, files: Collection[Path]) -> Definitions:
+    """Return the definitions of a class that was loaded from these files."""
+    return list_definitions(kind, partial(import_own, files))
+
+
+def compare_classes(given: Definitions, kind: type, files: Collection[Path]) -> Differences:
+    """Return how the class that was `given` differs from `kind`, which its `files` define."""
+    loaded = describe_loaded(kind, files)
     differences = Differences({}, [])
-    for label, (value, owner) in ours.items():
-        if label in theirs and fingerprint(value) == fingerprint(theirs[label].value):
+    for label, value in given.values.items():
+        if label in loaded.values and fingerprint(value) == fingerprint(loaded.values[label]):
             continue
+        place, _, name = label.rpartition(".")
+        owner = loaded.owners.get(place)
         literal = format_literal(value)
-        if literal is None or (isinstance(owner, type) and not fits(loaded, label, value)):
-            differences.others.append(label)
-        else:
+        if literal and (isinstance(owner, dict) or (owner and fits(kind, name, value))):
             differences.constants[label] = literal
-    differences.others.extend(label for label in theirs if label not in ours)
+        else:
+            differences.others.append(label)
+    for label in loaded.values.keys() - given.values.keys():
+        if label.rpartition(".")[0] in given.owners:
+            differences.others.append(label)
     return differences
 
 
-def set_constants(kind: type, constants: Mapping[str, str]) -> None:
+def find_patched(kind: type) -> list[str]:
+    """List the methods and parameters that a caller has replaced in built-in base classes."""
+    labels = []
+    for base in kind.__mro__:
+        if package_of(base.__module__) not in OURS or is_users_class(base):
+            continue
+        for name, value in vars(base).items():
+            declared = vars(base).get("parameters", {}).get(name)
+            is_foreign = isinstance(value, FunctionType) and is_users_function(value)
+            if is_foreign or (declared and value != declared.parse(declared.default)):
+                labels.append(f"{base.__name__}.{name}")
+    return labels
+
+
+def set_constants(kind: type, files: Collection[Path], constants: Mapping[str, str]) -> None:
     """Give a freshly loaded class the `constants` that `compare_classes` has found."""
-    owners = {owner_name(owner): owner for owner in list_owners(kind)}
+    owners = describe_loaded(kind, files).owners
     for label, literal in constants.items():
         place, _, name = label.rpartition(".")
         owner = owners[place]
-        value = ast.literal_eval(literal)
+        value = read_literal(literal)
         if isinstance(owner, dict):
             owner[name] = value
             continue
@@ -79,9 +118,9 @@ def format_default(value: object) -> str:
     return str(value)
 
 
-def fits(kind: type, label: str, value: object) -> bool:
+def fits(kind: type, name: str, value: object) -> bool:
     """Return whether an attribute is no parameter of `kind`, or one that accepts this value."""
-    parameter = getattr(kind, "parameters", {}).get(label.rpartition(".")[2])
+    parameter = getattr(kind, "parameters", {}).get(name)
     with suppress(ValueError):
         return parameter is None or bool(parameter.parse(format_default(value)) == value)
     return False
@@ -91,77 +130,141 @@ def format_literal(value: Any) -> str | None:
     """Return the Python literal of a value, or None if it has none."""
     if getattr(value, "shape", None) == ():  # a number of NumPy
         value = value.item()
-    text = repr(value)
-    with suppress(ValueError, SyntaxError, TypeError):
-        if type(ast.literal_eval(text)) is type(value):
-            return text
+    with suppress(Exception):  # most objects have a `repr` that is no literal
+        if fingerprint(read_literal(repr(value))) == fingerprint(value):
+            return repr(value)
     return None
+
+
+def read_literal(text: str) -> Any:
+    """Evaluate the `repr` of a value of this program. It never comes from a stored run."""
+    return eval(text, dict(LITERAL_NAMES))
 
 
 # -- what a class consists of --------------------------------------------------------------------
 
 
-def list_bindings(kind: type) -> dict[str, Binding]:
-    """Return, by label, the attributes of a class and all of the user's code that they lead to."""
-    bindings = {}
-    for owner, name in walk(kind):
+def list_definitions(kind: type, find_modules: FindModules) -> Definitions:
+    """Return the attributes of a class, and all of the user's code that they lead to."""
+    found = Definitions({}, {})
+    places = dict[int, str]()
+    namesakes = Counter[str]()
+    for owner, name in walk(kind, find_modules):
+        if id(owner) not in places:
+            place = name_owner(owner)
+            namesakes[place] += 1
+            places[id(owner)] = place if namesakes[place] == 1 else f"{place}#{namesakes[place]}"
+            found.owners[places[id(owner)]] = owner
         space = owner if isinstance(owner, dict) else vars(owner)
         if name in space:
-            bindings[f"{owner_name(owner)}.{name}"] = Binding(space[name], owner)
-    return bindings
+            found.values[f"{places[id(owner)]}.{name}"] = space[name]
+    return found
 
 
-def list_owners(kind: type) -> list[type | dict[str, Any]]:
-    return [kind, *(owner for owner, _ in walk(kind))]
-
-
-def owner_name(owner: type | dict[str, Any]) -> str:
+def name_owner(owner: Owner) -> str:
     """Name a class or a module. A module's own name depends on how it was loaded."""
     if isinstance(owner, type):
         return owner.__qualname__
-    file = Path(owner.get("__file__") or "")
+    return name_file(Path(owner.get("__file__") or ""))
+
+
+def name_file(file: Path) -> str:
     return file.parent.name if file.stem == "__init__" else file.stem
 
 
-def walk(kind: type) -> Iterator[tuple[type | dict[str, Any], str]]:
+def walk(kind: type, find_modules: FindModules) -> Iterator[tuple[Owner, str]]:
     """Yield each name that a class defines or may read, with the class or module that has it."""
     waiting: list[Any] = [kind]
-    seen = dict[int, Any]()
+    seen = dict[int, Any]()  # which also keeps each value, and so its id, alive
     while waiting:
         value = unwrap(waiting.pop())
         if id(value) in seen:
             continue
         seen[id(value)] = value
-        if isinstance(value, tuple):  # such as `messages`
-            waiting += value
-        elif isinstance(value, type) and (value is kind or is_users_class(value)):
-            waiting += value.__bases__
-            for name, member in vars(value).items():
-                is_special = name.startswith("__") and not isinstance(member, FunctionType)
-                if not is_special and name not in DERIVED:
-                    yield value, name
-                    waiting.append(member)
-        elif isinstance(value, FunctionType) and package_of(value.__module__ or "") not in OURS:
-            names = sorted(name for name in find_names(value.__code__) if name[:2] != "__")
-            for space in list_namespaces(value.__globals__, names):
-                yield from ((space, name) for name in names)
-                waiting += map(space.get, names)
+        names: list[tuple[Owner, str]] = []
+        if isinstance(value, type) and is_users_class(value):
+            names = [(value, name) for name in ("", *list_members(value))]
+            waiting += [*value.__bases__, *map(vars(value).get, list_members(value))]
+        elif not isinstance(value, type):
+            waiting += [type(value), *(list_parts(value) or ())]
+        if isinstance(value, FunctionType) and is_users_function(value):
+            for space, name in list_globals(value, find_modules):
+                names.append((space, name))
+                waiting.append(space.get(name))
+        yield from names
 
 
-def list_namespaces(own: dict[str, Any], names: list[str]) -> list[dict[str, Any]]:
-    """List the user's modules in which a function with the globals `own` may look up `names`."""
-    spaces = [own] if is_users_module(own) else []
-    for space in spaces:  # which grows, as in `proj.common.COPIES`
-        for value in map(space.get, names):
-            is_module = isinstance(value, ModuleType) and is_users_module(vars(value))
-            if is_module and not any(vars(value) is known for known in spaces):
-                spaces.append(vars(value))
-    return spaces
+def list_members(kind: type) -> Iterator[str]:
+    """List the attributes that a class defines itself."""
+    for name, member in vars(kind).items():
+        # Those of an enum have one underscore at each end
+        is_special = name[0] == name[-1] == "_" and not isinstance(member, FunctionType)
+        if not is_special and name not in DERIVED:
+            yield name
 
 
-def is_users_module(space: Mapping[str, Any]) -> bool:
-    file = space.get("__file__")
-    return file is not None and is_users_file(file)
+def list_globals(
+    function: FunctionType, find_modules: FindModules
+) -> Iterator[tuple[dict[str, Any], str]]:
+    """Yield the names that a function may read in its own module, and in others of the user."""
+    own = function.__globals__
+    modules = []
+    for code in list_code(function.__code__):
+        steps = [step for step in get_instructions(code) if step.opname != "EXTENDED_ARG"]
+        for place, step in enumerate(steps):
+            if step.opname == "LOAD_GLOBAL" and not step.argval.startswith(("__", "@")):
+                yield own, step.argval
+                modules.append(own.get(step.argval))
+            elif step.opname == "IMPORT_NAME":
+                level, members = (it.argval for it in steps[place - 2 : place])
+                modules += find_modules(own, step.argval, members or (), level)
+    attributes = sorted(name for name in find_names(function.__code__) if name[:2] != "__")
+    visited = set[int]()
+    for module in modules:  # which grows, as in `proj.common.COPIES`
+        if isinstance(module, ModuleType) and id(module) not in visited and is_users(module):
+            visited.add(id(module))
+            yield from ((vars(module), name) for name in attributes)
+            modules += map(vars(module).get, attributes)
+
+
+def list_code(code: CodeType) -> Iterator[CodeType]:
+    """Yield the code of a function, and that of the functions within it."""
+    yield code
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield from list_code(constant)
+
+
+def find_imported(
+    own: dict[str, Any], name: str, members: tuple[str, ...], level: int
+) -> list[Any]:
+    """Return the module that an import names, if it has been imported."""
+    with suppress(ImportError):
+        absolute = resolve_name("." * level + name, own.get("__package__"))
+        return [sys.modules.get(absolute if members else package_of(absolute))]
+    return []
+
+
+def import_own(
+    files: Collection[Path], own: dict[str, Any], name: str, members: tuple[str, ...], level: int
+) -> list[Any]:
+    """Carry out an import of a function, if it names one of the `files`."""
+    if not {*name.split("."), *members}.isdisjoint(map(name_file, files)):
+        with suppress(Exception):  # the function will raise it again
+            return [own["__builtins__"]["__import__"](name, own, None, members, level)]
+    return []
+
+
+def is_users(module: ModuleType) -> bool:
+    """Return whether a module is the user's. A package may be a mere directory."""
+    places = [getattr(module, "__file__", None), *vars(module).get("__path__", ())]
+    return any(place and is_users_file(str(Path(place, "_"))) for place in places)
+
+
+def is_users_function(function: FunctionType) -> bool:
+    file = function.__globals__.get("__file__")
+    # A notebook's cell has no file
+    return is_users_file(file) if file else function.__module__ == "__main__"
 
 
 def unwrap(value: Any) -> Any:
@@ -183,9 +286,10 @@ def fingerprint(value: Any, depth: int = MAX_DEPTH) -> Any:
         # Without line numbers, so that a new comment is no change
         return value.co_code, value.co_names, [fingerprint(it) for it in value.co_consts]
     if isinstance(value, type):
-        return value.__qualname__
+        defaults = getattr(value, "__struct_defaults__", None)  # of a message
+        return value.__qualname__, depth and fingerprint(defaults, depth - 1)
     if isinstance(value, ModuleType):
-        return owner_name(vars(value))
+        return name_owner(vars(value))
     parts = list_parts(value)
     if parts is None:
         return ADDRESS.sub("", repr(value))
@@ -195,10 +299,16 @@ def fingerprint(value: Any, depth: int = MAX_DEPTH) -> Any:
 def list_parts(value: Any) -> list[Any] | None:
     """List what a value consists of, or return None if its `repr` says so."""
     match value:
-        case FunctionType(__code__=code):
+        case FunctionType() if is_users_function(value):
             # pytest rewrites `assert`, but only in the module that it has imported itself
-            is_rewritten = "@pytest_ar" in find_names(code)
-            return [code, value.__defaults__, value.__kwdefaults__] if not is_rewritten else []
+            code = None if has_assert(value.__code__) else value.__code__
+            return [code, value.__defaults__, value.__kwdefaults__, *list_closure(value)]
+        case FunctionType():  # of a library, which may wrap one of the user's
+            return [value.__qualname__, getattr(value, "__wrapped__", None)]
+        case MethodType() if is_users_class(type(value.__self__)):
+            return [value.__func__, value.__self__]
+        case partial():
+            return [value.func, value.args, value.keywords]
         case Struct():
             return list(structs.astuple(value))
         case dict():
@@ -208,5 +318,19 @@ def list_parts(value: Any) -> list[Any] | None:
         case set() | frozenset():
             return sorted(value, key=repr)
     if is_users_class(type(value)):
-        return list(getattr(value, "__dict__", {}).items())
+        return [object.__getstate__(value)]  # its attributes, also those in slots
     return None
+
+
+def list_closure(function: FunctionType) -> Iterator[Any]:
+    for cell in function.__closure__ or ():
+        with suppress(ValueError):  # it is empty
+            yield cell.cell_contents
+
+
+def has_assert(code: CodeType) -> bool:
+    """Return whether a function of a test module may have an `assert`."""
+    name = Path(code.co_filename).name
+    is_test = name.startswith(("test_", "conftest")) or name.endswith("_test.py")
+    steps = (step for part in list_code(code) for step in get_instructions(part))
+    return is_test and any(step.opname == "RAISE_VARARGS" for step in steps)

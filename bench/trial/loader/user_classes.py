@@ -130,7 +130,7 @@ def load_class(name: str) -> type:
         if constants:
             from bench.trial.loader.given_class import set_constants  # most runs need none
 
-            set_constants(found, constants)
+            set_constants(found, origins[name].files, constants)
             origins[name] = replace(origins[name], constants=constants)
         return found
     # Python takes any folder for a package

@@ -16,6 +16,7 @@ from bench.report.plots.drawing.scales import (
     add_option_ticks,
     autoscale,
     is_unused,
+    place_rows,
     set_measure_scale,
     set_option_scale,
     set_percent_scale,
@@ -233,11 +234,7 @@ def draw_trials(axes: Axes, values: Any, row: float, height: float, ink: Mapping
 def _draw_dots(axes: Axes, panel: Panel, look: Look) -> list[float]:
     """Draw a dot plot, and return the positions of its rows."""
     rows = list_rows(panel)
-    # As categories, labels keep their rows in all axes that share them
-    labels = [label for label, _, _ in rows]
-    categories: Any = axes.yaxis
-    categories.update_units(labels)
-    positions = [float(row) for row in categories.convert_units(labels)]
+    positions = place_rows(axes, [label for label, _, _ in rows])
     beside: Any = {"xytext": (7, 0), "textcoords": "offset points", "va": "center"}
     for row, (label, curve, point) in zip(positions, rows, strict=True):
         style = look.styles[curve.name]

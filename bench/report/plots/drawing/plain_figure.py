@@ -35,8 +35,6 @@ def recolour(
 
     A list follows the `order` in which the user has named the algorithms.
     """
-    if isinstance(palette, str):
-        raise BadInputError(f"palette: {palette!r} is one text; give a list or a dict of colours")
     if isinstance(palette, Mapping):
         groups = [(_find_curves(table, word), colour) for word, colour in palette.items()]
         _warn_of_unused([word for word in palette if not _find_curves(table, word)], palette)
@@ -119,31 +117,36 @@ def fill_axes(axes: Axes, table: AxisTable, styles: Mapping[str, Style]) -> None
     panel, *others = table.panels
     if others:
         panel, styles = _overlay(table, styles)
-    earlier, _ = axes.get_legend_handles_labels()
+    before, labels = axes.get_legend_handles_labels()
     legend = axes.get_legend()
-    listed = [text.get_text() for text in legend.get_texts()] if legend else []
+    entries = [*zip(before, labels, strict=True)] if panel.has_lines else []
+    if legend is not None:
+        texts = [text.get_text() for text in legend.get_texts()]
+        entries = [(it, text) for it, text in zip(legend.legend_handles, texts, strict=True) if it]
     draw_panel(axes, panel, Look(styles, is_guest=True))
-    marks = [mark for mark in list_failure_handles([panel]) if mark.get_label() not in listed]
-    # They are empty lines, so that a user's own call of `legend` finds them, too
-    for mark in marks:
-        axes.add_line(mark)
-    if panel.has_lines:
-        _add_legend(axes)
-    elif marks:
-        axes.legend(handles=[*(it for it in earlier if it.get_label() in listed), *marks])
+    # The rows of a dot plot need no legend
+    drawn = axes.get_legend_handles_labels()[0] if panel.has_lines else []
+    added = [it for it in drawn if it not in before]
+    for mark in list_failure_handles([panel]):
+        if mark.get_label() not in labels:
+            # It is an empty line, so that a user's own call of `legend` finds it, too
+            added.append(axes.add_line(mark))
+    if added:
+        _add_legend(axes, [*entries, *((it, str(it.get_label())) for it in added)])
 
 
-def _add_legend(axes: Axes) -> None:
-    """Add a legend. A long one would hide data, so it goes below if the figure makes room."""
-    _, labels = axes.get_legend_handles_labels()
+def _add_legend(axes: Axes, entries: Sequence[tuple[Artist, str]]) -> None:
+    """Add a legend. A long one would hide data, so it goes below if that takes nobody's room."""
+    handles, labels = zip(*entries, strict=True)
     figure = axes.get_figure(root=True)
-    if len(labels) <= MAX_INSIDE or figure is None or figure.get_layout_engine() is None:
-        axes.legend()
+    assert figure is not None
+    if len(labels) <= MAX_INSIDE or len(figure.axes) > 1 or figure.get_layout_engine() is None:
+        axes.legend(handles, labels)
         return
     below = offset_copy(axes.transAxes, figure, y=-3 * mpl.rcParams["font.size"], units="points")
     ncols = fit_legend(labels, axes.get_position().width * figure.get_figwidth())
     place: Any = {"loc": "upper center", "bbox_to_anchor": (0.5, 0), "bbox_transform": below}
-    axes.legend(ncols=ncols, frameon=False, **place)
+    axes.legend(handles, labels, ncols=ncols, frameon=False, **place)
 
 
 def _overlay(table: AxisTable, styles: Mapping[str, Style]) -> tuple[Panel, dict[str, Style]]:

@@ -1,6 +1,7 @@
 """Choose the scales and ticks of a plot by axis."""
 
 import math
+import warnings
 from collections.abc import Iterable, Sequence
 from typing import Any
 
@@ -9,6 +10,7 @@ from matplotlib.axes import Axes
 from matplotlib.axis import Axis as Ruler
 from matplotlib.ticker import FixedLocator, LogLocator, MaxNLocator, NullLocator
 
+from bench.errors import ElectionBenchWarning
 from bench.report.data.axes import Axis
 from bench.report.plots.drawing.layout import format_tick, set_ticks
 
@@ -137,6 +139,23 @@ def is_unused(ruler: Ruler) -> bool:
     return has_defaults and is_automatic and not any(it.has_data() for it in siblings)
 
 
+def place_rows(axes: Axes, labels: Sequence[str]) -> list[float]:
+    """Return the y of each label. A label that the axes have, also if shared, keeps its row."""
+    ruler: Any = axes.yaxis
+    if not isinstance(ruler.get_major_locator(), FixedLocator) or ruler.units is not None:
+        ruler.update_units(labels)
+        return [float(row) for row in ruler.convert_units(labels)]
+    # pandas does not use matplotlib's categories, but numbers with fixed labels
+    ticks = list(ruler.get_majorticklocs())
+    rows = dict(zip(ruler.get_major_formatter().format_ticks(ticks), ticks, strict=True))
+    for label in labels:
+        rows.setdefault(label, max(rows.values(), default=-1) + 1)
+    if len(rows) > len(ticks):
+        axes.set_yticks(list(rows.values()), list(rows))
+        ruler.set_view_interval(min(rows.values()) - 0.5, max(rows.values()) + 0.5)
+    return [float(rows[label]) for label in labels]
+
+
 def autoscale(ruler: Ruler, values: Iterable[float], is_ours: bool) -> None:
     """Let matplotlib fit an axis to `values`, and to all that is drawn before and after them.
 
@@ -155,6 +174,10 @@ def autoscale(ruler: Ruler, values: Iterable[float], is_ours: bool) -> None:
         ruler.set_major_formatter(_format_measure)
     axes.update_datalim([(it, it) for it in known], updatex=which == "x", updatey=which == "y")
     axes.autoscale_view(scalex=which == "x", scaley=which == "y")
+    low, high = sorted(ruler.get_view_interval())
+    if known and (max(known) < low or min(known) > high):
+        hint = "call ax.autoscale(), or draw into other axes"
+        warnings.warn(f"all values lie outside the {which} limits; {hint}", ElectionBenchWarning, 5)
 
 
 def _keep_zero_visible(ruler: Ruler, values: Sequence[float]) -> None:
