@@ -1,4 +1,4 @@
-"""Input past a limit is refused in one line. `bench/docs/limits.md` is generated from the constants."""
+"""Input past a limit is refused in one line. The table in `bench/docs/commands.md` comes from the constants."""
 
 from pathlib import Path
 
