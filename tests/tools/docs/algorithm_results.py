@@ -135,7 +135,6 @@ PARTS: dict[str, Callable[..., str]] = {
     "failover": format_failover,
     "headline": format_headline,
     "classics": format_classics,
-    "link-delay": lambda: (ROOT / "results" / "link-delay.md").read_text().strip(),
     "rankings": lambda: (ROOT / "results" / "rankings.md").read_text().strip(),
 }
 

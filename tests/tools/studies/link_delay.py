@@ -3,9 +3,10 @@
     python -m tests.tools.studies.link_delay [RUN]
 
 Each trial is repeated with its own ids and seed. Without RUN, this takes the reference run, and rewrites
-results/link-delay.md. It needs an idle machine.
+its table in bench/docs/methodology.md. It needs an idle machine.
 """
 
+import re
 import sys
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -27,7 +28,7 @@ from tests import ROOT
 from tests.tools.docs.formatting import format_table
 
 REFERENCE = ROOT / "results" / "reference"
-TABLE = ROOT / "results" / "link-delay.md"
+PAGE = ROOT / "bench/docs/methodology.md"
 GOAL = 0.05
 Engine = Callable[[Scenario], Execution]
 
@@ -80,8 +81,14 @@ def compare(run: Path) -> str:
     return "\n".join([format_table(heads, rows), "", *describe_sizes(results)])
 
 
+def store(table: str) -> None:
+    """Replace the table in the manual."""
+    marked = r"(?s)(?<=<!-- link-delay -->\n).*?(?=<!-- end -->)"
+    PAGE.write_text(re.sub(marked, lambda _: f"{table}\n", PAGE.read_text(), count=1))
+
+
 if __name__ == "__main__":
     text = compare(Path(sys.argv[1]) if sys.argv[1:] else REFERENCE)
     print(text)
     if not sys.argv[1:]:
-        TABLE.write_text(f"{text}\n")
+        store(text)
