@@ -3,7 +3,6 @@
 import zlib
 from array import array
 from functools import partial
-from typing import TYPE_CHECKING
 
 from algorithms.model import Key, Position
 from algorithms.reelection import Reelection
@@ -12,42 +11,34 @@ from bench.engines.processes.ipc import log_records as records
 from bench.engines.processes.ipc import pipe_frames
 from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.ipc.log_records import Record
-from bench.trial.failure_detector import Heartbeat, HeartbeatDetector, Reaction
-
-if TYPE_CHECKING:
-    from bench.engines.processes.node.worker import Worker
+from bench.engines.processes.node.event_loop import EventLoop
+from bench.trial.failure_detector import Heartbeat, Reaction
 
 
-class Suspicions:
-    """The failure detector of one node."""
+class SuspectingLoop(EventLoop):
+    """An event loop with a failure detector."""
 
-    def __init__(self, worker: "Worker") -> None:
-        self.worker = worker
-        self.position = worker.position
-        self.clock = worker.clock
-        self.words = worker.words
-        self.detector: HeartbeatDetector | None = None
-        self.noticed: list[Position] = []  # newly suspected, before the node is notified
+    __slots__ = {
+        "changed": "when the suspicions last changed (ns)",
+        "incarnation": "how often the node came back from a crash",
+        "suspected": "positions that are down, as far as the node knows",
+        "victims": "reported crashes on which it has not acted yet",
+    }
 
-    def reset(self) -> None:
-        """Begin with the worker's next trial."""
-        self.scenario = self.worker.scenario
-        self.node = self.worker.node
-        self.suspected = set(self.scenario.dead)  # positions that are down, as far as it knows
-        self.victims: list[Position] = []  # reported crashes on which the node has not acted yet
-        self.detector = None
-        self.noticed.clear()
+    incarnation: int
+    suspected: set[Position]
+    victims: list[Position]
 
     def note_crash(self, position: Position, is_old: bool) -> None:
         """Suspect a node; unless the crash `is_old`, also prepare to act on it."""
         self.node.suspected |= {self.node.port_to(position)}
         if not is_old:
             if not self.victims:
-                self.worker.ready.append(self.handle_crashes)
+                self.ready.append(self.handle_crashes)
             if position not in self.suspected:  # otherwise this only reminds the node
                 self.victims.append(position)
         self.suspected.add(position)
-        self.worker.publish_pending()
+        self.publish_pending()
 
     def suspicions_to_handle(self, *victims: Position) -> list[Position]:
         """Return the suspicions that this node acts on, given these new `victims`."""
@@ -64,21 +55,19 @@ class Suspicions:
     def suspect(self, position: Position, again: bool = False) -> None:
         """Run `on_suspect`, perhaps for a suspicion that was already logged."""
         now = self.clock()
-        self.worker.log(Record(records.SUSPECTED, position, value=again, time=now))
+        self.log(Record(records.SUSPECTED, position, value=again, time=now))
         self.run_on_suspect(position, now)
 
     def run_on_suspect(self, position: Position, now: int) -> None:
-        self.worker.run_handler(
+        self.run_handler(
             "on_suspect", lambda: self.node.on_suspect(self.node.port_to(position)), now
         )
 
     def trust(self, position: Position) -> None:
         now = self.clock()
         self.node.suspected -= {self.node.port_to(position)}
-        self.worker.log(Record(records.TRUSTED, position, time=now))
-        self.worker.run_handler(
-            "on_trust", lambda: self.node.on_trust(self.node.port_to(position)), now
-        )
+        self.log(Record(records.TRUSTED, position, time=now))
+        self.run_handler("on_trust", lambda: self.node.on_trust(self.node.port_to(position)), now)
 
     # -- the heartbeat detector --------------------------------------------------------------------
 
@@ -88,7 +77,7 @@ class Suspicions:
             return
         now = self.clock()
         self.changed = now
-        back = self.worker.incarnation > 0
+        back = self.incarnation > 0
         self.detector = self.scenario.start_detector(self.position, self.suspected, now, back)
         self.publish_suspects()
 
@@ -109,8 +98,8 @@ class Suspicions:
     def react(self, reaction: Reaction, now: int) -> None:
         """Execute the detector's output: send its messages, and note whom it suspects."""
         for target, msg in reaction.sends:
-            kind = self.worker.kind_of[type(msg)]
-            self.worker.dispatch(target, kind, pipe_frames.encode(msg), ~self.position, 0, now, now)
+            kind = self.kind_of[type(msg)]
+            self.dispatch(target, kind, pipe_frames.encode(msg), ~self.position, 0, now, now)
         for position in reaction.trusts:
             self.trust(position)
         for position in reaction.suspects:
@@ -119,7 +108,7 @@ class Suspicions:
         if reaction.trusts or reaction.suspects:
             self.changed = now
             self.publish_suspects()
-            self.worker.publish_pending()
+            self.publish_pending()
 
     def notify_suspicions(self) -> None:
         """Notify the node of the suspicions that came together, as the simulator does.
@@ -130,7 +119,7 @@ class Suspicions:
         noticed = [position for position in self.noticed if position in self.suspected]
         self.noticed.clear()
         for position in noticed:
-            self.worker.log(Record(records.SUSPECTED, position, time=self.clock()))
+            self.log(Record(records.SUSPECTED, position, time=self.clock()))
         for position in noticed:
             for victim in self.suspicions_to_handle(position):
                 if victim == position:
@@ -149,8 +138,8 @@ class Suspicions:
         """Handle a message for the heartbeat detector."""
         if self.detector is None:
             return
-        msg = self.worker.decoders[kind](body)
+        msg = self.decoders[kind](body)
         self.react(self.detector.hear(source, msg, now), now)
         if isinstance(msg, Heartbeat) and msg.leader and isinstance(self.node, Reelection):
             hear = partial(self.node.hear_leader, source, key, msg.leader)
-            self.worker.run_handler("a heartbeat", hear, now)
+            self.run_handler("a heartbeat", hear, now)
