@@ -15,11 +15,13 @@ IS_NEW_ENOUGH = -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/nul
 first_python = $(shell for name in $(1); do $$name $(IS_NEW_ENOUGH) && echo $$name && break; done)
 NEWEST_FIRST = $(addprefix python3.,20 19 18 17 16 15 14 13 12 11)
 PYTHON ?= $(or $(call first_python,python3),$(if $(UV),>=3.11),$(call first_python,$(NEWEST_FIRST)),python3)
+# uv reads a name such as python3 as any version, and prefers its own, so it gets the path of the one that runs
+PYTHON_FOR_UV = $(or $(shell '$(PYTHON)' -c 'import sys; print(sys.executable)' 2>/dev/null),$(PYTHON))
 HOW_TO_GET_PYTHON = Install a newer one (https://www.python.org/downloads/) or uv (https://docs.astral.sh/uv/), and make will find it
 require_python = $(1) $(IS_NEW_ENOUGH) || { echo '$(PYTHON) is not Python 3.11 or later. $(HOW_TO_GET_PYTHON).' >&2; exit 2; }
 
 ifdef UV # it is faster than pip, and brings Python along if this machine has none that is new enough
-MAKE_VENV = '$(UV)' venv --quiet --seed --allow-existing --python '$(PYTHON)' .venv && { $(call require_python,$(BIN)/python); }
+MAKE_VENV = '$(UV)' venv --quiet --seed --allow-existing --python '$(PYTHON_FOR_UV)' .venv && { $(call require_python,$(BIN)/python); }
 INSTALL = '$(UV)' pip install --python $(BIN)/python --constraint .venv/constraints.txt --editable
 else
 MAKE_VENV = $(call require_python,$(PYTHON)); $(PYTHON) -m venv .venv
@@ -160,8 +162,9 @@ test-browser: $(BIN)/playwright # the web pages in a browser, and a notebook in 
 test-browser-slow: $(BIN)/playwright # the exhaustive browser tests, which CI runs every night
 	$(BIN)/pytest tests/browser -m slow $(TESTS)
 
-test-perf: setup # the interpreter behaviour that speed depends on, and each microbenchmark once
-	$(BIN)/pytest tests/perf --benchmark-disable $(TESTS)
+test-perf: setup # time elections on real processes with pytest-benchmark, and save them in build/perf.json
+	@mkdir -p build
+	$(BIN)/pytest tests/perf --benchmark-json=build/perf.json --benchmark-columns=median,iqr,min,max,rounds $(TESTS)
 
 ## Test the checks themselves
 

@@ -29,6 +29,11 @@ jobs:
       - run: make setup-all PYTHON=python
       # Some tests need root, and with --complete a skipped test fails
       - run: sudo -E env "PATH=$PATH:$RUNNER_TEMP/kubernetes/bin" make --keep-going test-slow test-browser-slow test-perf TESTS="--complete --ignore=$RAFT_LIBRARY_TESTS"
+      - uses: actions/upload-artifact@v7
+        if: always()
+        with:
+          name: perf
+          path: build/perf.json
 
   raft-libraries:
     runs-on: ubuntu-24.04

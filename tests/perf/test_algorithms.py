@@ -12,15 +12,17 @@ import msgspec
 import pytest
 from election_bench import benchmark_election
 
-from algorithms import ALGORITHMS
 from algorithms.model import NEXT, PREVIOUS, View
 from algorithms.ring.chang_roberts import ChangRoberts, Election
 from bench.engines.processes.ipc import pipe_frames
 from bench.engines.simulate.run_trial import Simulate
+from bench.runs.parse_options import read_algorithms
+from bench.runs.profiles import read_profile
 from bench.trial.row import make_row
 from bench.trial.scenario import Scenario
 
 Benchmark = Any  # BenchmarkFixture.pedantic has no types
+SIX = read_algorithms(read_profile("default")["algorithms"])  # those of `make bench`
 
 
 @dataclass(frozen=True)
@@ -54,7 +56,7 @@ def test_dispatch(benchmark: Benchmark) -> None:
     assert len(node.effects) == 1
 
 
-@pytest.mark.parametrize("algorithm", ALGORITHMS)
+@pytest.mark.parametrize("algorithm", SIX)
 def test_one_election_of_8_in_simulation(benchmark: Benchmark, algorithm: str) -> None:
     """Time the simulator itself, not the election in virtual time."""
     benchmark.group = "one election of 8, simulate"
@@ -65,9 +67,9 @@ def test_one_election_of_8_in_simulation(benchmark: Benchmark, algorithm: str) -
     assert row.verdict == "elected"
 
 
-@pytest.mark.parametrize("algorithm", ALGORITHMS)
+@pytest.mark.parametrize("algorithm", SIX)
 def test_one_election_of_8_on_processes(benchmark: Benchmark, algorithm: str) -> None:
     benchmark.group = "one election of 8, processes"
     rows = benchmark_election(benchmark, algorithm, nodes=8, delta="50ms")
-    # Each of the seven others must hear from somebody. In Omega they hear only heartbeats, which count apart
-    assert min(row.messages + row.detector_messages for row in rows) >= 7
+    # Each of the seven others must hear from somebody
+    assert min(row.messages for row in rows) >= 7

@@ -10,8 +10,8 @@ from tests import ROOT
 from tests.helpers.needs import need
 
 OLD = "exit 1"
-# Passes the version check, and stops make by reporting any other call
-NEW = 'test "$1" = -c && exit; echo "called ${0##*/} $*"; exit 1'
+# Passes the version check, tells its path, and stops make by reporting any other call
+NEW = 'case "$2" in *executable*) echo /path/to/${0##*/};; esac; test "$1" = -c && exit; echo "called ${0##*/} $*"; exit 1'
 UV_VENV = "uv venv --quiet --seed --allow-existing --python"
 
 
@@ -36,7 +36,7 @@ def make_bench(folder: Path, programs: dict[str, str], *words: str) -> str:
         ({"python3": NEW, "python3.14": NEW}, [], "python3 -m venv"),
         ({"python3": OLD, "python3.11": NEW, "python3.13": NEW, "python3.14": OLD}, [], "python3.13 -m venv"),
         ({"python3": NEW, "python3.12": NEW}, ["PYTHON=python3.12"], "python3.12 -m venv"),
-        ({"python3": NEW, "uv": NEW}, [], f"{UV_VENV} python3"),
+        ({"python3": NEW, "uv": NEW}, [], f"{UV_VENV} /path/to/python3"),
         ({"python3": OLD, "uv": NEW}, [], f"{UV_VENV} >=3.11"),
         ({"uv": NEW}, ["PYTHON=python3.12"], f"{UV_VENV} python3.12"),
     ],
