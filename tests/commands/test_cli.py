@@ -50,6 +50,7 @@ def test_an_algorithm_by_file_finds_its_neighbours_and_can_be_pickled(tmp_path: 
 SMALL = ("run", "-a", "chang_roberts,lamport", "-n", "3,5", "-t", "2", "--delta", "50ms", "--no-report")
 
 
+@pytest.mark.essential
 def test_a_run_leaves_its_rows(tmp_path: Path) -> None:
     out = tmp_path / "run"
     done = bench(*SMALL, "--json", "-o", str(out))

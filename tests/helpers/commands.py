@@ -15,7 +15,7 @@ from tempfile import TemporaryDirectory
 
 from bench.__main__ import main
 from bench._support import progress_clock
-from bench.engines.processes import scheduler as processes_session
+from bench.engines.processes import scheduler
 from tests import ROOT
 
 COMMAND = (sys.executable, "-m", "bench")  # for tests that need the interpreter's own start
@@ -39,9 +39,7 @@ def become(command: tuple[str, ...], folder: Path, environment: dict[str, str], 
     os.chdir(folder)
     os.environ.clear()
     os.environ.update(environment | {"PYTHONHASHSEED": "0"})  # or it would start again, as an interpreter of its own
-    processes_session.HOP_RING_NODES = (
-        4  # to start 64 nodes, for one line of the report, cost half of the time of a small run
-    )
+    scheduler.HOP_RING_NODES = 4  # to start 64 nodes, for one line of the report, cost half of the time of a small run
     progress_clock.PROGRESS_INTERVAL = 2 * TIMEOUT  # so that a busy machine prints the same
     for descriptor, output in enumerate(outputs, start=1):
         file = os.open(output, os.O_WRONLY | os.O_CREAT | os.O_APPEND)

@@ -47,6 +47,7 @@ def write_roll_call(path: Path, claims: str | None, wake: str = WAKE) -> str:
     return f"{path}:RollCall"
 
 
+@pytest.mark.essential
 def test_a_baseline_alone_is_a_gate(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -60,6 +60,7 @@ def test_several_settings_of_an_algorithm_are_never_pooled(tmp_path: Path) -> No
     assert [row.time.text for row in list_views(book)[0].rows] == ["1.00 ms", "9.00 ms"]
 
 
+@pytest.mark.essential
 def test_what_never_elected_is_never_averaged_on_the_page_or_on_the_terminal(tmp_path: Path) -> None:
     """Five trials of a lock without time to live: three had a leader again after 3 s, two never did before the horizon."""
     rows = (

@@ -191,8 +191,9 @@ def check_latex(results, said):
 CHECKS = (check_terminal, check_notebook, check_page, check_latex)
 
 
-@pytest.mark.costly
-@pytest.mark.parametrize("seed", slow_except(range(60), range(8)))
+@pytest.mark.parametrize(
+    "seed", [pytest.param(0, marks=pytest.mark.essential), *slow_except(range(1, 60), range(1, 8))]
+)
 def test_all_outputs_say_the_same(tmp_path, seed):
     results = write_random_run(tmp_path / "run", seed)
     said = Markdown(results)
@@ -257,8 +258,7 @@ def test_a_comparison_says_what_the_two_reports_say(tmp_path, subjects, affected
     assert comparison.fails == (affected == 12)
 
 
-@pytest.mark.costly
-@pytest.mark.parametrize("affected", AFFECTED)
+@pytest.mark.parametrize("affected", [*AFFECTED[:-1], pytest.param(AFFECTED[-1], marks=pytest.mark.essential)])
 def test_every_output_gives_a_real_system_the_outcome_of_an_algorithm(tmp_path, affected):
     book, real = (write_partitions(tmp_path / name, name, affected, 1.0) for name in SUBJECTS)
     outcomes = [[line["Outcome"] for line in read_all_cells(run).values()] for run in (book, real)]

@@ -50,6 +50,7 @@ def test_shared_rows_keep_their_algorithms(run):
     assert len(labelled(right)) == 4
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("is_shared", [False, True])
 def test_the_limits_cover_what_is_drawn_before_and_after(run, is_shared):
     first, other = Figure().subplots(1, 2, sharex=True, sharey=True)
@@ -72,6 +73,7 @@ def test_what_the_caller_has_set_stays(run):
     assert axes.get_legend().get_texts()[0].get_text() == "mine"
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("options", "colours"),
     [

@@ -5,7 +5,7 @@ Any run of pytest with `--record-cpu` updates tests/costly.list for the tests th
 in `make test`, and a line that names no test is ignored.
 """
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Generator, Mapping
 from contextlib import suppress
 from os import times  # by name, because tests replace it in its module
@@ -18,12 +18,6 @@ from tests import ROOT
 
 COSTLY_LIST = ROOT / "tests" / "costly.list"
 MAX_CPU_S = 0.25
-# A real election, a report and a gate stay in `make test`, whatever they cost
-ALWAYS_RUN = (
-    "tests/commands/test_cli.py::test_a_run_leaves_its_rows",
-    "tests/report/test_html_report.py::test_what_never_elected_is_never_averaged_on_the_page_or_on_the_terminal",
-    "tests/regress/test_user_gate.py::test_a_baseline_alone_is_a_gate",
-)
 
 
 def read_costly(path: Path = COSTLY_LIST) -> dict[str, float]:
@@ -47,16 +41,11 @@ def is_defined(test: str) -> bool:
 
 
 def mark_costly(items: list[pytest.Item], costs: Mapping[str, float]) -> None:
-    """Mark the listed tests, but for `ALWAYS_RUN` and the cheapest test of each file."""
-    by_file = defaultdict[Path, list[pytest.Item]](list)
+    """Mark the listed tests, unless they are `essential` or run only at night."""
     for item in items:
-        if not item.get_closest_marker("costly") and not item.get_closest_marker("slow"):
-            by_file[item.path].append(item)
-    for tests in by_file.values():
-        cheapest = min(tests, key=lambda item: costs.get(item.nodeid, 0))
-        for item in tests:
-            if item.nodeid in costs and item is not cheapest and item.nodeid not in ALWAYS_RUN:
-                item.add_marker("costly")
+        is_exempt = item.get_closest_marker("essential") or item.get_closest_marker("slow")
+        if item.nodeid in costs and not is_exempt:
+            item.add_marker("costly")
 
 
 def cpu_time() -> float:

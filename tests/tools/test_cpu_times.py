@@ -13,16 +13,15 @@ BURN = "import time\nwhile time.process_time() < 0.1: pass\nprint(flush=True)\ni
 class Item:
     def __init__(self, nodeid: str, *marks: str) -> None:
         self.nodeid = nodeid
-        self.path = nodeid.partition("::")[0]
         self.marks = list(marks)
         self.add_marker = self.marks.append
         self.get_closest_marker = self.marks.count
 
 
-def test_listed_tests_are_marked_but_each_file_keeps_one() -> None:
-    items = [Item("a::listed"), Item("a::new"), Item("b::dear"), Item("b::cheaper"), Item("b::nightly", "slow")]
-    mark_costly(items, {"a::listed": 1, "b::dear": 3, "b::cheaper": 2, "c::vanished": 1})
-    assert [item.nodeid for item in items if "costly" in item.marks] == ["a::listed", "b::dear"]
+def test_listed_tests_are_marked_unless_they_are_essential() -> None:
+    items = [Item("a::listed"), Item("a::new"), Item("b::dear", "essential"), Item("b::nightly", "slow")]
+    mark_costly(items, {"a::listed": 1, "b::dear": 3, "b::nightly": 2, "c::vanished": 1})
+    assert [item.nodeid for item in items if "costly" in item.marks] == ["a::listed"]
 
 
 def test_a_partial_run_keeps_the_other_lines(tmp_path: Path) -> None:

@@ -9,7 +9,7 @@ from bench.runs.settings import make_settings
 from bench.trial import scenario
 from bench.trial.execution_record import Monitor
 from bench.trial.failure_detector import HeartbeatTiming, parse_detector
-from bench.trial.faults import catalogue as faults
+from bench.trial.faults import parser as faults
 from bench.trial.faults.catalogue import partition_of
 from bench.trial.faults.parser import Fault, parse_faults, parse_joined
 from bench.trial.faults.plan import Leader, cut_links

@@ -11,7 +11,7 @@ import msgspec
 import pytest
 
 from bench.engines.base.node_factory import node_maker
-from bench.engines.processes import launcher_client as node_pool
+from bench.engines.processes import launcher_client
 from bench.engines.processes.ipc.shared_memory import SharedMemory
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.trial.faults.parser import parse_joined
@@ -91,7 +91,7 @@ except TrialAbortedError as stuck:
 
 
 def test_large_rings_are_sparse_until_something_fails(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(node_pool, "MAX_FULL_MESH", 4)
+    monkeypatch.setattr(launcher_client, "MAX_FULL_MESH", 4)
     calm = Scenario(algorithm="chang_roberts", ids=(3, 1, 5, 2, 4), seed=1, delta=0.05, horizon=20)
     crash = msgspec.structs.replace(calm, faults=parse_joined("leader-crash"))
     with LauncherClient(("chang_roberts", "lamport")) as engine:
@@ -108,7 +108,7 @@ def test_large_rings_are_sparse_until_something_fails(monkeypatch: pytest.Monkey
         msgspec.structs.replace(calm, detector="heartbeat:period=20ms,timeout=100ms"),
         crash,
     ):
-        assert not node_pool.stays_on_ring(scenario)
+        assert not launcher_client.stays_on_ring(scenario)
 
 
 @pytest.mark.slow

@@ -7,7 +7,6 @@ import pytest
 
 from bench.engines.base.interface import Settings
 from bench.report.data.grouping import ElectionKind
-from bench.report.diff.compare import ComparedCell
 from bench.report.diff.comparison import ComparedValue, Comparison, Difference
 from bench.report.diff.output import (
     changed_table,
@@ -17,6 +16,7 @@ from bench.report.diff.output import (
     make_json,
     plot_ratios_by_cell,
 )
+from bench.report.diff.paired_cells import ComparedCell
 from bench.runs.storage.manifest import Manifest
 from tests.helpers.written_runs import plain
 

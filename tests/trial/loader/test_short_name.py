@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from bench import __main__ as entry
+from bench._support import process_setup
 from bench.errors import BadInputError, LoadError
 from bench.regress.oracle.checked_simulation import CheckedSimulator, NonconformingError
 from bench.runs.settings import check_resumed, make_settings, settings_of
@@ -35,7 +35,7 @@ def test_a_command_that_names_a_file_fixes_the_hash_seed(name: str, monkeypatch:
     monkeypatch.delenv("PYTHONHASHSEED", raising=False)
     monkeypatch.setattr(sys, "argv", ["election-bench", "trace", "-a", name])
     monkeypatch.setattr(os, "execve", lambda _, __, environment: seeds.append(environment["PYTHONHASHSEED"]))
-    entry.restart_with_fixed_hash_seed()
+    process_setup.restart_with_fixed_hash_seed()
     assert seeds == ["0"]
 
 

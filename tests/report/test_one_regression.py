@@ -1,0 +1,62 @@
+"""Follow one real regression from its rows into every answer that a user acts on.
+
+`make test` runs these tests whatever they cost. They share two small runs of a user's algorithm, which sends each message
+once in the first, and twice in the second. The runs have different seeds, so their counts can only be compared as samples.
+"""
+
+import re
+
+import pytest
+
+from bench import api
+from bench.report.diff.compare import compare_results
+from bench.report.diff.comparison import Difference
+from bench.report.diff.paired_cells import overlay_runs
+from bench.report.html_report import build_report
+from bench.report.markdown_summary import list_markdown_parts
+from tests.helpers.projects import CALLER
+
+pytestmark = pytest.mark.essential
+SIZES = (4, 5, 7, 9)
+
+
+@pytest.fixture(scope="module")
+def runs(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("regression")
+    options = {"nodes": SIZES, "faults": "leader-crash", "trials": 8, "engine": "simulate"}
+    runs = []
+    for copies in (1, 2):
+        (folder / "call.py").write_text(CALLER.format(f"def copies(): return {copies}"))
+        runs.append(
+            api.run(algorithms=[f"{folder}/call.py", "bully"], **options, seed=copies, out=folder / str(copies))
+        )
+    return runs
+
+
+def test_the_table_has_the_counts_of_the_survivors(runs):
+    frame = api.table(runs[0], "messages", "n", algorithm="call.py")
+    assert list(frame["value"]) == [(n - 1) * (n - 2) for n in SIZES]
+
+
+def test_the_growth_leaves_out_the_crashed_leader(runs):
+    before, after = ("\n".join(list_markdown_parts(run)) for run in runs)
+    assert "| found n² − n |" in before
+    assert "| found 2n² − 2n |" in after
+
+
+def test_compare_fails_for_the_changed_algorithm_alone(runs):
+    before, after = runs
+    worse = [it for it in compare_results(before, after).changes if it.verdict is Difference.WORSE]
+    assert {(it.cell.algorithm.rpartition(":")[2], it.cell.n, it.what) for it in worse} == {
+        ("Caller", n, "messages") for n in SIZES
+    }
+    assert not compare_results(after, before).fails
+
+
+@pytest.mark.usefixtures("no_figures")
+def test_a_report_against_the_other_run_colours_the_change(runs):
+    before, after = runs
+    for newer, older, expected in ((after, before, ("bad", "56")), (before, after, ("good", "112"))):
+        page = build_report(overlay_runs(newer, older)).read_text()
+        changes = re.findall(r'class="[^"]*\b(good|bad)\b[^"]*"[^>]*>\s*was ([\d,]+)\s*<', page)
+        assert expected in changes
