@@ -143,6 +143,7 @@ def test_every_place_sees_every_failure(town: Results, lie: str, place: Callable
 
 
 @pytest.mark.parametrize("place", PLACES, ids=lambda place: str(place.__name__))
+@pytest.mark.costly
 def test_no_place_accuses_the_honest(town: Results, place: Callable[[Results, str], str]) -> None:
     assert not re.search(ALARMS[place], place(town, "Honest"))
 

@@ -60,6 +60,7 @@ def paper(folder: Path) -> str:
 
 
 @pytest.mark.parametrize("write", [summary, projected_summary, figure_headings, comparison, paper])
+@pytest.mark.costly
 def test_the_text_is_as_in_its_snapshot(write: Callable[[Path], str], tmp_path: Path) -> None:
     text = "".join(f"{line.rstrip()}\n" for line in write(tmp_path / "run").splitlines())
     snapshot = SNAPSHOTS / f"{write.__name__}.txt"

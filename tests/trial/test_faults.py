@@ -12,7 +12,7 @@ from bench.trial.failure_detector import HeartbeatTiming, parse_detector
 from bench.trial.faults import parser as faults
 from bench.trial.faults.catalogue import partition_of
 from bench.trial.faults.parser import Fault, parse_faults, parse_joined
-from bench.trial.faults.plan import Leader, cut_links
+from bench.trial.faults.plan import PARTITIONS, Leader, cut_links
 from bench.trial.network.latency import seconds
 from bench.trial.scenario import find_algorithm
 from tests.helpers.commands import bench
@@ -74,7 +74,7 @@ def test_blanks_and_shares_in_faults():
 
 @pytest.mark.parametrize("n", [3, 4, 5, 8])
 def test_every_partition_cuts_a_link_of_the_leader(n):
-    for kind in faults.PARTITIONS:
+    for kind in PARTITIONS:
         for leader in range(n):
             cut = cut_links(kind, list(range(n)), leader)
             assert any(leader in link for link in cut), (kind, leader)

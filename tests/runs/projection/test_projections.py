@@ -39,6 +39,7 @@ def measured(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder / "run"
 
 
+@pytest.mark.costly
 def test_a_run_projects_each_headline_cell_apart_from_its_own_rows(measured: Path) -> None:
     assert {row.engine for row in read_rows(measured)} == {"processes"}
     projections = load_projections(measured)
@@ -65,6 +66,7 @@ def test_a_run_projects_each_headline_cell_apart_from_its_own_rows(measured: Pat
 
 
 @pytest.mark.parametrize("deployment", Deployment)
+@pytest.mark.costly
 def test_a_projected_trial_replays_exactly(measured: Path, deployment: Deployment) -> None:
     folder = measured / "projections" / deployment
     stored = read_rows(folder)[-1]
@@ -72,6 +74,7 @@ def test_a_projected_trial_replays_exactly(measured: Path, deployment: Deploymen
     assert rerun_trial(folder, stored.trial, "")[0] == stored
 
 
+@pytest.mark.costly
 def test_incomplete_projections_are_not_shown(measured: Path, tmp_path: Path) -> None:
     copy = Path(shutil.copytree(measured, tmp_path / "copy"))
     assert load_projections(copy) == load_projections(measured)
@@ -121,6 +124,7 @@ def test_projections_are_a_data_frame(tmp_path: Path) -> None:
     assert len(frame) == 3 * 2 * 2 * 2
 
 
+@pytest.mark.costly
 def test_a_resumed_run_prints_and_appends_its_projections(measured: Path, tmp_path: Path) -> None:
     copy = shutil.copytree(measured, tmp_path / "copy")
     summary = tmp_path / "summary.md"
@@ -133,6 +137,7 @@ def test_a_resumed_run_prints_and_appends_its_projections(measured: Path, tmp_pa
     assert "\n| leader crash, 8 nodes | one zone (ms) |" in text
 
 
+@pytest.mark.costly
 def test_costs_come_from_a_stored_run(measured: Path, tmp_path: Path) -> None:
     options = {"engine": "simulate", "algorithms": "chang_roberts", "nodes": 8, "trials": 1}
     run = api.run(**options, faults="none,delay:1ms", cores="each", costs=measured, out=tmp_path)
@@ -143,6 +148,7 @@ def test_costs_come_from_a_stored_run(measured: Path, tmp_path: Path) -> None:
     assert delayed - plain == pytest.approx(15e-3, abs=plain)
 
 
+@pytest.mark.costly
 def test_runs_with_different_cores_are_not_pooled(measured: Path, tmp_path: Path) -> None:
     options = {"engine": "simulate", "algorithms": "bully", "nodes": 4, "faults": "none", "trials": 1}
     for cores in ("1", "each"):
@@ -171,6 +177,7 @@ def test_a_users_algorithm_is_calibrated(tmp_path: Path) -> None:
         ({"cores": "2", "costs": "RUN", "algorithms": "ring"}, "--costs: .* no .* trial of ring"),
     ],
 )
+@pytest.mark.costly
 def test_bad_options_write_nothing(measured: Path, tmp_path: Path, options: dict[str, str], message: str) -> None:
     given = {name: value.replace("RUN", str(measured)) for name, value in options.items()}
     with pytest.raises(BadInputError, match=message):
