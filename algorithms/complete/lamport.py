@@ -36,9 +36,9 @@ OBJECTION_TIMEOUT = 2  # in delta: a round trip
 
 
 class Election(Message, frozen=True):
-    stamp: int
+    stamp: int  # the candidate's rank: its clock when it entered the election
     id: Id
-    clock: int
+    clock: int  # its clock now, which the receiver merges
 
 
 class Object(Message, frozen=True):
@@ -167,8 +167,8 @@ def _parse_clock(text: str) -> int:
     return highest
 
 
-class Protocol:
-    """What a node does in one mode. It has no state of its own: all of that is the node's."""
+class Mode:
+    """The handlers of one protocol, which by default do nothing. All state is the node's."""
 
     def on_start(self, node: "Lamport") -> None: ...
 
@@ -185,17 +185,18 @@ class Protocol:
     def on_coordinator(self, node: "Lamport", msg: Coordinator) -> None: ...
 
 
-class Cascade(Protocol):
+class Cascade(Mode):
     """Every objector becomes a candidate, too. A candidate that all others acknowledge leads.
 
-    Each election begins with fresh clocks, so the initiator with the highest id wins.
+    Each election begins with fresh clocks. If they are zero, the highest initiator wins.
     """
 
     def on_start(self, node: "Lamport") -> None:
+        node.tick()
         node.join()
 
     def on_election(self, node: "Lamport", port: Port, msg: Election) -> None:
-        if node.outranks(msg):
+        if node.receive_candidacy(msg):
             node.send(port, Object(node.freeze(), node.id))
             node.join()
         else:
@@ -214,17 +215,19 @@ class Cascade(Protocol):
         node.elect(msg.id)
 
 
-class Collect(Protocol):
+class Collect(Mode):
     """No objector becomes a candidate. An initiator awaits all replies, and appoints the best.
 
-    Each election begins with fresh clocks, so the initiator with the highest id wins.
+    Each election begins with fresh clocks. If they are zero, the highest initiator wins.
     """
 
     def on_start(self, node: "Lamport") -> None:
+        node.tick()
         node.join()
 
     def on_election(self, node: "Lamport", port: Port, msg: Election) -> None:
-        reply = Object(node.freeze(), node.id) if node.outranks(msg) else Ack()
+        outranks = node.receive_candidacy(msg)
+        reply = Object(node.freeze(), node.id) if outranks else Ack()
         node.send(port, reply)
 
     def on_object(self, node: "Lamport", port: Port, msg: Object) -> None:
@@ -252,7 +255,7 @@ class Collect(Protocol):
         node.elect(msg.id)
 
 
-class Clock(Protocol):
+class Clock(Mode):
     """Only higher nodes reply, and become candidates. One that hears of none in 2 delta leads.
 
     A node keeps its clock across elections, and only a crash resets it. It merges the timestamp of
@@ -260,14 +263,18 @@ class Clock(Protocol):
     """
 
     def on_start(self, node: "Lamport") -> None:
+        node.tick()
+        self.compete(node)
+
+    def compete(self, node: "Lamport") -> None:
         if not node.joined:
             node.join()
             node.set_timer("objection", OBJECTION_TIMEOUT)
 
     def on_election(self, node: "Lamport", port: Port, msg: Election) -> None:
-        if node.outranks(msg):
+        if node.receive_candidacy(msg):
             node.send(port, Object(node.clock, node.id))
-            self.on_start(node)
+            self.compete(node)
         else:
             node.cancel_timer("objection")
 
@@ -276,7 +283,7 @@ class Clock(Protocol):
         node.cancel_timer("objection")
 
     def on_timeout(self, node: "Lamport") -> None:
-        node.clock += 1
+        node.tick()
         node.followed = (node.clock, node.id)
         node.announce(node.clock)
 
@@ -289,7 +296,7 @@ class Clock(Protocol):
             node.elect(msg.id)
 
 
-PROTOCOLS = {"cascade": Cascade(), "collect": Collect(), "clock": Clock()}
+MODES = {"cascade": Cascade(), "collect": Collect(), "clock": Clock()}
 
 
 class Lamport(Node):
@@ -326,6 +333,7 @@ class Lamport(Node):
     named_variants = (_CLOCK_MODE,)
 
     def init(self) -> None:
+        # The parameter is the highest first value; from here on, `clock` is the logical clock
         self.clock = self.rng.randint(0, self.clock) if self.clock else 0
         self.stamp: int | None = None
         self.joined = False
@@ -341,6 +349,9 @@ class Lamport(Node):
 
     # -- the steps that the protocols share --------------------------------------------------------
 
+    def tick(self) -> None:
+        self.clock += 1
+
     def merge(self, timestamp: int) -> None:
         """Advance the clock past the timestamp of a received message."""
         self.clock = max(self.clock, timestamp) + 1
@@ -351,8 +362,12 @@ class Lamport(Node):
             self.stamp = self.clock
         return self.stamp
 
-    def outranks(self, msg: Election) -> bool:
-        return (self.freeze(), self.id) >= (msg.stamp, msg.id)
+    def receive_candidacy(self, msg: Election) -> bool:
+        """Merge a candidate's clock, and return whether this node outranks it."""
+        # Before the clock is merged: otherwise every node that joins would outrank the initiator
+        stamp = self.freeze()
+        self.merge(msg.clock)
+        return (stamp, self.id) >= (msg.stamp, msg.id)
 
     def join(self) -> None:
         """Become a candidate, at most once."""
@@ -378,26 +393,22 @@ class Lamport(Node):
     # -- each event goes to the protocol of this mode ----------------------------------------------
 
     def on_start(self) -> None:
-        self.clock += 1
-        PROTOCOLS[self.mode].on_start(self)
+        MODES[self.mode].on_start(self)
 
     def on_election(self, port: Port, msg: Election) -> None:
-        # Before the clock is merged: otherwise every node that joins would outrank the initiator
-        self.freeze()
-        self.merge(msg.clock)
-        PROTOCOLS[self.mode].on_election(self, port, msg)
+        MODES[self.mode].on_election(self, port, msg)
 
     def on_object(self, port: Port, msg: Object) -> None:
-        PROTOCOLS[self.mode].on_object(self, port, msg)
+        MODES[self.mode].on_object(self, port, msg)
 
     def on_ack(self, port: Port, msg: Ack) -> None:
-        PROTOCOLS[self.mode].on_ack(self)
+        MODES[self.mode].on_ack(self)
 
     def on_appoint(self, port: Port, msg: Appoint) -> None:
-        PROTOCOLS[self.mode].on_appoint(self)
+        MODES[self.mode].on_appoint(self)
 
     def on_timeout(self, name: str) -> None:
-        PROTOCOLS[self.mode].on_timeout(self)
+        MODES[self.mode].on_timeout(self)
 
     def on_coordinator(self, port: Port, msg: Coordinator) -> None:
-        PROTOCOLS[self.mode].on_coordinator(self, msg)
+        MODES[self.mode].on_coordinator(self, msg)

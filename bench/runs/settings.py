@@ -291,8 +291,8 @@ def check_faults_apply(plans: Iterable[Faults], kinds: Collection[str]) -> None:
 def read_faults(options: Options, takes_latency: bool = True, chosen: bool = False) -> list[Faults]:
     """Return the fault plans, each extended by `--loss`, by default that of a measured network.
 
-    It replaces a fault of the same name, unless the user has `chosen` that. `takes_latency` is
-    ignored: every engine does.
+    It replaces a fault of the same name, unless the user has `chosen` that. `takes_latency` has no
+    effect; older programs pass it.
     """
     loss = options.get("loss")
     link_faults = [loss] if loss else []

@@ -1,8 +1,9 @@
-"""Keep the functions with which commands once hastened their start."""
+"""Keep the functions with which commands once started their processes."""
 
 from contextlib import nullcontext
 from importlib import import_module
 from multiprocessing.connection import Connection
+from typing import Any
 
 loading = nullcontext
 
@@ -24,3 +25,8 @@ def load_matplotlib() -> None:
 def serve(connection: Connection) -> None:
     """Answer a parent's requests as a launcher."""
     import_module("bench.engines.processes.control.launcher").Launcher(connection).serve()
+
+
+def does_wait(planned: Any) -> bool:
+    """Return whether a planned trial mostly waits for heartbeat timeouts."""
+    return bool(import_module("bench.engines.processes.scheduler").mostly_waits(planned.scenario))

@@ -92,10 +92,6 @@ def timeout_of(scenario: Scenario) -> float:
     return timing.timeout if timing else 0.0
 
 
-def does_wait(planned: Planned) -> bool:
-    return mostly_waits(planned.scenario)
-
-
 def limit_concurrency(scenario: Scenario) -> float:
     """Return how many trials like this one may run at once."""
     if not has_delay(scenario):
@@ -176,7 +172,7 @@ class TrialScheduler:
         for planned in trials:
             if waits_for_links(planned.scenario):
                 on_links.append(planned)
-            elif does_wait(planned):
+            elif mostly_waits(planned.scenario):
                 on_timeouts.append(planned)
             else:
                 alone.append(planned)

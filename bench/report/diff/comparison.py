@@ -13,7 +13,7 @@ from bench.report.table.measures import MEASURES, MESSAGES, SYSTEM_MEASURES, Mea
 from bench.report.table.outcomes import Ending
 from bench.runs.storage.manifest import Manifest
 
-# A column that only this module has: heartbeats per second, or in a simulation their number
+# A column that only a comparison has: heartbeats per second, or in a simulation their number
 RATE = "heartbeats"
 HEARTBEATS = Measure("Heartbeats", RATE, "heartbeats", "Of an algorithm that sends nothing else.")
 COMPARED = {

@@ -49,7 +49,7 @@ def compare_outcomes(before: Results, after: Results) -> Iterator[OutcomeChange]
 
 
 def _count_failed(pair: CellPair, what: str, mark_failed: MarkFailed) -> ComparedValue:
-    """Count the trials of a cell that violated a property, in both runs."""
+    """Count the trials of a cell that failed in this way, in both runs."""
     cell, old_trials, new_trials = pair
     old = int(mark_failed(old_trials).sum())
     bad = new_trials.loc[mark_failed(new_trials), "trial"]

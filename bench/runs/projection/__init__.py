@@ -1,6 +1,6 @@
 """The CPU model and the projection onto clusters: `--cores`, `--costs` and `--project`.
 
 `make bench` uses none of it. `fit_costs.py` fits CPU costs to measured trials, and `find_costs.py`
-gets those trials. The simulator spends the costs in `cpu_scheduler.py`. `deployments.py` plans the
-simulated clusters, and `projections.py` reads them for the report.
+gets those trials. `deployments.py` plans the simulated clusters, and `projections.py` reads them
+for the report. The simulator spends the costs in `engines/simulate/cpu_scheduler.py`.
 """

@@ -27,7 +27,7 @@ class Fault(msgspec.Struct, frozen=True):
 
     @property
     def covers(self) -> str:
-        """Return which algorithms must tolerate it, as in `fault.covers`."""
+        """Return which algorithms must tolerate it, as its entry in the catalogue says."""
         covers = FAULTS[self.name].covers
         if isinstance(covers, str):
             return covers

@@ -33,7 +33,7 @@ class TrialRunner:
         reset_timeout: seconds that a reset may take.
         quiet: whether the last wait ended in quiescence.
         incarnations: how often each node has been restarted.
-        cuts: active partitions, each as the leader and its index in `CUTS`.
+        cuts: active partitions, each as the leader and its index in `scenario.partitions`.
         before: the words of all nodes at the start of the measured interval.
     """
 

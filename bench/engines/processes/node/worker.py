@@ -1,6 +1,6 @@
 """Be one node process: carry out the launcher's commands, such as to begin a trial.
 
-The node's messages and timers pass through `event_loop.py`, and its suspicions `suspicions.py`.
+`event_loop.py` handles the node's messages and timers, and `suspicions.py` its failure detector.
 """
 
 from typing import assert_never
