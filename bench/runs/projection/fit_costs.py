@@ -13,6 +13,7 @@ from operator import mul
 from statistics import median
 
 from bench.engines.simulate.cpu_scheduler import FittedCosts
+from bench.runs.engine_registry import ENGINES, get_engine
 from bench.trial.failure_detector import Detector
 from bench.trial.row import Row, Trial
 from bench.trial.scenario import CpuCosts
@@ -23,7 +24,8 @@ def is_usable(row: Row) -> bool:
 
     Delayed links cost the harness time, and so do heartbeats that run beside other trials.
     """
-    if not isinstance(row, Trial) or row.engine not in ("processes", "hosts") or not row.is_elected:
+    is_measured = row.engine in ENGINES and not get_engine(row.engine).repeatable
+    if not is_measured or not isinstance(row, Trial) or not row.is_elected:
         return False
     is_plain = row.fault in ("none", "leader-crash") and row.detector == Detector.PERFECT
     return is_plain and not row.link_delay and bool(row.cpu_s) and row.ctx_switches is not None
