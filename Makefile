@@ -34,7 +34,8 @@ endif
 
 PYTEST = $(BIN)/pytest --benchmark-disable --ignore=tests/import_rules --ignore=tests/browser --ignore=tests/package --ignore=tests/perf
 # More workers than cores, because many tests wait, most of them for real systems
-WORKERS ?= $$(($$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) * 3 / 2 + 1))
+CORES = $$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)
+WORKERS ?= $$(($(CORES) * 3 / 2 + 1))
 
 # Runs the tests with these markers: in parallel, and then those that depend on timing, alone.
 # pytest exits with 5 if there are none of the latter.
@@ -61,6 +62,8 @@ check: setup # formatting, lint, types and the rules for imports
 	$(BIN)/mypy --config-file tests/project/mypy-windows.ini
 	$(BIN)/pytest --quiet tests/import_rules
 
+# These tests seldom wait, and each worker needs 10 s of CPU to collect them
+test: WORKERS = $$(($(CORES) + 1))
 test: setup # the tests, without the expensive ones; TESTS=-x passes options to pytest
 	$(call run_tests,not slow and not costly)
 
