@@ -17,6 +17,7 @@ Schema history
 """
 
 from collections.abc import Iterable, Sequence
+from itertools import zip_longest
 from typing import Any
 
 import msgspec
@@ -331,14 +332,24 @@ def was_disconnected(execution: Execution, scenario: Scenario) -> bool:
     if is_rerun and execution.dropped and execution.false_suspicions:
         return True
     down = set(scenario.dead)
-    for fired in execution.fired:
+    for fired, following in zip_longest(execution.fired, execution.fired[1:]):
         if fired.what in (EventKind.CRASH, EventKind.PAUSE, EventKind.SUSPECT):
             down.add(fired.position)
         elif fired.what in (EventKind.RECOVER, EventKind.RESUME, EventKind.TRUST):
-            if scenario.is_disconnected(down):
-                return True
             down.discard(fired.position)
+        # A later crash may remove the part that was cut off, but that part has elected by then
+        has_more = following is not None and following.name == fired.name
+        if scenario.is_disconnected(down) and not (
+            has_more and is_simultaneous(fired.name, scenario)
+        ):
+            return True
     return scenario.is_disconnected(down)
+
+
+def is_simultaneous(fault: str, scenario: Scenario) -> bool:
+    """Return whether all injections of a fault are planned for the same moment."""
+    injections = [it for it in scenario.plan.injections if it.fault == fault]
+    return len({it.at for it in injections}) == 1 and not any(it.waits for it in injections)
 
 
 def effective_faults(execution: Execution, scenario: Scenario) -> Faults:

@@ -317,3 +317,12 @@ def test_who_is_left_alone_by_a_merging_group_is_taken_in(ids: tuple[int, ...], 
     )
     row, _ = make_row(Simulate().run(scenario), scenario, "", 0, 0, "simulate")
     assert (row.verdict, row.violations) == ("elected", 0)
+
+
+def test_a_graph_that_fell_apart_stays_outside_the_model_after_its_other_part_crashed() -> None:
+    faults = parse_joined("churn:rate=100,for=60ms")
+    scenario = Scenario(
+        algorithm="flood_max", ids=(1, 4, 2, 3), seed=13568896610, delta=0.05, horizon=20, faults=faults
+    )
+    row, _ = make_row(Simulate().run(scenario), scenario, "", 0, 0, "simulate")
+    assert (row.violations, row.within_model) == (1, False)
