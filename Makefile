@@ -167,7 +167,7 @@ test-browser-slow: $(BIN)/playwright # the exhaustive browser tests, which CI ru
 
 test-perf: setup # time elections on real processes with pytest-benchmark, and save them in build/perf.json
 	@mkdir -p build
-	$(BIN)/pytest tests/perf --benchmark-json=build/perf.json --benchmark-columns=median,iqr,min,max,rounds $(TESTS)
+	$(BIN)/pytest tests/perf --benchmark-json=build/perf.json --benchmark-max-time=0.1 --benchmark-columns=median,iqr,min,max,rounds $(TESTS)
 
 ## Test the checks themselves
 

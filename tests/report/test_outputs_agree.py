@@ -182,8 +182,11 @@ def check_latex(results, said):
     # A column of a paper has no room for the hops
     shown = [(row, text[3:]) for row, head, text in said.cells if "<b>" in text and not head.startswith("Hops")]
     assert bold == Counter((escape_latex(row), number(text)) for row, text in shown)
-    assert Counter(re.findall(OUTCOME, text)) >= said.outcomes
-    assert set(re.findall(OUTCOME, text)) == set(said.outcomes)
+    # Beside split brain, the column `Elected` says how many trials had no leader
+    in_column = sum("no leader" in cell and "split brain" in cell for _, _, cell in said.cells)
+    outcomes = said.outcomes - Counter({"no leader": in_column})
+    assert Counter(re.findall(OUTCOME, text)) >= outcomes
+    assert set(outcomes) <= set(re.findall(OUTCOME, text)) <= set(said.outcomes)
     conditions = re.search(r"(Medians|Cells) of [^;]*", said.notes)[0].rpartition("trial")[2].removeprefix("s")
     assert all(conditions in table.caption for table in tables)
 

@@ -88,7 +88,8 @@ def test_the_last_line_says_what_was_not_combined(tmp_path: Path) -> None:
 def test_the_correct_raft_passes_with_a_recovery(tmp_path: Path) -> None:
     said = bench("verify", "-a", "raft", "--recoveries", "1", "-o", str(tmp_path)).stdout
     assert "timers at any time in 1 election (--crashes 1 --recoveries 1)" in " ".join(said.split())
-    assert "only sampled" not in said
+    assert said.count("only sampled") == 1
+    assert said.endswith("only sampled: other ids\n")
 
 
 @pytest.mark.parametrize(

@@ -192,13 +192,14 @@ def test_the_printed_command_starts_workers_with_our_hash_seed_and_no_open_port(
 
 
 NOTING = """
-import os, time
+import os, sys, time
 from algorithms.ring.chang_roberts import ChangRoberts
 
 class Noting(ChangRoberts):
     def on_start(self):
         with open({path!r}, "a") as file:
-            print(os.uname().nodename, os.getppid(), time.monotonic_ns(), file=file)
+            if sys.argv[0].endswith("start_launcher.py"):  # and not where a trial is simulated again
+                print(os.uname().nodename, os.getppid(), time.monotonic_ns(), file=file)
         super().on_start()
 """  # the parent of a node is the launcher, and each group of trials has its own
 

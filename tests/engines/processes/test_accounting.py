@@ -34,7 +34,9 @@ def kill_at_random(engine: LauncherClient, count: int, seed: int) -> int:
         where = msgspec.json.encode(scenario).decode()
         assert row.unaccounted == 0, where
         assert row.in_flight == 0, where
-        assert (row.stop, row.violations) == ("quiescent", 0), where
+        assert row.stop == "quiescent", where
+        is_apart = scenario.node_class.model.is_on_graph and not row.within_model  # then each part elects
+        assert row.violations == 0 or is_apart, where
         assert row.verdict == "elected" or not row.within_model, where  # too many nodes are down for a majority
         assert row.faults_fired == row.faults_planned >= 1, where
         losing += row.lost > 0

@@ -251,7 +251,7 @@ def test_a_program_without_formulas_is_compared_with_a_baseline(tmp_path: Path) 
     counts = Path(baseline).read_text()
     assert f'"./{Path(path).name} under ' in counts
     assert run_command(*words).returncode == 0
-    Path(baseline).write_text(re.sub(r"\[[1-9][\d.]*,", "[1,", counts).replace('"same":', '"same":1'))
+    Path(baseline).write_text(re.sub(r"\[[1-9][\d.]*,(?=\d+\.\d+\])", "[1,", counts).replace('"same":', '"same":1'))
     done = run_command(*words)
     assert done.returncode == 1
     assert "WORSE" in done.stdout
