@@ -173,7 +173,12 @@ def doubt_bar(claim: Bar, rows: list[Row]) -> Doubts:
         return
     if claim.trials not in (None, len(cell)):
         yield "there were other trials"
-    if not is_same_bar(claim.value, measure(cell, *claim.columns)):
+    value = measure(cell, *claim.columns)
+    # Where heartbeats alone elect, a 0 would say nothing, so the page has no value
+    is_by_heartbeats = measure(cell, "messages") == 0 and measure(cell, "detector_messages") > 0
+    if math.isnan(claim.value) and value == 0 and is_by_heartbeats:
+        return
+    if not is_same_bar(claim.value, value):
         yield "the median is another one"
 
 

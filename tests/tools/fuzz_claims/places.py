@@ -13,6 +13,7 @@ from tests.tools.fuzz_claims.rows import Row, find, list_values
 LATENCY = ("elect_s", "agree_s")
 FAILS = "fails"
 LABELLED = {node_class.label: name for name, node_class in ALGORITHMS.items() if node_class.label}
+LABELLED |= {it.label: name for name, node_class in ALGORITHMS.items() for it in node_class.named_variants}
 Doubts = Iterator[str]
 Trials = dict[str, list[Row]]  # by algorithm
 
@@ -46,7 +47,7 @@ def has_heartbeats(row: Row) -> bool:
 
 def find_kind(row: Row) -> tuple[object, ...]:
     """What trials have in common that may be compared, besides fault and size."""
-    return row["engine"], starts_alone(row), has_heartbeats(row)
+    return row["engine"], starts_alone(row), has_heartbeats(row), row.get("link_delay", "")
 
 
 def find_places(rows: Iterable[Row], label: str, n: int | None = None) -> list[Trials]:
@@ -68,6 +69,8 @@ def meets(row: Row, condition: str) -> bool:
         return has_heartbeats(row)
     if condition == "one initiator":
         return starts_alone(row)
+    if condition == "bare pipes":
+        return not row.get("link_delay")
     if "engine " in condition:
         return {*condition.split()} <= {"engine", row["engine"]}
     return True
