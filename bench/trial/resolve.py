@@ -92,7 +92,10 @@ def _derive_variant(name: str, variant: NamedVariant) -> type[Node]:
         # As its default, the value is no deviation from the theorem
         variant.parameter: replace(node_class.parameters[variant.parameter], default=variant.value),
     }
-    return type(node_class.__name__, (node_class,), declared)
+    derived: type[Node] = type(node_class.__name__, (node_class,), declared)
+    # A new class collects its handlers again, without what was wrapped around them since
+    derived._handlers = node_class._handlers
+    return derived
 
 
 def list_origins(names: Iterable[str]) -> tuple[Origin, ...]:

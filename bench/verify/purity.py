@@ -1,6 +1,7 @@
 """Check that nodes are pure, picklable and deterministic, by probing a simulation."""
 
 import copy
+import io
 import os
 import pickle
 import subprocess
@@ -106,9 +107,29 @@ def check_purity(algorithm: str, engine: Runner) -> None:
 # -- pickling ------------------------------------------------------------------------------------
 
 
+def copy_by_pickling(node: Node) -> Any:
+    """Pickle a node and load it again. Its class may be that of a variant, which has no name."""
+    classes: list[type] = []
+
+    class Pickler(pickle.Pickler):
+        def persistent_id(self, value: object) -> int | None:
+            if not isinstance(value, type) or not issubclass(value, Node):
+                return None
+            classes.append(value)
+            return len(classes) - 1
+
+    class Unpickler(pickle.Unpickler):
+        def persistent_load(self, place: int) -> type:
+            return classes[place]
+
+    file = io.BytesIO()
+    Pickler(file).dump(node)
+    return Unpickler(io.BytesIO(file.getvalue())).load()
+
+
 def handle_after_pickling(probe: NodeProbe, event: str, *arguments: Any) -> Any:
     """Pickle the node and load it again before each event."""
-    probe.node = pickle.loads(pickle.dumps(probe.node))
+    probe.node = copy_by_pickling(probe.node)
     return getattr(probe.node, event)(*arguments)
 
 

@@ -87,6 +87,9 @@ def check_agreement(algorithm: str, engine: Runner) -> None:
 def check_late(algorithm: str, engine: Runner) -> None:
     """Check that an asynchronous algorithm is unaffected by heavy-tailed latency."""
     for scenario in draw_scenarios(algorithm, 60, 5, "simulate", faults=("none",)):
+        # A named variant may assume more than its class does
+        if scenario.node_class.model.timing != "asynchronous":
+            continue
         for latency in ("exp:20ms", "lognormal:2ms:2"):
             check_stepwise_agreement(msgspec.structs.replace(scenario, latency=latency, horizon=60))
 
