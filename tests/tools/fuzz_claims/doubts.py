@@ -11,6 +11,7 @@ from tests.tools.fuzz_claims.lines import Line, doubt_line, find_void
 from tests.tools.fuzz_claims.places import (
     Trials,
     doubt_places,
+    elects_by_heartbeats,
     find_places,
     measure,
     starts_alone,
@@ -174,9 +175,8 @@ def doubt_bar(claim: Bar, rows: list[Row]) -> Doubts:
     if claim.trials not in (None, len(cell)):
         yield "there were other trials"
     value = measure(cell, *claim.columns)
-    # Where heartbeats alone elect, a 0 would say nothing, so the page has no value
-    is_by_heartbeats = measure(cell, "messages") == 0 and measure(cell, "detector_messages") > 0
-    if math.isnan(claim.value) and value == 0 and is_by_heartbeats:
+    says_nothing = value == 0 or claim.columns == ("messages",)
+    if math.isnan(claim.value) and says_nothing and elects_by_heartbeats(cell):
         return
     if not is_same_bar(claim.value, value):
         yield "the median is another one"

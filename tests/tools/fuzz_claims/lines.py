@@ -13,6 +13,7 @@ from tests.tools.fuzz_claims.places import (
     Doubts,
     Trials,
     doubt_places,
+    elects_by_heartbeats,
     find_places,
     keep_elected,
     measure,
@@ -50,6 +51,8 @@ def doubt_one(line: Line, trials: Trials) -> Doubts:
         if re.search("service-(crash|pause|cut)", line.label) and re.search(
             "(?i)failover|split brain|two leaders|wrong", head
         ):
+            continue
+        if (head, text) == ("Messages", "—") and elects_by_heartbeats(mine):
             continue
         if text == "not tested" and head != "Outcome":
             if any(map(had_effect, keep_elected(mine))):

@@ -68,7 +68,7 @@ def meets(row: Row, condition: str) -> bool:
     if condition == "heartbeats":
         return has_heartbeats(row)
     if condition == "one initiator":
-        return starts_alone(row)
+        return starts_alone(row | {"detector": "perfect"})  # a label says so also with heartbeats
     if condition == "bare pipes":
         return not row.get("link_delay")
     if "engine " in condition:
@@ -107,3 +107,9 @@ def measure(rows: Iterable[Row], *columns: str) -> float:
     """The median over trials that elected a leader; NaN if most of them did not."""
     values = list_values(keep_elected([*rows]), *columns)
     return median(values) if values else math.nan
+
+
+def elects_by_heartbeats(rows: list[Row]) -> bool:
+    """Whether there were heartbeats, and too few other messages to reach all nodes. Then their number says nothing."""
+    others = max((int(row["n"]) - 1 for row in rows), default=0)
+    return measure(rows, "messages") < others and measure(rows, "detector_messages") > 0
