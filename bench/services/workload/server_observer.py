@@ -179,7 +179,8 @@ class Ensemble(Servers):
         for sample in since:
             if sample.time >= won and sample.view.led:
                 followed.setdefault(sample.who, sample.time)
-        agree = (max(followed.values()) - won) / 1e9
+        # A primary of Redis may lead while even its own sentinel still reports the old one as down
+        agree = (max(followed.values()) - won) / 1e9 if followed else None
         if won == noticed:
             return None, None, agree
         return detect, (won - noticed) / 1e9, agree

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from threading import Event
+from types import SimpleNamespace
 
 import pytest
 
@@ -11,7 +12,12 @@ from bench.services.harness.trial_worker import TrialRequest, TrialResult, Trial
 from bench.services.infra.netns import VirtualNetwork
 from bench.services.model import View
 from bench.services.workload.leader_operations import Operation, measure
-from bench.services.workload.server_observer import MAX_SILENCE_NS, Ensemble, StatusSample, infer_operations
+from bench.services.workload.server_observer import (
+    MAX_SILENCE_NS,
+    Ensemble,
+    StatusSample,
+    infer_operations,
+)
 from bench.trial.faults.plan import Action, Crash, Cut, Injection, Leader, Leave, Pause, Plan, SameNode, end_of
 from tests.helpers.needs import need_networks, need_system
 from tests.helpers.system_trials import remains
@@ -164,3 +170,8 @@ def test_the_network_is_whole_again_after_a_machine_lost_power(lane: TrialWorker
         lane.submit(TrialRequest(n=3, plan=plan, settle_time=2, horizon=150))
         seen = lane.finish()
         assert (seen.stop, seen.error) == ("settled", "")
+
+
+def test_a_new_leader_that_nobody_was_seen_to_follow_has_no_time_of_agreement() -> None:
+    observer = SimpleNamespace(samples=[StatusSample(who=1, time=5, view=View(True, False))])
+    assert Ensemble.measure_phases(observer, 0) == (None, 5e-9, None)
