@@ -337,7 +337,7 @@ def was_disconnected(execution: Execution, scenario: Scenario) -> bool:
             down.add(fired.position)
         elif fired.what in (EventKind.RECOVER, EventKind.RESUME, EventKind.TRUST):
             down.discard(fired.position)
-        # A later crash may remove the part that was cut off, but that part has elected by then
+        # A later crash may remove the isolated part, but that part has elected by then
         has_more = following is not None and following.name == fired.name
         if scenario.is_disconnected(down) and not (
             has_more and is_simultaneous(fired.name, scenario)
