@@ -20,7 +20,7 @@ from typing import Any, NamedTuple
 from msgspec import Struct, structs
 
 from bench.trial.loader.import_graph import OURS
-from bench.trial.loader.user_code import find_names, is_users_class, is_users_file
+from bench.trial.loader.user_code import find_names, is_users_class, is_users_file, list_code
 from bench.trial.loader.user_modules import package_of
 
 MAX_DEPTH = 8  # of values within values that are compared
@@ -225,14 +225,6 @@ def list_globals(
             visited.add(id(module))
             yield from ((vars(module), name) for name in attributes)
             modules += map(vars(module).get, attributes)
-
-
-def list_code(code: CodeType) -> Iterator[CodeType]:
-    """Yield the code of a function, and that of the functions within it."""
-    yield code
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            yield from list_code(constant)
 
 
 def find_imported(

@@ -2,6 +2,7 @@
 
 import os
 import sys
+from collections.abc import Iterator
 from functools import cache
 from types import CodeType
 
@@ -32,10 +33,14 @@ def is_users_class(kind: type) -> bool:
     return file is not None and is_users_file(file)
 
 
-def find_names(code: CodeType) -> set[str]:
-    """Return the globals and attributes that a function or its nested functions name."""
-    names = set(code.co_names)
+def list_code(code: CodeType) -> Iterator[CodeType]:
+    """Yield the code of a function, and that of the functions within it."""
+    yield code
     for constant in code.co_consts:
         if isinstance(constant, CodeType):
-            names |= find_names(constant)
-    return names
+            yield from list_code(constant)
+
+
+def find_names(code: CodeType) -> set[str]:
+    """Return the globals and attributes that a function or its nested functions name."""
+    return {name for part in list_code(code) for name in part.co_names}
