@@ -21,6 +21,8 @@ from bench.report.table.sections import list_sections, rank
 from bench.report.table.setups import Stage
 from bench.report.table.sheets import Sheet, default_sheet, list_sheets
 from bench.report.text_blocks import make_matrix, make_scorecard
+from bench.trial.execution_record import EventKind
+from bench.trial.fault_log import list_targets
 from bench.trial.format_names_and_units import algorithm_label, fault_title
 from tests import ROOT
 from tests.tools.docs.formatting import format_table
@@ -112,9 +114,9 @@ def format_headline() -> str:
 def format_classics() -> str:
     """Tabulate how the five classics fared in the run `classics`, whose leader fails."""
     trials = load_results(ROOT / "results" / "classics").trials
-    victims = trials["fault_log"].str.extract(r": (?:kill|crash) (\d+)", expand=False)
+    victims = [list_targets(log, EventKind.CRASH) for log in trials["fault_log"].fillna("")]
     ids = trials["ids"].str.split(",")
-    former = [int(own[int(at)]) if isinstance(at, str) else 0 for own, at in zip(ids, victims, strict=True)]
+    former = [int(own[crashed[0]]) if crashed else 0 for own, crashed in zip(ids, victims, strict=True)]
     trials = trials.assign(again=trials["leader"] == former)
     rows = []
     for name, own in trials.groupby("algorithm", sort=False):
