@@ -2,5 +2,6 @@
 
 `make bench` uses none of it. `fit_costs.py` fits CPU costs to measured trials, and `find_costs.py`
 gets those trials. `deployments.py` plans the simulated clusters, and `projections.py` reads them
-for the report. The simulator spends the costs in `engines/simulate/cpu_scheduler.py`.
+for the report. `store_projections` in `runs/sweep.py` runs them, and the simulator spends the costs
+in `engines/simulate/cpu_scheduler.py`.
 """
