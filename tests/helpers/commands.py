@@ -19,7 +19,7 @@ from bench.engines.processes import scheduler
 from tests import ROOT
 
 COMMAND = (sys.executable, "-m", "bench")  # for tests that need the interpreter's own start
-TIMEOUT = 300  # seconds; `try` may take 120
+TIMEOUT = 900  # seconds after which a command hangs; on a busy machine, `regress --history` needs over 300
 CONTEXT = get_context("forkserver")
 PRELOADED = [
     "bench.cli",

@@ -214,7 +214,6 @@ def main() -> None:
     options = parser.parse_args()
     if unknown := set(options.pages) - {page.stem for page in PAGES}:
         parser.error(f"there is no page {', '.join(sorted(unknown))}")
-    commands.TIMEOUT = 900  # the machine may be busy
     for page in PAGES:
         if options.pages and page.stem not in options.pages:
             continue
