@@ -95,8 +95,9 @@ def test_a_silent_leader_is_replaced_and_steps_down(lane: TrialWorker, action: A
     what, end = action.word, end_of(action)
     seen = strike(lane, Injection(what, action), Injection(what, end, at=longest(lane)))
     assert [fired.what for fired in seen.fired] == [what, end.word]
-    # the elector of Kubernetes waits for an answer without end, and works on after a pause until its renew deadline
-    late = longest(lane) if lane.name == "kubernetes-lease" else 0.1
+    # The elector of Kubernetes waits for an answer without end. If that confirms a renewal, it leads for three more
+    # retry periods of 1 s after the fault has ended, and its successor may have led since 2 s after the fault began.
+    late = longest(lane) + 2 if lane.name == "kubernetes-lease" else 0.1
     assert [fired.role for fired in seen.fired] == ["leader", "leader" if what == "pause" or late > 1 else "follower"]
     assert seen.leaders.isdisjoint({seen.fired[0].position})
     assert seen.measures.overlap_s < late
