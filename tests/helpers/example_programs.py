@@ -19,12 +19,14 @@ from tests.helpers.needs import need_system
 # runs a command as process 1, and ends it with the process that waits for it
 AS_FIRST = ("unshare", "--pid", "--fork", "--kill-child", "--mount-proc")
 PYTHON = [name for name in EXAMPLE_PROGRAMS if name != "curator-leader"]
-# runs a program with a `work` that prints its token
+# Runs a program with a `work` that prints its token. It sleeps in steps, as the programs' own does:
+# if SIGTERM arrives just before a sleep begins, Python calls the handler only after that sleep.
 TELL_TOKEN = """
 import runpy, sys, time
 def work(token):
     print("token", token, flush=True)
-    time.sleep(60)
+    while True:
+        time.sleep(1)
 names = runpy.run_path(sys.argv[1])
 names["main"].__globals__["work"] = work
 names["main"]()
