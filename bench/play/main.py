@@ -187,9 +187,10 @@ def show_game(options: VerifyOptions | None, out: str | None, port: int, browse:
         if browse:
             open_page(server, "1/")
         with suppress(KeyboardInterrupt):
-            # On Windows, Ctrl-C interrupts a sleep, but no wait for a lock
+            # On Windows, Ctrl-C interrupts a sleep, but no wait for a lock. If it comes just
+            # before a sleep, Python handles it only afterwards, so each sleep is short
             while True:
-                time.sleep(3600)
+                time.sleep(1)
 
 
 def write_files(site: GameSite, out: Path) -> None:
