@@ -289,31 +289,25 @@ def test_another_copy_leads_once_sentinels_have_replaced_the_primary(folder: Pat
         end(servers)
 
 
-# renews a lock all the time, while the leader works and is asked to end
-END_EARLY = """
-import faulthandler, os, runpy, signal, sys, time
+# Sends itself SIGTERM while a lock is renewed, at a moment when the main thread cannot take it.
+# Another thread that accepts the signal would end the process.
+SIGNAL_WHILE_RENEWING = """
+import os, runpy, signal, sys
 from threading import Event, Thread
-class Lock:
-    reacquire = lambda self: None
-names = runpy.run_path(sys.argv[1])
-within = names["renew"].__globals__
-within["TTL"] = 0.002
-within["stop_after"] = lambda seconds: faulthandler.dump_traceback_later(30, exit=True, file=within["NOWHERE"])
-signal.signal(signal.SIGTERM, lambda *_: sys.exit())
-Thread(target=names["renew"], args=(Lock(), Event()), daemon=True).start()
-print("works", flush=True)
-time.sleep(20)
+from unittest.mock import Mock
+renew = runpy.run_path(sys.argv[1])["renew"]
+renewed = Event()
+renew.__globals__.update(TTL=0.03, stop_after=lambda seconds: renewed.set())
+Thread(target=renew, args=(Mock(), Event()), daemon=True).start()
+assert renewed.wait(60)
+signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTERM})
+os.kill(os.getpid(), signal.SIGTERM)
+assert signal.SIGTERM in signal.sigpending()
 """
 
 
-@pytest.mark.parametrize("runs", [pytest.param(6, marks=pytest.mark.costly), pytest.param(30, marks=pytest.mark.slow)])
-def test_a_leader_that_renews_its_lock_receives_sigterm(runs: int) -> None:
-    """Python restarts the clock of `faulthandler` in a thread. Without a mask, one in five leaders worked on."""
+@pytest.mark.costly
+def test_the_thread_that_renews_a_lock_leaves_sigterm_to_the_work() -> None:
+    """Only a signal to the main thread interrupts a long call in `work`."""
     pytest.importorskip("redis")
-    command = [sys.executable, "-c", END_EARLY, str(RECIPES / "redis_leader.py")]
-    for _ in range(runs):
-        with start(command, dict(os.environ)) as leader:
-            await_line(leader, "works")
-            time.sleep(0.02)
-            leader.terminate()
-            assert leader.wait(10) == 0
+    subprocess.run([sys.executable, "-c", SIGNAL_WHILE_RENEWING, RECIPES / "redis_leader.py"], check=True)
