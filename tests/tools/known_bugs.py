@@ -15,7 +15,8 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 BUGS = Path(__file__).parents[1] / "regress" / "known_bugs"
-MAX_CPU_SECONDS = 40  # per process of a check
+# Per process, to end a check that hangs. The conformance of `lease.py` needs 31 s, and over 40 on busy cores
+MAX_CPU_SECONDS = 200
 FAULTS = ("none", "leader-crash", "crash-recover:after=50ms", "partition:leader-alone,for=50ms")
 OUTCOMES = {0: "passes", 1: "**found**", 3: "inconclusive"}
 CHECKS = ("run", "verify", "conformance", "regress")
