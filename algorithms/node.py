@@ -222,7 +222,12 @@ class Node:
             cls.named_variants = tuple(replace(it, claims=Claims()) for it in parent.named_variants)
         pulse = parent.model.pulse if hasattr(parent, "model") else None
         if pulse is not None and "model" not in own:
-            uncounted = Pulse(pulse.period, pulse.timeout, shortest=pulse.shortest)
+            uncounted = Pulse(
+                pulse.period,
+                pulse.timeout,
+                shortest=pulse.shortest,
+                quorum_window=pulse.quorum_window,
+            )
             cls.model = replace(parent.model, pulse=uncounted)
 
     @classmethod

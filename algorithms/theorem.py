@@ -16,6 +16,10 @@ def _leader_heartbeats(arrangement: "Arrangement") -> int:
     return arrangement.n - 1 + followers
 
 
+def _no_window(_parameters: Mapping[str, Any]) -> None:
+    return None
+
+
 class Pulse(msgspec.Struct, frozen=True):
     """The heartbeats of an algorithm that never stops sending.
 
@@ -29,12 +33,15 @@ class Pulse(msgspec.Struct, frozen=True):
         messages: exact count of `Periodic` messages in each period once the election is settled.
             Without it, only a baseline limits them.
         shortest: the shortest that a node waits for one, which reports show; None if unknown.
+        quorum_window: the time in which a leader counts the answers, which reports show; it
+            returns None if the leader does not check for a quorum.
     """
 
     period: Callable[[Mapping[str, Any]], float]
     timeout: Callable[[Mapping[str, Any]], float]
     messages: Callable[["Arrangement"], int] = _leader_heartbeats
     shortest: Callable[[Mapping[str, Any]], float] | None = None
+    quorum_window: Callable[[Mapping[str, Any]], float | None] = _no_window
 
     @property
     def claims_messages(self) -> bool:

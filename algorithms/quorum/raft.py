@@ -120,6 +120,9 @@ _PULSE = Pulse(
     timeout=lambda it: it["timeout"] + it["spread"],
     messages=_heartbeats,
     shortest=lambda it: it["timeout"],
+    quorum_window=lambda it: (
+        (it.get("quorum_window") or it["timeout"] / 2) if it.get("check_quorum") else None
+    ),
 )
 
 

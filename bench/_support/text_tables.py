@@ -19,8 +19,15 @@ class Terminal(Console):
     def on_broken_pipe(self) -> None:
         raise BrokenPipeError
 
+    def print_trimmed(self, table: Table) -> None:
+        """Print a table without the blanks that pad its lines on the right."""
+        with self.capture() as captured:
+            self.print(table, markup=False)
+        for line in captured.get().splitlines():
+            print(line.rstrip(" "), file=self.file)
 
-def console() -> Console:
+
+def console() -> Terminal:
     """Return the console for tables: as wide as the terminal, or 150 columns without one."""
     return Terminal(width=None if sys.stdout.isatty() else 150)
 
@@ -60,7 +67,7 @@ def print_table(table: Table) -> None:
         more = min(spare, max(0, most - column.width))
         column.width += more
         spare -= more
-    terminal.print(table, markup=False)
+    terminal.print_trimmed(table)
 
 
 def print_as_records(terminal: Console, table: Table) -> None:

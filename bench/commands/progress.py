@@ -96,7 +96,6 @@ class Progress:
         self.began = self.started
         self.estimate = Estimate()
         self.finished = 0  # trials
-        self.total = 0
         self.paces = dict[str, float]()  # the ratio of actual to expected time of each engine
         self.bar: Bar | None = None
         if sys.stderr.isatty():
@@ -127,15 +126,15 @@ class Progress:
 
     def plan(self, batches: Sequence[Schedule]) -> None:
         """Estimate the trials of all engines before the first runs. The machine is calibrated."""
+        total = sum(map(len, batches))
         for missing in filter(None, batches):
             engine = missing[0].engine
             self.waiting[engine] = Estimate(missing, read_pace(engine))
-            self.total += len(missing)
         seconds = self.seconds_after_batch()
-        if self.total and self.bar is None:
-            click.echo(describe_plan(self.total, seconds, self.budget), err=True)
-        elif self.total and self.budget and self.bar is not None:
-            self.bar.console.print(describe_plan(self.total, seconds, self.budget), highlight=False)
+        if total and self.bar is None:
+            click.echo(describe_plan(total, seconds, self.budget), err=True)
+        elif total and self.budget and self.bar is not None:
+            self.bar.console.print(describe_plan(total, seconds, self.budget), highlight=False)
 
     def seconds_after_batch(self) -> float:
         """Predict the seconds of the engines that have not begun, and of what follows them."""
@@ -151,7 +150,6 @@ class Progress:
         # Only a time budget gives an engine further batches, and then it says how long they take
         estimate = self.waiting.pop(missing[0].engine, None)
         self.estimate = estimate or Estimate()
-        self.total = max(self.total, self.finished + len(missing))
         if estimate is None and self.bar is None:
             click.echo(f"{pluralize(self.finished, 'trial')}, {self.left}", err=True)
         self.show()
@@ -181,20 +179,25 @@ class Progress:
         note_progress(self)
 
     def update_bar(self, description: str) -> None:
-        """Fill the bar by time, because some trials take a thousand times as long as others."""
         assert self.bar is not None
-        now = time.monotonic()
+        done = self.fraction
         self.bar.update(
-            self.task,
-            completed=now - self.started,
-            total=max(self.left.until or now, now) - self.started,
-            count=f"{self.finished:{len(str(self.total))}}/{self.total}",
-            description=description,
+            self.task, completed=done, total=1, count=f"{done:4.0%}", description=description
         )
+
+    @property
+    def fraction(self) -> float:
+        """Return the fraction of the time that is over.
+
+        A count would mislead, because some trials take a thousand times as long as others.
+        """
+        now = time.monotonic()
+        end = max(self.left.until or now, now)
+        return (now - self.started) / (end - self.started) if end > now else 1.0
 
     def __str__(self) -> str:
         """Say how far the run is."""
-        return f"{self.finished:,} of {self.total:,} trials, about {self.left}"
+        return f"{self.fraction:.0%} done, about {self.left}"
 
     def describe(self, what: str) -> None:
         """Show what the command is doing after the last trial."""

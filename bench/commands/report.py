@@ -167,7 +167,7 @@ def compare(
         click.echo(format_markdown(found), nl=False)
     else:
         if any(change.verdict != Difference.SAME for change in found.changes):
-            console().print(changed_table(found))
+            console().print_trimmed(changed_table(found))
         click.echo("\n".join(describe_changes(found)))
         click.echo(escape_controls(judge_comparison(found).format_line()))
     if as_json:

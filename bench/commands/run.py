@@ -223,7 +223,7 @@ def show_summary(  # noqa: PLR0913 (a switch for each part)
             print(LATE_ACTS)
         if report:
             terminal = console()
-            terminal.print(summary_table(results, min(terminal.width, MAX_SUMMARY_WIDTH)))
+            terminal.print_trimmed(summary_table(results, min(terminal.width, MAX_SUMMARY_WIDTH)))
         if show_projections:
             print_projections(results)
     click.echo(f"{'report' if report else 'rows'}: {path}")

@@ -256,6 +256,6 @@ def should_keep_events(row: Trial, job: Job) -> bool:
     It is stored if the trial violated a property or had a split brain, or if it is small and was
     chosen as an example.
     """
-    if row.is_broken or row.violations > 0:
+    if row.is_evidence:
         return True
     return row.trial in job.shown and 2 * row.sent < MAX_EVENTS

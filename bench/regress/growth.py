@@ -87,4 +87,4 @@ def show_growth(growths: Sequence[Growth]) -> None:
     table.caption = (
         "n live nodes; a found formula gives every count from 4 nodes, and is not proved"
     )
-    console().print(table)
+    console().print_trimmed(table)

@@ -107,7 +107,7 @@ def choose_settings(options: dict[str, Any], profile: str, spread: bool = False)
     """
     check_known(options, "run has been given")
     forget_measurements()
-    settings = apply_profile(options, profile)
+    settings = fit_delta(apply_profile(options, profile), options, profile)
     if spread:
         # Report what can never work before what is merely not installed
         check_distributable(settings)
@@ -116,25 +116,32 @@ def choose_settings(options: dict[str, Any], profile: str, spread: bool = False)
     if settings.project and "project" in options:
         check_projectable(settings)
     Schedule(settings, {}).check_possible()
-    if profile and "latency" in options and "delta" not in options:
-        warn_of_slow_links(settings)
     if not HAS_FORK and "engine" not in options:
         print(f"election-bench: using the simulator, because {NEEDS_FORK}", file=sys.stderr)
     return settings
 
 
-def warn_of_slow_links(settings: Settings) -> None:
-    """Say so if `--latency` exceeds the δ of a profile, which keeps its value."""
-    for grid in settings.grids:
-        if (
-            grid.latency
-            and grid.delta != "auto"
-            and choose_delta(grid.latency) > seconds(grid.delta)
-        ):
-            problem = f"links of {grid.latency} are slower than the profile's δ of {grid.delta}"
-            hint = "timeouts will expire too early; give a longer --delta"
-            print(f"election-bench: {problem}, so {hint}", file=sys.stderr)
-            return
+def fit_delta(settings: Settings, options: dict[str, Any], profile: str) -> Settings:
+    """Return the settings with a longer δ, if `--latency` makes a hop as slow as the profile's δ.
+
+    Otherwise timeouts would expire while an answer is under way. The profile's δ is added to the
+    slowest hop, since it also allows for the time that nodes need.
+    """
+    fixed = [grid for grid in settings.grids if grid.delta != "auto"]
+    slow = [grid for grid in fixed if choose_delta(grid.latency) >= seconds(grid.delta)]
+    if not slow or not profile or "latency" not in options or "delta" in options:
+        return settings
+    grid = max(slow, key=lambda it: choose_delta(it.latency))
+    delta = f"{1e3 * (choose_delta(grid.latency) + seconds(grid.delta)):.10g}ms"
+    problem = f"links of {grid.latency} are too slow for the profile's δ of {grid.delta}"
+    try:
+        settings = apply_profile(options | {"delta": delta}, profile)
+    except BadInputError:  # a parameter in real units is shorter than that δ allows
+        outcome = "timeouts will expire too early"
+    else:
+        outcome = f"δ is {delta}; --delta sets another"
+    print(f"election-bench: {problem}, so {outcome}", file=sys.stderr)
+    return settings
 
 
 def apply_profile(options: dict[str, Any], profile: str) -> Settings:
@@ -407,8 +414,10 @@ def check_resumed(settings: Settings, options: dict[str, Any], profile: str | No
     settings = restate_old_settings(settings, options)
     # The command that started a run resumes it, whatever grids its lists made
     with suppress(BadInputError):
-        if (options or profile) and apply_profile(options, profile or "") == settings:
-            return
+        if options or profile:
+            asked = apply_profile(options, profile or "")
+            if asked == settings or fit_delta(asked, options, profile or "") == settings:
+                return
     differs = "it differs from the run to resume; leave it out, or start a new run"
     options = dict(options)
     named = options.pop("algorithms", "")

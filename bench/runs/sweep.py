@@ -9,6 +9,7 @@ from bench._support.host.other_load import OtherLoad
 from bench.engines.base.interface import Engine, Job, Planned, Session, Settings
 from bench.engines.simulate.undeclared_values import warn_of_changed_values
 from bench.runs.engine_registry import check_distributable, get_engine
+from bench.runs.plan.median_trials import MedianTrials
 from bench.runs.plan.shuffled_rounds import ROUNDS, round_of, shuffle
 from bench.runs.plan.time_budget import TimeBudget
 from bench.runs.plan.trial_numbering import Schedule
@@ -26,7 +27,8 @@ class EngineBatch(NamedTuple):
 
     session: Session
     planned: Schedule
-    job: Job
+    traced: frozenset[int]  # the trials whose events are stored, besides those of `medians`
+    medians: MedianTrials
     in_rounds: bool  # whether they are shuffled, because their times depend on this machine
 
 
@@ -58,14 +60,15 @@ def sweep(  # noqa: PLR0913 (the last three are optional)
     with ExitStack() as engines:
         for engine, grids in group_by_engine(settings).items():
             session = engines.enter_context(engine.open(grids, run.manifest.as_stored(), cluster))
-            planned, job = plan_batch(run, settings, engine, session, budget)
+            planned, traced = plan_batch(run, settings, engine, session, budget)
+            medians = MedianTrials(planned if traced else planned.pick([]), engine.repeatable)
             is_host_per_cell = cluster is not None and not engine.spans_hosts
             # Real systems start anew for each trial
             in_rounds = not (engine.repeatable or engine.exclusive or is_host_per_cell)
             if in_rounds:
                 run.manifest.order = {"seed": settings.seed, "rounds": ROUNDS}
             if planned:
-                batches.append(EngineBatch(session, planned, job, in_rounds))
+                batches.append(EngineBatch(session, planned, traced, medians, in_rounds))
         if run.done:
             run.manifest.continued += 1
         run.write_manifest()
@@ -83,6 +86,8 @@ def sweep(  # noqa: PLR0913 (the last three are optional)
                     missing = shuffle(missing, settings.seed)
                 begin(missing)
                 yield from run_batch(run, batch, missing)
+        for batch in batches:
+            store_median_trials(run, batch)
     if cluster is None and any(batch.in_rounds for batch in batches):
         loads = (other_load.read(), run.manifest.other_load)  # a resumed run has its own
         run.manifest.other_load = max((it for it in loads if it is not None), default=None)
@@ -93,15 +98,29 @@ def run_batch(run: Run, batch: EngineBatch, missing: Schedule) -> Iterator[tuple
     """Run some trials of a batch, and yield each with its row once it is stored."""
     here = platform.node()
     home = stable_host_name(run.manifest.machine)
-    for row, kinds, log in batch.session.run(batch.job, missing):
+    job = Job(run.folder.name, batch.traced | batch.medians.held)
+    for row, kinds, log in batch.session.run(job, missing):
         if row.host == here:
             row.host = home
         if batch.in_rounds and isinstance(row, Trial):
             row.round = round_of(missing, row.trial)
-        run.append(row, kinds, log)
+        batch.medians.note(row, log)
+        is_stored = row.trial in batch.traced or row.is_evidence
+        run.append(row, kinds, log if is_stored else None)
         planned = missing.make(row.trial)
         warn_of_changed_values(planned.scenario, row)
         yield planned, row
+
+
+def store_median_trials(run: Run, batch: EngineBatch) -> None:
+    """Store the events of the trials with the median downtime. A simulation repeats them."""
+    chosen = [trial for trial in batch.medians.choose() if trial not in batch.traced]
+    logs = [batch.medians.logs.get(trial) for trial in chosen]
+    if chosen and batch.medians.is_repeatable:
+        job = Job(run.folder.name, frozenset(chosen))
+        logs = [log for _, _, log in batch.session.run(job, batch.planned.pick(chosen))]
+    for log in filter(None, logs):
+        run.store_events(log)
 
 
 def plan_batch(
@@ -110,20 +129,20 @@ def plan_batch(
     engine: Engine,
     session: Session,
     budget: TimeBudget | None,
-) -> tuple[Schedule, Job]:
-    """Calibrate an engine, and plan its trials with what it measured."""
+) -> tuple[Schedule, frozenset[int]]:
+    """Calibrate an engine, and plan its trials with what it measured, and which are traced."""
     record_environment(run)
     run.manifest.add_measured(session.measure())
     planned = Schedule(settings, run.manifest.as_stored()).select(engine.name)
     # A simulation that only accompanies measured trials stores no events: there would be hundreds
     is_companion = engine.repeatable and engine.name != settings.engine
-    job = Job(run.folder.name, frozenset() if is_companion else planned.choose_traced())
+    traced = frozenset[int]() if is_companion else planned.choose_traced()
     # With a time budget, each turn leaves out what is done
     if budget is None:
         planned = planned.without(run.done)
     planned, skipped = planned.split_runnable()
     run.manifest.skipped += sorted(skipped)
-    return planned, job
+    return planned, traced
 
 
 def group_by_engine(settings: Settings) -> dict[Engine, list[Settings]]:

@@ -1,4 +1,4 @@
-"""Measure availability, leader changes and failover time from a trial's leadership history.
+"""Measure downtime, leader changes and failover time from a trial's leadership history.
 
 A leader *serves* while it is up, not paused, and followed by a quorum over links that work in both
 directions. A quorum is a majority: of all nodes if the algorithm elects by majority, otherwise of
@@ -47,6 +47,8 @@ class Availability(NamedTuple):
     spurious_elections: int | None = None
     livelock: bool | None = None
     failover_s: float | None = None
+    downtime_s: float | None = None
+    serves_at_end: bool | None = None
 
 
 class ClusterState:
@@ -130,6 +132,7 @@ class Succession:
 
     Attributes:
         incumbent: the leadership that served last.
+        is_serving: whether it still does.
         is_deposed: whether the incumbent has lost office.
         is_excused: whether it has crashed or lost its links to a quorum since it last served.
         disabled_at: when that happened, or when it was paused.
@@ -140,6 +143,7 @@ class Succession:
         self.begin = begin
         self.short_tenure = LIVELOCK_TIMEOUTS * timeout
         self.incumbent: LeadershipInterval | None = None
+        self.is_serving = False
         self.is_deposed = False
         self.is_excused = False
         self.disabled_at: int | None = None
@@ -151,6 +155,7 @@ class Succession:
 
     def observe(self, time: int, state: ClusterState, serving: LeadershipInterval | None) -> None:
         """Take note of the state after all changes of one instant."""
+        self.is_serving = serving is not None
         incumbent = self.incumbent
         if incumbent is not None and incumbent is not serving and not self.is_deposed:
             self.check_health(time, state, incumbent.position)
@@ -266,8 +271,8 @@ def replay(execution: Execution, scenario: Scenario, end: int) -> tuple[int, Suc
     return served, succession
 
 
-def uncontested_service(execution: Execution, scenario: Scenario, end: int) -> int:
-    """Return for how many ns the only leader of an undisturbed trial served, without a replay.
+def find_service_start(execution: Execution, scenario: Scenario) -> int | None:
+    """Return since when (ns) the only leader of an undisturbed trial serves, or None.
 
     With `replay`, simulating Chang–Roberts took 1.16 times as long on 16 nodes, and 1.25 on 256.
     """
@@ -277,8 +282,8 @@ def uncontested_service(execution: Execution, scenario: Scenario, end: int) -> i
     joined = sorted(since for leader, _, since in monitor.leaders.values() if leader in names)
     quorum = quorum_size(scenario, len(scenario.dead))
     if len(joined) < quorum:
-        return 0
-    return max(0, end - max(joined[quorum - 1], leadership.begin, execution.counted_from))
+        return None
+    return max(joined[quorum - 1], leadership.begin, execution.counted_from)
 
 
 def measure_availability(execution: Execution, scenario: Scenario) -> Availability:
@@ -290,8 +295,10 @@ def measure_availability(execution: Execution, scenario: Scenario) -> Availabili
     observed = end - execution.counted_from
     is_uncontested = len(monitor.intervals) == len(monitor.open_intervals) == 1
     if is_uncontested and not execution.fired and not monitor.past_views:
-        served = uncontested_service(execution, scenario, end)
+        since = find_service_start(execution, scenario)
+        served = 0 if since is None else max(0, end - since)
         succession = Succession(end, 0)
+        succession.is_serving = since is not None
     else:
         served, succession = replay(execution, scenario, end)
     return Availability(
@@ -301,4 +308,6 @@ def measure_availability(execution: Execution, scenario: Scenario) -> Availabili
         spurious_elections=succession.spurious,
         livelock=succession.livelock,
         failover_s=None if succession.failover is None else succession.failover / 1e9,
+        downtime_s=(observed - served) / 1e9,
+        serves_at_end=succession.is_serving,
     )

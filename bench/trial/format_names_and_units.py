@@ -33,6 +33,7 @@ PATTERN_NAMES = {
     r"pause:leader,for=[\w.]+": "leader paused",
     r"partition:leader-alone,for=[\w.]+": "leader isolated",
     r"partition:halves,for=[\w.]+": "partition in halves",
+    r"partition:majority,for=[\w.]+": "followers isolated",
     r"partition:minority,for=[\w.]+": "leader in minority",
     r"leader-crash\+loss:([\d.]+)": r"crash + loss \1",
 }
@@ -166,6 +167,8 @@ def format_value(value: float) -> str:
     """Format with three significant digits and at most three decimals; NaN is an em dash."""
     if math.isnan(value):
         return "—"
+    if math.isinf(value):
+        return "∞"
     decimals = 0
     if value:
         rounded = float(f"{value:.3g}")  # 9.999 becomes 10.0

@@ -125,6 +125,11 @@ class Row(msgspec.Struct, kw_only=True):
         """Return whether the trial shows an error in the suite or in the algorithm."""
         return self.stop == StopReason.ERROR
 
+    @property
+    def is_evidence(self) -> bool:
+        """Return whether the trial shows an error or two leaders of a term, and keeps its events."""
+        return self.is_broken or self.violations > 0
+
 
 class Trial(Row, kw_only=True):
     """An election of one of the algorithms."""
@@ -179,6 +184,14 @@ class Trial(Row, kw_only=True):
     # Across hosts: by how much their clocks, and the moments at which they acted, differed at most
     clock_error_s: float | None = None
     link_delay: str = ""  # of every link, as `--latency` gives it
+    # The part of `observed_s` without a leader that a quorum follows, and whether one serves when
+    # it ends. If none does, the downtime is only a lower bound
+    downtime_s: float | None = None
+    serves_at_end: bool | None = None
+    # Of an algorithm with its own heartbeats: the longest time that a node waits for one, and the
+    # window in which a leader counts the answers to them
+    max_timeout_s: float | None = None
+    quorum_window_s: float | None = None
 
     @property
     def unaccounted(self) -> int:
@@ -485,6 +498,8 @@ def make_row(  # noqa: PLR0913
         delta_s=scenario.delta,
         heartbeat_s=heartbeats.period if heartbeats else None,
         timeout_s=scenario.shortest_timeout,
+        max_timeout_s=scenario.own_heartbeat.timeout if scenario.own_heartbeat else None,
+        quorum_window_s=scenario.quorum_window,
         messages=counts["election"] + counts["announcement"],
         announcements=counts["announcement"],
         detector_messages=counts["detector"],

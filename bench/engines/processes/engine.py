@@ -23,12 +23,9 @@ from bench.engines.processes.measure_hop_bound import (
     measure_delta,
 )
 from bench.engines.processes.scheduler import (
-    LONG_TIMEOUT_S,
-    MIN_CONCURRENT_TRIALS,
-    WAITING_TRIALS_PER_CORE,
     TrialScheduler,
+    estimate_concurrency,
     mostly_waits,
-    timeout_of,
     waits_for_links,
 )
 from bench.engines.simulate.trial_cost_estimate import estimate_cost
@@ -45,6 +42,8 @@ if TYPE_CHECKING:
 TYPICAL_HOP = "40us"
 SECONDS_PER_MESSAGE = 3e-5  # mostly to read the logs
 SECONDS_PER_TRIAL = 2e-3
+# Of a concurrent trial, mostly to start its worker's nodes; fitted to the default profile
+CPU_SECONDS_PER_NODE = 0.022
 
 # Messages after which a trial ends as if at its horizon: three nodes send them within seconds
 MIN_MESSAGE_LIMIT = 30_000
@@ -131,13 +130,9 @@ class ProcessesEngine(AlgorithmEngine):
 
     def estimate_seconds(self, scenario: Scenario) -> float:
         estimate = estimate_cost(scenario, scenario.latency or TYPICAL_HOP)
-        if waits_for_links(scenario):
-            return estimate.duration_s / (WAITING_TRIALS_PER_CORE * count_cores())
-        if mostly_waits(scenario):
-            if timeout_of(scenario) >= LONG_TIMEOUT_S:
-                return estimate.duration_s / (WAITING_TRIALS_PER_CORE * count_cores())
-            # The average number of concurrent trials [measured]
-            return estimate.duration_s / max(MIN_CONCURRENT_TRIALS, count_cores())
+        if waits_for_links(scenario) or mostly_waits(scenario):
+            waiting = estimate.duration_s / estimate_concurrency(scenario)
+            return waiting + CPU_SECONDS_PER_NODE * scenario.n / count_cores()
         return SECONDS_PER_TRIAL + estimate.duration_s + SECONDS_PER_MESSAGE * estimate.messages
 
 

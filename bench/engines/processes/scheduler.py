@@ -103,6 +103,13 @@ def limit_concurrency(scenario: Scenario) -> float:
     return max(MIN_CONCURRENT_TRIALS, min(most, bursts))
 
 
+def estimate_concurrency(scenario: Scenario) -> float:
+    """Return how many trials like this one run at once on average, if it mostly waits."""
+    if waits_for_links(scenario) or timeout_of(scenario) >= LONG_TIMEOUT_S:
+        return min(WAITING_TRIALS_PER_CORE * count_cores(), limit_concurrency(scenario))
+    return max(MIN_CONCURRENT_TRIALS, count_cores())
+
+
 def samples_memory(planned: Planned) -> bool:
     """Return whether a trial's row gets the memory of a node.
 

@@ -16,8 +16,9 @@ from bench.runs.engine_registry import get_engine
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.storage.tolerant_csv_reader import read_file
 
-# Seconds for the simulations behind an estimate; the remaining cells get the mean of the others
+# Seconds for the simulations behind an estimate, and the fraction of a long run that they may take
 ESTIMATE_BUDGET = 1.0
+ESTIMATE_FRACTION = 0.02
 PRIOR_FRACTION = 0.6
 
 
@@ -53,21 +54,23 @@ class Estimate:
             for first, count in planned.count_cells().items():
                 cells.append((planned.make(first), count))
         # Seconds by kind of trial
-        self.known = self.expect_all([trial for trial, _ in cells])
+        self.known = self.expect_all(cells)
         expected = self.known.values()
+        # For the cells beyond the budget
         self.usual = sum(expected) / max(1, len(expected))
         # Seconds that the trials that are over, and those that remain, were expected to take
         self.done = 0.0
         self.left = sum(count * self.expected_seconds(trial) for trial, count in cells)
 
-    def expect_all(self, trials: Iterable[Planned]) -> dict[tuple[object, ...], float]:
+    def expect_all(self, cells: Iterable[tuple[Planned, int]]) -> dict[tuple[object, ...], float]:
         """Predict the seconds per trial of each cell, smallest first, within the budget."""
         found = dict[tuple[object, ...], float]()
         end = time.monotonic() + ESTIMATE_BUDGET
-        for trial in sorted(trials, key=lambda trial: trial.scenario.n):
+        for trial, count in sorted(cells, key=lambda cell: cell[0].scenario.n):
             kind = self.cell_key(trial)
             if time.monotonic() < end and kind not in found:
                 found[kind] = get_engine(trial.engine).estimate_seconds(trial.scenario)
+                end += ESTIMATE_FRACTION * count * found[kind]
         return found
 
     @staticmethod
@@ -80,6 +83,7 @@ class Estimate:
             scenario.n,
             scenario.fault,
             scenario.detector,
+            scenario.latency,
         )
 
     def expected_seconds(self, planned: Planned) -> float:

@@ -235,13 +235,17 @@ class Run:
     def append(self, row: Row, kinds: list[KindCount], log: Log | None = None) -> None:
         """Store a finished trial, with its events if they are kept."""
         if log is not None:
-            log.states = replay_states(log)
-            replace_file(events_path(self.folder, row.trial), encode_events(log))
+            self.store_events(log)
         kind_lines = b"".join(map(_kind_line, kinds))
         append_to_file(self.folder / "kinds.csv", kind_lines)
         # Last, because this makes the trial count
         append_to_file(self.folder / "trials.csv", _row_line(row))
         self.done[row.trial] = None
+
+    def store_events(self, log: Log) -> None:
+        """Store the events of a trial, with the states that its nodes had."""
+        log.states = replay_states(log)
+        replace_file(events_path(self.folder, log.trial), encode_events(log))
 
     def write_manifest(self) -> None:
         data = msgspec.json.format(msgspec.json.encode(self.manifest.as_stored()), indent=2)
