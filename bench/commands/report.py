@@ -166,7 +166,7 @@ def compare(
     if markdown:
         click.echo(format_markdown(found), nl=False)
     else:
-        if any(change.verdict != Difference.SAME for change in found.changes):
+        if any(change.verdict != Difference.SAME for change in found.shown):
             console().print_trimmed(changed_table(found))
         click.echo("\n".join(describe_changes(found)))
         click.echo(escape_controls(judge_comparison(found).format_line()))

@@ -86,7 +86,7 @@ def _format_measures(section: Section, baseline: Baseline, name: str) -> TableLi
     for measure, column in section.columns.items():
         cell = column[name]
         change = baseline.compare(section, measure, name)
-        line[measure.head] = _format_optional(cell.value, measure.format)
+        line[measure.head] = cell.text if cell.quantity else ""
         line[f"{measure.name}, interval"] = cell.interval
         line[f"{measure.name}, before"] = change.was if change else ""
     return line

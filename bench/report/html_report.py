@@ -7,7 +7,11 @@ from bench._support.atomic_write import make_folder, replace_file
 from bench._support.plural import pluralize
 from bench._support.shell_commands import format_invocation
 from bench.report.all_cells import list_everything
-from bench.report.data.figure_subsets import drop_simulated, select_simulated_loss
+from bench.report.data.figure_subsets import (
+    drop_simulated,
+    select_other_simulated,
+    select_simulated_loss,
+)
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
 from bench.report.diff.paired_cells import overlay_runs
@@ -30,9 +34,10 @@ from bench.report.systems.failover_race import BUTTONS
 from bench.report.systems.race_svg import format_race
 from bench.report.table.axis_summary import list_size_grids, summarise_sweep
 from bench.report.table.conditions import list_conditions
+from bench.report.table.findings import list_findings
 from bench.report.table.growth import GROWTH_NOTE
 from bench.report.table.measures import MEASURES
-from bench.report.table.safety import find_safest
+from bench.report.table.sections import Section
 from bench.report.table.sheets import Sheet, default_sheet, list_sheets
 from bench.report.table.warnings import list_warnings
 from bench.report.terminal_summary import summary_table
@@ -76,8 +81,16 @@ def _list_simulated_sheets(book: Results, sizes: list[int]) -> tuple[dict[int, S
     """Return the sheets of loss that join the matrix of one of the `sizes`, and the other ones."""
     swept = select_simulated_loss(book)
     lossy = swept.select(swept.trials["n"].isin(sizes))
-    others = drop_simulated(book, lossy.trials)
+    others = select_other_simulated(book)
+    # Without its lossy trials, a sweep is no more than their control
+    if others.trials.index.isin(swept.trials.index).all():
+        others = drop_simulated(book, lossy.trials)
     return {sheet.n: sheet for sheet in list_sheets(lossy)}, list_sheets(others)
+
+
+def _is_disturbed(section: Section, is_swept: bool) -> bool:
+    """Return whether a section is worth a matrix. The tables of a sweep have its leader crash."""
+    return not section.is_scored or not (section.setup.is_first or is_swept)
 
 
 def _make_context(results: Results, advice: bool) -> dict[str, Any]:
@@ -102,9 +115,7 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
         "warnings": list(list_warnings(results)),
         "network": describe_network(results),
         "sweep": sweep,
-        "safest": find_safest(book, default_sheet(sheets))
-        if sheets and not sweep.is_complete
-        else None,
+        "findings": list_findings(book),
         "conditions": list_conditions(book.primary, sections) if sections else {},
         # The tables of a sweep replace them, but do not show an older run
         "scorecards": [] if sweep.is_complete and older is None else sheets,
@@ -112,10 +123,10 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
         if sheets and not sweep.is_complete
         else [],
         "sheets": sheets,
-        "has_patterns": any(sheet.patterns or sheet.n in lossy for sheet in sheets),
+        "has_matrix": bool(lossy) or any(_is_disturbed(it, sweep.is_complete) for it in sections),
         "lossy": lossy,
         "bare_pipes": list_sheets(book.bare_pipes),
-        "chosen": default_sheet(sheets).n if sheets else None,
+        "chosen": default_sheet(sheets) if sheets else None,
         "simulation": default_sheet(simulated) if simulated else None,
         "measures": MEASURES,
         "growth_note": GROWTH_NOTE,
@@ -166,7 +177,7 @@ def build_report(
     folder = results.folder
     with draw_in_background(results, every) as wait:
         context = _make_context(results, advice)
-        context["figures"] = place_figures(wait())
+        context["figures"] = place_figures(wait(), context["chosen"])
     if every:
         _write_race(folder, context["matrices"])
     drawn = (folder / "figures").glob("*.[ps][nv]g")

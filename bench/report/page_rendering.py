@@ -6,8 +6,7 @@ from typing import Any
 
 import jinja2
 
-from bench.report.table.findings import capitalize
-from bench.trial.format_names_and_units import format_count
+from bench.trial.format_names_and_units import capitalize, format_count
 
 TEMPLATES = Path(__file__).parent / "templates"
 INDENTATION = re.compile(r"\n\s+")

@@ -1,7 +1,8 @@
 """Compute what the page needs besides its texts: places, groups, bars and colours."""
 
 import math
-from collections.abc import Iterable, Iterator
+import re
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 from bench.report.data.results import Results
@@ -20,9 +21,8 @@ from bench.report.systems.matrix_cells import MatrixCell
 from bench.report.table.baseline import Baseline
 from bench.report.table.cells import Cell
 from bench.report.table.conditions import Conditions, list_conditions
-from bench.report.table.findings import choose_worst
 from bench.report.table.ideas import describe_idea
-from bench.report.table.measures import DETECTION, FAILOVER, MESSAGES
+from bench.report.table.measures import DETECTION, MESSAGES
 from bench.report.table.outcomes import Ending, Outcome
 from bench.report.table.sections import Section
 from bench.report.table.sheets import Sheet
@@ -45,7 +45,7 @@ class Group(NamedTuple):
 
     @property
     def title(self) -> str:
-        return self.section.setup.title
+        return self.section.title
 
     @property
     def width(self) -> int:
@@ -56,8 +56,14 @@ class PatternMatrix(NamedTuple):
     """The rows, the columns and the legend of a matrix of failure patterns."""
 
     rows: list[Section]
+    lossy: Section | None  # a further row, from the simulation
     labels: dict[str, str]  # of the columns, by algorithm
     outcomes: dict[Outcome, str]  # with their meanings
+
+    @property
+    def has_detector(self) -> bool:
+        """Return whether some cell also counts messages of the failure detector."""
+        return any(cell.explanation for row in self.rows for cell in row.columns[MESSAGES].values())
 
 
 class FailoverBar(NamedTuple):
@@ -81,13 +87,27 @@ class FailoverBar(NamedTuple):
 # -- figures -------------------------------------------------------------------------------------
 
 
-def place_figures(figures: Iterable[RenderedFigure]) -> dict[str, list[RenderedFigure]]:
-    """Return the figures that the page shows, by their place on it."""
-    names = ("top", "main", "theory", "more", "simulation")
+def place_figures(
+    figures: Iterable[RenderedFigure], sheet: Sheet | None
+) -> dict[str, list[RenderedFigure]]:
+    """Return the figures that the page shows, by their place on it.
+
+    The page opens with the panels of one election from the two plots by size, and has their other
+    panels further down.
+    """
+    names = ("top", "opening", "main", "further", "theory", "more", "simulation")
     places: dict[str, list[RenderedFigure]] = {name: [] for name in names}
     for figure in figures:
         if figure.panels:
             places[_choose_place(figure)].append(figure)
+    leading = [section.setup.name for section in sheet.leading] if sheet else []
+    for number, figure in enumerate(places["opening"]):
+        shown = [panel.shows for panel in figure.panels]
+        first = next((name for name in leading if name in shown), shown[0])
+        opening = [panel for panel in figure.panels if panel.shows == first]
+        places["opening"][number] = figure._replace(panels=opening, notes=figure.setup_notes[first])
+        if others := [panel for panel in figure.panels if panel.shows != first]:
+            places["further"].append(figure._replace(panels=others))
     return places
 
 
@@ -97,7 +117,7 @@ def _choose_place(figure: RenderedFigure) -> str:
     if figure.stem == "by_parameter":
         return "top"
     if not figure.is_folded:
-        return "main"
+        return "opening" if figure.stem in ("messages_by_n", "latency_by_n") else "main"
     return "theory" if figure.stem == "bounds_by_n" else "more"
 
 
@@ -109,13 +129,9 @@ def count_columns(figure: RenderedFigure) -> int:
 
 
 def list_groups(sheet: Sheet) -> list[Group]:
-    """List the sections of the scorecard, and the failure pattern that a finding is about."""
-    sections = sheet.scorecard
-    worst = choose_worst(sheet.sections)
-    if sections and worst is not None and not worst.is_scored:
-        sections.append(worst)
+    """List the sections of the scorecard."""
     groups = []
-    for section in sections:
+    for section in sheet.scorecard:
         violators = list_violators(sheet, section)
         has_outcome = bool(violators) or not section.is_uneventful
         groups.append(Group(section, has_outcome, sheet.list_growth(section), violators))
@@ -134,21 +150,34 @@ def tooltip_of(cell: Cell) -> str:
 
 
 def view_matrix(sheet: Sheet, simulated: Sheet | None) -> PatternMatrix:
-    """Return the matrix of a sheet. Its columns and legend also cover the `simulated` rows."""
+    """Return a cold start and all faults of a sheet, and the middle loss that was `simulated`."""
     rows = [it for it in sheet.sections if not it.is_scored or not it.setup.is_first]
-    names = sheet.list_algorithms(sheet.patterns or rows)
-    shown = list(rows)
+    if sheet.results.has_downtime:
+        rows = [it for it in sheet.leading if it.setup.is_first] + rows
+    names = sheet.list_algorithms(rows)
+    lossy = None
     if simulated:
-        names += simulated.list_algorithms(simulated.sections)
-        shown += simulated.sections
-    return PatternMatrix(
-        rows, {name: sheet.label(name) for name in names}, sheet.list_outcomes(shown)
-    )
+        rates = sorted(filter(_read_loss, simulated.sections), key=_read_loss)
+        lossy = rates[len(rates) // 2]
+        names += simulated.list_algorithms([lossy])
+    labels = {name: sheet.label(name) for name in names}
+    return PatternMatrix(rows, lossy, labels, sheet.list_outcomes([*rows, *filter(None, [lossy])]))
 
 
-def list_differences(sheet: Sheet, usual: Conditions) -> str:
-    """Return those conditions of a sheet that the page's table of conditions does not have."""
-    own = list_conditions(sheet.results, sheet.sections)
+def _read_loss(section: Section) -> float:
+    loss = section.setup.election.spec.values.get("loss")
+    return loss.number if loss else 0.0
+
+
+def name_row(section: Section) -> str:
+    """Return the title of a matrix's row. Beside faults, a first election is a cold start."""
+    title = section.format_row_title()
+    return re.sub("^first election(, all start)?", "cold start", title)
+
+
+def list_differences(sheet: Sheet, usual: Conditions, sections: Sequence[Section] = ()) -> str:
+    """Return the conditions of a sheet, or some sections, that the page's table does not have."""
+    own = list_conditions(sheet.results, sections or sheet.sections)
     return f"{'; '.join(text for topic, text in own.items() if usual.get(topic) != text)}."
 
 
@@ -193,15 +222,15 @@ def look_of(sheet: Sheet, name: str) -> dict[str, Any]:
 
 
 def failover_bar(section: Section, name: str) -> FailoverBar | None:
-    """Return the bar of a failover time, on the scale of its column; None without a time."""
-    cells = section.columns[FAILOVER]
+    """Return the bar of a fault's time, on the scale of its column; None without a time."""
+    cells = section.columns[section.time]
     cell = cells[name]
-    ends = [end for it in cells.values() for end in (it.value, it.high) if end > 0]
-    if not cell.value > 0:
+    ends = [end for it in cells.values() for end in (it.value, it.high) if 0 < end < math.inf]
+    if not 0 < cell.value < math.inf:
         return None
 
     def percent(seconds: float) -> float:
-        return 0.0 if math.isnan(seconds) else round(100 * seconds / max(ends), 1)
+        return 0.0 if math.isnan(seconds) else round(100 * min(1, seconds / max(ends)), 1)
 
     detection = section.columns[DETECTION][name]
     total = percent(cell.value)
@@ -261,14 +290,13 @@ def make_helpers(older: Results | None) -> dict[str, Any]:
     """Return the functions and constants that the templates use."""
     functions = [
         *(classes, align, count_columns, shade_of, list_other_failures, list_violators, paint),
-        *(list_groups, label_rows, list_differences, view_matrix, explain_gap),
+        *(list_groups, label_rows, list_differences, view_matrix, name_row, explain_gap),
         *(look_of, tooltip_of, failover_bar),
     ]
     helpers: dict[str, Any] = {function.__name__: function for function in functions}
     return helpers | {
         "baseline": Baseline(older),
         "messages": MESSAGES,
-        "failover": FAILOVER,
         "shades": SPLIT_BRAIN_SHADES,
         "max_open_panels": MAX_OPEN_PANELS,
     }

@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator
 from itertools import groupby, islice, zip_longest
-from operator import attrgetter
 from pathlib import Path
 from textwrap import wrap
 
@@ -65,8 +64,8 @@ def _format_findings(findings: list[Finding], width: int) -> Iterator[Text]:
     """Yield the lines of some findings, which begin below one another after their topics."""
     left = max((len(finding.topic) for finding in findings), default=0) + 2
     room = max(width - left, MIN_LABEL_WIDTH)
-    for topic, own in groupby(findings, attrgetter("topic")):
-        lines = [line for it in own for line in wrap(it.line, room, break_on_hyphens=False)]
+    for topic, text in findings:
+        lines = wrap(text, room, break_on_hyphens=False)
         for first, line in zip_longest([topic], lines, fillvalue=""):
             yield Text(first.ljust(left) + line)
 

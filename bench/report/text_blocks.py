@@ -15,18 +15,17 @@ from bench.report.table.axis_summary import AxisSummary, list_size_grids, summar
 from bench.report.table.captions import describe_trials
 from bench.report.table.cells import Cell
 from bench.report.table.conditions import format_headline
-from bench.report.table.findings import Finding, choose_leading, choose_worst, list_telling
+from bench.report.table.findings import Finding, list_findings
 from bench.report.table.grids import Entry, Grid, GridColumn, Tone
 from bench.report.table.growth import explain_growth
 from bench.report.table.measures import MESSAGES
 from bench.report.table.outcomes import Ending, Outcome
-from bench.report.table.safety import find_safest
 from bench.report.table.sections import Section
 from bench.report.table.sheets import Sheet, default_sheet, list_sheets
 from bench.report.table.warnings import list_warnings
 
 # The outcomes that a reader does not understand without a note
-UNFAMILIAR = (Outcome.STALE_LEADER, Outcome.NOT_TESTED)
+UNFAMILIAR = (Outcome.DISAGREEMENT, Outcome.STALE_LEADER, Outcome.NOT_TESTED)
 
 Block = Entry | Grid | Finding
 
@@ -43,12 +42,14 @@ def list_blocks(results: Results, is_brief: bool = False) -> list[Block]:
     is_overview = is_brief and bool(settings and settings.is_overview and sheets)
     blocks = list(_list_sweep_blocks(sweep, is_brief))
     if sheets:
-        blocks += _list_sheet_blocks(results, default_sheet(sheets), is_brief, is_overview)
+        blocks += _list_sheet_blocks(default_sheet(sheets), is_brief, is_overview)
+    findings = list_findings(results.textbook)
+    blocks = [*blocks, *findings] if is_brief else [*findings, *blocks]
     blocks += [Entry(note, Tone.NOTE) for note in describe_network(results)]
     if not results.systems.trials.empty:
         blocks.append(Entry(f"For a service: {answer_service(results).sentence}."))
-    # In the terminal, the table and the findings say who failed
-    is_said = is_overview or (is_brief and sweep.is_complete)
+    # In the terminal, the findings say who failed
+    is_said = is_brief and (results.systems.trials.empty or sweep.is_complete)
     warnings = list_warnings(results, counts_failures=not is_said)
     return blocks + [Entry(warning.text, Tone.FAILURE) for warning in warnings]
 
@@ -62,20 +63,15 @@ def _list_sweep_blocks(sweep: AxisSummary, is_brief: bool) -> Iterator[Block]:
     elif not table.results.trials["real"].any():
         yield Entry(format_headline(table.results, table.sections), Tone.TITLE)
     yield from sweep.grids
-    for finding in sweep.findings:
-        yield finding._replace(condition="") if is_brief and len(sweep.grids) == 1 else finding
     yield from (Entry(note, Tone.NOTE) for note in sweep.notes)
 
 
-def _list_sheet_blocks(
-    results: Results, sheet: Sheet, is_brief: bool, is_overview: bool
-) -> Iterator[Block]:
+def _list_sheet_blocks(sheet: Sheet, is_brief: bool, is_overview: bool) -> Iterator[Block]:
     scored = sheet.scorecard
     patterns = sheet.patterns
     by_size = [] if is_overview and scored else list_size_grids(sheet)
     if is_overview and scored:
-        scored = choose_leading(scored)
-        scored += filter(None, [choose_worst(patterns)])
+        scored = [*sheet.leading, *filter(None, [sheet.worst_pattern])]
         patterns = []
 
     if is_brief:
@@ -86,26 +82,10 @@ def _list_sheet_blocks(
         yield make_matrix(sheet, is_brief)
     yield from by_size
 
-    yield from filter(None, [find_safest(results.textbook, sheet)])
-    for finding in sheet.findings:
-        yield _shorten(finding, scored) if is_brief else finding
     notes = _list_notes(sheet, [*scored, *patterns], has_growth=bool(by_size) or not is_brief)
     yield from (Entry(note, Tone.NOTE) for note in notes)
     if not is_brief:
         yield Entry(sheet.conditions, Tone.NOTE)
-
-
-def _shorten(finding: Finding, sections: Sequence[Section]) -> Finding:
-    """Keep only as much of a finding's condition as tells its column from the others."""
-    titles = [
-        it.setup.title for it in sections if finding.topic in (one.least for one in it.scored)
-    ]
-    faults = [title.partition(", ")[0] for title in titles]
-    if len(titles) == 1:
-        return finding._replace(condition="")
-    if len(set(faults)) == len(titles):
-        return finding._replace(condition=finding.condition.partition(", ")[0])
-    return finding
 
 
 def _list_notes(sheet: Sheet, sections: Sequence[Section], has_growth: bool) -> Iterator[str]:
@@ -121,13 +101,13 @@ def _list_notes(sheet: Sheet, sections: Sequence[Section], has_growth: bool) -> 
 def make_scorecard(
     sheet: Sheet, sections: Sequence[Section], is_brief: bool = False, has_growth: bool = True
 ) -> Grid:
-    """Return a row for each algorithm. Of a failure pattern, it has only the outcome."""
+    """Return a row for each algorithm. Of a failure pattern, it has the time and the outcome."""
     names = sheet.list_algorithms(sections)
     columns = []
     for section in sections:
         for head, entries in _list_columns(sheet, section, is_brief, has_growth):
             filled = [entries.get(name, Entry()) for name in names]
-            columns.append(GridColumn(section.setup.title, head, filled))
+            columns.append(GridColumn(section.title, head, filled))
     return Grid(pluralize(sheet.n, "node"), [*map(sheet.label, names)], columns)
 
 
@@ -136,11 +116,16 @@ def _list_columns(
 ) -> Iterator[tuple[str, dict[str, Entry]]]:
     """Yield the heading and the entries of each column of a section."""
     growth = sheet.list_growth(section) if has_growth else {}
-    for measure in list_telling(section) if is_brief else section.scored:
-        entries = {
-            name: _format_cell(it, is_brief) for name, it in section.columns[measure].items()
-        }
+    scored = section.telling if is_brief else section.scored
+    for measure in scored or [section.time]:
+        cells = section.columns[measure]
+        entries = {name: _format_cell(cell, is_brief) for name, cell in cells.items()}
         yield measure.name if is_brief else measure.head, entries
+        if measure is MESSAGES and any(cell.explanation for cell in cells.values()):
+            yield (
+                "+ detector",
+                {name: Entry(measure.format(it.extra)) for name, it in cells.items()},
+            )
         if measure is MESSAGES and set(growth.values()) - {CANNOT_TELL}:
             yield "Growth", {name: Entry(order) for name, order in growth.items()}
     if not section.is_uneventful:
@@ -155,9 +140,9 @@ def _format_cell(cell: Cell, is_brief: bool) -> Entry:
 
 
 def _format_ending(ending: Ending) -> Entry:
-    """Format how trials ended, with a line for each of two outcomes."""
-    first, _, second = ending.text.partition(", ")
-    return Entry(first, _tone(ending), second)
+    """Format how trials ended, with a line for each outcome."""
+    first, *others = ending.details
+    return Entry(first, _tone(ending), "\n".join(others))
 
 
 def make_matrix(sheet: Sheet, is_brief: bool = False) -> Grid:
@@ -166,8 +151,8 @@ def make_matrix(sheet: Sheet, is_brief: bool = False) -> Grid:
     for name in sheet.list_algorithms(sheet.patterns):
         entries = [_format_pattern(section, name, is_brief) for section in sheet.patterns]
         columns.append(GridColumn("", sheet.label(name), entries))
-    labels = [section.row_title for section in sheet.patterns]
-    return Grid(f"Failover, {pluralize(sheet.n, 'node')}", labels, columns)
+    labels = [section.format_row_title() for section in sheet.patterns]
+    return Grid(f"{sheet.time.name}, {pluralize(sheet.n, 'node')}", labels, columns)
 
 
 def _format_pattern(section: Section, name: str, is_brief: bool) -> Entry:
@@ -175,13 +160,15 @@ def _format_pattern(section: Section, name: str, is_brief: bool) -> Entry:
     if name not in section.endings:
         return Entry()
     ending = section.endings[name]
-    time = section.columns[section.time][name].quantity or "—"
+    cell = section.columns[section.time][name]
+    time = cell.quantity or "—"
     if ending.is_uneventful:
-        return Entry(time, Tone.PLAIN, "" if is_brief else section.describe_messages(name))
-    second = " for ".join(filter(None, [ending.text, ending.duration]))
+        return Entry(time, Tone.PLAIN, "" if is_brief else section.columns[MESSAGES][name].quantity)
+    text = "\n".join([time, *cell.remarks])
     if is_brief:  # a column of a terminal is narrow
-        second = re.sub(",? (?=in |for |split )", "\n", second)
-    return Entry(time, _tone(ending), second)
+        text = re.sub(" (?=in |for )", "\n", text)
+    first, _, second = text.partition("\n")
+    return Entry(first, _tone(ending), second)
 
 
 def _tone(ending: Ending) -> Tone:

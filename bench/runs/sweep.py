@@ -86,8 +86,7 @@ def sweep(  # noqa: PLR0913 (the last three are optional)
                     missing = shuffle(missing, settings.seed)
                 begin(missing)
                 yield from run_batch(run, batch, missing)
-        for batch in batches:
-            store_median_trials(run, batch)
+        store_median_trials(run, batches)
     if cluster is None and any(batch.in_rounds for batch in batches):
         loads = (other_load.read(), run.manifest.other_load)  # a resumed run has its own
         run.manifest.other_load = max((it for it in loads if it is not None), default=None)
@@ -112,15 +111,16 @@ def run_batch(run: Run, batch: EngineBatch, missing: Schedule) -> Iterator[tuple
         yield planned, row
 
 
-def store_median_trials(run: Run, batch: EngineBatch) -> None:
+def store_median_trials(run: Run, batches: Iterable[EngineBatch]) -> None:
     """Store the events of the trials with the median downtime. A simulation repeats them."""
-    chosen = [trial for trial in batch.medians.choose() if trial not in batch.traced]
-    logs = [batch.medians.logs.get(trial) for trial in chosen]
-    if chosen and batch.medians.is_repeatable:
-        job = Job(run.folder.name, frozenset(chosen))
-        logs = [log for _, _, log in batch.session.run(job, batch.planned.pick(chosen))]
-    for log in filter(None, logs):
-        run.store_events(log)
+    for session, planned, traced, medians, _ in batches:
+        chosen = [trial for trial in medians.choose() if trial not in traced]
+        logs = [medians.logs.get(trial) for trial in chosen]
+        if chosen and medians.is_repeatable:
+            job = Job(run.folder.name, frozenset(chosen))
+            logs = [log for _, _, log in session.run(job, planned.pick(chosen))]
+        for log in filter(None, logs):
+            run.store_events(log)
 
 
 def plan_batch(

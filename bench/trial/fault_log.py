@@ -59,6 +59,19 @@ def list_targets(text: str, action: str) -> list[Position]:
     return [it.position for it in entries if it.position is not None]
 
 
+def count_most_down(text: str) -> int:
+    """Count the most nodes that had crashed and not recovered at one time, by a fault log."""
+    down = set[Position | None]()
+    most = 0
+    for entry in read_fault_log(text):
+        if entry.action == EventKind.CRASH:
+            down.add(entry.position)
+        elif entry.action == EventKind.RECOVER:
+            down.discard(entry.position)
+        most = max(most, len(down))
+    return most
+
+
 def format_injection(fired: FiredFault, since: int) -> str:
     """Format a fault log entry: action, target, role, and time after `since` (ns)."""
     whom = ""

@@ -78,6 +78,11 @@ def disambiguating_files(
     return namesakes
 
 
+def capitalize(text: str) -> str:
+    """Put the first letter in upper case, and leave the others as they are."""
+    return text[:1].upper() + text[1:]
+
+
 def join_names(names: Iterable[str], word: str = "and") -> str:
     """Join names as in a sentence: `a, b and c`."""
     *others, last = names

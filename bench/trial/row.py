@@ -127,7 +127,7 @@ class Row(msgspec.Struct, kw_only=True):
 
     @property
     def is_evidence(self) -> bool:
-        """Return whether the trial shows an error or two leaders of a term, and keeps its events."""
+        """Return whether the trial shows an error or a violation, and so keeps its events."""
         return self.is_broken or self.violations > 0
 
 

@@ -26,11 +26,10 @@ from bench.report.data.grouping import pick
 from bench.report.data.results import Results
 from bench.report.systems.advice import AnsweredQuestion, answer_service, join_claims
 from bench.report.systems.claims import Claim
-from bench.report.table.findings import capitalize
 from bench.report.table.measures import LEADERLESS
 from bench.report.table.sections import Section
 from bench.report.table.warnings import describe_livelocks
-from bench.trial.format_names_and_units import link_delay
+from bench.trial.format_names_and_units import capitalize, link_delay
 
 TEXTBOOK_QUESTION = (
     "Which textbook algorithm needs the least time and the fewest messages, "

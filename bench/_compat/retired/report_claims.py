@@ -48,7 +48,8 @@ def _format_first_place(
     if claim.others_wait:
         detail += "; not ranked: those that wait for a timeout"
     answer = answer or _name(cost.variant for cost in best)
-    return f"{measure.least} ({condition}): {answer}. {detail}"
+    topic = "Fewest messages" if measure is MESSAGES else "Lowest latency"
+    return f"{topic} ({condition}): {answer}. {detail}"
 
 
 # -- textbook algorithms -------------------------------------------------------------------------

@@ -21,6 +21,7 @@ from bench.trial.failure_detector import Detector
 if TYPE_CHECKING:
     from pandas.api.typing import SeriesGroupBy
 
+Values = np.ndarray[Any, Any]
 P99_TRIALS = 100  # with fewer, a 99th percentile is an extrapolation
 NEARLY_ALL = 0.98  # the fraction of a duration that counts as all of it
 MIN_INTERVAL_TRIALS = 5  # with fewer, a median has no confidence interval
@@ -52,18 +53,48 @@ def estimate(
 ) -> pd.DataFrame:
     """Return the fields of `Estimate` for each cell that has values in `column`."""
     trials = finished[[*keys, "round", "clock_error_s", column]].dropna(subset=column)
-    samples = trials.groupby(keys, sort=False)[column]
-    found = samples.agg(["median", "size", "min", "max"])
+    cells = trials.groupby(keys, sort=False)
+    found = cells[column].agg(["median", "size", "min", "max"])
     found = found.set_axis(["value", "trials", "least", "most"], axis="columns")
     if with_interval and not trials.empty:
-        if column.endswith("_s") and column not in RATES:
-            intervals = times_with_intervals(trials, keys, column, "value")
+        # Arrays, since pandas needed a millisecond for each cell
+        values, rounds, errors = (
+            trials[name].to_numpy(dtype=float) for name in (column, "round", "clock_error_s")
+        )
+        is_time = column.endswith("_s") and column not in RATES
+        members = [cells.indices[key] for key in found.index]
+        if is_time:
+            intervals = [_time_interval(values[it], rounds[it], errors[it]) for it in members]
         else:
-            intervals = medians_with_intervals(samples, "value", "value_")
-        found = found.assign(low=intervals["value_low"], high=intervals["value_high"])
+            intervals = [median_interval(values[it]) for it in members]
+        found[["low", "high"]] = intervals
         for key in _list_enumerated(finished, keys, column):
             found.loc[key, ["low", "high"]] = found.loc[key, "value"]
     return found.reindex(columns=Estimate._fields)
+
+
+def select_independent(values: Values, rounds: Values) -> Values:
+    """Return the independent samples of some times: the medians of their rounds, if enough ran.
+
+    Consecutive trials on real processes are autocorrelated, but rounds are far apart in time.
+    """
+    numbers = np.unique(rounds[~np.isnan(rounds)])
+    if len(numbers) < MIN_INTERVAL_TRIALS:
+        return values
+    return np.array([np.median(values[rounds == number]) for number in numbers])
+
+
+def _time_interval(values: Values, rounds: Values, clock_errors: Values) -> tuple[float, float]:
+    """Return the interval of a median time.
+
+    Across hosts, it is widened by the clock error, which more trials do not reduce.
+    """
+    low, high = median_interval(select_independent(values, rounds))
+    # The median of all trials need not be that of the rounds
+    median = np.median(values)
+    known = clock_errors[~np.isnan(clock_errors)]
+    error = np.median(known) if len(known) else 0.0
+    return np.maximum(np.minimum(low, median) - error, 0.0), np.maximum(high, median) + error
 
 
 def _list_enumerated(finished: pd.DataFrame, keys: list[str], column: str) -> Iterator[Any]:
@@ -71,16 +102,19 @@ def _list_enumerated(finished: pd.DataFrame, keys: list[str], column: str) -> It
 
     Each rank of the initiator ran equally often, at least twice, and always gave the same value.
     """
-    is_single = (finished["starts"] == "one") & finished["ids"].str.contains(",")
-    single = finished[is_single].dropna(subset=column)
-    for key, cell in single.groupby(keys, sort=False):
-        repeats, rest = divmod(len(cell), cell["n"].iloc[0])
+    columns = list(dict.fromkeys([*keys, "n", "ids", "initiators", column]))
+    single = finished.loc[finished["starts"] == "one", columns].dropna(subset=column)
+    single = single[single["ids"].str.contains(",")]
+    sizes = single["n"].to_numpy()
+    for key, rows in single.groupby(keys, sort=False).indices.items():
+        repeats, rest = divmod(len(rows), sizes[rows[0]])
         if repeats < 2 or rest:
             continue
+        cell = single.iloc[rows]
         ranks = list(map(_rank_initiator, cell["ids"], cell["initiators"]))
         by_rank = cell[column].groupby(ranks)
         if (by_rank.size() == repeats).all() and (by_rank.nunique() == 1).all():
-            yield key if len(keys) > 1 else key[0]
+            yield key
 
 
 def _rank_initiator(ids: str, initiator: str) -> int:
@@ -95,13 +129,13 @@ def read_estimates(finished: pd.DataFrame, keys: list[str], column: str) -> dict
     return {key: Estimate(*fields) for key, *fields in rows}
 
 
-def median_interval(sample: "pd.Series[float]") -> tuple[float, float]:
+def median_interval(sample: "pd.Series[float] | Values") -> tuple[float, float]:
     """Return the distribution-free 95% confidence interval of the median.
 
     Its ends are order statistics. The range of five values covers the median in 94% of samples;
     with fewer values, both ends are NaN.
     """
-    values = sample.to_numpy(dtype=float, na_value=np.nan)
+    values = np.asarray(sample, dtype=float)
     values = np.sort(values[~np.isnan(values)])
     if len(values) < MIN_INTERVAL_TRIALS:
         return float("nan"), float("nan")
@@ -125,41 +159,6 @@ def medians_with_intervals(
         f"{prefix}high": intervals.map(itemgetter(1)),
     }
     return pd.DataFrame(columns)
-
-
-def times_with_intervals(
-    trials: pd.DataFrame, keys: list[str], column: str, name: str
-) -> pd.DataFrame:
-    """Return the median time of each cell in column `name`, with `name_low` and `name_high`.
-
-    Across hosts, the interval is widened by the clock error, which more trials do not reduce.
-    """
-    cells = _times_with_sampling_error(trials, keys, column, name)
-    clock_error = trials.groupby(keys, sort=False)["clock_error_s"].median().fillna(0.0)
-    cells[f"{name}_low"] = (cells[f"{name}_low"] - clock_error).clip(lower=0)
-    cells[f"{name}_high"] += clock_error
-    return cells
-
-
-def _times_with_sampling_error(
-    trials: pd.DataFrame, keys: list[str], column: str, name: str
-) -> pd.DataFrame:
-    """Return the table of `times_with_intervals`, for exact clocks.
-
-    Consecutive trials on real processes are autocorrelated, but rounds are far apart in time. So
-    if a cell ran in enough rounds, their medians are its samples.
-    """
-    cells = medians_with_intervals(trials.groupby(keys, sort=False)[column], name, f"{name}_")
-    by_round = trials.groupby([*keys, "round"], sort=False)[column].median().dropna()
-    if by_round.empty:
-        return cells
-    rounds = medians_with_intervals(by_round.groupby(level=keys)).reindex(cells.index)
-    # The median of all trials need not be that of the rounds
-    low = rounds["low"].clip(upper=cells[name])
-    high = rounds["high"].clip(lower=cells[name])
-    cells[f"{name}_low"] = low.fillna(cells[f"{name}_low"])
-    cells[f"{name}_high"] = high.fillna(cells[f"{name}_high"])
-    return cells
 
 
 # -- cells ---------------------------------------------------------------------------------------

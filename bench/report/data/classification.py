@@ -9,6 +9,7 @@ import pandas as pd
 from bench.report.data.grouping import count_logged, map_faults, mark_faults, needs_quorum
 from bench.runs.storage.manifest import Manifest
 from bench.trial.execution_record import TrialVerdict
+from bench.trial.fault_log import count_most_down
 from bench.trial.labels import MAJORITY
 
 
@@ -17,13 +18,14 @@ class Outcome(Enum):
 
     SPLIT_BRAIN = "split brain"
     NO_LEADER = "no leader"
+    DISAGREEMENT = "disagreement"
     STALE_LEADER = "stale leader"
     NOT_TESTED = "not tested"
     ONE_LEADER = "one leader"
 
     @property
     def is_failure(self) -> bool:
-        return self in (Outcome.SPLIT_BRAIN, Outcome.NO_LEADER)
+        return self in (Outcome.SPLIT_BRAIN, Outcome.NO_LEADER, Outcome.DISAGREEMENT)
 
     @property
     def key(self) -> str:
@@ -49,7 +51,8 @@ def classify_trials(trials: pd.DataFrame) -> "pd.Series[str]":
     # The first rule that holds decides
     rules = {
         Outcome.SPLIT_BRAIN: shares_term | (has_two & ~trials["has_quorum"]),
-        Outcome.NO_LEADER: _mark_no_leader(trials),
+        Outcome.NO_LEADER: ~mark_served(trials) | trials["livelock"].isin([True]),
+        Outcome.DISAGREEMENT: ~trials["elected"],
         Outcome.STALE_LEADER: has_two,
         Outcome.NOT_TESTED: trials["overlap_anywhere"].isna() | had_no_effect,
     }
@@ -70,8 +73,24 @@ def mark_shared_terms(trials: pd.DataFrame) -> "pd.Series[bool]":
     return trials["violations"] > 0
 
 
-def _mark_no_leader(trials: pd.DataFrame) -> "pd.Series[bool]":
-    """Mark the trials that ended without a stable leader."""
+def mark_served(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the trials at whose end a quorum followed a leader.
+
+    Older rows say only whether all nodes did, or some.
+    """
+    is_divided = ~trials["real"] & (trials["verdict"] == TrialVerdict.SPLIT)
+    stored = trials["serves_at_end"].astype("boolean")
+    return stored.fillna(trials["elected"] | is_divided).astype(bool)
+
+
+def mark_no_majority(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the trials of algorithms in which half of the nodes or more were down at some time."""
+    down = trials["dead"].str.count(r"\d+") + trials["fault_log"].map(count_most_down).astype(int)
+    return ~trials["real"] & (2 * down >= trials["n"])
+
+
+def _mark_failed(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the trials that ended without a stable leader that all live nodes agree on."""
     return ~trials["elected"] | trials["livelock"].isin([True])
 
 
@@ -82,7 +101,7 @@ BROKEN = "broken promises"
 FAILURES: dict[str, MarkFailed] = {
     BROKEN: lambda trials: trials["broken"],
     "split brain": lambda trials: mark_outcome(trials, Outcome.SPLIT_BRAIN),
-    "failed elections": _mark_no_leader,
+    "failed elections": _mark_failed,
     "two leaders": mark_shared_terms,
 }
 

@@ -79,6 +79,12 @@ def select_simulated_loss(book: Results) -> Results:
     return drop_simulated(book, trials[~is_swept])
 
 
+def select_other_simulated(book: Results) -> Results:
+    """Return `book.simulation` without the lossy trials of a sweep, which has its own plot."""
+    swept = select_simulated_loss(book).trials
+    return drop_simulated(book, swept[mark_faults(swept, lambda fault: "loss" in fault.values)])
+
+
 def drop_simulated(book: Results, dropped: pd.DataFrame) -> Results:
     """Return `book.simulation` without some trials. Its labels omit what the others share."""
     return replace(book, trials=book.trials.drop(dropped.index)).simulation

@@ -6,7 +6,7 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
-from bench.report.data.classification import classify_trials, mark_quorums
+from bench.report.data.classification import classify_trials, mark_no_majority, mark_quorums
 from bench.report.data.frames import Frames, check_memory, make_frames, stream_frames
 from bench.report.data.grouping import (
     count_leader_faults,
@@ -65,6 +65,7 @@ def load_results(
     _add_validity(trials)
     _add_times(trials)
     trials["has_quorum"] = mark_quorums(trials, manifest)
+    trials["no_majority"] = mark_no_majority(trials)
     trials["outcome"] = classify_trials(trials)
     add_swept_values(trials)
     trials["cpu_bound"] = _mark_cpu_bound(trials, manifest)
@@ -127,6 +128,8 @@ def _count_positions(texts: "pd.Series[str]") -> "pd.Series[int]":
 def _add_times(trials: pd.DataFrame) -> None:
     """Add the derived times, and clear those that are not comparable."""
     trials["on_other_host"] = False
+    # Otherwise a trial would be rewarded for ending early without a leader
+    trials["downtime_s"] = trials["downtime_s"].mask(trials["serves_at_end"].isin([False]), np.inf)
     # Across hosts, so short a split brain may be an error of the clocks, or may be real
     is_uncertain = trials["overlap_s"].between(0, trials["clock_error_s"], inclusive="right")
     trials.loc[is_uncertain, "overlap_s"] = np.nan
@@ -138,6 +141,7 @@ def _add_times(trials: pd.DataFrame) -> None:
         # Three are settings, `wall_s` identifies simulated trials, and the last is a rate
         others = ["delta_s", "heartbeat_s", "timeout_s", "wall_s", "idle_requests_s"]
         others.append("clock_error_s")  # which identifies trials across hosts
+        others += ["max_timeout_s", "quorum_window_s"]  # settings, too
         times = trials.filter(regex="_s$").columns.drop(others)
         trials.loc[trials["on_other_host"], times] = np.nan
     # Before schema 5, a paused node counted as a leader

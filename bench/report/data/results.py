@@ -11,6 +11,7 @@ Which trials count:
     elected: valid, and all nodes agreed on one leader in the end: a success.
     finished: a success whose cell has at least as many successes as failures. Only these have
         times and are averaged. A cell in which most trials failed has no average, and says so.
+        Only the downtime is taken over all valid trials, since it counts the failures, too.
     broken: valid or not, it shows an error of the algorithm or the suite, and `run` exits with 1.
 """
 
@@ -46,6 +47,7 @@ from bench.trial.format_names_and_units import (
     join_names,
 )
 from bench.trial.labels import is_one_shot, name_services
+from bench.trial.row import NEW_RULES_SCHEMA
 
 MAX_PANELS = 6  # faults that each get a panel in a figure by size
 
@@ -86,6 +88,8 @@ class Results:
         invalid_reason, invalid, elected, finished, broken: as this module defines them.
         outcome: what happened to the leadership, in the words of `Outcome`; missing if invalid.
         has_quorum: whether a leader cannot commit without a majority.
+        no_majority: whether half of the nodes or more were down at some time.
+        downtime_s: as it is stored, but infinite if no leader serves at the end.
         real: whether the trial is of a real system.
         untested: whether its fault had no effect there, so that it says nothing about split brain.
         on_other_host: whether its times are excluded, because most trials of its size and fault
@@ -172,6 +176,23 @@ class Results:
     def finished(self) -> pd.DataFrame:
         """Return the trials that may be averaged."""
         return keep_rows(self.trials, self.trials["finished"])
+
+    @cached_property
+    def valid(self) -> pd.DataFrame:
+        """Return the trials that count."""
+        return keep_rows(self.trials, ~self.trials["invalid"])
+
+    @cached_property
+    def has_downtime(self) -> bool:
+        """Return whether the algorithms' rows have the downtime, also those of the older run."""
+        trials = self.trials
+        is_stored = trials["serves_at_end"].notna()
+        # A row of today lacks it only if it lacks the whole history, because a log overflowed
+        is_older = ~is_stored & (
+            trials["observed_s"].notna() | (trials["schema"] < NEW_RULES_SCHEMA)
+        )
+        has_it = is_stored.any() and not (is_older & ~trials["real"]).any()
+        return bool(has_it) and (self.before is None or self.before.has_downtime)
 
     @cached_property
     def algorithms(self) -> list[str]:

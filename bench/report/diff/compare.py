@@ -29,6 +29,7 @@ from bench.report.diff.omissions import (
     describe_changed_rules,
     describe_inconclusive,
     describe_invalid,
+    describe_other_parameters,
     describe_uncounted,
     describe_unpaired,
     find_ambiguous,
@@ -44,7 +45,7 @@ from bench.report.diff.paired_cells import (
     find_cells,
     pair_algorithms,
 )
-from bench.report.diff.samples import add_rate, compare_measures
+from bench.report.diff.samples import add_rate, compare_measures, keep_shared_measures
 
 
 def compare_runs(first: Path, second: Path) -> Comparison:
@@ -60,6 +61,7 @@ def compare_results(before: Results, after: Results) -> Comparison:
     notes = note_renames(aliases)
     gaps += find_ambiguous(before, after, aliases)
     before, after = map(add_rate, align_runs(before, after, aliases))
+    before, after = keep_shared_measures(before, after)
     elections = {**before.elections, **after.elections}
     cells_before = find_cells(before.trials)
     cells_after = find_cells(after.trials)
@@ -116,6 +118,7 @@ def compare_results(before: Results, after: Results) -> Comparison:
         labels=labels,
         untimed=untimed,
         missing=missing,
+        other_parameters=describe_other_parameters(cells_before, cells_after),
         unpaired=unpaired,
         outcomes=list(compare_outcomes(before, after)),
     )

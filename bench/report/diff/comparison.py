@@ -9,7 +9,14 @@ from bench.report.data.grouping import ElectionKinds
 from bench.report.diff.paired_cells import (
     ComparedCell,
 )
-from bench.report.table.measures import MEASURES, MESSAGES, SYSTEM_MEASURES, Measure
+from bench.report.table.measures import (
+    DOWNTIME,
+    FAILOVER,
+    MEASURES,
+    MESSAGES,
+    SYSTEM_MEASURES,
+    Measure,
+)
 from bench.report.table.outcomes import Ending
 from bench.runs.storage.manifest import Manifest
 
@@ -79,6 +86,14 @@ class Comparison:
     missing: int = 0  # cells that only the first run has
     unpaired: int = 0  # simulated cells whose trials could not be compared in pairs
     outcomes: list[OutcomeChange] = field(default_factory=list)
+    # The algorithms that are left out because their parameters differ, and how they do
+    other_parameters: dict[str, str] = field(default_factory=dict)
+
+    @property
+    def shown(self) -> list[ComparedValue]:
+        """Return the changes for readers: the downtime of a cell replaces its failover time."""
+        replaced = {it.cell for it in self.changes if it.what == DOWNTIME.column}
+        return [it for it in self.changes if it.what != FAILOVER.column or it.cell not in replaced]
 
     @property
     def fails(self) -> bool:

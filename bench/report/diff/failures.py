@@ -4,8 +4,6 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any
 
-import pandas as pd
-
 from bench.report.data.classification import BROKEN, FAILURES, MarkFailed, Outcome, mark_outcome
 from bench.report.data.results import Results
 from bench.report.diff.comparison import ComparedValue, Difference, OutcomeChange
@@ -19,17 +17,13 @@ from bench.report.diff.significance import ALPHA, fisher_test, holm_correction
 from bench.report.table.outcomes import Ending, list_endings
 
 
-def valid_trials(results: Results) -> pd.DataFrame:
-    return results.trials[~results.trials["invalid"]]
-
-
 def compare_safety(before: Results, after: Results) -> list[ComparedValue]:
     """Compare the fractions of failed trials, for each kind of failure in `FAILURES`.
 
     A violated property is never noise, so any larger fraction is a regression. Outside the
     algorithm's model, Fisher's exact test decides for the other failures.
     """
-    pairs = list(pair_cells(valid_trials(before), valid_trials(after)))
+    pairs = list(pair_cells(before.valid, after.valid))
     changes: list[ComparedValue] = []
     for what, mark_failed in FAILURES.items():
         found = [_count_failed(pair, what, mark_failed) for pair in pairs]

@@ -1,5 +1,6 @@
 """Say what a comparison could not decide, and whether that keeps it from passing."""
 
+from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
@@ -7,7 +8,6 @@ from bench._support.plural import pluralize
 from bench.report.data.grouping import ElectionKinds
 from bench.report.data.results import Results
 from bench.report.diff.comparison import GATED, TIME_COLUMNS, ComparedValue, Difference
-from bench.report.diff.failures import valid_trials
 from bench.report.diff.paired_cells import (
     ComparedCell,
     describe_election,
@@ -15,6 +15,7 @@ from bench.report.diff.paired_cells import (
     list_unpaired,
 )
 from bench.report.diff.paired_trials import pair_trials
+from bench.report.diff.samples import select_trials
 from bench.runs.storage.rerun_commands import format_resume
 
 
@@ -43,7 +44,7 @@ def describe_changed_rules(
 def describe_invalid(
     before: Results, after: Results, shared: set[ComparedCell]
 ) -> Iterator[Omission]:
-    old, new = (shared & find_cells(valid_trials(run)) for run in (before, after))
+    old, new = (shared & find_cells(run.valid) for run in (before, after))
     if unjudged := shared - (old & new):
         text = f"a run has no valid trial in {len(unjudged)} of {len(shared)} cells"
         # A cell that is invalid in both runs hides no change
@@ -113,9 +114,25 @@ def find_untimed(results: Results, changes: list[ComparedValue]) -> set[Compared
     """Return the cells that have a time above 0 which is not among the `changes`."""
     cells = set[ComparedCell]()
     for column in TIME_COLUMNS:
-        timed = find_cells(results.finished[results.finished[column] > 0])
+        trials = select_trials(results, column)
+        timed = find_cells(trials[trials[column] > 0])
         cells |= timed - {change.cell for change in changes if change.what == column}
     return cells
+
+
+def describe_other_parameters(
+    before: set[ComparedCell], after: set[ComparedCell]
+) -> dict[str, str]:
+    """Say by algorithm how the parameters differ, if no other condition keeps cells apart."""
+    newer = defaultdict[ComparedCell, set[str]](set)
+    for cell in after - before:
+        newer[cell._replace(parameters="")].add(cell.parameters)
+    found = {}
+    for cell in sorted(before - after):
+        if others := newer.get(cell._replace(parameters="")):
+            old, new = (text or "the defaults" for text in (cell.parameters, min(others)))
+            found[cell.algorithm] = f"{old} before, and {new} after"
+    return found
 
 
 def find_ambiguous(before: Results, after: Results, aliases: dict[str, str]) -> list[str]:

@@ -19,7 +19,7 @@ from bench._support.plural import pluralize
 from bench._support.shell_commands import format_command
 from bench._support.text_tables import as_markdown
 from bench._support.verdict import Decision, Verdict
-from bench.report.data.classification import BROKEN, FAILURES, WORST_FIRST
+from bench.report.data.classification import BROKEN, FAILURES, WORST_FIRST, Outcome
 from bench.report.data.grouping import Variant
 from bench.report.diff.comparison import (
     COMPARED,
@@ -34,7 +34,13 @@ from bench.report.plots.drawing.style import algorithm_style
 from bench.report.table.measures import LEADERLESS, MESSAGES
 from bench.runs.storage.rerun_commands import format_replay
 from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY
-from bench.trial.format_names_and_units import disambiguating_files, format_count, format_ms
+from bench.trial.format_names_and_units import (
+    algorithm_label,
+    disambiguating_files,
+    format_count,
+    format_ms,
+    join_names,
+)
 
 CHANGE_HEADINGS = (
     "algorithm",
@@ -65,7 +71,7 @@ MEASURE_LABELS = {column: measure.head.lower() for column, measure in COMPARED.i
 SAMPLED = {column: MEASURE_LABELS[column] for column in COMPARED}
 SAMPLED[MESSAGES.column] = "schedule-dependent messages"
 MAX_OUTCOMES = 10  # that the summary names
-MARKERS = dict(zip(TIME_COLUMNS, cycle("so^Dv")))
+MARKERS = dict(zip(TIME_COLUMNS, cycle("soP^Dv")))
 
 
 # -- in words ------------------------------------------------------------------------------------
@@ -75,13 +81,24 @@ def describe_changes(comparison: Comparison) -> list[str]:
     """Summarize a comparison: one line for each measure, then notes on the runs."""
     lines = []
     for name in (EXACT, *SAMPLED.values(), SAFETY):
-        if changes := [change for change in comparison.changes if _name_group(change) == name]:
+        if changes := [change for change in comparison.shown if _name_group(change) == name]:
             lines.append(f"{name}: {_sum_up(changes)}")
     lines += _describe_outcomes(comparison)
-    if any(not np.isnan(change.p) for change in comparison.changes):
+    if any(not np.isnan(change.p) for change in comparison.shown):
         lines.append(f"{TEST}: p < {ALPHA}")
     gaps = [f"NOT COMPARED: {gap}" for gap in comparison.gaps]
-    return lines + comparison.notes + gaps
+    return lines + _list_notes(comparison) + gaps
+
+
+def _list_notes(comparison: Comparison) -> list[str]:
+    notes = list(comparison.notes)
+    for name, difference in comparison.other_parameters.items():
+        notes.append(f"{_name(comparison, name)} is left out, with other parameters: {difference}")
+    return notes
+
+
+def _name(comparison: Comparison, algorithm: str) -> str:
+    return comparison.labels.get(algorithm) or algorithm_label(algorithm)
 
 
 def _describe_outcomes(comparison: Comparison) -> list[str]:
@@ -89,7 +106,8 @@ def _describe_outcomes(comparison: Comparison) -> list[str]:
     changes = sorted(comparison.outcomes, key=lambda new: WORST_FIRST.index(new.after.outcome))
     lines = []
     for cell, before, after in changes[:MAX_OUTCOMES]:
-        lines.append(f"outcome of {_name_cell(comparison, cell)}: {after.text}, was {before.text}")
+        then, now = (", ".join(ending.details) for ending in (before, after))
+        lines.append(f"outcome of {_name_cell(comparison, cell)}: {now}, was {then}")
     if others := len(changes[MAX_OUTCOMES:]):
         lines.append(f"another outcome in {pluralize(others, 'more cell')}; --json lists all")
     return lines
@@ -125,7 +143,7 @@ def _sum_up(changes: list[ComparedValue]) -> str:
 
 def judge_comparison(comparison: Comparison) -> Verdict:
     """Return FAIL for a regression, INCONCLUSIVE if something could not be compared, else PASS."""
-    verdicts = Counter(change.verdict for change in comparison.changes)
+    verdicts = Counter(change.verdict for change in comparison.shown)
     worst = _find_worst(comparison)
     if worst is not None and worst.verdict == Difference.WORSE:
         reason = f"{_name_value(comparison, worst)}: {_format_growth(worst)}"
@@ -134,7 +152,7 @@ def judge_comparison(comparison: Comparison) -> Verdict:
         return Verdict(Decision.FAIL, reason)
     if comparison.gaps:
         return Verdict(Decision.INCONCLUSIVE, comparison.gaps[0])
-    reason = f"no regression in {len(comparison.changes):,} compared values"
+    reason = f"no regression in {len(comparison.shown):,} compared values"
     if verdicts[Difference.SLOWER]:
         reason += f"; {verdicts[Difference.SLOWER]} slower, which does not fail"
     if comparison.outcomes:
@@ -145,6 +163,8 @@ def judge_comparison(comparison: Comparison) -> Verdict:
         reason += f"; too few trials for the times of {pluralize(comparison.untimed, 'cell')}"
     if comparison.missing:
         reason += f"; {comparison.after} lacks {pluralize(comparison.missing, 'cell')}"
+    if names := [_name(comparison, name) for name in comparison.other_parameters]:
+        reason += f"; not compared, because the parameters differ: {join_names(names)}"
     return Verdict(Decision.PASS, reason)
 
 
@@ -167,7 +187,7 @@ def make_json(comparison: Comparison) -> dict[str, Any]:
         "after": comparison.after,
         "values": values,
         "outcomes": outcomes,
-        "notes": comparison.notes,
+        "notes": _list_notes(comparison),
         "not_compared": comparison.gaps,
     }
 
@@ -179,7 +199,7 @@ def changed_table(comparison: Comparison) -> Table:
     """Format the changes as a table for the terminal."""
     title = Text(f"{comparison.before} and {comparison.after}")
     table = Table(*CHANGE_HEADINGS, box=rich.box.SIMPLE, title=title)
-    for change in comparison.changes:
+    for change in comparison.shown:
         if change.verdict != Difference.SAME:
             row = map(Text, _list_fields(change, comparison))
             style = "bold red" if change.verdict == Difference.WORSE else ""
@@ -189,7 +209,7 @@ def changed_table(comparison: Comparison) -> Table:
 
 def _label(comparison: Comparison, algorithm: str, parameters: str) -> str:
     """Return the label of an algorithm, with its file if another one has the same label."""
-    names = list(dict.fromkeys(change.cell.algorithm for change in comparison.changes))
+    names = list(dict.fromkeys(change.cell.algorithm for change in comparison.shown))
     file = disambiguating_files(names, comparison.labels)[algorithm]
     settings = ", ".join(filter(None, [file, parameters]))
     return Variant(algorithm, settings, comparison.labels.get(algorithm, ""), parameters).label
@@ -198,7 +218,7 @@ def _label(comparison: Comparison, algorithm: str, parameters: str) -> str:
 def _list_fields(change: ComparedValue, comparison: Comparison) -> tuple[str, ...]:
     """Return the cells of a change's table row, under `CHANGE_HEADINGS`."""
     cell = change.cell
-    write = format_ms if change.what in TIME_COLUMNS else format_count
+    write = _format_time if change.what in TIME_COLUMNS else format_count
     return (
         _label(comparison, cell.algorithm, cell.parameters),
         str(cell.n),
@@ -209,6 +229,10 @@ def _list_fields(change: ComparedValue, comparison: Comparison) -> tuple[str, ..
         _format_ratio(change),
         change.verdict.upper() if change.verdict == Difference.WORSE else change.verdict,
     )
+
+
+def _format_time(seconds: float) -> str:
+    return Outcome.NO_LEADER.value if np.isinf(seconds) else format_ms(seconds)
 
 
 def _format_ratio(change: ComparedValue) -> str:
@@ -246,11 +270,11 @@ def _head_lines(comparison: Comparison) -> tuple[str, str, str]:
     command = format_command("report", newer, "--against", older)
     worst = _find_worst(comparison)
     if worst is None:
-        gaps = [*comparison.gaps, f"{len(comparison.changes)} values compared"]
+        gaps = [*comparison.gaps, f"{len(comparison.shown)} values compared"]
         what = _overall_verdict(comparison).capitalize()
         return f"**{what}**", escape_markdown(gaps[0]), f"See both: {quote_markdown(command)}"
 
-    alike = sum(change.verdict == worst.verdict for change in comparison.changes)
+    alike = sum(change.verdict == worst.verdict for change in comparison.shown)
     more = f", and {alike - 1} more" if alike > 1 else ""
     what = escape_markdown(f"{_name_value(comparison, worst)}{more}")
     if worst.seen_in is not None:
@@ -277,7 +301,7 @@ def _find_worst(comparison: Comparison) -> ComparedValue | None:
         growth = change.after / change.before if change.before else np.inf
         return list(BAD).index(change.verdict), change.what in FAILURES, growth
 
-    bad = [change for change in comparison.changes if change.verdict in BAD]
+    bad = [change for change in comparison.shown if change.verdict in BAD]
     return max(bad, key=weigh, default=None)
 
 
@@ -286,7 +310,7 @@ def _format_growth(change: ComparedValue) -> str:
     if change.what in FAILURES:
         old, new = change.trials
         return f"in {change.after:g} of {new} trials, before in {change.before:g} of {old}"
-    write = format_ms if change.what in TIME_COLUMNS else format_count
+    write = _format_time if change.what in TIME_COLUMNS else format_count
     values = f"{write(change.after)} instead of {write(change.before)}"
     if change.pairs[1]:
         return f"{values} on average, {_format_ratio(change)}"
@@ -296,7 +320,7 @@ def _format_growth(change: ComparedValue) -> str:
 
 
 def _overall_verdict(comparison: Comparison) -> str:
-    if any(change.verdict == Difference.WORSE for change in comparison.changes):
+    if any(change.verdict == Difference.WORSE for change in comparison.shown):
         return "worse"
     if comparison.gaps:
         return "not all could be compared"
@@ -312,7 +336,7 @@ def plot_ratios_by_cell(comparison: Comparison) -> Figure:
 
     There is a panel for each fault, and a row for each algorithm and size.
     """
-    changes = [change for change in comparison.changes if change.what in TIME_COLUMNS]
+    changes = [change for change in comparison.shown if change.what in TIME_COLUMNS]
     faults = list(dict.fromkeys(change.cell.fault for change in changes))
     rows = _list_plot_rows(changes)
     algorithms = list(dict.fromkeys(algorithm for algorithm, _, _ in rows))
@@ -378,7 +402,7 @@ def _draw_ratio(axis: Axes, change: ComparedValue, y: float, colour: str) -> Non
     """Draw one ratio with its interval."""
     marker = MARKERS[change.what]
     if np.isnan(change.ratio):
-        axis.text(1, y, f" {change.verdict}; no ratio to a time of 0", fontsize=7, va="center")
+        axis.text(1, y, f" {change.verdict}; no ratio", fontsize=7, va="center")
     fill = "white" if change.verdict == Difference.SAME else colour
     axis.plot([change.low, change.high], [y, y], color=colour, linewidth=1)
     axis.plot([change.ratio], [y], marker=marker, color=colour, markersize=4, markerfacecolor=fill)

@@ -26,13 +26,14 @@ from bench.report.diff.significance import (
     holm_correction,
     rank_test,
 )
-from bench.report.table.measures import HOPS, MESSAGES
+from bench.report.table.measures import DOWNTIME, HOPS, MESSAGES
 
 # How many times as long real processes must take to count as slower, by what else the machine did
 MARGIN_IF_QUIET = 1.1
 MARGIN_IF_BUSY = 2.0
-# A value of 0 enters a ratio as `NEARLY_ZERO`, so only such a ratio exceeds `MAX_RATIO`
+# A value of 0 or infinity enters a ratio as one of these, so only such a ratio exceeds `MAX_RATIO`
 NEARLY_ZERO = 1e-30
+NEARLY_INFINITE = 1e30
 MAX_RATIO = 1e15
 
 
@@ -45,6 +46,19 @@ def add_rate(results: Results) -> Results:
     return replace(results, trials=trials.assign(**{RATE: rate.where(sent_only_heartbeats)}))
 
 
+def select_trials(results: Results, column: str) -> pd.DataFrame:
+    """Return the trials over which a measure is compared."""
+    return COMPARED[column].select_trials(results)
+
+
+def keep_shared_measures(before: Results, after: Results) -> tuple[Results, Results]:
+    """Return both runs, without the downtime if one of them lacks it."""
+    if before.has_downtime and after.has_downtime:
+        return before, after
+    old, new = (it.trials.assign(**{DOWNTIME.column: np.nan}) for it in (before, after))
+    return replace(before, trials=old), replace(after, trials=new)
+
+
 def compare_measures(
     before: Results, after: Results, exact: set[ComparedCell]
 ) -> list[ComparedValue]:
@@ -52,7 +66,7 @@ def compare_measures(
     gated = [column for column in GATED if before.trials[column].notna().any()]
     reported = []
     for column in COMPARED:
-        is_measured = any((run.finished[column] > 0).any() for run in (before, after))
+        is_measured = any((select_trials(run, column)[column] > 0).any() for run in (before, after))
         if is_measured and column not in GATED:
             reported.append(column)
 
@@ -88,7 +102,9 @@ def compare_measure(
     """
     samples = []
     tests: list[Significance] = []
-    for cell, old_trials, new_trials in pair_cells(before.finished, after.finished):
+    for cell, old_trials, new_trials in pair_cells(
+        *(select_trials(it, column) for it in (before, after))
+    ):
         old = old_trials[column].dropna().to_numpy(float)
         new = new_trials[column].dropna().to_numpy(float)
         if cell in without or not len(old) or not len(new):
@@ -117,7 +133,7 @@ def _judge_samples(samples: SamplePair, column: str, p: float, margin: float) ->
     A machine may be `margin` times as fast or slow, and nodes wait for multiples of δ.
     """
     cell, old, new, grown, delta = samples
-    ratio = hodges_lehmann(old.clip(NEARLY_ZERO), new.clip(NEARLY_ZERO))
+    ratio = hodges_lehmann(*(it.clip(NEARLY_ZERO, NEARLY_INFINITE) for it in (old, new)))
     longest = margin * max(1.0, delta)
     shortest = min(1.0, delta) / margin
     # No machine makes an algorithm send more messages, or take more hops

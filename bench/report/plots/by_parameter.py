@@ -15,6 +15,7 @@ from bench.report.plots.drawing.style import (
     report_figure,
 )
 from bench.report.table.by_axis import AxisTable
+from bench.report.table.estimators import TIME
 from bench.report.table.questions import count_successes, tabulate_sweep
 
 MAX_OPENING_PANELS = 4  # unless the main measure alone has more
@@ -41,6 +42,11 @@ def list_sweep_figures(results: Results) -> Iterator[FigureSpec]:
         opening = 0 if number else len(_choose_opening(tables))
         for place, table in enumerate(tables):
             yield _make_spec(table, ON_REQUEST if place < opening else FOLDED)
+        # The failover time keeps its figure, although the page shows the downtime
+        stems = {table.stem for table in tables}
+        for table in tabulate_sweep(results, x, TIME) if results.has_downtime else ():
+            if table.stem not in stems:
+                yield _make_spec(table, ON_REQUEST)
 
 
 def _make_spec(table: AxisTable, rank: int) -> FigureSpec:

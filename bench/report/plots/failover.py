@@ -2,9 +2,11 @@
 
 from collections import defaultdict
 
+import pandas as pd
 from matplotlib.figure import Figure
 
 from bench.report.data.aggregates import SUMMARY_COLUMNS
+from bench.report.data.grouping import mark_faults
 from bench.report.data.results import Results
 from bench.report.plots.drawing.layout import ReportFigure
 from bench.report.plots.drawing.page_figure import CAPTION, plot_table
@@ -14,9 +16,7 @@ from bench.report.plots.timeline import Strip, plot_timelines
 from bench.report.table.by_axis import AxisTable, Curve, Panel, tabulate
 from bench.report.table.captions import describe_caveats, describe_timeouts, describe_trials
 from bench.report.table.estimators import SPLIT_BRAIN, SUCCEEDED
-from bench.report.table.findings import capitalize, describe_worst
-from bench.report.table.measures import FAILOVER, MESSAGES
-from bench.report.table.sections import list_sections
+from bench.report.table.measures import DOWNTIME, FAILOVER, MESSAGES
 from bench.report.table.setups import Stage, choose_plainest, list_setups
 from bench.runs.storage.reader import read_events, stored_events
 from bench.trial.format_names_and_units import ENGINE_LABELS
@@ -26,7 +26,7 @@ MAX_FAULTS = 2  # which stand side by side
 # -- which trials are shown ----------------------------------------------------------------------
 
 
-def _choose_faults(results: Results) -> list[str]:
+def choose_faults(results: Results) -> list[str]:
     """Choose a leader crash and a partition. Other faults of nodes stand in for a missing one."""
     if results.trials.empty:
         return []
@@ -59,26 +59,30 @@ def select_failovers(results: Results) -> Results:
     n = cells["n"].mode().max()
     faults = cells.loc[cells["n"] == n, "fault"]
     part = results.select((trials["n"] == n) & trials["fault"].isin(faults))
-    return part.select(part.trials["fault"].isin(_choose_faults(part)))
+    return part.select(part.trials["fault"].isin(choose_faults(part)))
 
 
 def select_timelines(results: Results) -> Results:
-    """Return the first trial of each algorithm at the smallest size, under two faults.
+    """Return a trial of each algorithm under two faults, at the size with the most stored faults.
 
-    Its events must be stored. Those of other trials are stored if they fail, and are not typical.
+    Of the trials of a cell whose events are stored, it is the one nearest to the median downtime.
     """
-    trials = results.trials
-    is_smallest = trials["n"] == trials.groupby("fault")["n"].transform("min")
-    firsts = trials[is_smallest].groupby(["fault", "algorithm"])["trial"].min()
-    stored = firsts[firsts.isin(stored_events(results.folder))]
-    part = results.select(trials["trial"].isin(stored) & ~trials["invalid"])
-    return part.select(part.trials["fault"].isin(_choose_faults(part) or part.faults[:1]))
+    trials = results.valid
+    time = trials[DOWNTIME.column if results.has_downtime else FAILOVER.column].astype(float)
+    medians = time.groupby([trials[key] for key in SUMMARY_COLUMNS]).transform("median")
+    distances = (time - medians).abs().mask(time == medians, 0.0)
+    stored = trials.assign(distance=distances)[trials["trial"].isin(stored_events(results.folder))]
+    nearest = stored.sort_values(["distance", "trial"]).drop_duplicates(SUMMARY_COLUMNS)
+    is_faulty = mark_faults(nearest, lambda fault: bool(fault.node_faults))
+    n = (nearest[is_faulty] if is_faulty.any() else nearest)["n"].mode().min()
+    part = results.select(results.trials["trial"].isin(nearest.loc[nearest["n"] == n, "trial"]))
+    return part.select(part.trials["fault"].isin(choose_faults(part) or part.faults[:1]))
 
 
 # -- figures -------------------------------------------------------------------------------------
 
 
-@report_figure("crashes", CAPTION, rank=3)
+@report_figure("crashes", CAPTION, rank=5, time=FAILOVER)
 def plot_failover_by_n(results: Results) -> Figure:
     """Plot the messages and the failover time (ms) after a leader crash against n."""
     return plot_table(tabulate(results, [MESSAGES, FAILOVER], "n"))
@@ -88,6 +92,7 @@ def plot_failover_by_n(results: Results) -> Figure:
     "failovers",
     "A dot is a trial, a marker the median, and a whisker its 95% interval.",
     rank=3,
+    time=FAILOVER,
 )
 def plot_failover_by_trial(results: Results) -> Figure:
     """Plot the failover time (ms) of each trial, with a row for each algorithm."""
@@ -117,26 +122,30 @@ def _name_size(panel: Panel) -> Panel:
 
 @report_figure(
     "timelines",
-    "The numbers are the ids of the nodes that lead. ▼ marks where a fault begins or ends. A stale "
-    "leader has no majority, and cannot commit.",
+    "The numbers are the ids of the nodes that claim to lead. ▼: a fault begins or ends.",
     rank=4,
 )
 def plot_leaders_by_time(results: Results) -> Figure:
     """Plot the leaders of one trial of each algorithm against the time (ms) since the fault."""
     trials = results.trials
     panels = defaultdict[str, list[Strip]](list)
+
+    def order(names: "pd.Series[str]") -> "pd.Series[int]":
+        return names.map(list(results.variants).index)
+
     for setup in list_setups(results):
         own = trials.loc[trials["fault"] == setup.name, ["trial", "algorithm", "n", "has_quorum"]]
-        for trial, name, n, has_quorum in own.sort_values("trial").itertuples(index=False):
+        for trial, name, n, has_quorum in own.sort_values("algorithm", key=order).itertuples(
+            index=False
+        ):
             log = read_events(results.folder, trial)
             strip = Strip(results.variant(name).label, log, has_quorum)
             panels[f"{setup.title}, n = {n:,}"].append(strip)
-    figure = plot_timelines(panels, f"One trial of each algorithm {ENGINE_LABELS[results.engine]}.")
+    time = "downtime" if results.has_downtime else "failover time"
+    which = f"the stored trial nearest to the median {time}, {ENGINE_LABELS[results.engine]}"
+    figure = plot_timelines(panels, f"For each algorithm, {which}.")
     assert isinstance(figure, ReportFigure)
-    for section in list_sections(results):
-        outcome = describe_worst(results, section)
-        figure.reading.append(f"{capitalize(section.setup.title)}: {outcome}.")
-    figure.key.append(figure.heading.subtitle)
+    figure.key, figure.notes = figure.notes, []
     return figure
 
 

@@ -2,6 +2,7 @@
 
 import textwrap
 from collections.abc import Callable, Sequence
+from operator import attrgetter
 
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
@@ -12,14 +13,16 @@ from bench.report.plots.drawing.layout import make_figure
 from bench.report.plots.drawing.style import SPLIT_BRAIN_SHADES, outcome_colour, report_figure
 from bench.report.table.caveats import list_caveats
 from bench.report.table.conditions import describe_conditions
+from bench.report.table.measures import DOWNTIME, MESSAGES, Measure
 from bench.report.table.outcomes import Outcome
 from bench.report.table.sections import Section, list_sections
 
-CELL_SIZE = (1.15, 0.42)  # inches, like the next
+CELL_SIZE = (1.35, 0.5)  # inches, like the next
 LABEL_WIDTH = 2.4
 CAPTION = "The colour is the worst outcome of a cell's trials. An empty cell was not run."
 
 WriteCell = Callable[[Section, str], str]
+ChooseTime = Callable[[Section], Measure]
 
 
 @report_figure("disturbed", CAPTION)
@@ -27,15 +30,29 @@ def plot_failover_by_pattern(results: Results) -> Figure:
     """Plot the median failover time by failure pattern, algorithm and size."""
 
     def write(section: Section, name: str) -> str:
-        return section.columns[section.time][name].quantity
+        return section.columns[section.election_time][name].quantity
 
-    return _plot(results, "Failover time by failure pattern", write, has_caveats=True)
+    return _plot(results, "Failover time by failure pattern", write, attrgetter("election_time"))
+
+
+@report_figure("disturbed", CAPTION, time=DOWNTIME)
+def plot_downtime_by_pattern(results: Results) -> Figure:
+    """Plot the median downtime by failure pattern, algorithm and size."""
+
+    def write(section: Section, name: str) -> str:
+        return section.columns[DOWNTIME][name].quantity
+
+    return _plot(results, "Downtime by failure pattern", write, attrgetter("time"))
 
 
 @report_figure("disturbed", CAPTION)
 def plot_messages_by_pattern(results: Results) -> Figure:
     """Plot the median number of messages by failure pattern, algorithm and size."""
-    return _plot(results, "Messages by failure pattern", Section.describe_messages)
+
+    def write(section: Section, name: str) -> str:
+        return section.columns[MESSAGES][name].quantity
+
+    return _plot(results, "Messages by failure pattern", write)
 
 
 @report_figure("disturbed", CAPTION)
@@ -61,20 +78,23 @@ def plot_simulated_messages_by_pattern(results: Results) -> Figure:
     return plot_messages_by_pattern(results)
 
 
-def _plot(results: Results, title: str, write: WriteCell, has_caveats: bool = False) -> Figure:
+def _plot(results: Results, title: str, write: WriteCell, time: ChooseTime | None = None) -> Figure:
     sections = list_sections(results)
     sizes = sorted({section.n for section in sections})
     setups = {section.setup for section in sections}
     notes = [describe_conditions(results, sections)]
-    if has_caveats:
-        notes += list_caveats(results, [it.columns[it.time] for it in sections])
+    if time:
+        notes += list_caveats(results, [it.columns[time(it)] for it in sections])
     seen = {outcome for section in sections for outcome in section.outcomes}
     handles = [handle for it in Outcome if it in seen for handle in _list_handles(it)]
     width = LABEL_WIDTH + CELL_SIZE[0] * len(results.algorithms)
     size = (width, 0.8 + CELL_SIZE[1] * len(setups))
     figure, axes = make_figure(title, " ".join(notes), handles, len(sizes), size)
     for axis, n in zip(axes, sizes, strict=True):
-        _draw(axis, results, [section for section in sections if section.n == n], write)
+        own = [section for section in sections if section.n == n]
+        _draw(axis, results, own, write)
+        titles = [it.format_row_title(time(it) if time else MESSAGES) for it in own]
+        axis.set_yticks(range(len(own)), [textwrap.fill(title, 32) for title in titles])
         axis.set_title(f"{n:,} nodes")
     return figure
 
@@ -93,13 +113,12 @@ def _draw(axis: Axes, results: Results, sections: Sequence[Section], write: Writ
             colour = outcome_colour(ending.outcome, ending.overlap_s)
             axis.add_patch(Rectangle((x - 0.48, y - 0.46), 0.96, 0.92, facecolor=colour))
             lines = [write(section, name)]
-            if ending.outcome is not Outcome.ONE_LEADER:
-                lines.append(ending.text)
-            text = "\n".join(filter(None, lines))
+            if not ending.is_uneventful:
+                lines += ending.details
+            text = "\n".join(textwrap.fill(line, 22) for line in dict.fromkeys(lines) if line)
             axis.text(x, y, text, ha="center", va="center", size=7.5)
     labels = [textwrap.fill(results.variant(name).label, 15) for name in names]
     axis.set_xticks(range(len(names)), labels)
-    axis.set_yticks(range(len(sections)), [textwrap.fill(it.row_title, 32) for it in sections])
     axis.set(xlim=(-0.5, len(names) - 0.5), ylim=(len(sections) - 0.5, -0.5))
     axis.tick_params(length=0)
     axis.grid(visible=False)

@@ -16,7 +16,7 @@ from bench.report.plots.drawing.page_figure import CAPTION, label_with_value, pl
 from bench.report.plots.drawing.style import SIMULATION, report_figure
 from bench.report.table.by_axis import AxisTable, Curve, Panel, Point
 from bench.report.table.captions import format_caption
-from bench.report.table.estimators import TIME
+from bench.report.table.estimators import SHOWN_TIME
 from bench.report.table.measures import LATENCY, MESSAGES
 from bench.report.table.questions import tabulate_by_size
 from bench.runs.projection.deployments import Deployment
@@ -39,7 +39,7 @@ def plot_latency_by_n(results: Results) -> Figure:
     """Plot the time (ms) of each setup against n; with projections, beside that on a cluster."""
     if projected_sizes(results):
         return _plot_beside_cluster(results)
-    return plot_table(tabulate_by_size(results, [TIME]))
+    return plot_table(tabulate_by_size(results, [SHOWN_TIME]))
 
 
 @report_figure("projected", "Simulated with a machine for each node.")

@@ -1,5 +1,6 @@
 """Write the captions and tables of `report --paper` as LaTeX."""
 
+import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import zip_longest
 from typing import NamedTuple
@@ -16,9 +17,8 @@ from bench.report.table.by_axis import AxisTable
 from bench.report.table.captions import format_caption, name_measure
 from bench.report.table.caveats import list_caveats
 from bench.report.table.conditions import describe_conditions
-from bench.report.table.findings import capitalize
 from bench.report.table.grids import Entry, Grid, Tone, make_axis_grid
-from bench.report.table.measures import FAILOVER, LATENCY, MESSAGES, Measure
+from bench.report.table.measures import DOWNTIME, FAILOVER, LATENCY, MESSAGES, Measure
 from bench.report.table.outcomes import Ending
 from bench.report.table.sections import Section
 from bench.report.table.sheets import Sheet, list_sheets
@@ -26,6 +26,7 @@ from bench.report.table.system_cells import SystemCell
 from bench.report.table.warnings import list_warnings
 from bench.trial.format_names_and_units import (
     FAILS,
+    capitalize,
     format_span,
     format_trial_counts,
     format_value,
@@ -40,6 +41,7 @@ SMALL = 0.8  # the width of a letter of a note, in digits of a value
 INTERVAL = ", interval"
 BEST = ", best"
 BELOW = "below"  # the key of a note in a row of its own
+FAULT_TIMES = {FAILOVER, DOWNTIME}
 SUBJECTS = {MESSAGES: "Messages per election", LATENCY: "Election latency"}
 STALE_NOTE = (
     "Two leaders are split brain, unless the old one is stale: it has no quorum. "
@@ -138,16 +140,20 @@ def caption_systems(fault: str, cells: pd.DataFrame) -> str:
 # -- tables --------------------------------------------------------------------------------------
 
 
-def list_algorithm_tables(results: Results) -> list[LatexTable]:
-    """List for each size a table of the elections' costs, and one of the failover times."""
+def list_algorithm_tables(results: Results, time: Measure | None = None) -> list[LatexTable]:
+    """List for each size a table of the elections' costs, and one of the times of faults.
+
+    That time is the downtime, unless the run lacks it or another `time` is given.
+    """
     elections = list[LatexTable]()
     failovers = list[LatexTable]()
     for sheet in list_sheets(results):
         stem = f"table-{sheet.n}-nodes"
         plain = [it for it in sheet.sections if it.is_scored or it.setup.is_first]
         elections += _make_tables(sheet, plain, stem, [MESSAGES, LATENCY])
-        faulty = [it for it in sheet.sections if not it.setup.is_first]
-        failovers += _make_tables(sheet, faulty, f"{stem}-failover", [FAILOVER])
+        shown = time or sheet.time
+        faulty = [it for it in sheet.sections if shown is DOWNTIME or not it.setup.is_first]
+        failovers += _make_tables(sheet, faulty, f"{stem}-{shown.name.lower()}", [shown])
     return [*elections, *failovers]
 
 
@@ -170,10 +176,8 @@ def _make_table(
     """Tabulate some measures of a sheet."""
     results = sheet.results
     columns = [Column(measure.head, measure.name + INTERVAL) for measure in measures]
-    has_outcomes = FAILOVER in measures or any(
-        it.setup.is_first and not it.is_uneventful for it in sections
-    )
-    if FAILOVER in measures:
+    has_outcomes = not FAULT_TIMES.isdisjoint(measures)
+    if has_outcomes:
         columns.append(Column("Outcome"))
     lines = []
     for section in sections:
@@ -185,7 +189,7 @@ def _make_table(
     caption = [f"{what} at n = {sheet.n}. Brackets hold 95% confidence intervals."]
     caption += [describe_conditions(results, sections), ELECTED_NOTE, "Bold marks the best."]
     caption += list_caveats(results, [it.columns[one] for it in sections for one in measures])
-    if has_outcomes:
+    if has_outcomes or any(it.setup.is_first and not it.is_uneventful for it in sections):
         outcomes = sheet.list_outcomes(sections).items()
         caption += [f"{outcome.value.capitalize()}: {meaning}." for outcome, meaning in outcomes]
     caption += describe_network(part)
@@ -196,13 +200,18 @@ def _make_line(sheet: Sheet, section: Section, name: str, measures: Sequence[Mea
     ending = section.endings[name]
     line = {
         "Algorithm": sheet.label(name),
-        "Election": section.setup.title,
+        "Election": section.title,
         "Elected": f"{ending.elected:,}/{ending.trials:,}",
-        "Outcome": ", ".join(filter(None, [_format_ending(ending), ending.duration])),
+        "Outcome": _shorten(ending.details[-1]),
     }
-    # Beside two measures, a column of a paper has no room for the outcome
-    if section.setup.is_first and not ending.is_uneventful:
-        line[BELOW] = line["Outcome"]
+    # A column of a paper has room for one outcome, and beside two measures for none
+    below = ending.details[:-1]
+    if FAULT_TIMES.isdisjoint(measures):
+        below = ending.details if section.setup.is_first and not ending.is_uneventful else []
+    if any(section.columns[measure][name].is_leaderless for measure in measures):
+        below = below[1:]
+    if below:
+        line[BELOW] = "; ".join(map(_shorten, below))
     for measure in measures:
         cell = section.columns[measure][name]
         line[measure.head] = cell.text
@@ -210,6 +219,11 @@ def _make_line(sheet: Sheet, section: Section, name: str, measures: Sequence[Mea
         if cell.is_best:
             line[measure.head + BEST] = "yes"
     return line
+
+
+def _shorten(outcome: str) -> str:
+    """Write `split brain in 2 of 5 for 1 s` as `split brain 2/5, 1 s`."""
+    return re.sub(r" in (\S+) of ", r" \1/", outcome).replace(" for ", ", ")
 
 
 def _format_ending(ending: Ending) -> str:

@@ -39,7 +39,8 @@ from bench.report.plots.latex import (
     make_systems_table,
 )
 from bench.report.table.by_axis import AxisTable
-from bench.report.table.measures import LATENCY, MESSAGES
+from bench.report.table.estimators import TIME
+from bench.report.table.measures import FAILOVER, LATENCY, MESSAGES
 from bench.report.table.questions import list_size_tables, list_sweep_tables, tabulate_by_size
 from bench.report.table.system_cells import list_system_cells
 from bench.trace.figure_style_and_save import FIGURE_STYLE, save_figure
@@ -73,8 +74,9 @@ def write_paper(results: Results) -> Path:
     systems = choose_systems(results.systems)
     sweeps = list_sweep_tables(results)
     floats = [PREAMBLE]
+    drawn = dict(_list_figures(book, sweeps))
     with mpl.rc_context(COLUMN_STYLE):
-        for stem, table in _list_figures(book, sweeps):
+        for stem, table in drawn.items():
             figure = _plot_panel(table)
             save_figure(figure, folder / f"{stem}.pdf")
             floats.append(format_figure(stem, caption_figure(table) + _describe_scales(figure)))
@@ -95,7 +97,25 @@ def write_paper(results: Results) -> Path:
         replace_file(folder / f"{part.stem}.tex", part.tabular.encode())
         floats.append(part.format_float())
     replace_file(folder / "floats.tex", "\n".join(floats).encode())
+    if book.has_downtime:
+        _write_failovers(folder, results, {*(part.stem for part in tables), *drawn})
     return folder
+
+
+def _write_failovers(folder: Path, results: Results, written: set[str]) -> None:
+    """Write the files of the failover time, which papers include by name, but no floats."""
+    book = results.textbook.primary
+    sweeps = list_sweep_tables(results, TIME)
+    tables = list_algorithm_tables(book, FAILOVER)
+    for swept in sweeps:
+        tables += list_axis_tables(swept, f"table-{_file_stem(swept.stem)}")
+    for part in tables:
+        if part.stem not in written:
+            replace_file(folder / f"{part.stem}.tex", part.tabular.encode())
+    with mpl.rc_context(COLUMN_STYLE):
+        for stem, table in _list_figures(book, sweeps):
+            if stem not in written:
+                save_figure(_plot_panel(table), folder / f"{stem}.pdf")
 
 
 def _list_figures(book: Results, sweeps: Iterable[AxisTable]) -> Iterator[tuple[str, AxisTable]]:

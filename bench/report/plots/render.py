@@ -1,7 +1,7 @@
 """Select the figures of a run, and render them to files and for the page."""
 
 import os
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from functools import partial
 from multiprocessing import get_context
@@ -14,10 +14,11 @@ from matplotlib.figure import Figure
 from bench._support.atomic_write import make_folder, replace_file
 from bench._support.host.fork import is_fork_safe
 from bench._support.host.worker_pool import worker_main
+from bench.report.data.aggregates import SUMMARY_COLUMNS
 from bench.report.data.figure_subsets import (
-    drop_simulated,
     select_idle,
     select_leases,
+    select_other_simulated,
     select_projected,
     select_simulated_loss,
 )
@@ -26,6 +27,7 @@ from bench.report.plots import (  # noqa: F401 (they register their figures)
     by_fault,
     by_parameter,
     by_size,
+    downtime,
     failover,
     failure_matrix,
     headline,
@@ -37,6 +39,7 @@ from bench.report.plots.drawing.layout import ReportFigure, panel_box
 from bench.report.plots.drawing.style import FIGURES, FOLDED, ON_REQUEST, SIMULATION, FigureSpec
 from bench.report.plots.drawing.svg_panels import FigurePanel, cut_panels
 from bench.report.table.effects import changes_only_time
+from bench.report.table.measures import DOWNTIME, FAILOVER
 from bench.report.table.questions import select_sweep
 from bench.report.table.sections import list_sections
 from bench.report.table.setups import list_setups
@@ -50,14 +53,19 @@ class RenderedFigure(NamedTuple):
     caption: str  # how to read it
     panels: list[FigurePanel]
     title: str
-    reading: list[str]  # what it shows
+    notes: list[str]  # what explains its values
     is_simulation: bool  # whether it shows the simulated trials beside measured ones
     is_folded: bool = False
+    setup_notes: Mapping[str, list[str]] = {}  # as in `ReportFigure`
 
 
 Figures = list[tuple[FigureSpec, Results]]  # each with the subset that it draws
 Job = Callable[[], RenderedFigure]
-SHOWING_FAILURES = ("swept", "timelines", "simulated_loss")  # also if all their trials failed
+SHOWING_FAILURES = (
+    "swept",
+    "timelines",
+    "simulated_loss",
+)  # also if all their trials failed, like downtime
 MAX_FORKED_TRIALS = 200_000  # with more, a second process would nearly double the memory
 
 
@@ -67,22 +75,25 @@ def list_figures(results: Results) -> Figures:
     # Figures register in the order of imports, which differs between programs
     for spec in sorted(FIGURES, key=attrgetter("rank", "stem")):
         part = _select_part(results, spec.part)
-        shown = (
-            ~part.trials["invalid"] if spec.part in SHOWING_FAILURES else part.trials["finished"]
-        )
-        if not shown.any():
+        shows_failures = spec.part in SHOWING_FAILURES or spec.time is DOWNTIME
+        shown = part.valid if shows_failures else part.finished
+        if shown.empty or (spec.time is DOWNTIME and not part.has_downtime):
             continue
         if spec.needs and not (trials_at_largest_n(part)[spec.needs] > 0).any():
             continue
         found.append((spec._replace(rank=ON_REQUEST) if _says_little(spec, part) else spec, part))
-    return _add_sweeps(_fold_repeated_times(_lead_with_change(found)))
+    return _add_sweeps(_lead_with_change(found))
 
 
 def _says_little(spec: FigureSpec, part: Results) -> bool:
-    """Return whether a figure has too few trials for the page, or a timeline has no fault."""
+    """Return whether a figure has too few trials for the page, or no fault, or is replaced."""
+    if spec.time is FAILOVER:
+        return part.has_downtime
     if spec.part == "timelines":
         return all(setup.is_first for setup in list_setups(part))
-    return spec.min_trials > 1 and part.summary["finished"].max() < spec.min_trials
+    return (
+        spec.min_trials > 1 and part.finished.value_counts(SUMMARY_COLUMNS).max() < spec.min_trials
+    )
 
 
 def _lead_with_change(found: Figures) -> Figures:
@@ -92,15 +103,6 @@ def _lead_with_change(found: Figures) -> Figures:
         return found
     messages, time = (spec for spec, _ in main[:2])
     return _rerank(found, {messages.stem: time.rank, time.stem: messages.rank})
-
-
-def _fold_repeated_times(found: Figures) -> Figures:
-    """Fold the plot of the times away if the plot of each trial has all its cells."""
-    trials = {spec.stem: part.trials.index for spec, part in found}
-    times = trials.get("latency_by_n")
-    if times is None or not times.isin(trials.get("failover_by_trial", [])).all():
-        return found
-    return _rerank(found, {"latency_by_n": FOLDED})
 
 
 def _rerank(found: Figures, ranks: dict[str, int]) -> Figures:
@@ -132,6 +134,7 @@ def _select_part(results: Results, part: str) -> Results:
         "idle": lambda: select_idle(contest),
         "failovers": lambda: failover.select_failovers(contest),
         "crashes": lambda: failover.select_crashes(contest, _select_main(contest)),
+        "distributions": lambda: downtime.select_distributions(results.textbook),
         "timelines": lambda: failover.select_timelines(contest),
         "simulation.headline": lambda: _select_other_simulated(results.textbook).headline,
         "simulated_loss": lambda: select_simulated_loss(results.textbook),
@@ -146,7 +149,7 @@ def _select_part(results: Results, part: str) -> Results:
 
 def _select_other_simulated(book: Results) -> Results:
     """Return the simulated trials besides a sweep of the loss, or that sweep if it is all."""
-    others = drop_simulated(book, select_simulated_loss(book).trials)
+    others = select_other_simulated(book)
     return book.simulation if others.trials.empty else others
 
 
@@ -167,7 +170,6 @@ def _list_jobs(results: Results, every: bool) -> list[Job]:
     jobs: list[Job] = []
     for spec, part in list_figures(results):
         if every or spec.rank < ON_REQUEST:
-            part.summary  # noqa: B018 (it is cached, so a forked process need not compute it again)
             jobs.append(partial(_draw_figure, results.folder, spec, part, every))
     return jobs
 
@@ -183,10 +185,18 @@ def _draw_figure(folder: Path, spec: FigureSpec, part: Results, every: bool) -> 
     # In the opening plots, that the algorithms do not differ is the answer
     is_telling = figure.compares and not (is_folded and figure.coincides)
     panels = cut_panels(svg, boxes) if spec.rank < ON_REQUEST and is_telling else []
-    title, subtitle = figure.heading
+    title = figure.heading.title
     caption = " ".join([spec.caption, *figure.key])
-    reading = figure.reading or [subtitle]
-    return RenderedFigure(spec.stem, caption, panels, title, reading, is_simulation, is_folded)
+    return RenderedFigure(
+        spec.stem,
+        caption,
+        panels,
+        title,
+        figure.notes,
+        is_simulation,
+        is_folded,
+        figure.setup_notes,
+    )
 
 
 def _save_formats(folder: Path, stem: str, figure: Figure, every: bool) -> str:

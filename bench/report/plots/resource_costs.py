@@ -8,9 +8,9 @@ from bench.report.plots.drawing.page_figure import plot_table
 from bench.report.plots.drawing.style import FOLDED, report_figure
 from bench.report.table import estimators
 from bench.report.table.captions import format_caption
-from bench.report.table.findings import capitalize
 from bench.report.table.measures import Measure
 from bench.report.table.questions import tabulate_by_size
+from bench.trial.format_names_and_units import capitalize
 
 
 @report_figure(

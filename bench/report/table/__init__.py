@@ -8,19 +8,17 @@ The page, the terminal, Markdown, LaTeX, the notebook and the main plots only re
     cells       a measure of one algorithm, and whether it can be compared
     sections    the cells of one setup and size, and which are best
     caveats     why some are not ranked
-    findings    who is first
     conditions  under which they ran
     sheets      all of that for one size
-    safety      who survived which faults, at any size
+    findings    what was seen of uniqueness, fault tolerance and termination, at any size
 
 The same cells along an axis of the run:
 
     estimators    means, fractions and costs, besides the medians
     by_axis       a measure against an axis, in panels and curves
     captions      its title and conditions, and which trials failed
-    readings      what its plot shows
     grids         a panel as texts
     questions     the tables with which a report opens
-    axis_summary  their grids and findings
+    axis_summary  their grids
     query         the table that a user asks for
 """

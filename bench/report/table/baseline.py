@@ -35,10 +35,10 @@ class Baseline:
         """Return how a cell has changed, or None if it is new or reads the same."""
         old = self._find(section, measure, name)
         new = section.columns[measure][name]
-        if old is None or not old.has_value:
+        if old is None or not old.quantity:
             return None
-        was = measure.format(old.value)
-        if was == measure.format(new.value):
+        was = old.text
+        if was == new.text:
             return None
         if is_slower(new.low, old.high):
             return Change(was, "bad")

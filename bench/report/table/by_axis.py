@@ -17,8 +17,8 @@ from bench.report.data.results import Results
 from bench.report.data.theory_bounds import predict_cells
 from bench.report.table.cells import NO_ESTIMATE, Cell
 from bench.report.table.effects import differ
-from bench.report.table.estimators import SPURIOUS, TIME, Statistic, estimate, key_of
-from bench.report.table.measures import FAILOVER, LATENCY, MESSAGES, Caveat, Measure
+from bench.report.table.estimators import SHOWN_TIME, SPURIOUS, TIME, Statistic, estimate, key_of
+from bench.report.table.measures import DOWNTIME, FAILOVER, LATENCY, MESSAGES, Caveat, Measure
 from bench.report.table.sections import Section, list_sections, order_algorithms
 from bench.report.table.setups import describe_initiators
 from bench.trial.format_names_and_units import disambiguating_files, fault_title
@@ -96,7 +96,7 @@ class Panel(NamedTuple):
 
     @property
     def has_values(self) -> bool:
-        return any(point.cell.has_value for point in self.points)
+        return any(point.cell.quantity for point in self.points)
 
     @property
     def is_flat(self) -> bool:
@@ -206,8 +206,8 @@ class PanelMaker:
 
     def make(self, members: Sequence[Member], measure: Measure) -> Panel:
         sections = list({id(section): section for _, section in members}.values())
-        if measure is TIME:
-            measure = _choose_time(sections)
+        if measure in (TIME, SHOWN_TIME):
+            measure = _choose_time(sections, allows_downtime=measure is SHOWN_TIME)
         algorithms = order_algorithms(self.results)
         by_variant = defaultdict[Variant, list[Point]](list)
         for member in sorted(members, key=lambda member: algorithms.index(member[0])):
@@ -281,10 +281,13 @@ class PanelMaker:
         return tuple(words)
 
 
-def _choose_time(sections: Sequence[Section]) -> Measure:
+def _choose_time(sections: Sequence[Section], allows_downtime: bool) -> Measure:
     """Return what a panel asks about time. An observation has only a rate of elections."""
     if all("observe" in section.setup.election.spec.names for section in sections):
         return SPURIOUS
-    if any(section.time is FAILOVER and section.has_values(FAILOVER) for section in sections):
+    faulty = [section for section in sections if not section.setup.is_first]
+    if allows_downtime and any(section.has_downtime for section in faulty):
+        return DOWNTIME
+    if any(section.has_values(FAILOVER) for section in faulty):
         return FAILOVER
     return LATENCY

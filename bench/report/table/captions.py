@@ -8,10 +8,9 @@ from bench.report.table.by_axis import AxisTable, Point
 from bench.report.table.caveats import list_caveats
 from bench.report.table.conditions import describe_conditions
 from bench.report.table.estimators import ELECTED, FRACTIONS, SPURIOUS, SUCCEEDED, count_split_brain
-from bench.report.table.findings import capitalize
 from bench.report.table.measures import Caveat, Measure
-from bench.report.table.outcomes import Ending, Outcome
-from bench.trial.format_names_and_units import format_ms, format_range, join_names
+from bench.report.table.outcomes import Ending
+from bench.trial.format_names_and_units import capitalize, format_ms, format_range, join_names
 
 MAX_LISTED = 3  # values of an axis; of more, a caption gives the range
 
@@ -88,19 +87,14 @@ def describe_failures(table: AxisTable) -> Iterator[str]:
         yield f"Trials that failed to end with one leader: {failed}."
     if split := _list_failures(table, count_split_brain):
         yield f"Trials with split brain: {split}."
-    if unstable := _list_failures(table, count_livelocks):
+    if stale := _list_failures(table, lambda ending: ending.stale - count_split_brain(ending)):
+        yield f"Trials with a stale leader: {stale}."
+    if unstable := _list_failures(table, lambda ending: ending.livelocks):
         yield f"Trials with a livelock, in which no leader was stable: {unstable}."
     for panel in table.panels:
-        if any(point.has_failures and not point.cell.has_value for point in panel.points):
+        if any(point.has_failures and not point.cell.quantity for point in panel.points):
             yield f"Where most trials failed, there is no {table.statistic}."
             return
-
-
-def count_livelocks(ending: Ending) -> int:
-    """Count the trials that had a leader when they ended, but no stable one."""
-    if ending.outcome is not Outcome.NO_LEADER:
-        return 0
-    return ending.affected - (ending.trials - ending.elected)
 
 
 def _list_failures(table: AxisTable, count: Callable[[Ending], int]) -> str:
@@ -109,7 +103,7 @@ def _list_failures(table: AxisTable, count: Callable[[Ending], int]) -> str:
     affected = defaultdict[str, dict[CellKey, Point]](dict)
     for curve in (curve for panel in table.panels for curve in panel.curves):
         for point in curve.points:
-            if count(point.cell.ending):
+            if count(point.cell.ending) > 0:
                 affected[curve.label][point.key] = point
     parts = []
     for label, points in affected.items():

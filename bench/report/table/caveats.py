@@ -34,6 +34,8 @@ def list_caveats(
         times = {cell.measure.name.lower() for cell in cells if cell.caveat is Caveat.CPU_BOUND}
         cause = f"This machine's cores decide the {join_names(sorted(times))} of {names}{where}"
         yield f"{cause}; to let the links decide, {flag}."
+    if name_those(labelled, Caveat.NO_MAJORITY):
+        yield "With no majority alive, each model decides what a quorum is, so nothing is ranked."
     for column in labelled:
         if name_those([column], Caveat.DETECTION):
             yield _describe_detection({name: it for name, it in column.items() if it.has_value})
@@ -58,7 +60,7 @@ def _describe_detection(column: Column) -> str:
     if own := name_some([name for name, cell in column.items() if _needs_editing(cell)]):
         steps.append(f"give {own} a heartbeat every δ and a timeout of 5δ")
     advice = ", and ".join(steps) or "give them the same --delta"
-    return f"{difference}; to compare their failover, {advice}."
+    return f"{difference}; to compare their times, {advice}."
 
 
 def _compare_with_default(detection: Detection) -> tuple[bool, bool]:

@@ -12,11 +12,20 @@ from bench.report.data.aggregates import SUMMARY_COLUMNS, read_estimates, sends_
 from bench.report.data.detection import count_suspicions, has_pulse, list_detectors
 from bench.report.data.grouping import has_heartbeats, mark_faults
 from bench.report.data.results import Results
-from bench.report.table.measures import FAILOVER, HOPS, LATENCY, MEASURES, MESSAGES, Caveat, Measure
+from bench.report.table.measures import (
+    DOWNTIME,
+    FAILOVER,
+    HOPS,
+    LATENCY,
+    MEASURES,
+    MESSAGES,
+    Caveat,
+    Measure,
+)
 from bench.report.table.outcomes import NO_VALID_TRIAL, Ending, list_endings
 from bench.report.table.setups import Setup
 from bench.trial.failure_detector import PROBE_ALL, HeartbeatTiming, ProbingTiming
-from bench.trial.format_names_and_units import format_setting, format_span
+from bench.trial.format_names_and_units import format_range, format_setting, format_span
 
 PERFECT_DETECTOR = "a perfect detector"
 NO_ESTIMATE = (math.nan, math.nan, math.nan, 0)
@@ -53,7 +62,7 @@ class Cell(NamedTuple):
     """One measure of one algorithm, under one setup and at one size."""
 
     measure: Measure
-    value: float  # the median; NaN if there is none
+    value: float  # the median; NaN if there is none, and infinite if that trial had no leader
     low: float  # the 95% interval; NaN with too few trials
     high: float
     trials: int  # of which it is the median
@@ -69,21 +78,38 @@ class Cell(NamedTuple):
 
     @property
     def has_value(self) -> bool:
-        return not math.isnan(self.value)
+        return math.isfinite(self.value)
+
+    @property
+    def is_leaderless(self) -> bool:
+        """Return whether its statistic falls on a trial that ended without a leader."""
+        return math.isinf(self.value)
 
     @property
     def text(self) -> str:
         """Return the value without its unit, or a dash."""
+        if self.is_leaderless:
+            return f"no leader in {self.ending.leaderless:,} of {self.ending.trials:,}"
         return self.measure.format(self.value)
 
     @property
     def quantity(self) -> str:
         """Return the value with its unit, or an empty string without a value."""
+        if self.is_leaderless:
+            return self.text
         return self.measure.format_quantity(self.value) if self.has_value else ""
+
+    @property
+    def remarks(self) -> list[str]:
+        """Return how its trials ended, unless all had one leader or its text says so."""
+        details = [] if self.ending.is_uneventful else self.ending.details
+        return details[1:] if self.is_leaderless else details
 
     @property
     def interval(self) -> str:
         """Return the interval, or an empty string if it has no width."""
+        if self.is_leaderless:
+            return ""
         return format_span(self.low, self.high, self.measure.format)
 
     def format(self, has_interval: bool) -> str:
@@ -112,6 +138,8 @@ class Behaviour(NamedTuple):
     uses_heartbeats: bool  # its own, or those of a failure detector
     heartbeat_s: float  # the period; NaN if unknown, like the next
     timeout_s: float  # the shortest
+    max_timeout_s: float  # of its own heartbeats, like the next
+    quorum_window_s: float
     delta_s: float
     timing: HeartbeatTiming | None  # of the heartbeat detector, as it was set
     is_cpu_bound: bool
@@ -121,11 +149,25 @@ class Behaviour(NamedTuple):
     def detector(self) -> str:
         """Say how the nodes detect a fault, with the values that set it so."""
         if self.timing:
-            words = _describe_heartbeats(self.timing.period, self.timing.timeout)
+            timeout = format_setting(self.timing.timeout)
+            words = (
+                f"heartbeats every {format_setting(self.timing.period)} ms, timeout {timeout} ms"
+            )
             return f"{words}, {PROBE_ALL}" if isinstance(self.timing, ProbingTiming) else words
-        if self.uses_heartbeats:
-            return f"own {_describe_heartbeats(self.heartbeat_s, self.timeout_s)}"
-        return PERFECT_DETECTOR
+        return self._describe_own_heartbeats() if self.uses_heartbeats else PERFECT_DETECTOR
+
+    def _describe_own_heartbeats(self) -> str:
+        """Name their period, the range of the timeout and the quorum window, where known."""
+        if math.isnan(self.heartbeat_s):
+            return "own heartbeats"
+        parts = [f"own heartbeats every {format_setting(self.heartbeat_s)} ms"]
+        if not math.isnan(self.timeout_s):
+            bound = "at least " if math.isnan(self.max_timeout_s) else ""
+            timeouts = format_range([self.timeout_s, self.max_timeout_s], format_setting)
+            parts.append(f"timeout {bound}{timeouts} ms")
+        if not math.isnan(self.quorum_window_s):
+            parts.append(f"quorum window {format_setting(self.quorum_window_s)} ms")
+        return ", ".join(parts)
 
     @property
     def detection(self) -> Detection:
@@ -143,16 +185,6 @@ class Behaviour(NamedTuple):
         return next((caveat for caveat in measure.caveats if holds.get(caveat)), None)
 
 
-def _describe_heartbeats(period_s: float, timeout_s: float) -> str:
-    """Name the period and the timeout, as far as they are known."""
-    if math.isnan(period_s):
-        return "heartbeats"
-    words = f"heartbeats every {format_setting(period_s)} ms"
-    if math.isnan(timeout_s):
-        return words
-    return f"{words}, timeout {format_setting(timeout_s)} ms"
-
-
 def compute_cells(results: Results, setups: list[Setup]) -> Iterator[tuple[str, Setup, int, Cell]]:
     """Yield every cell with its algorithm, setup and size."""
     by_name = {setup.name: setup for setup in setups}
@@ -168,12 +200,15 @@ def compute_cells(results: Results, setups: list[Setup]) -> Iterator[tuple[str, 
             # An election by heartbeats takes time, unless the nodes agree from the start
             if caveat is Caveat.PERIODIC and measure.is_time and estimates[key][0] > 0:
                 caveat = None
+            ending = endings.get(key, NO_VALID_TRIAL)
+            if ending.lacks_majority and not caveat:
+                caveat = Caveat.NO_MAJORITY
             has_value = key in estimates and caveat is not Caveat.PERIODIC
             cell = Cell(
                 measure,
                 *(estimates[key] if has_value else NO_ESTIMATE),
                 engine=behaviour.engine,
-                ending=endings.get(key, NO_VALID_TRIAL),
+                ending=ending,
                 detector=behaviour.detector,
                 detection=behaviour.detection,
                 caveat=caveat,
@@ -187,13 +222,13 @@ def estimate_measure(
     results: Results, measure: Measure
 ) -> dict[Any, tuple[float, float, float, int]]:
     """Return the median of each cell, its interval, and the number of trials."""
-    estimates = read_estimates(results.finished, SUMMARY_COLUMNS, measure.column)
+    estimates = read_estimates(measure.select_trials(results), SUMMARY_COLUMNS, measure.column)
     return {key: estimate[:4] for key, estimate in estimates.items()}
 
 
 def list_samples(results: Results, measure: Measure) -> dict[Any, Sample]:
-    """Return the values of each cell's finished trials."""
-    trials = results.finished[[*SUMMARY_COLUMNS, "seed", measure.column]].dropna()
+    """Return the values of each cell's trials."""
+    trials = measure.select_trials(results)[[*SUMMARY_COLUMNS, "seed", measure.column]].dropna()
     seeds = trials["seed"].to_numpy()
     values = trials[measure.column].to_numpy(dtype=float)
     cells = trials.groupby(SUMMARY_COLUMNS).indices
@@ -211,6 +246,7 @@ def _list_extras(results: Results) -> dict[Measure, dict[Any, float]]:
         HOPS: waited,
         # A longer wait belongs to a later election
         FAILOVER: waited.where(waited <= trials[FAILOVER.column], 0.0),
+        DOWNTIME: waited.where(waited <= trials[DOWNTIME.column], 0.0),
     }
     return {measure: own.groupby(cells).median().to_dict() for measure, own in extras.items()}
 
@@ -244,6 +280,8 @@ def _list_settings(results: Results) -> pd.DataFrame:
             "uses_heartbeats": has_heartbeats(trials) | has_own_heartbeats,
             "heartbeat_s": trials["heartbeat_s"],
             "timeout_s": trials["timeout_s"],
+            "max_timeout_s": trials["max_timeout_s"],
+            "quorum_window_s": trials["quorum_window_s"],
             "delta_s": trials["delta_s"],
             "timing": list_detectors(results),
         }

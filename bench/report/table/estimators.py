@@ -46,6 +46,8 @@ SPURIOUS = Continuous(
     "Spurious elections", "spurious_elections", "per hour", "Elections while the leader was alive."
 )
 TIME = Measure("Time", "", "ms", "The latency of a first election, or else the failover time.")
+# What a report plots: the same, but after a fault the downtime, if the run has it
+SHOWN_TIME = TIME._replace(note="The latency of a first election, or else the downtime.")
 # The column of a cost may be an expression for `DataFrame.eval`
 BYTES = Measure("Bytes", "bytes", "bytes", "payload of an election")
 MESSAGE_SIZE = Measure("Message size", "bytes / messages", "bytes", "mean size of a message")
@@ -95,13 +97,13 @@ def estimate(results: Results, measure: Measure, statistic: Statistic) -> dict[A
     values: Any = (
         trials[measure.column] if measure.column in trials else trials.eval(measure.column)
     )
-    samples = values.astype(float).where(values < math.inf)
+    samples = values.astype(float).where(measure.counts_failures | (values < math.inf))
     # The suffix selects the interval of times
     column = "sample_s" if measure.is_time else "sample"
     results = replace(results, trials=trials.assign(**{column: samples}))
     if statistic is Statistic.MEDIAN:
         return estimate_measure(results, measure._replace(column=column))
-    cells = results.finished.dropna(subset=column).groupby(SUMMARY_COLUMNS)
+    cells = measure.select_trials(results).dropna(subset=column).groupby(SUMMARY_COLUMNS)
     return {key: _estimate_mean(sample) for key, sample in cells[column]}
 
 
@@ -109,7 +111,7 @@ def _estimate_mean(sample: "pd.Series[float]") -> Estimate:
     """Return the mean with Student's t interval. No measure is negative."""
     count = len(sample)
     mean = float(sample.mean())
-    if count < MIN_INTERVAL_TRIALS:
+    if count < MIN_INTERVAL_TRIALS or math.isinf(mean):
         return mean, math.nan, math.nan, count
     margin = student_t_critical(count - 1) * sample.std() / math.sqrt(count)
     return mean, max(0.0, mean - margin), mean + margin, count
@@ -121,11 +123,11 @@ def count_split_brain(ending: Ending) -> int:
 
 
 def _estimate_fractions(results: Results, measure: Measure) -> dict[Any, Estimate]:
-    valid = results.trials[~results.trials["invalid"]]
+    valid = results.valid
     marks = {
         ELECTED: valid["elected"],
         SPLIT_BRAIN: mark_outcome(valid, Outcome.SPLIT_BRAIN),
-        SUCCEEDED: ~mark_outcome(valid, Outcome.SPLIT_BRAIN, Outcome.NO_LEADER),
+        SUCCEEDED: ~mark_outcome(valid, *(it for it in Outcome if it.is_failure)),
     }
     cells = marks[measure].groupby([valid[key] for key in SUMMARY_COLUMNS])
     found = {}

@@ -1,154 +1,277 @@
-"""State who is first in the columns of one size, each in one sentence."""
+"""Say what a run has seen of each property of an election, from fixed templates.
 
+The sentences name no winner. They count trials, since "not in 5 trials" is not "never".
+"""
+
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from itertools import product
 from typing import NamedTuple
 
-from bench.report.data.results import Results
-from bench.report.table.caveats import name_those
-from bench.report.table.cells import Cell
-from bench.report.table.measures import HOPS, LATENCY, MEASURES, Caveat, Measure
-from bench.report.table.outcomes import WORST_FIRST
-from bench.report.table.sections import Column, Section, rank
-from bench.report.table.setups import Stage
-from bench.trial.format_names_and_units import name_some
+import pandas as pd
 
-TOO_FEW = "but in too few trials to be sure"
+from bench._support.plural import pluralize
+from bench.report.data.classification import Outcome, mark_outcome, mark_served
+from bench.report.data.grouping import map_faults
+from bench.report.data.results import Results
+from bench.report.table.measures import Caveat
+from bench.report.table.sections import Section
+from bench.report.table.sheets import default_sheet, list_sheets
+from bench.trial.execution_record import TrialVerdict
+from bench.trial.faults.spec import FaultSpec
+from bench.trial.format_names_and_units import (
+    capitalize,
+    fault_title,
+    format_ms,
+    format_range,
+    format_time,
+    format_trial_counts,
+    join_names,
+    name_some,
+)
+
+NO_FAULT = "without a fault"
+CRASH = "after a crash"
+PARTITION = "in a partition"
+NO_MAJORITY = f"with {Caveat.NO_MAJORITY.value}"
+CRASHES = {"leader-crash", "winner-crash", "cascade", "crash", "crash-at"}
+# A failure is told where it is gravest. Other situations follow in the order in which they ran
+GRAVEST_FIRST = (NO_FAULT, CRASH, PARTITION)
+NUMBERS = dict(enumerate(["three", "four", "five", "six", "seven", "eight", "nine", "ten"], 3))
 
 
 class Finding(NamedTuple):
-    """A statement such as `Fewest messages`, `leader crash`, `Raft`, `20, against 25 for Ring`."""
+    """What was seen of one property."""
 
     topic: str
-    condition: str  # an empty string if it is about the whole run
-    answer: str
-    detail: str
-    more: str = ""  # how the detail goes on where there is room
-
-    @property
-    def line(self) -> str:
-        """Return what follows its topic."""
-        condition = f" ({self.condition})" if self.condition else ""
-        return f"{self.answer}: {self.detail}{condition}"
+    text: str
 
     @property
     def sentence(self) -> str:
-        condition = f" ({self.condition})" if self.condition else ""
-        return f"{self.topic}{condition}: {self.answer}, {self.detail}{self.more}."
+        return f"{self.topic}: {self.text}"
 
 
-def choose_leading(sections: Sequence[Section]) -> list[Section]:
-    """Return the first election and the leader crash that the findings are about."""
-
-    def order(section: Section) -> tuple[bool, bool, bool]:
-        setup = section.setup
-        return not section.is_comparable, not setup.has_random_ids, setup.initiators != "all"
-
-    scored = sorted((section for section in sections if section.is_scored), key=order)
-    leading = {section.setup.stage: section for section in reversed(scored)}
-    return [leading[stage] for stage in Stage if stage in leading]
-
-
-def list_findings(results: Results, sections: Sequence[Section]) -> list[Finding]:
-    """List the first place of each column of the leading sections, as far as they are ranked."""
-    findings = []
-    for measure, section in product(MEASURES, choose_leading(sections)):
-        if measure in list_telling(section) and len(rank(section.columns[measure]).rivals) > 1:
-            finding = _find_best(results, section, measure)
-            # The titles of the others name their ids
-            if section.setup.has_random_ids and not all(it.setup.has_random_ids for it in sections):
-                finding = finding._replace(condition=f"{finding.condition}, random ids")
-            findings.append(finding)
-    return findings
+def list_findings(book: Results) -> list[Finding]:
+    """Describe the algorithms of a run's main table, also by their simulated trials."""
+    trials = book.trials
+    trials = trials[trials["algorithm"].isin(book.primary.algorithms) & ~trials["invalid"]]
+    if trials.empty:
+        return []
+    situations = map_faults(trials, _name_situation).mask(trials["no_majority"], NO_MAJORITY)
+    trials = trials.assign(situation=situations)
+    sentences = {
+        "Uniqueness": _describe_uniqueness(book, trials),
+        "Fault tolerance": _describe_fault_tolerance(book, trials),
+        "Termination": _describe_termination(book, trials),
+    }
+    return [Finding(topic, " ".join(map(capitalize, own))) for topic, own in sentences.items()]
 
 
-def list_telling(section: Section) -> list[Measure]:
-    """List the measures of the scorecard, but hops only if they stand in for the latency."""
-    has_latency = bool(rank(section.columns[LATENCY]).rivals)
-    return [measure for measure in section.scored if not (measure is HOPS and has_latency)]
+def _list_node_faults(fault: FaultSpec) -> set[str]:
+    return set(fault.node_faults) - {"observe"}
 
 
-def _find_best(results: Results, section: Section, measure: Measure) -> Finding:
-    """Name the smallest value of a column, and compare it with the next."""
-    column = {results.variant(name).label: it for name, it in section.columns[measure].items()}
-    rivals, best, _ = rank(column)
-    smallest = column[rivals[0]]
-    winners = [name for name in rivals if _read_alike(column[name], smallest)]
-    others = {name: column[name] for name in rivals if name not in winners}
+def _name_situation(fault: FaultSpec) -> str:
+    hits = _list_node_faults(fault)
+    others = [part.name for part in fault.link_faults if part.name != "delay"]
+    if fault.partitions:
+        return PARTITION
+    if fault.pauses:
+        return "after a pause"
+    if "loss" in others:
+        return "under message loss"
+    if hits == {"crash-recover"} and not others:
+        return "after a recovery"
+    if others or not hits <= CRASHES:
+        return f"under {join_names([*sorted(hits), *others])}"
+    return CRASH if hits else NO_FAULT
 
-    parts = [smallest.quantity, smallest.explanation] if measure.is_time else [_format(smallest)]
-    if others:
-        parts.append(_compare(smallest, others, best))
-    if not best:
-        parts.append(TOO_FEW)
-    detail = "; ".join([", ".join(filter(None, parts)), *_list_excluded(smallest, column)])
-    return Finding(measure.least, section.setup.title, name_some(winners), detail)
+
+# -- the three properties ------------------------------------------------------------------------
 
 
-def _compare(smallest: Cell, others: Column, best: Sequence[str]) -> str:
-    """Name those of the ascending `others` that share the first place, or else the first one."""
-    tied = [name for name, cell in others.items() if name in best and cell.text != smallest.text]
-    if len(tied) > 1:
-        low, high = (_format(others[name], is_explained=False) for name in (tied[0], tied[-1]))
-        values = " to ".join(dict.fromkeys([low, high]))
-        return f"but no clear difference from {name_some(tied)} at {values}"
-    name = next(iter(tied or others))
-    # Where the first place needs an explanation, the second gets one, too
-    value = _format(others[name], bool(smallest.explanation) or others[name].text == smallest.text)
-    return (
-        f"but no clear difference from {name} at {value}" if tied else f"against {value} for {name}"
+def _describe_uniqueness(book: Results, trials: pd.DataFrame) -> Iterator[str]:
+    """Say who had two leaders. Declaring a quorum only lets the old one be called stale."""
+    is_split = mark_outcome(trials, Outcome.SPLIT_BRAIN)
+    has_two = is_split | (trials["overlap_anywhere"] > 0)
+    situations = [PARTITION]
+    for marks, remark in ((is_split, ""), (has_two & ~is_split, "; the old one was stale")):
+        for situation, own, seen in _list_situations(trials, marks):
+            situations.append(situation)
+            # "All but" must not clear one whose second leader goes by the other name
+            is_alone = has_two[trials["situation"] == situation].sum() == seen.sum()
+            who = _name_algorithms(book, own, trials, situation if is_alone else None)
+            what = f"had two leaders {_count(book, own, seen)}{_describe_length(own[seen])}"
+            yield f"{situation}, {who} {what}{remark}."
+    tested = trials[~mark_outcome(trials, Outcome.NOT_TESTED)]
+    if tested.empty:
+        yield "not tested: the faults ended before a node could notice them."
+    yield from _describe_spared(book, tested, has_two, situations, "had at most one leader in {}")
+
+
+def _describe_length(trials: pd.DataFrame) -> str:
+    """Say for how long two nodes led. Two leaders of one term need not overlap."""
+    longest = trials["overlap_anywhere"].max()
+    if not longest > 0:
+        return ""
+    return f", for {'up to ' if len(trials) > 1 else ''}{format_time(longest)}"
+
+
+def _describe_fault_tolerance(book: Results, trials: pd.DataFrame) -> Iterator[str]:
+    """Say who had a leader again after a crash, or else after the faults that ran, and how soon."""
+    sheets = [it for it in list_sheets(book.primary) if any(map(_hits_nodes, it.sections))]
+    if not sheets:
+        yield "not tested: no node failed. Add -f leader-crash."
+        return
+    sheet = default_sheet(sheets)
+    sections = list(filter(_hits_nodes, sheet.sections))
+    sections = [it for it in sections if not it.lacks_majority] or sections
+    crashes = [
+        it for it in sections if _list_node_faults(it.setup.election.spec) == {"leader-crash"}
+    ]
+    sections = crashes or sections
+    is_shown = trials["fault"].isin([section.setup.name for section in sections])
+    shown = trials[is_shown & (trials["n"] == sheet.n)]
+    if shown.empty:
+        yield "not tested: no fault found its target."
+        return
+
+    recovered = mark_served(shown) & (shown["faults_fired"] > 0)
+    first, *others = dict.fromkeys(fault_title(it.setup.election.fault) for it in sections)
+    what = (
+        f"had a leader after {1 + len(others)} faults"
+        if others
+        else f"had a leader after “{first}”"
     )
+    if crashes:
+        recovered &= shown["failover_time_s"].notna()
+        what = "replaced a crashed leader"
+    where = f"among {pluralize(sheet.n, 'node')}"
+    where += f" {NO_MAJORITY}, " if sections[0].lacks_majority else ", "
+    always = recovered.groupby(shown["algorithm"]).transform("all")
+    for own in (shown[always], shown[~always]):
+        if not own.empty:
+            who = _name_algorithms(book, own, trials)
+            time = _describe_time(sections, set(own["algorithm"]))
+            yield f"{where}{who} {what} {_count(book, own, recovered[own.index])}{time}."
+            where = ""
 
 
-def _format(cell: Cell, is_explained: bool = True) -> str:
-    """Format a value. Only a time has a unit, since the topic says what is counted."""
-    value = cell.quantity if cell.measure.is_time else cell.text
-    return f"{value} ({cell.aside})" if is_explained and cell.aside else value
+def _hits_nodes(section: Section) -> bool:
+    return bool(_list_node_faults(section.setup.election.spec))
 
 
-def _list_excluded(smallest: Cell, column: Column) -> Iterator[str]:
-    """Name the cells that a reader would otherwise miss in a ranking."""
-    failed = [name for name, cell in column.items() if cell.ending.outcome.is_failure]
-    if smaller := [name for name in failed if column[name].value < smallest.value]:
-        yield f"less, but with failed trials: {name_some(smaller)}"
-    if odd := name_those([column], Caveat.DETECTION):
-        yield f"not comparable: {odd}"
+def _describe_time(sections: Sequence[Section], names: set[str]) -> str:
+    """Give the range of some algorithms' medians, if each has one."""
+    cells = [cell for it in sections for name, cell in it.columns[it.time].items() if name in names]
+    if not all(cell.has_value for cell in cells):
+        return ""
+    times = format_range([cell.value for cell in cells], format_ms)
+    return f", with a median {sections[0].time.name.lower()} of {times} ms"
 
 
-def _read_alike(cell: Cell, other: Cell) -> bool:
-    return (cell.text, cell.explanation) == (other.text, other.explanation)
+def _describe_termination(book: Results, trials: pd.DataFrame) -> Iterator[str]:
+    """Say whose elections did not end with one leader that all live nodes agree on."""
+    is_served = mark_served(trials)
+    is_unstable = trials["livelock"].isin([True])
+    is_unfinished = is_served & ~is_unstable & ~trials["elected"]
+    is_uninformed = is_unfinished & (trials["verdict"] == TrialVerdict.SPLIT)
+    failures = {
+        "left some node uninformed": is_uninformed,
+        "ended without a leader": ~is_served & ~is_unstable,
+        "kept changing leaders": is_unstable,
+        "had a leader but did not finish": is_unfinished & ~is_uninformed,
+    }
+    has_failed = ~is_served | is_unstable | is_unfinished
+    situations = []
+    for situation, own, seen in _list_situations(trials, has_failed):
+        situations.append(situation)
+        who = _name_algorithms(book, own, trials, situation)
+        what = join_names(
+            [words for words, marks in failures.items() if marks[own.index].any()], "or"
+        )
+        yield f"{situation}, {who} {what} {_count(book, own, seen)}."
+    yield from _describe_spared(book, trials, has_failed, situations, "ended {} with one leader")
 
 
-def choose_worst(sections: Sequence[Section]) -> Section | None:
-    """Return the section with the worst outcome, of several the isolation of the leader.
+# -- their parts ---------------------------------------------------------------------------------
 
-    Return None if all trials had one leader.
+
+def _list_situations(
+    trials: pd.DataFrame, marks: "pd.Series[bool]"
+) -> "Iterator[tuple[str, pd.DataFrame, pd.Series[bool]]]":
+    """Yield each situation in which a further algorithm has marked trials.
+
+    With it come the trials there of all algorithms that have some, and their marks.
     """
-
-    def order(section: Section) -> tuple[int, bool]:
-        worst = min(map(WORST_FIRST.index, section.outcomes))
-        kind = section.setup.election.spec.kind
-        return worst, kind != "partition:leader-alone"
-
-    eventful = [section for section in sections if not section.is_uneventful]
-    return min(eventful, key=order, default=None)
-
-
-def describe_worst(results: Results, section: Section) -> str:
-    """Say which algorithms had the worst outcome, as in `split brain for all but Raft`."""
-    worst = min(section.outcomes, key=WORST_FIRST.index)
-    outcomes = {results.variant(name).label: it.outcome for name, it in section.endings.items()}
-    affected = [label for label, outcome in outcomes.items() if outcome is worst]
-    spared = [label for label in outcomes if label not in affected]
-    is_rare = all(it.share for it in section.endings.values() if it.outcome is worst)
-    what = f"{worst.value} in some trials" if is_rare else worst.value
-    if len(affected) > 2 and not spared:
-        return f"{what} for all"
-    if 0 < len(spared) < len(affected):
-        return f"{what} for all but {name_some(spared)}"
-    return f"{what} for {name_some(affected)}"
+    marked = trials[marks]
+    named = set[str]()
+    for situation in dict.fromkeys([*GRAVEST_FIRST, *marked["situation"].unique()]):
+        names = set(marked.loc[marked["situation"] == situation, "algorithm"])
+        if names - named:
+            own = trials[(trials["situation"] == situation) & trials["algorithm"].isin(names)]
+            yield situation, own, marks[own.index]
+        named |= names
 
 
-def capitalize(text: str) -> str:
-    """Put the first letter in upper case, and leave the others as they are."""
-    return text[:1].upper() + text[1:]
+def _describe_spared(
+    book: Results,
+    trials: pd.DataFrame,
+    has_failed: "pd.Series[bool]",
+    situations: Sequence[str],
+    template: str,
+) -> Iterator[str]:
+    """Name the algorithms that never failed, and which of the `situations` they did not meet."""
+    failed = trials.loc[has_failed[trials.index], "algorithm"]
+    spared = trials[~trials["algorithm"].isin(failed)]
+    groups = defaultdict[tuple[str, ...], list[str]](list)
+    for name, met in spared.groupby("algorithm", sort=False)["situation"].agg(set).items():
+        groups[tuple(it for it in dict.fromkeys(situations) if it not in met)].append(str(name))
+    for missed, names in groups.items():
+        own = spared[spared["algorithm"].isin(names)]
+        text = f"{_name_algorithms(book, own, trials)} {template.format(_count_all(book, own))}"
+        if missed:
+            text += f", but {'were' if names[1:] else 'was'} not tested {join_names(missed, 'or')}"
+        yield f"{text}."
+
+
+def _name_algorithms(
+    book: Results, own: pd.DataFrame, trials: pd.DataFrame, situation: str | None = None
+) -> str:
+    """Name the algorithms of some trials; with a `situation` that all met, perhaps by the rest."""
+    everyone = book.primary.algorithms
+    names = set(own["algorithm"])
+    labels = [book.variant(name).label for name in everyone if name in names]
+    others = [book.variant(name).label for name in everyone if name not in names]
+    if not others and len(labels) > 2:
+        return f"all {NUMBERS.get(len(labels), len(labels))}"
+    is_tested = (trials["situation"] == situation) & ~mark_outcome(trials, Outcome.NOT_TESTED)
+    if 0 < 2 * len(others) < len(labels) and set(trials.loc[is_tested, "algorithm"]) == {*everyone}:
+        return f"all but {name_some(others)}"
+    return name_some(labels)
+
+
+def _name_trials(book: Results, trials: pd.DataFrame, counts: Sequence[int]) -> str:
+    """Format some numbers of trials, and say if only these are simulated."""
+    text = format_trial_counts(counts)
+    is_simulated = trials["wall_s"].isna().all() and not book.simulated
+    return text.replace("trial", "simulated trial") if is_simulated else text
+
+
+def _count_all(book: Results, trials: pd.DataFrame) -> str:
+    text = _name_trials(book, trials, [len(trials)])
+    return f"all {text}" if len(trials) > 1 else text
+
+
+def _count(book: Results, trials: pd.DataFrame, marks: "pd.Series[bool]") -> str:
+    """Say in how many trials something was seen. A sum would hide how much algorithms differ."""
+    by_algorithm = marks.groupby(trials["algorithm"])
+    if marks.all():
+        return f"in {_count_all(book, trials)}"
+    if by_algorithm.ngroups == 1 or not marks.any():
+        return f"in {marks.sum():,} of {_name_trials(book, trials, [len(trials)])}"
+    sizes = by_algorithm.size().tolist()
+    if len(set(sizes)) == 1:
+        seen = format_range(by_algorithm.sum(), "{:,}".format)
+    else:
+        seen = f"{format_range(100 * by_algorithm.mean(), '{:.3g}'.format)}%"
+    return f"in {seen} of {_name_trials(book, trials, sizes)} each"

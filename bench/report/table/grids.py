@@ -6,11 +6,12 @@ from typing import NamedTuple
 
 from bench.report.data.axes import Value
 from bench.report.table.by_axis import AxisTable, Curve, Panel, Point
-from bench.report.table.captions import count_livelocks, label_measure
+from bench.report.table.captions import label_measure
 from bench.report.table.cells import Cell
 from bench.report.table.estimators import FRACTIONS, SPLIT_BRAIN, SPURIOUS, SUCCEEDED, Statistic
-from bench.report.table.findings import capitalize
+from bench.report.table.measures import Caveat
 from bench.report.table.outcomes import Outcome
+from bench.trial.format_names_and_units import capitalize
 
 
 class Tone(Enum):
@@ -92,13 +93,11 @@ def _format_point(point: Point, has_interval: bool, has_theorem: bool) -> Entry:
     ending = cell.ending
     if cell.measure in (SUCCEEDED, SPLIT_BRAIN):
         return _format_fraction(cell, has_interval)
-    notes = []
-    if ending.elected < ending.trials and cell.measure not in FRACTIONS:
-        notes.append(f"{ending.trials - ending.elected:,}/{ending.trials:,} failed")
-    if count_livelocks(ending):
-        notes.append("livelock")
-    if ending.outcome not in (Outcome.ONE_LEADER, Outcome.NO_LEADER):
-        notes.append(ending.outcome.value)
+    notes = cell.remarks
+    if cell.measure in FRACTIONS:  # it counts the trials that failed
+        notes = notes[-1:] if ending.duration else []
+    if ending.lacks_majority:
+        notes.append(Caveat.NO_MAJORITY.value)
     if has_theorem and not math.isnan(point.theorem):
         notes.append(f"theorem {cell.measure.format(point.theorem)}")
     tone = Tone.BEST if cell.is_best else Tone.PLAIN

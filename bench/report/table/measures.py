@@ -3,6 +3,9 @@
 from enum import Enum
 from typing import NamedTuple
 
+import pandas as pd
+
+from bench.report.data.results import Results
 from bench.report.table.setups import Stage
 from bench.trial.format_names_and_units import format_count, format_ms
 
@@ -12,6 +15,7 @@ class Caveat(Enum):
 
     PERIODIC = "elects by periodic messages, which do not count"
     DETECTION = "detects faults differently ({detector})"
+    NO_MAJORITY = "no majority alive"
     CPU_BOUND = "CPU-bound, since all nodes share the cores"
 
 
@@ -23,11 +27,11 @@ class Measure(NamedTuple):
     unit: str  # `ms` for a time, and otherwise what is counted
     note: str  # what it is, in a sentence
     stages: tuple[Stage, ...] = ()  # under which the scorecard shows and ranks it
-    least: str = ""  # what a finding calls the best
     caveats: tuple[Caveat, ...] = ()  # that matter for it
     # What `Cell.extra` means, in a sentence and in a table
     explanation: str = ""
     aside: str = ""
+    counts_failures: bool = False  # whether a trial that failed has it, too; it may be infinite
 
     @property
     def is_time(self) -> bool:
@@ -42,6 +46,10 @@ class Measure(NamedTuple):
     def head(self) -> str:
         """Return the heading of its column."""
         return f"{self.name}, ms" if self.is_time else self.name
+
+    def select_trials(self, results: Results) -> pd.DataFrame:
+        """Return the trials over which it is taken."""
+        return results.valid if self.counts_failures else results.finished
 
     def format(self, value: float) -> str:
         """Format a value without its unit."""
@@ -63,7 +71,6 @@ MESSAGES = Measure(
     "several crashes, of all elections. Heartbeats do not count, and what the failure detector "
     "sends about its suspicions is given beside them.",
     stages=(Stage.FIRST_ELECTION, Stage.LEADER_CRASH),
-    least="Fewest messages",
     caveats=(Caveat.PERIODIC,),
     explanation="plus {} of the failure detector",
     aside="+ {} detector",
@@ -75,7 +82,6 @@ FAILOVER = Measure(
     note="From the fault until a successor leads, including detection; after several crashes, "
     "the sum.",
     stages=(Stage.LEADER_CRASH,),
-    least="Fastest failover",
     caveats=(Caveat.DETECTION, Caveat.CPU_BOUND),
     explanation=OWN_TIMEOUT,
     aside="{} own timeout",
@@ -87,7 +93,6 @@ LATENCY = Measure(
     note="From the start or the first suspicion until the last live node agrees on the leader. A "
     "node with its own heartbeats first waits for a leader, which is detection.",
     stages=(Stage.FIRST_ELECTION,),
-    least="Lowest latency",
     caveats=(Caveat.PERIODIC, Caveat.CPU_BOUND),
     explanation=OWN_TIMEOUT,
     aside="{} own timeout",
@@ -99,10 +104,21 @@ HOPS = Measure(
     note="The message delays until all nodes agree, when the same election is simulated on links "
     "that are all equally fast. On a network, multiply them by its one-way delay.",
     stages=(Stage.FIRST_ELECTION,),
-    least="Fewest hops",
     caveats=(Caveat.PERIODIC,),
     explanation="plus its own timeout",
     aside="+ timeout",
+)
+DOWNTIME = Measure(
+    name="Downtime",
+    column="downtime_s",
+    unit="ms",
+    note="All the time, since the fault or the start, without a leader that a quorum follows. A "
+    "trial that ends without one counts as longer than all others.",
+    stages=(Stage.FIRST_ELECTION, Stage.LEADER_CRASH),
+    caveats=(Caveat.DETECTION, Caveat.CPU_BOUND),
+    explanation=OWN_TIMEOUT,
+    aside="{} own timeout",
+    counts_failures=True,
 )
 DETECTION = Measure(
     name="Detection",
@@ -117,8 +133,8 @@ LEADERLESS = Measure(
     note="The time in which no running node leads. An isolated leader counts as leading, and a "
     "paused one does not.",
 )
-# In the order of the columns and the findings
-MEASURES = [MESSAGES, FAILOVER, LATENCY, HOPS, DETECTION, LEADERLESS]
+# In the order of the columns
+MEASURES = [MESSAGES, FAILOVER, LATENCY, HOPS, DOWNTIME, DETECTION, LEADERLESS]
 
 OUTAGE = Measure(
     name="Writes fail",

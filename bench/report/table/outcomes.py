@@ -3,15 +3,20 @@
 import math
 from typing import NamedTuple
 
+import pandas as pd
+
 from bench.report.data.classification import WORST_FIRST as WORST_FIRST
 from bench.report.data.classification import Outcome as Outcome
+from bench.report.data.classification import mark_outcome, mark_served
 from bench.report.data.results import Results
 from bench.trial.format_names_and_units import format_time
 
 MEANINGS = {
     Outcome.SPLIT_BRAIN: "two nodes led at the same time, and nothing stops the old one",
-    Outcome.NO_LEADER: "the trial ended without a stable leader that all live nodes agree on",
-    Outcome.STALE_LEADER: "two nodes led, but the old one has no majority and cannot commit",
+    Outcome.NO_LEADER: "the trial ended without a stable leader that a quorum follows",
+    Outcome.DISAGREEMENT: "a leader was elected, but the trial ended before all nodes followed it",
+    Outcome.STALE_LEADER: "two nodes led; the algorithm declares that the old one, which has no "
+    "majority, cannot commit",
     Outcome.NOT_TESTED: "the fault was not injected or ended too soon, or the clocks cannot tell",
     Outcome.ONE_LEADER: "no two nodes led at the same time, and all agreed on one in the end",
 }
@@ -24,18 +29,44 @@ class Ending(NamedTuple):
     affected: int  # trials with that outcome
     trials: int  # that are valid
     elected: int  # that ended with one leader, whatever happened before
-    overlap_s: float  # the median time with two leaders, of the affected trials; NaN without
+    overlap_s: float  # the median time with two leaders, of the trials that had them
     longest_overlap_s: float = math.nan
+    # Trials with each failure, also if another one decides their outcome
+    leaderless: int = 0
+    livelocks: int = 0
+    disagreements: int = 0
+    stale: int = 0
+    lacks_majority: bool = False  # whether half of the nodes or more were down in some trial
+
+    @property
+    def phrases(self) -> list[str]:
+        """Return each outcome, and in how many trials it occurred unless it did in all."""
+        counts = {
+            Outcome.NO_LEADER.value: self.leaderless,
+            "livelock": self.livelocks,
+            Outcome.DISAGREEMENT.value: self.disagreements,
+        }
+        if self.outcome is Outcome.SPLIT_BRAIN:
+            counts[self.outcome.value] = self.affected
+        else:
+            counts[Outcome.STALE_LEADER.value] = self.stale
+        seen = {word: count for word, count in counts.items() if count}
+        phrases = []
+        for word, count in (seen or {self.outcome.value: self.affected}).items():
+            phrases.append(
+                word if count == self.trials else f"{word} in {count:,} of {self.trials:,}"
+            )
+        return phrases
 
     @property
     def text(self) -> str:
-        """Return the outcome, and in how many trials it occurred unless it did in all."""
-        text = f"{self.outcome.value} {self.frequency}".strip()
-        failed = self.trials - self.elected
-        # A rare split brain must not hide that many more trials elected nobody
-        if self.outcome is Outcome.SPLIT_BRAIN and failed > self.affected:
-            return f"{Outcome.NO_LEADER.value} in {failed:,} of {self.trials:,}, {text}"
-        return text
+        return ", ".join(self.phrases)
+
+    @property
+    def details(self) -> list[str]:
+        """Return the `phrases`, of which the last says for how long two nodes led, if they did."""
+        *others, last = self.phrases
+        return [*others, f"{last} for {self.duration}" if self.duration else last]
 
     @property
     def frequency(self) -> str:
@@ -73,23 +104,42 @@ def name_two_leaders(has_quorum: bool) -> Outcome:
 
 def list_endings(results: Results, keys: list[str]) -> dict[object, Ending]:
     """Return the ending of each cell that has valid trials, by the values of `keys`."""
-    columns = [*keys, "elected", "overlap_anywhere", "outcome"]
-    trials = results.trials.loc[~results.trials["invalid"], columns]
-    trials["outcome"] = trials["outcome"].cat.codes  # places in `WORST_FIRST`
-    cells = trials.groupby(keys, sort=False)
-    is_worst = trials["outcome"] == cells["outcome"].transform("min")
-
-    # Each trial gets the totals of its cell, which then survive the choice of the worst trials
-    elected = cells["elected"]
-    counted = trials.assign(valid=elected.transform("size"), elected=elected.transform("sum"))
-    affected = counted[is_worst]
-    found = affected.groupby(keys, sort=False).agg(
-        outcome=("outcome", "first"),
-        affected=("outcome", "size"),
-        valid=("valid", "first"),
-        elected=("elected", "first"),
-        overlap=("overlap_anywhere", "median"),
-        longest=("overlap_anywhere", "max"),
+    valid = results.valid
+    cells = [valid[key] for key in keys]
+    places = valid["outcome"].cat.codes  # in `WORST_FIRST`
+    worst = places.groupby(cells, sort=False).transform("min")
+    is_split = mark_outcome(valid, Outcome.SPLIT_BRAIN)
+    is_served = mark_served(valid)
+    is_unstable = valid["livelock"].isin([True])
+    # A real system has one outcome a cell, and one that ends with two leaders has no disagreement
+    is_timed = (places == worst).where(valid["real"], is_split | (valid["overlap_anywhere"] > 0))
+    marks = {
+        "outcome": worst,
+        "affected": places == worst,
+        "elected": valid["elected"],
+        "overlap": valid["overlap_anywhere"].where(is_timed),
+        "leaderless": ~is_served & ~(valid["real"] & is_split),
+        "livelocks": is_unstable,
+        "disagreements": is_served & ~valid["elected"] & ~is_unstable,
+        "stale": is_timed & (valid["overlap_anywhere"] > 0),
+        "no_majority": valid["no_majority"],
+    }
+    found = (
+        pd.DataFrame(marks)
+        .groupby(cells, sort=False)
+        .agg(
+            outcome=("outcome", "first"),
+            affected=("affected", "sum"),
+            trials=("outcome", "size"),
+            elected=("elected", "sum"),
+            overlap=("overlap", "median"),
+            longest=("overlap", "max"),
+            leaderless=("leaderless", "sum"),
+            livelocks=("livelocks", "sum"),
+            disagreements=("disagreements", "sum"),
+            stale=("stale", "sum"),
+            lacks_majority=("no_majority", "any"),
+        )
     )
     rows = found.itertuples(name=None)
     return {key: Ending(WORST_FIRST[outcome], *counts) for key, outcome, *counts in rows}

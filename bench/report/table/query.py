@@ -13,7 +13,8 @@ from bench.report.data.results import Results
 from bench.report.table.by_axis import AxisTable, Panel, Point, tabulate
 from bench.report.table.captions import format_whole_caption
 from bench.report.table.effects import changes_only_time
-from bench.report.table.estimators import Statistic, find_measure, key_of
+from bench.report.table.estimators import SHOWN_TIME, TIME, Statistic, find_measure, key_of
+from bench.report.table.measures import MESSAGES, Measure
 from bench.report.table.questions import tabulate_sweep
 from bench.report.table.sections import list_sections
 from bench.trial.algorithm_names import normalize_name, select_algorithms
@@ -78,11 +79,14 @@ def query(results: Results, question: Question) -> AxisTable:
     coordinates = find_axes(part)
     name = find_axes(part.primary).main.name if x is None else _find_option(part, x)
     if measure is None:
-        measure = _choose_measure(part, coordinates, name)
-    table = tabulate(part, [find_measure(part, measure)], name, Statistic(statistic), asked)
+        chosen = _choose_measure(part, coordinates, name)
+    else:
+        chosen = find_measure(part, measure)
+    table = tabulate(part, [chosen], name, Statistic(statistic), asked)
     panels = [panel for panel in table.panels if panel.x_values and _is_measured(panel)]
     if not panels:
-        raise BadInputError(f"no trial here has measured {measure!r}; try time or elected")
+        missing = measure or key_of(chosen)
+        raise BadInputError(f"no trial here has measured {missing!r}; try time or elected")
     return table.keep(panels)
 
 
@@ -102,12 +106,13 @@ def _choose_part(results: Results, where: Mapping[str, Sequence[str]]) -> Result
     return results.textbook
 
 
-def _choose_measure(results: Results, coordinates: Coordinates, x: str) -> str:
+def _choose_measure(results: Results, coordinates: Coordinates, x: str) -> Measure:
     if coordinates.axes.get(x) in coordinates.sweeps:
         for table in tabulate_sweep(results, coordinates.axes[x]):
-            return table.measure_key
+            measure = find_measure(results, table.measure_key)
+            return SHOWN_TIME if measure is TIME else measure
     is_about_time = results.trials["real"].any() or changes_only_time(list_sections(results))
-    return "time" if is_about_time else "messages"
+    return SHOWN_TIME if is_about_time else MESSAGES
 
 
 def _find_option(results: Results, word: str) -> str:
@@ -194,4 +199,5 @@ def _list_fields(point: Point) -> dict[str, Any]:
         "elected": cell.ending.elected,
         "outcome": cell.ending.text,
         "caveat": cell.caveat.value.format(detector=cell.detector) if cell.caveat else "",
+        "two_leaders_ms": 1e3 * cell.ending.overlap_s,
     }

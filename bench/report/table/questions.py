@@ -9,9 +9,9 @@ from bench.report.table.by_axis import AxisTable, tabulate
 from bench.report.table.estimators import (
     ELECTED,
     FRACTIONS,
+    SHOWN_TIME,
     SPLIT_BRAIN,
     SUCCEEDED,
-    TIME,
     Statistic,
 )
 from bench.report.table.measures import MESSAGES, Measure
@@ -41,10 +41,10 @@ def _is_mostly_swept(results: Results) -> bool:
     return 2 * swept >= len(coordinates.places)
 
 
-def list_sweep_tables(results: Results) -> list[AxisTable]:
+def list_sweep_tables(results: Results, time: Measure = SHOWN_TIME) -> list[AxisTable]:
     """List the tables of a whole run by its main sweep; none if it has no sweep."""
     part = select_sweep(results)
-    return [] if part.trials.empty else tabulate_sweep(part, find_axes(part).main)
+    return [] if part.trials.empty else tabulate_sweep(part, find_axes(part).main, time)
 
 
 def list_size_tables(results: Results) -> list[AxisTable]:
@@ -56,9 +56,9 @@ def list_size_tables(results: Results) -> list[AxisTable]:
     return [table.keep(scored)] if scored else []
 
 
-def tabulate_sweep(results: Results, x: Axis) -> list[AxisTable]:
+def tabulate_sweep(results: Results, x: Axis, time: Measure = SHOWN_TIME) -> list[AxisTable]:
     """Return a table for each measure that says something about a sweep, the main one first."""
-    table = tabulate(results, [ELECTED, SPLIT_BRAIN, TIME, MESSAGES], x.name)
+    table = tabulate(results, [ELECTED, SPLIT_BRAIN, time, MESSAGES], x.name)
     panels = [panel for panel in drop_single_values(table).panels if panel.has_values]
     elected = [panel for panel in panels if panel.measure is ELECTED]
     split = [panel for panel in panels if panel.measure is SPLIT_BRAIN]

@@ -5,12 +5,23 @@ from collections import defaultdict
 from itertools import chain, takewhile
 from operator import attrgetter
 from typing import NamedTuple
+from weakref import WeakKeyDictionary
 
 from bench.report.data.aggregates import median_interval
+from bench.report.data.cell_table import CellTable
 from bench.report.data.ranking import TOO_FEW, is_slower
 from bench.report.data.results import Results
 from bench.report.table.cells import Cell, compute_cells
-from bench.report.table.measures import FAILOVER, LATENCY, MEASURES, MESSAGES, Caveat, Measure
+from bench.report.table.measures import (
+    DOWNTIME,
+    FAILOVER,
+    HOPS,
+    LATENCY,
+    MEASURES,
+    MESSAGES,
+    Caveat,
+    Measure,
+)
 from bench.report.table.outcomes import Ending, Outcome
 from bench.report.table.setups import Setup, Stage, choose_plainest, list_setups
 
@@ -25,6 +36,7 @@ class Section(NamedTuple):
     n: int
     columns: dict[Measure, Column]
     is_scored: bool  # whether the scorecard shows it; otherwise it is a failure pattern
+    has_downtime: bool = False  # older runs lack it
 
     @property
     def endings(self) -> dict[str, Ending]:
@@ -37,7 +49,12 @@ class Section(NamedTuple):
 
     @property
     def time(self) -> Measure:
-        """Return the time that counts: after a fault, that is the failover time."""
+        """Return the time that a matrix of faults shows."""
+        return DOWNTIME if self.has_downtime else self.election_time
+
+    @property
+    def election_time(self) -> Measure:
+        """Return the latency of a first election, or else the failover time."""
         return LATENCY if self.setup.is_first else FAILOVER
 
     @property
@@ -46,13 +63,28 @@ class Section(NamedTuple):
         if not self.is_scored:
             return []
         due = [measure for measure in self.columns if self.setup.stage in measure.stages]
+        due = [it for it in due if it is not (FAILOVER if self.has_downtime else DOWNTIME)]
         return [measure for measure in due if measure is MESSAGES or self.has_values(measure)]
 
     @property
-    def row_title(self) -> str:
-        """Return its title in a matrix of failover times."""
-        setup = self.setup
-        return f"{setup.title} ({setup.scope})" if setup.scope else setup.title
+    def telling(self) -> list[Measure]:
+        """Return the `scored` measures, but hops only if they stand in for the latency."""
+        has_latency = bool(rank(self.columns[LATENCY]).rivals)
+        return [measure for measure in self.scored if not (measure is HOPS and has_latency)]
+
+    @property
+    def lacks_majority(self) -> bool:
+        return any(ending.lacks_majority for ending in self.endings.values())
+
+    @property
+    def title(self) -> str:
+        title = self.setup.title
+        return f"{title}, {Caveat.NO_MAJORITY.value}" if self.lacks_majority else title
+
+    def format_row_title(self, time: Measure | None = None) -> str:
+        """Return its title in a matrix of times, by default of its own `time`."""
+        scope = "latency" if (time or self.time) is LATENCY else self.setup.scope
+        return f"{self.title} ({scope})" if scope else self.title
 
     @property
     def is_uneventful(self) -> bool:
@@ -60,15 +92,19 @@ class Section(NamedTuple):
         return self.outcomes == {Outcome.ONE_LEADER}
 
     def describe_messages(self, name: str) -> str:
-        return self.columns[MESSAGES][name].quantity
+        """Return the messages of the election, and after a plus those of the failure detector."""
+        cell = self.columns[MESSAGES][name]
+        if cell.explanation:
+            return f"{cell.text}+{MESSAGES.format(cell.extra)} messages"
+        return cell.quantity
 
     @property
     def is_comparable(self) -> bool:
         """Return whether all algorithms detect its fault equally soon."""
-        return all(cell.caveat is not Caveat.DETECTION for cell in self.columns[FAILOVER].values())
+        return all(cell.caveat is not Caveat.DETECTION for cell in self.columns[self.time].values())
 
     def has_values(self, measure: Measure) -> bool:
-        return any(cell.has_value for cell in self.columns[measure].values())
+        return any(cell.quantity for cell in self.columns[measure].values())
 
 
 class Ranking(NamedTuple):
@@ -84,10 +120,13 @@ def rank(column: Column) -> Ranking:
 
     A cell competes if it has a value and no caveat, and none of its trials failed. The smallest
     value is first, with the next ones until one is clearly larger. CPU-bound times change their
-    order from run to run, so a single one leaves its whole column without a ranking.
+    order from run to run, so a single one leaves its whole column without a ranking. So does the
+    lack of a majority, because each algorithm's model then decides what a quorum is.
     """
     if any(cell.caveat is Caveat.CPU_BOUND for cell in column.values()):
         return Ranking([], [], "CPU-bound, so not ranked")
+    if any(cell.caveat is Caveat.NO_MAJORITY for cell in column.values()):
+        return Ranking([], [], "No majority alive, so not ranked")
     rivals = [name for name, cell in column.items() if _succeeded(cell) and not cell.caveat]
     rivals.sort(key=lambda name: (column[name].value, column[name].extra))
     if len(rivals) < 2:
@@ -99,7 +138,8 @@ def rank(column: Column) -> Ranking:
 
 
 def _succeeded(cell: Cell) -> bool:
-    return cell.has_value and not cell.ending.outcome.is_failure
+    """Return whether a cell may win. Declaring a quorum does not excuse a second leader."""
+    return cell.has_value and not cell.ending.outcome.is_failure and not cell.ending.stale
 
 
 def _is_larger(cell: Cell, other: Cell) -> bool:
@@ -112,10 +152,18 @@ def _is_larger(cell: Cell, other: Cell) -> bool:
     return low > ROUNDING * cell.value
 
 
+# A page asks for those of the same trials many times
+_sections = WeakKeyDictionary[CellTable, list[Section]]()
+
+
 def list_sections(results: Results) -> list[Section]:
     """List the sections of a run of algorithms, by setup and ascending size."""
-    if results.trials.empty:
-        return []
+    if results.cells not in _sections:
+        _sections[results.cells] = [] if results.trials.empty else _make_sections(results)
+    return list(_sections[results.cells])
+
+
+def _make_sections(results: Results) -> list[Section]:
     setups = list_setups(results)
     scored = choose_plainest(setups, Stage.FIRST_ELECTION)
     scored += choose_plainest(setups, Stage.LEADER_CRASH)
@@ -131,11 +179,12 @@ def list_sections(results: Results) -> list[Section]:
             cells = found[setup, n][measure]
             column = {name: cells[name] for name in order if name in cells}
             # Caveats come first, since a cell that has one does not compete
-            column = _mark_other_detectors(column)
+            if not setup.is_first:
+                column = _mark_other_detectors(column)
             if setup in scored and setup.stage in measure.stages:
                 column = _mark_best(column)
             columns[measure] = column
-        sections.append(Section(setup, n, columns, setup in scored))
+        sections.append(Section(setup, n, columns, setup in scored, results.has_downtime))
     return sections
 
 

@@ -116,14 +116,14 @@ def _make_setup(
 def _describe_scope(setup: Setup, leader_faults: "pd.Series[int]") -> str:
     """Say how the values of a setup differ from those of one failover, if they do."""
     if setup.is_first:
-        return "latency"
+        return ""
     parts = []
     most = leader_faults.max()
     if most > 1:
         count = most if leader_faults.min() == most else f"up to {most}"
         parts.append(f"sum of {count} failovers")
     if setup.election.spec.hits_first_election:
-        parts.append("messages include the first election")
+        parts.append("counted from the start")
     return "; ".join(parts)
 
 

@@ -1,4 +1,4 @@
-"""Assemble the table of a run: for each size a scorecard, a matrix of failures, and findings."""
+"""Assemble the table of a run: for each size a scorecard, and a matrix of failures."""
 
 from collections.abc import Sequence
 from typing import NamedTuple
@@ -6,10 +6,9 @@ from typing import NamedTuple
 from bench.report.data.results import Results
 from bench.report.table.caveats import list_caveats
 from bench.report.table.conditions import describe_conditions, format_headline
-from bench.report.table.findings import Finding, list_findings
 from bench.report.table.growth import describe_growth
-from bench.report.table.measures import MESSAGES
-from bench.report.table.outcomes import MEANINGS, Outcome
+from bench.report.table.measures import DOWNTIME, FAILOVER, MESSAGES, Measure
+from bench.report.table.outcomes import MEANINGS, WORST_FIRST, Outcome
 from bench.report.table.sections import Section, list_sections, order_algorithms
 from bench.report.table.setups import Setup, Stage
 from bench.trial.labels import list_needs
@@ -22,7 +21,6 @@ class Sheet(NamedTuple):
     n: int
     sections: list[Section]
     growth: dict[tuple[Setup, str], str]  # of the messages, by setup and algorithm
-    findings: list[Finding]
 
     @property
     def headline(self) -> str:
@@ -34,6 +32,11 @@ class Sheet(NamedTuple):
         return describe_conditions(self.results, self.sections)
 
     @property
+    def time(self) -> Measure:
+        """Return the time that it shows for a fault."""
+        return DOWNTIME if self.results.has_downtime else FAILOVER
+
+    @property
     def scorecard(self) -> list[Section]:
         return [section for section in self.sections if section.is_scored]
 
@@ -41,6 +44,27 @@ class Sheet(NamedTuple):
     def patterns(self) -> list[Section]:
         """Return the failure patterns that the scorecard does not show."""
         return [section for section in self.sections if not section.is_scored]
+
+    @property
+    def leading(self) -> list[Section]:
+        """Return the first election and the leader crash that a summary shows."""
+
+        def order(section: Section) -> tuple[bool, bool, bool]:
+            setup = section.setup
+            return not section.is_comparable, not setup.has_random_ids, setup.initiators != "all"
+
+        by_stage = ([it for it in self.scorecard if it.setup.stage is stage] for stage in Stage)
+        return [min(sections, key=order) for sections in by_stage if sections]
+
+    @property
+    def worst_pattern(self) -> Section | None:
+        """Return the pattern with the worst outcome, of several the isolation of the leader."""
+
+        def order(section: Section) -> tuple[int, bool]:
+            worst = min(map(WORST_FIRST.index, section.outcomes))
+            return worst, section.setup.election.spec.kind != "partition:leader-alone"
+
+        return min((it for it in self.patterns if not it.is_uneventful), key=order, default=None)
 
     def list_algorithms(self, sections: Sequence[Section]) -> list[str]:
         """List the algorithms that ran in some sections."""
@@ -71,7 +95,8 @@ class Sheet(NamedTuple):
     def list_outcomes(self, sections: Sequence[Section]) -> dict[Outcome, str]:
         """Return the outcomes that occur in some sections, with their meanings."""
         seen = {outcome for section in sections for outcome in section.outcomes}
-        return {outcome: meaning for outcome, meaning in MEANINGS.items() if outcome in seen}
+        texts = " ".join(it.text for section in sections for it in section.endings.values())
+        return {it: meaning for it, meaning in MEANINGS.items() if it in seen or it.value in texts}
 
 
 def list_sheets(results: Results) -> list[Sheet]:
@@ -85,7 +110,7 @@ def list_sheets(results: Results) -> list[Sheet]:
     for n in sorted({section.n for section in shown}):
         own = [section for section in shown if section.n == n]
         own.sort(key=lambda it: (it.setup.stage, it.is_scored and not it.is_comparable))
-        sheets.append(Sheet(results, n, own, growth, list_findings(results, own)))
+        sheets.append(Sheet(results, n, own, growth))
     return sheets
 
 

@@ -53,7 +53,7 @@ def describe_searches(results: Results) -> Iterator[str]:
 
 def describe_failures(results: Results) -> str | None:
     """Count the trials that did not end with one leader or had split brain, with their faults."""
-    valid = results.trials[~results.trials["invalid"]]
+    valid = results.valid
     kinds = {
         "did not end with one leader": valid[~valid["elected"]],
         "had split brain": valid[mark_outcome(valid, Outcome.SPLIT_BRAIN)],

@@ -1,10 +1,10 @@
 """What stands beside a plot follows from its values."""
 
 import pytest
+from bench.report.table.readings import list_readings
 
 from bench.report.table.by_axis import tabulate
 from bench.report.table.measures import MESSAGES
-from bench.report.table.readings import list_readings
 from tests.helpers.written_runs import run_of, trials
 
 pytestmark = pytest.mark.costly

@@ -1,9 +1,9 @@
 """Who survived which faults."""
 
 import pytest
+from bench.report.table.safety import find_safest
 
 from bench.report.data.load import load_results
-from bench.report.table.safety import find_safest
 from bench.report.table.sheets import default_sheet, list_sheets
 from tests import ROOT
 from tests.helpers.written_runs import FAILED, run_of, trials

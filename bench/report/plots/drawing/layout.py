@@ -67,8 +67,9 @@ class ReportFigure(Figure):
         if not heading.title:
             raise ValueError("a figure needs a title: what it shows")
         self.heading = heading
-        # What it shows, and what its marks mean. On the page, they replace the subtitle
-        self.reading = list[str]()
+        # What explains its values, and what its marks mean. On the page, they replace the subtitle
+        self.notes = [heading.subtitle]
+        self.setup_notes = dict[str, list[str]]()  # the same for the panels of each setup alone
         self.key = list[str]()
         self.boxes = dict[Axes, Box]()  # empty if the figure is shown whole
         self.compares = True  # whether it has several values; the page leaves out a single one

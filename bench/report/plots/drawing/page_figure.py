@@ -38,12 +38,11 @@ from bench.report.table.captions import (
     format_title,
 )
 from bench.report.table.estimators import FRACTIONS, Statistic, estimate
-from bench.report.table.readings import list_readings
 from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY
 
 # Two panels fill a page, and on a phone one still has letters of 10 px
 FONT_SIZE = 10.3
-DATA_SIZE = (2.7, 3.3)  # inches, like the next seven
+DATA_SIZE = (2.7, 2.3)  # inches, like the next seven
 MARGINS = Margins(left=0.77, below=0.5, right=0.22, above=0.3)  # without the labels of lines
 MIN_WIDTH = 4.9
 PHONE_WIDTH = 5.27  # beyond it, letters would shrink, so long labels first take room from the data
@@ -55,7 +54,7 @@ MAX_LINES = 8  # of a panel; more are split by topology
 MAX_PANELS = 24
 CAPTION = "Whiskers are 95% intervals, and a dashed line lies on another or is constant."
 MARKS = {
-    HOLLOW: "Hollow marker: some trials had split brain or no leader.",
+    HOLLOW: "Hollow marker: some trials had two leaders, or none that all nodes follow.",
     CROSS: f"×: {CROSS}.",
 }
 SAME = 0.03  # the relative difference below which two curves look like one
@@ -112,11 +111,22 @@ def plot_table(
         title or format_title(table), " ".join([subtitle or format_caption(table), *keys])
     )
     figure = _draw(heading, drawings, Look(distinct_styles(table.names), is_on_page=True))
-    figure.reading = [*list_readings(table), *describe_timeouts(table), *describe_caveats(table)]
+    figure.notes = _explain_values(table)
+    for setup in dict.fromkeys(map(_name_setup, panels)):
+        own = table.keep(panel for panel in panels if _name_setup(panel) == setup)
+        figure.setup_notes[setup] = _explain_values(own)
     figure.key = keys
     figure.compares = any(map(_has_several_values, panels))
     figure.coincides = all(map(_mostly_coincides, drawings))
     return figure
+
+
+def _explain_values(table: AxisTable) -> list[str]:
+    return [*describe_timeouts(table), *describe_caveats(table)]
+
+
+def _name_setup(panel: Panel) -> str:
+    return panel.sections[0].setup.name
 
 
 def _prepare(table: AxisTable, panel: Panel, label: Label, guides: ListGuides | None) -> Drawing:
@@ -173,7 +183,7 @@ def _list_shared_extents(drawings: Iterable[Drawing]) -> dict[str, list[float]]:
 def _draw(heading: Heading, drawings: Sequence[Drawing], look: Look) -> ReportFigure:
     extents = _list_shared_extents(drawings)
     size, margins, titles = _measure(drawings)
-    setups = [drawing.panel.sections[0].setup.name for drawing in drawings]
+    setups = [_name_setup(drawing.panel) for drawing in drawings]
     with mpl.rc_context(enlarge_fonts()):
         figure, boxes = make_panel_figure(*heading, setups, size, 2, margins)
         for axes, (panel, guides, ends), title in zip(boxes, drawings, titles, strict=True):

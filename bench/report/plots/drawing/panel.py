@@ -105,17 +105,23 @@ def list_extents(panel: Panel) -> Iterator[float]:
 def is_crossed(point: Point) -> bool:
     """Return whether a point has no value because most of its trials failed."""
     ending = point.cell.ending
-    return not point.cell.has_value and 2 * ending.elected < ending.trials
+    return point.cell.is_leaderless or (
+        not point.cell.has_value and 2 * ending.elected < ending.trials
+    )
 
 
 def _is_hollow(point: Point) -> bool:
-    return point.has_failures and point.cell.has_value
+    return (point.has_failures or point.cell.ending.stale > 0) and point.cell.has_value
 
 
 def _scale(point: Point) -> tuple[float, float, float]:
     cell = point.cell
     factor = cell.measure.scale
-    return factor * cell.value, factor * cell.low, factor * cell.high
+    if cell.is_leaderless:
+        return math.nan, math.nan, math.nan
+    # A whisker cannot reach a trial without a leader, and the marker is hollow then
+    high = cell.value if math.isinf(cell.high) else cell.high
+    return factor * cell.value, factor * cell.low, factor * high
 
 
 def list_failure_handles(panels: Sequence[Panel]) -> list[Line2D]:
@@ -199,7 +205,7 @@ def _describe(panel: Panel, curve: Curve, point: Point) -> str:
         text += f" ({cell.interval})"
     if cell.explanation:
         text += f", {cell.explanation}"
-    return f"{text}; {cell.ending.text}" if point.has_failures else text
+    return "; ".join([text, *cell.remarks])
 
 
 def _name_point(panel: Panel, curve: Curve, point: Point) -> str:
@@ -244,7 +250,7 @@ def _draw_dots(axes: Axes, panel: Panel, look: Look) -> list[float]:
             text = cell.text
             if is_crossed(point):
                 _draw_crosses(axes, [0.03], [row], _ink(curve, style, left))
-                text = cell.ending.text
+                text = cell.quantity or cell.ending.text
             axes.annotate(text, (0.03, row), xycoords=left, color=GREY, **beside)
             continue
         value, low, high = _scale(point)

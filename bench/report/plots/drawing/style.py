@@ -25,6 +25,7 @@ from matplotlib.lines import Line2D
 
 from algorithms import ALGORITHMS
 from bench.report.data.results import Results
+from bench.report.table.measures import Measure
 from bench.report.table.outcomes import Outcome
 from bench.trace.figure_style_and_save import FIGURE_STYLE
 from bench.trial.resolve import is_users_code
@@ -76,6 +77,7 @@ ON_OUTCOME = "#17191c"  # the colour of text
 OUTCOME_COLOURS = {
     Outcome.SPLIT_BRAIN: "#C3ACEE",
     Outcome.NO_LEADER: "#D5D9E2",
+    Outcome.DISAGREEMENT: "#D3E6F5",
     Outcome.STALE_LEADER: "#FCEDBF",
     Outcome.NOT_TESTED: "#F3F4F6",
     Outcome.ONE_LEADER: "#DFF1E5",
@@ -223,6 +225,8 @@ class FigureSpec(NamedTuple):
     needs: str
     rank: int  # its position on the page; figures with `ON_REQUEST` are not on the page
     min_trials: int = 1  # of some cell, for the page to show it
+    # The time of a fault that it shows. The failover time is on the page only without a downtime
+    time: Measure | None = None
 
     @property
     def stem(self) -> str:
@@ -270,12 +274,13 @@ def in_report_style(plot: Plot) -> Plot:
     return draw
 
 
-def report_figure(
+def report_figure(  # noqa: PLR0913 (one for each attribute)
     part: str,
     caption: str,
     needs: str = "",
     rank: int = ON_REQUEST,
     min_trials: int = 1,
+    time: Measure | None = None,
 ) -> Callable[[Plot], Plot]:
     """Register a figure; the parameters are the attributes of `FigureSpec`.
 
@@ -284,7 +289,7 @@ def report_figure(
 
     def register(plot: Plot) -> Plot:
         draw = in_report_style(plot)
-        FIGURES.append(FigureSpec(draw, part, caption, needs, rank, min_trials))
+        FIGURES.append(FigureSpec(draw, part, caption, needs, rank, min_trials, time))
         return draw
 
     return register
