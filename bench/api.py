@@ -229,12 +229,14 @@ def table(
 
     The frame has a column for each axis; that of a duration ends in `_ms`. Then come `measure`,
     its `value` with the 95% interval from `low` to `high`, their `unit`, the messages by the
-    `theorem`, the valid `trials`, how many of them `elected` one leader, their worst `outcome`, and
-    the `caveat` that keeps the value from being ranked. `attrs["caption"]` describes it in words.
+    `theorem`, the valid `trials`, how many of them `elected` one leader, their `outcome`, the
+    `caveat` that keeps the value from being ranked, and the median time with two leaders,
+    `two_leaders_ms`. A downtime is infinite if it falls on a trial that ended without a leader.
+    `attrs["caption"]` describes the frame in words.
 
     Parameters:
         results: a run.
-        measure: such as `messages`, `latency`, `failover`, `elected`, or a numeric column of the
+        measure: such as `messages`, `latency`, `downtime`, `elected`, or a numeric column of the
             trials; by default that of the report's first plot.
         x: an option that the run varies, such as `n`, `loss`, `timeout` or `algorithm`; by default
             that of the report's first plot.

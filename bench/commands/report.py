@@ -38,7 +38,7 @@ from bench.errors import BadInputError
     help="Only write one plot (.pdf, .svg, .png) or table (.csv, .md, .tex). May be repeated.",
 )
 @one_option(
-    "--measure", metavar="NAME", help="What to export: messages, latency, failover, elected, ..."
+    "--measure", metavar="NAME", help="What to export: messages, latency, downtime, elected, ..."
 )
 @one_option("--by", metavar="AXIS", help="Export against this option: n, loss, timeout, ...")
 @list_option(

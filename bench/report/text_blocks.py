@@ -123,7 +123,7 @@ def _list_columns(
         yield measure.name if is_brief else measure.head, entries
         if measure is MESSAGES and any(cell.explanation for cell in cells.values()):
             yield (
-                "+ detector",
+                "Detector",
                 {name: Entry(measure.format(it.extra)) for name, it in cells.items()},
             )
         if measure is MESSAGES and set(growth.values()) - {CANNOT_TELL}:

@@ -13,7 +13,7 @@ from tests.browser.readable import find_unreadable
 from tests.helpers.sampling import slow_except
 
 SCREENS = {"hall": (1920, 1080), "laptop": (1280, 800), "tablet": (800, 900), "phone": (390, 844)}
-RUNS = {"reference": ".opening:not([hidden]) .findings", "systems": ".sheet:not([hidden]) .answer"}
+RUNS = {"reference": "#findings", "systems": ".sheet:not([hidden]) .answer"}
 
 
 @pytest.fixture
@@ -41,41 +41,43 @@ def test_the_size_changes_the_scorecard_and_the_matrix_and_the_address_keeps_it(
     names = texts(page, ".scorecard:visible tbody th")
     below = page.inner_html("#plots")
     first = page.inner_text(".scorecard:visible thead th")
-    assert page.inner_text("#patterns th:visible") == first != "4 nodes"
-    findings = page.inner_text(".opening:visible .findings")
-    page.get_by_label("4", exact=True).last.check()
-    assert page.inner_text(".scorecard:visible thead th") == "4 nodes"
-    assert "4 nodes" in page.inner_text("#patterns [data-n]:visible")
-    assert page.inner_text(".opening:visible .findings") != findings
-    assert texts(page, ".sizes input:checked + span") == ["4"] * 3
+    assert page.inner_text("#patterns th:visible") == first == "5 nodes"
+    page.get_by_label("3", exact=True).last.check()
+    assert page.inner_text(".scorecard:visible thead th") == "3 nodes"
+    assert "3 nodes" in page.inner_text("#patterns [data-n]:visible")
+    assert texts(page, ".sizes input:checked + span") == ["3"] * 2
     assert (texts(page, ".scorecard:visible tbody th"), page.inner_html("#plots")) == (names, below)
     address = page.evaluate("location.href")
     page.goto("about:blank")
     page.goto(address)
-    assert page.inner_text(".scorecard:visible thead th") == "4 nodes"
+    assert page.inner_text(".scorecard:visible thead th") == "3 nodes"
     page.goto("about:blank")
     page.goto(f"{reports['reference'].as_uri()}#nodes=999&links=moon")
     assert page.inner_text(".scorecard:visible thead th") == first
 
 
 def test_the_bar_is_moved_by_keys(page: Any) -> None:
-    page.get_by_label("4", exact=True).first.check()
+    page.get_by_label("3", exact=True).first.check()
     page.keyboard.press("ArrowRight")
-    assert page.evaluate("location.hash") == "#nodes=8"
+    assert page.evaluate("location.hash") == "#nodes=5"
 
 
-def test_the_parts_of_a_failover_are_as_long_as_its_time(page: Any) -> None:
+def test_the_parts_of_a_downtime_are_as_long_as_its_time(page: Any) -> None:
     widths = "all => all.map(one => one.children[0].offsetWidth + one.children[1].offsetWidth)"
     bars = np.array(page.eval_on_selector_all(".scorecard:not([hidden]) .parts", widths))
-    times = np.array([float(re.match(r"[\d.]+", text)[0]) for text in texts(page, ".scorecard:visible td.failover")])
+    times = np.array([float(re.match(r"[\d.]+", text)[0]) for text in texts(page, ".scorecard:visible td.barred")])
     assert len(times) == page.locator(".scorecard:visible tbody tr").count() > 1
     assert np.allclose(bars / bars.max(), times / times.max(), atol=0.03)
 
 
-def test_findings_and_plots_come_before_the_tables(page: Any) -> None:
-    plots = ["#messages_by_n", "#latency_by_n", "#failover_by_trial", "#leaders_by_time"]
-    parts = ["#safest", ".opening:visible", *plots, ".scorecard:visible", "#patterns"]
-    tops = [page.locator(part).bounding_box()["y"] for part in parts]
+def test_the_sentences_both_plots_and_the_matrix_fit_on_one_screen(page: Any) -> None:
+    parts = ["#findings", "#messages_by_n", "#latency_by_n", "#patterns table:visible"]
+    sentences, messages, latency, matrix = (page.locator(part).bounding_box() for part in parts)
+    assert sentences["y"] < messages["y"] == latency["y"] < matrix["y"]
+    assert matrix["y"] + matrix["height"] <= SCREENS["laptop"][1]
+    assert texts(page, "#patterns tbody th:visible")[0] == "Cold start"
+    further = ["#downtime_by_share", "#leaders_by_time", "#messages_by_n-further", ".scorecard:visible"]
+    tops = [matrix["y"], *(page.locator(part).bounding_box()["y"] for part in further)]
     assert tops == sorted(tops)
 
 
@@ -97,7 +99,7 @@ def test_the_button_plays_the_chosen_election(page: Any, by: str) -> None:
         button.focus()
         page.keyboard.press("Enter")
     player = page.frame_locator(".stage iframe")
-    player.get_by_text("Ring, 8 nodes, pause:leader").first.wait_for()
+    player.get_by_text("Ring, 5 nodes, pause:leader").first.wait_for()
     player.locator("li").nth(3).wait_for()  # it plays by itself
     page.keyboard.press("Escape")
     assert page.locator(".stage").count() == 0
@@ -145,7 +147,7 @@ def test_the_first_screen_has_the_answer_its_chart_and_where_it_holds(
     assert page.evaluate("document.documentElement.scrollWidth") == width
     chart = ".sheet:not([hidden]) .chart"
     parts = {
-        "reference": ("#plots .panel",),
+        "reference": ("#opening .panel",),
         "systems": (f"{chart} thead", f"{chart} tbody tr"),
     }
     for part in (RUNS[run], *parts[run]):
@@ -156,7 +158,7 @@ def test_the_first_screen_has_the_answer_its_chart_and_where_it_holds(
     assert (max(map(int, shown.strip("rgb()").split(","))) < 100) == (scheme == "dark")
     page.screenshot(path=ROOT / "build" / "screenshots" / f"{run}-{screen}-{scheme}.png")
     if run == "reference":
-        for figure in page.locator("#plots .panel").all():
+        for figure in page.locator("#opening .panel, #plots .panel").all():
             figure.evaluate("figure => figure.scrollIntoView()")
             assert find_unreadable(page, least=10) == []
 
@@ -169,8 +171,8 @@ def test_a_phone_shows_every_measure_with_its_heading(tab: Any, reports: dict[st
     seen = page.eval_on_selector_all(cells, f"all => all.map({look})")
     assert all(is_visible and fits for is_visible, fits, _ in seen)
     heads = {head.strip('"') for _, _, head in seen}
-    assert {"Messages", "Latency, ms", "Hops", "Failover, ms", "Bully", "Raft"} <= heads
-    assert "leader isolated" in " ".join(texts(page, ".scorecard:visible .where:visible"))
+    assert {"Messages", "Latency, ms", "Hops", "Downtime, ms", "Bully", "Raft"} <= heads
+    assert "leader crash" in " ".join(texts(page, ".scorecard:visible .where:visible"))
 
 
 @pytest.mark.parametrize("screen", slow_except(SCREENS, ["phone"]))

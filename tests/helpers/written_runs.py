@@ -30,6 +30,11 @@ def trials(algorithm: str | list[str] = "bully", count: int = 1, **columns: Any)
     return [make_trial(0, **row) for row in spread(count, usual | columns)]
 
 
+def served(downtime_s: float | list[float]) -> dict[str, Any]:
+    """The columns of trials that end with a leader after some downtime."""
+    return {"downtime_s": downtime_s, "observed_s": 10.0, "serves_at_end": True}
+
+
 def system_trials(algorithm: str | list[str] = "etcd", count: int = 1, **columns: Any) -> list[SystemTrial]:
     """Leader crashes of a real system with three nodes."""
     usual = {"run": "r", "trial": 0, "engine": "systems", "algorithm": algorithm, "n": 3, "fault": "leader-crash"}

@@ -133,6 +133,10 @@ def a_leader_crashes() -> tuple[Columns, Columns]:
         "max_hop_s": 0.007,
         "observed_s": 0.400 - 0.100,
         "availability": (400 - 362) / 300,  # one of two live nodes is no quorum
+        "downtime_s": 0.362 - 0.100,
+        "serves_at_end": True,
+        "max_timeout_s": None,
+        "quorum_window_s": None,
         "leader_changes": 1,
         "spurious_elections": 0,
         "churn": 0,

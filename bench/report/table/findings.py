@@ -166,7 +166,8 @@ def _describe_time(sections: Sequence[Section], names: set[str]) -> str:
     if not all(cell.has_value for cell in cells):
         return ""
     times = format_range([cell.value for cell in cells], format_ms)
-    return f", with a median {sections[0].time.name.lower()} of {times} ms"
+    name = "downtime" if sections[0].has_downtime else "failover time"
+    return f", with a median {name} of {times} ms"
 
 
 def _describe_termination(book: Results, trials: pd.DataFrame) -> Iterator[str]:

@@ -8,8 +8,8 @@ from bench.report.diff.compare import compare_results
 from bench.report.diff.paired_cells import overlay_runs
 from bench.report.export import export
 from bench.report.plots.render import list_figures
-from bench.report.table.axis_summary import _find_best_curves, summarise_sweep
-from bench.report.table.query import Question, query
+from bench.report.table.axis_summary import summarise_sweep
+from bench.report.table.query import Question
 from bench.report.table.sheets import list_sheets
 from tests import ROOT
 
@@ -27,22 +27,9 @@ def test_time_leads_if_the_cores_do_not_change_the_messages(tmp_path):
     assert set(api.table(results)["measure"]) == {"latency"}
 
 
-def test_a_sweep_has_no_finding_on_a_constant_measure(tmp_path):
-    results = simulate(tmp_path, algorithms=["bully", "ring"], latency="1ms,5ms")
-    assert [finding.topic for finding in summarise_sweep(results).findings] == ["Lowest latency"]
-
-
-def test_a_sweep_names_the_values_without_a_winner(tmp_path):
-    (panel,) = query(simulate(tmp_path, latency="1ms,2ms,3ms"), Question("messages", None, "median", {})).panels
-    ring, other = panel.curves
-    other.points[1:] = [ring.points[1]]
-    detail = _find_best_curves(panel).detail
-    assert detail.endswith("; no clear winner at link latency 2 ms to 3 ms")
-
-
-def test_findings_name_the_case_that_they_are_about(tmp_path):
+def test_a_summary_is_about_random_ids_if_those_ran(tmp_path):
     results = simulate(tmp_path, ids="worst,best,random")
-    assert list_sheets(results.textbook)[0].findings[0].condition == "first election, all start, random ids"
+    assert [section.setup.has_random_ids for section in list_sheets(results.textbook)[0].leading] == [True]
     assert list_figures(results)[0][0].stem == "messages_by_n"
 
 
@@ -56,7 +43,6 @@ def test_a_sweep_does_not_count_a_fault_that_was_too_short(tmp_path):
     options = {"algorithms": "bully", "nodes": 3, "detector": "heartbeat", "faults": "pause:leader,for=2ms,200ms"}
     sweep = summarise_sweep(simulate(tmp_path, **options), is_brief=True)
     assert [column.entries[0].text for column in sweep.grids[0].columns] == ["not tested", "100"]
-    assert sweep.findings == []
 
 
 def test_a_sweep_prints_the_one_table_that_answers_it(tmp_path):

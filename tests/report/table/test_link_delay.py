@@ -73,9 +73,9 @@ def test_a_first_election_with_heartbeats_names_its_initiator(tmp_path):
 @pytest.mark.costly
 def test_a_row_says_if_it_covers_more_than_one_failover(tmp_path):
     sheet = simulate(tmp_path, algorithms="bully", faults="leader-crash,winner-crash,cascade:2")
-    assert [section.row_title for section in sheet.sections] == [
+    assert [section.format_row_title() for section in sheet.sections] == [
         "leader crash",
-        "winner crashes (messages include the first election)",
+        "winner crashes (counted from the start)",
         "2 cascading crashes (sum of 2 failovers)",
     ]
 
@@ -97,15 +97,15 @@ def test_a_table_with_short_labels_leaves_room_for_its_title(tmp_path):
 @pytest.mark.costly
 def test_the_short_summary_keeps_a_livelock():
     run = load_results(ROOT / "results" / "reference")
-    run.trials.loc[run.trials["fault"].str.startswith("cascade"), "livelock"] = True
+    run.trials.loc[run.trials["fault"].str.startswith("pause"), "livelock"] = True
     assert "Livelock: " in str(summary_table(run, width=100).caption)
 
 
 @pytest.mark.costly
-def test_the_summary_of_make_bench_is_one_table_and_its_findings():
-    table = summary_table(load_results(ROOT / "results" / "reference"), width=80)
+def test_the_summary_of_make_bench_has_the_main_columns_and_three_sentences():
+    table = summary_table(load_results(ROOT / "results" / "reference"), width=100)
     rows = [*map(str, table.columns[0].cells)]
-    assert rows[0] == "Leader election among 8 real processes, 20 ms per link (medians)"
+    assert rows[0] == "Leader election among 5 real processes, 20 ms per link (medians)"
     assert sum(row.startswith("Raft") for row in rows) == 1
-    topics = [line[:18].strip() for line in str(table.caption).splitlines()]
-    assert [*filter(None, topics)] == ["Safest", "Fewest messages", "Fastest failover", "Lowest latency"]
+    topics = [line[:17].strip() for line in str(table.caption).splitlines()]
+    assert [*filter(None, topics)] == ["Uniqueness", "Fault tolerance", "Termination"]

@@ -23,11 +23,19 @@ KEPT = {"failover_s": None, "observed_s": 20.0}
         ("bully", {"overlap_s": [1.0, 8.0]}, "split brain"),
         ("bully", {"overlap_s": [0.0, 0.0, 1e-5]}, "split brain in 1 of 3"),
         ("bully", {"overlap_s": 1.0, "failover_s": 10.0}, "split brain"),
-        ("bully", {"verdict": ["elected", "split"]}, "no leader in 1 of 2"),
+        ("bully", {"verdict": ["elected", "split"]}, "disagreement in 1 of 2"),
+        ("bully", {"verdict": ["elected", "split"], "serves_at_end": [True, False]}, "no leader in 1 of 2"),
+        ("bully", {"verdict": "unknown", "serves_at_end": True}, "disagreement"),
+        ("raft", {"serves_at_end": False}, "no leader"),
+        (
+            "raft",
+            {"overlap_s": [1.0, 0.0], "verdict": ["elected", "no_leader"]},
+            "no leader in 1 of 2, stale leader in 1 of 2",
+        ),
         (
             "bully",
             {"verdict": ["elected", "split", "split"], "overlap_s": [1.0, 0.0, 0.0]},
-            "no leader in 2 of 3, split brain in 1 of 3",
+            "disagreement in 2 of 3, split brain in 1 of 3",
         ),
         ("bully", {"failover_s": [2.0, 10.0]}, "not tested in 1 of 2"),
         ("bully", KEPT, "not tested"),
@@ -39,7 +47,7 @@ KEPT = {"failover_s": None, "observed_s": 20.0}
         ("raft", {"overlap_s": 1.0, "fault": MINORITY}, "stale leader"),
         ("raft", {"overlap_s": 1.0, "fault": "pause:leader,for=10s"}, "stale leader"),
         ("raft", {"overlap_s": 1.0, "violations": [0, 1]}, "split brain in 1 of 2"),
-        ("raft", {"overlap_s": 1.0, "livelock": True}, "no leader"),
+        ("raft", {"overlap_s": 1.0, "livelock": True}, "livelock, stale leader"),
         ("raft", KEPT | {"fault": MAJORITY_SIDE, "timeout_s": 1.0}, "one leader"),
         ("raft", KEPT | {"fault": MAJORITY_SIDE, "timeout_s": 11.0}, "not tested"),
         ("declares a quorum", {"overlap_s": 1.0}, "stale leader"),
@@ -55,4 +63,4 @@ def test_an_ending_counts_valid_trials_and_times_the_affected_ones(tmp_path):
     rows = trials(fault=ISOLATED, failover_s=2.0, overlap_s=[0.0, 0.0, 0.0, 1.0, 3.0])
     others = [*trials(fault=ISOLATED, **FAILED), *trials(fault=ISOLATED, overlap_s=9.0, **KILLED)]
     (section,) = list_sections(run_of(tmp_path / "run", rows, others).textbook)
-    assert section.endings["bully"] == (Outcome.SPLIT_BRAIN, 2, 6, 5, 2.0, 3.0)
+    assert section.endings["bully"][:7] == (Outcome.SPLIT_BRAIN, 2, 6, 5, 2.0, 3.0, 1)

@@ -11,7 +11,7 @@ from bench.report.html_report import build_report
 from bench.report.markdown_summary import list_markdown_parts
 from bench.report.table import measures
 from bench.report.table.ideas import IDEAS
-from bench.report.table.measures import FAILOVER, HOPS, LATENCY, MESSAGES, Measure
+from bench.report.table.measures import DOWNTIME, FAILOVER, HOPS, LATENCY, MESSAGES, Caveat, Measure
 from bench.report.table.setups import Stage
 from bench.report.table.sheets import default_sheet, list_sheets
 from bench.report.table.warnings import list_warnings
@@ -38,27 +38,19 @@ def best(section, measure):
 
 @pytest.mark.quick
 @pytest.mark.parametrize(
-    ("groups", "bold", "line"),
+    ("groups", "bold"),
     [
-        ({"ring": HIGH, "bully": LOW}, ["bully"], "Bully: 7, against 52 for Ring"),
-        (
-            {"bully": LOW, "ring": NEAR, "lamport": HIGH},
-            ["bully", "ring"],
-            "Bully: 7, but no clear difference from Ring at 10",
-        ),
-        ({"bully": LOW, "ring": NEAR}, [], "Bully: 7, but no clear difference from Ring at 10"),
-        (
-            {"bully": [1, 2, 99, 99, 99], "ring": [7] * 5, "lamport": [8] * 5},
-            ["ring"],
-            "Ring: 7, against 8 for Lamport",
-        ),
-        ({"bully": LOW, "ring": LOW, "paxos": HIGH}, ["bully", "ring"], "Bully and Ring: 7, against 52 for Paxos"),
-        ({"bully": [7], "ring": [52]}, [], "Bully: 7, against 52 for Ring, but in too few trials to be sure"),
+        ({"ring": HIGH, "bully": LOW}, ["bully"]),
+        ({"bully": LOW, "ring": NEAR, "lamport": HIGH}, ["bully", "ring"]),
+        ({"bully": LOW, "ring": NEAR}, []),
+        ({"bully": [1, 2, 99, 99, 99], "ring": [7] * 5, "lamport": [8] * 5}, ["ring"]),
+        ({"bully": LOW, "ring": LOW, "paxos": HIGH}, ["bully", "ring"]),
+        ({"bully": [7], "ring": [52]}, []),
     ],
 )
-def test_a_superlative_names_the_smallest_number(tmp_path, groups, bold, line):
+def test_the_smallest_number_is_bold_and_those_not_clearly_larger(tmp_path, groups, bold):
     sheet = sheet_of(tmp_path, *(trials(name, messages=counts) for name, counts in groups.items()))
-    assert (best(sheet.sections[0], MESSAGES), sheet.findings[0]._replace(condition="").line) == (bold, line)
+    assert best(sheet.sections[0], MESSAGES) == bold
 
 
 @pytest.mark.quick
@@ -85,14 +77,13 @@ def test_a_cell_with_a_failed_trial_is_never_best(tmp_path, flaw):
     cheap = [*trials("lamport", 5, messages=1), *trials("lamport", messages=1, **flaw)]
     sheet = sheet_of(tmp_path, trials("bully", messages=LOW), trials("ring", messages=HIGH), cheap)
     assert best(sheet.sections[0], MESSAGES) == ["bully"]
-    assert sheet.findings[0].detail.endswith("; less, but with failed trials: Lamport")
 
 
 @pytest.mark.quick
 def test_a_time_with_a_timeout_is_ranked_and_explained(tmp_path):
     sheet = sheet_of(tmp_path, trials("bully", 5, elect_s=0.103, waited_s=0.1), trials("ring", 5, elect_s=0.2))
     assert best(sheet.sections[0], LATENCY) == ["bully"]
-    assert sheet.findings[1].detail == "103 ms, of which 100 ms are its own timeout, against 200 ms for Ring"
+    assert sheet.sections[0].columns[LATENCY]["bully"].explanation == "of which 100 ms are its own timeout"
 
 
 @pytest.mark.parametrize("measure", [MESSAGES, LATENCY, HOPS], ids=lambda measure: measure.name)
@@ -117,7 +108,6 @@ def test_one_cpu_bound_latency_leaves_its_column_without_a_ranking(tmp_path):
     groups = trials("bully", 5, cpu_s=2.0), trials("ring", 5, elect_s=2.0), trials("lamport", 5, elect_s=3.0)
     sheet = sheet_of(tmp_path, *groups, machine={"cores": 2})
     assert best(sheet.sections[0], LATENCY) == []
-    assert "Lowest latency" not in [finding.topic for finding in sheet.findings]
     note = "This machine's cores decide the latency of Bully; to let the links decide, add --latency 20ms."
     assert sheet.list_caveats(sheet.sections) == [note]
 
@@ -132,7 +122,7 @@ def test_after_a_crash_the_failover_time_is_ranked_among_equal_detectors(tmp_pat
     sheet = sheet_of(tmp_path, *groups)
     (section,) = sheet.sections
     assert (best(section, FAILOVER), best(section, LATENCY)) == (["ring"], [])
-    assert sheet.findings[1].detail == "200 ms, against 300 ms for Bully; not comparable: Raft"
+    assert section.columns[FAILOVER]["raft"].caveat is Caveat.DETECTION
 
 
 @pytest.mark.costly
@@ -147,16 +137,16 @@ def test_the_flags_that_a_report_gives_make_the_detection_equal(tmp_path, option
 
 
 @pytest.mark.costly
-def test_a_comparable_column_comes_first_and_has_the_findings(tmp_path):
+def test_a_comparable_column_comes_first(tmp_path):
     options = {"algorithms": "ring,bully,raft", "faults": "leader-crash", "param": "raft.heartbeat=1", "nodes": 4}
     sheet = simulate(tmp_path, detector="perfect,heartbeat", **options)
     assert [section.is_comparable for section in sheet.sections] == [True, False]
-    assert {finding.condition for finding in sheet.findings} == {"leader crash, heartbeats"}
+    assert [section.title for section in sheet.leading] == ["leader crash, heartbeats"]
 
 
 def test_the_timeouts_of_one_algorithm_are_ranked(tmp_path):
     sheet = simulate(tmp_path, algorithms="raft", faults="leader-crash", param="raft.timeout=50ms,300ms", delta="5ms")
-    assert best(sheet.sections[0], FAILOVER) == ["raft [timeout=50ms]"]
+    assert best(sheet.sections[0], DOWNTIME) == ["raft [timeout=50ms]"]
     assert sheet.list_caveats(sheet.sections) == []
 
 
@@ -190,8 +180,9 @@ def test_the_warning_counts_split_brain_although_its_trials_ended_with_one_leade
 
 
 @pytest.mark.quick
-def test_the_only_cell_that_succeeded_is_not_called_the_winner(tmp_path):
-    assert sheet_of(tmp_path, trials("bully", messages=HIGH), trials("ring", 5, overlap_s=0.1)).findings == []
+def test_the_only_cell_that_succeeded_is_not_bold(tmp_path):
+    sheet = sheet_of(tmp_path, trials("bully", messages=HIGH), trials("ring", 5, overlap_s=0.1))
+    assert best(sheet.sections[0], MESSAGES) == []
 
 
 def test_conditions_are_named_by_value_in_any_order_of_merged_runs(tmp_path):
@@ -208,7 +199,7 @@ def test_conditions_are_named_by_value_in_any_order_of_merged_runs(tmp_path):
 
 @pytest.mark.usefixtures("no_figures")
 def test_a_new_measure_is_one_entry(tmp_path):
-    busiest = Measure("Busiest", "max_sent_by_node", "sends", "Of one node.", (Stage.FIRST_ELECTION,), "Least load")
+    busiest = Measure("Busiest", "max_sent_by_node", "sends", "Of one node.", (Stage.FIRST_ELECTION,))
     measures.MEASURES.append(busiest)
     try:
         run = run_of(tmp_path / "run", trials("bully", 5, max_sent_by_node=777), trials("ring", 5))
@@ -217,7 +208,7 @@ def test_a_new_measure_is_one_entry(tmp_path):
     finally:
         measures.MEASURES.remove(busiest)
     outputs.append(" ".join(map(str, [*terminal.columns[0].cells, terminal.caption])))
-    assert all("777" in text and "Least load" in text for text in outputs)
+    assert all("777" in text and "Busiest" in text for text in outputs)
 
 
 def test_a_short_horizon_is_not_called_a_bug(tmp_path):
@@ -229,12 +220,8 @@ def test_every_algorithm_says_how_it_works():
     assert IDEAS.keys() == ALGORITHMS.keys()
 
 
-def test_the_findings_of_the_reference_run():
-    folder = ROOT / "results" / "reference"
-    findings = default_sheet(list_sheets(load_results(folder).textbook.primary)).findings
-    assert [finding.topic for finding in findings] == [*["Fewest messages"] * 2, "Fastest failover", "Lowest latency"]
-    assert findings[2].answer == "Bully"
-    assert (folder / "report.html").stat().st_size <= 1_500_000
+def test_the_page_of_make_bench_can_be_mailed():
+    assert (ROOT / "results" / "reference" / "report.html").stat().st_size <= 1_500_000
 
 
 @pytest.mark.costly

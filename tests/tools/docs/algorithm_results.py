@@ -7,27 +7,34 @@ import math
 from collections.abc import Callable
 from functools import cache
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
+from bench import api
 from bench._support.escaping import escape_markdown
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
 from bench.report.markdown_summary import format_grid
 from bench.report.table.caveats import list_caveats
 from bench.report.table.cells import Cell
-from bench.report.table.findings import choose_worst
-from bench.report.table.measures import DETECTION, FAILOVER, LATENCY, MESSAGES, Measure
+from bench.report.table.measures import DETECTION, DOWNTIME, LATENCY, MESSAGES, Measure
 from bench.report.table.outcomes import Outcome
-from bench.report.table.sections import list_sections, rank
+from bench.report.table.sections import list_sections
 from bench.report.table.setups import Stage
 from bench.report.table.sheets import Sheet, default_sheet, list_sheets
 from bench.report.text_blocks import make_matrix, make_scorecard
 from bench.trial.execution_record import EventKind
 from bench.trial.fault_log import list_targets
-from bench.trial.format_names_and_units import algorithm_label, fault_title
+from bench.trial.format_names_and_units import algorithm_label, fault_title, format_ms, format_range, format_time
 from tests import ROOT
 from tests.tools.docs.formatting import format_table
 
 PARTITION = "partition:leader-alone"
+RAFT_SETTINGS = {
+    "without PreVote": "raft.pre_vote=off",
+    "with PreVote, as in `make bench`": "raft.pre_vote=on",
+    "with PreVote and etcd's quorum window": "raft.quorum_window=5",
+}
+RAFT_TRIALS = 50
 
 
 @cache
@@ -89,22 +96,42 @@ def format_failover() -> str:
     return "\n\n".join(map(format_grid, [make_scorecard(sheet(), crash), make_matrix(sheet())]))
 
 
+def format_prevote() -> str:
+    """Simulate Raft with and without PreVote, and with a longer quorum window."""
+    faults = f"leader-crash,{PARTITION},for=1s,partition:majority,for=1s"
+    options = {"algorithms": "raft", "nodes": sheet().n, "faults": faults, "trials": RAFT_TRIALS, "engine": "simulate"}
+    rows = []
+    for title, setting in RAFT_SETTINGS.items():
+        with TemporaryDirectory() as folder:
+            run = api.run(profile="default", param=setting, out=Path(folder, "run"), **options)
+        sections = list_sections(run.textbook)
+        cells = [section.columns[DOWNTIME]["raft"] for section in sections]
+        rows.append([title, *("; ".join([cell.format(has_interval=True), *cell.remarks]) for cell in cells)])
+    head = f"Downtime in ms, {sheet().n} nodes, {RAFT_TRIALS} trials"
+    return format_table([head, *(section.title for section in sections)], rows)
+
+
 def format_headline() -> str:
     """State the findings of the README. If the reference run no longer shows one, an assertion fails."""
-    _, every, crash = sheet().scorecard
-    isolated = choose_worst(sheet().sections)
-    safe = [name for name, ending in isolated.endings.items() if ending.outcome is not Outcome.SPLIT_BRAIN]
-    assert safe == ["raft"]
-    detection = [crash.columns[DETECTION][name].value / cell.value for name, cell in crash.columns[FAILOVER].items()]
+    every, crash = sheet().leading
+    partitions = [it for it in sheet().patterns if it.setup.election.spec.partitions]
+    for section in partitions:
+        assert [name for name, ending in section.endings.items() if ending.outcome is not Outcome.SPLIT_BRAIN] == [
+            "raft"
+        ]
+    longest = max(ending.longest_overlap_s for section in partitions for ending in section.endings.values())
+    downtimes = crash.columns[DOWNTIME]
+    others = [cell.value for name, cell in downtimes.items() if name != "raft"]
+    assert downtimes["raft"].value > max(others)
+    detection = [crash.columns[DETECTION][name].value / cell.value for name, cell in downtimes.items()]
     assert min(detection) > 0.5
     messages, latency = every.columns[MESSAGES], every.columns[LATENCY]
-    assert "chang_roberts" in rank(messages).best
-    assert latency["bully"].is_best
     return (
-        "- **Without a quorum, a partition means split brain.** Isolate the leader, and all five textbook algorithms "
-        "elect a second one. Raft does, too, but its old leader cannot commit, and steps down.\n"
-        f"- **Failover is mostly waiting.** Detecting the crash takes {100 * min(detection):.0f} to "
-        f"{math.floor(100 * max(detection))}% of the failover time among {sheet().n} nodes.\n"
+        "- **Without a quorum, a partition means split brain.** All five textbook algorithms elect a second leader, even if the "
+        f"first keeps its majority: for up to {format_time(longest)} of a partition of 1 s. Raft keeps one.\n"
+        f"- **Raft pays for that with a tail.** After a crash among {sheet().n} nodes, its median downtime is "
+        f"{downtimes['raft'].quantity}, against {format_range(others, format_ms)} ms, and a split vote adds a whole timeout. "
+        f"For all six, {100 * min(detection):.0f} to {math.floor(100 * max(detection))}% of the median is detection.\n"
         f"- **Few messages can cost time.** If all {sheet().n} nodes start, Chang–Roberts sends "
         f"{messages['chang_roberts'].quantity} and Bully {messages['bully'].text}. But on links of 20 ms, "
         f"Chang–Roberts needs {latency['chang_roberts'].quantity} and Bully {latency['bully'].quantity}."
@@ -137,7 +164,7 @@ PARTS: dict[str, Callable[..., str]] = {
     "failover": format_failover,
     "headline": format_headline,
     "classics": format_classics,
-    "rankings": lambda: (ROOT / "results" / "rankings.md").read_text().strip(),
+    "prevote": format_prevote,
 }
 
 

@@ -36,7 +36,7 @@ def save(screenshot: bytes, name: str) -> None:
 
 
 def take_report(browser: Any) -> None:
-    """Show the report of the reference run, with its findings and the plots down to who leads over time."""
+    """Show the report of the reference run, with its first screen and the plots down to who leads over time."""
     page = open_page(browser, (ROOT / "results" / "reference" / "report.html").as_uri(), 900)
     card = page.locator("#leaders_by_time").bounding_box()
     clip = {"x": 0, "y": 0, "width": WIDTH, "height": card["y"] + card["height"]}

@@ -17,7 +17,7 @@ from bench.engines.simulate.run_trial import Simulate
 from bench.report.data.grouping import pick, read_schedule
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
-from bench.report.table.measures import LATENCY
+from bench.report.table.measures import DOWNTIME, LATENCY, Measure
 from bench.report.table.sections import Section
 from bench.report.table.sheets import default_sheet, list_sheets
 from bench.trial.execution_record import Execution
@@ -33,6 +33,10 @@ GOAL = 0.05
 Engine = Callable[[Scenario], Execution]
 
 
+def choose_time(section: Section) -> Measure:
+    return LATENCY if section.setup.is_first else DOWNTIME
+
+
 def repeat(results: Results, section: Section, engine: Engine) -> dict[str, float]:
     """Run the trials of a section again, one at a time, and return each algorithm's median time (s)."""
     schedule = read_schedule(results.metadata)
@@ -41,18 +45,18 @@ def repeat(results: Results, section: Section, engine: Engine) -> dict[str, floa
     for name, number in zip(trials["algorithm"], trials["trial"], strict=True):
         scenario = schedule.make(number).scenario
         row, _ = make_row(engine(scenario), scenario, "", number, 0, "")
-        times[name].append(row.elect_s + row.agree_s if section.time is LATENCY else row.failover_s)
+        times[name].append(row.elect_s + row.agree_s if section.setup.is_first else row.downtime_s)
     return {name: median(own) for name, own in times.items()}
 
 
 def list_errors(section: Section, expected: dict[str, float]) -> dict[str, float]:
     """Return by which fraction each measured median exceeds the expected one."""
-    return {name: cell.value / expected[name] - 1 for name, cell in section.columns[section.time].items()}
+    return {name: cell.value / expected[name] - 1 for name, cell in section.columns[choose_time(section)].items()}
 
 
 def list_rows(results: Results, section: Section, alone: Engine) -> Iterator[list[str]]:
     """Yield the measured times of a section, and those of both repetitions."""
-    cells = section.columns[section.time].values()
+    cells = section.columns[choose_time(section)].values()
     yield [f"**{section.setup.title}**", *(format_ms(cell.value) for cell in cells)]
     for label, engine in (("alone", alone), ("simulated", Simulate().run)):
         times = repeat(results, section, engine)

@@ -1,12 +1,11 @@
-"""Check whether the rankings of `make bench` survive other seeds, the other engine, another δ, and other conditions.
+"""Check whether the three sentences of `make bench` survive other seeds, and its matrix other detectors and cuts.
 
-A ranking is the first place of a column of the scorecard. Each run repeats the cells of the default profile that these
-come from. A ranking holds in a run if an algorithm that was first in the first run is still in the first place.
-The exit code is 1 if a ranking did not hold under the same conditions; the last two columns show what changes with others.
+The first table repeats the profile's cells of five nodes with five seeds. The exit code is 1 if the story differs:
+who had split brain in a partition, who always replaced a crashed leader, and who often failed under message loss.
 
 A second table simulates the fault matrix with each heartbeat detector and each placement of a cut, and names the cells that
 change. The exit code is also 1 if a cell of the profile depends on the placement.
-Both tables go to results/rankings.md. It takes a few minutes, and needs an idle machine.
+Both tables go to results/rankings.md. It takes about eight minutes, and needs an idle machine.
 """
 
 import sys
@@ -18,11 +17,14 @@ from typing import Any
 from msgspec.structs import replace
 
 from bench.engines.base.interface import Settings
+from bench.report.data.classification import Outcome, mark_outcome, mark_served
+from bench.report.data.grouping import mark_faults
 from bench.report.data.load import load_results
+from bench.report.data.results import Results
 from bench.report.table.cells import Cell
-from bench.report.table.measures import FAILOVER
-from bench.report.table.sections import rank
-from bench.report.table.sheets import Sheet, default_sheet, list_sheets
+from bench.report.table.findings import list_findings
+from bench.report.table.measures import DOWNTIME
+from bench.report.table.sheets import list_sheets
 from bench.runs.profiles import read_profile
 from bench.runs.settings import choose_settings, join_grids
 from bench.runs.start_or_resume import start_run
@@ -35,37 +37,23 @@ from tests import ROOT
 from tests.tools.docs.formatting import format_table
 
 SEEDS = range(1, 6)
-NODES = [8]  # the size that the report opens with
+NODES = [5]  # the size that the report opens with
 SIMULATED = {"engine": "simulate"}
-# Each column of the table, and the options of its runs
-REPETITIONS: dict[str, list[dict[str, Any]]] = {
-    "5 seeds": [{"seed": seed} for seed in SEEDS],
-    # δ must stay well above the delay of a link
-    "δ of 40 and 100 ms": [{"seed": 6, "delta": "40ms"}, {"seed": 7, "delta": "100ms"}],
-    "simulated: 5 seeds, 3 δ": [
-        SIMULATED | {"seed": seed, "delta": delta} for seed in SEEDS for delta in ("40ms", "50ms", "100ms")
-    ],
-}
-OTHER_CONDITIONS: dict[str, dict[str, Any]] = {
-    "simulated, links of up to 1 ms": SIMULATED | {"latency": "uniform:0.1ms:1ms"},
-    "simulated, 4 nodes start": SIMULATED | {"initiators": "random:4"},
-}
+OFTEN = 0.1  # the fraction of failed trials that is no rare event
 DETECTORS = ("heartbeat:probe=all", "heartbeat")
 MATRIX_TRIALS = 25
 TOLERANCE = 0.1  # by which a median may differ without counting as changed
-
-FirstPlaces = dict[tuple[str, str], list[str]]  # labels by measure and setup, the lowest median first
 
 
 def list_grids(options: Mapping[str, Any]) -> list[Settings]:
     """List the grids of the default profile that its report opens with, under some options."""
     settings = choose_settings(dict(options), "default")
-    grids = [it for it in settings.grids if it.engine == settings.engine and it.latency and NODES[0] in it.nodes]
+    grids = [it for it in settings.grids if NODES[0] in it.nodes and it.initiators == "all"]
     return [replace(grid, nodes=tuple(NODES)) for grid in grids]
 
 
-def measure(grids: Sequence[Settings]) -> Sheet:
-    """Run some grids, and return their table."""
+def measure(grids: Sequence[Settings]) -> Results:
+    """Run some grids, and return the trials."""
     settings = join_grids(grids, project=False)
     with TemporaryDirectory() as parent:
         folder = Path(parent) / "run"
@@ -73,41 +61,30 @@ def measure(grids: Sequence[Settings]) -> Sheet:
         for _ in sweep(run, settings, lambda _: None):
             pass
         run.close()
-        return default_sheet(list_sheets(load_results(folder).textbook))
+        return load_results(folder).textbook
 
 
-def find_first_places(options: Mapping[str, Any]) -> FirstPlaces:
-    """Run the first elections and the leader crash, and return the first place of each column that has one."""
-    sheet = measure([it for it in list_grids(options) if {*it.faults} <= {"none", "leader-crash"}])
-    found = {}
-    for section in sheet.scorecard:
-        for it in section.scored:
-            column = section.columns[it]
-            best = sorted(rank(column).best, key=lambda name: column[name].value)
-            if best:
-                found[it.least, section.setup.title] = [sheet.label(name) for name in best]
-    print(options, found, file=sys.stderr)
-    return found
+def read_story(book: Results) -> tuple[frozenset[str], ...]:
+    """Return who had split brain in a partition, who always replaced a leader, and who often failed under loss."""
+    measured = book.primary.valid
+    partitioned = measured[mark_faults(measured, lambda fault: fault.partitions)]
+    crashed = measured[mark_faults(measured, lambda fault: fault.is_leader_crash)]
+    lossy = book.valid[mark_faults(book.valid, lambda fault: "loss" in fault.values)]
+    by_algorithm = [
+        mark_outcome(partitioned, Outcome.SPLIT_BRAIN).groupby(partitioned["algorithm"]).any(),
+        mark_served(crashed).groupby(crashed["algorithm"]).all(),
+        (~lossy["elected"]).groupby(lossy["algorithm"]).mean() > OFTEN,
+    ]
+    return tuple(frozenset(marks.index[marks]) for marks in by_algorithm)
 
 
-def tabulate(repeated: Mapping[str, list[FirstPlaces]], others: Mapping[str, FirstPlaces]) -> tuple[str, bool]:
-    """Count in how many runs each ranking of the first holds. Return the table, and whether all held in all."""
-    rows = []
-    all_hold = True
-    for (topic, setup), best in next(iter(repeated.values()))[0].items():
-        row = [f"{topic}: {setup}", ", ".join(best)]
-        for runs in repeated.values():
-            # A report claims no order among those that share the first place
-            held = sum(not set(best).isdisjoint(run.get((topic, setup), ())) for run in runs)
-            all_hold &= held == len(runs)
-            row.append(f"{held} of {len(runs)}")
-        for run in others.values():
-            # Other initiators have one setup, which stands beside each first election
-            alike = [key for key in run if key[0] == topic and key[1].partition(",")[0] == setup.partition(",")[0]]
-            key = (topic, setup) if len(alike) != 1 else alike[0]
-            row.append(", ".join(run.get(key, ())))
-        rows.append(row)
-    return format_table([f"ranking of {NODES[0]} nodes", "first place", *repeated, *others], rows), all_hold
+def tabulate_seeds() -> tuple[str, bool]:
+    """Return the sentences of each seed as a table, and whether all tell the same story."""
+    books = [measure(list_grids({"seed": seed})) for seed in SEEDS]
+    findings = [list_findings(book) for book in books]
+    rows = [[str(seed), *(it.text for it in own)] for seed, own in zip(SEEDS, findings, strict=True)]
+    table = format_table(["seed", *(it.topic for it in findings[0])], rows)
+    return table, len(set(map(read_story, books))) == 1
 
 
 def list_placements(fault: str) -> dict[str, str]:
@@ -123,13 +100,14 @@ def list_placements(fault: str) -> dict[str, str]:
 
 def simulate_failovers(fault: str, detector: str) -> dict[str, Cell]:
     """Return a row of the fault matrix, by label. All rows have the same seeds."""
-    sheet = measure(list_grids(SIMULATED | {"faults": fault, "detector": detector, "trials": MATRIX_TRIALS}))
+    options = SIMULATED | {"faults": fault, "detector": detector, "trials": MATRIX_TRIALS}
+    (sheet,) = list_sheets(measure(list_grids(options)))
     (section,) = sheet.sections
-    return {sheet.label(name): cell for name, cell in section.columns[FAILOVER].items()}
+    return {sheet.label(name): cell for name, cell in section.columns[DOWNTIME].items()}
 
 
 def describe_change(usual: Cell, cell: Cell) -> str:
-    """Say how the failover time and the outcome of a cell changed, if they did."""
+    """Say how the downtime and the outcome of a cell changed, if they did."""
     changes = []
     is_far = abs(cell.value - usual.value) > TOLERANCE * usual.value
     # Raft's median jumps by a timeout if a few more trials have a split vote
@@ -161,7 +139,7 @@ def vary_fault(fault: str, usual_detector: str) -> tuple[list[list[str]], bool]:
 
 def list_faults() -> list[str]:
     """List the failure patterns of the fault matrix."""
-    faults = dict.fromkeys(fault for grid in list_grids({}) for fault in grid.faults)
+    faults = dict.fromkeys(fault for grid in list_grids(SIMULATED) for fault in grid.faults)
     return [fault for fault in faults if read_fault(fault).node_faults]
 
 
@@ -173,13 +151,11 @@ def tabulate_matrix() -> tuple[str, bool]:
         own, holds = vary_fault(fault, read_profile("default")["detector"])
         rows += own
         all_hold &= holds
-    return format_table([f"failover of {NODES[0]} nodes", "side", *(f"`{it}`" for it in DETECTORS)], rows), all_hold
+    return format_table([f"downtime of {NODES[0]} nodes", "side", *(f"`{it}`" for it in DETECTORS)], rows), all_hold
 
 
 def main() -> int:
-    repeated = {name: [*map(find_first_places, runs)] for name, runs in REPETITIONS.items()}
-    others = {name: find_first_places(options) for name, options in OTHER_CONDITIONS.items()}
-    table, all_hold = tabulate(repeated, others)
+    table, all_hold = tabulate_seeds()
     matrix, cells_hold = tabulate_matrix()
     table += f"\n\n{matrix}"
     (ROOT / "results" / "rankings.md").write_text(f"{table}\n", encoding="utf-8")
