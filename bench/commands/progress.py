@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from rich.progress import Progress as Bar
 
 MIN_PACE_SAMPLE_S = 0.5  # shorter batches say too little about an engine's speed
+NEARLY_DONE = 0.99
 DEFAULT_PROJECTION_SECONDS = 22.0  # unless an earlier run on this machine measured it
 
 
@@ -191,9 +192,11 @@ class Progress:
 
         A count would mislead, because some trials take a thousand times as long as others.
         """
-        now = time.monotonic()
-        end = max(self.left.until or now, now)
-        return (now - self.started) / (end - self.started) if end > now else 1.0
+        if self.left.until is None:
+            return 1.0
+        passed = time.monotonic() - self.started
+        # A trial may take longer than all that were left should have
+        return min(passed / (self.left.until - self.started), NEARLY_DONE)
 
     def __str__(self) -> str:
         """Say how far the run is."""

@@ -150,7 +150,7 @@ def test_every_output_has_the_same_axis(results):
     for text in outputs:
         words = " ".join(re.findall(r"\w+", re.sub(r"\(.*?\)|\\midrule", "", text)))
         assert re.search("0 10 30 .{,40}Bully 100 100 100 Ring 100 80 20", words)
-    assert "Bully, at loss 0% to 30%; Ring at loss 0%." in outputs[0]
+    assert "Under message loss, Ring ended without a leader in 10 of 20 trials." in outputs[0]
 
 
 def test_a_plot_takes_the_axes_and_the_style_of_its_caller_and_marks_failures(results):

@@ -25,7 +25,7 @@ PROFILE = {"profile": "default", "engine": "simulate", "nodes": 5}
 
 
 def crashes(algorithm="bully", downtimes=(0.2, 0.3, 0.4), leaderless=0, **columns):
-    failed = trials(algorithm, leaderless, **LEADERLESS | columns)
+    failed = trials(algorithm, leaderless, **LEADERLESS | columns) if leaderless else []
     return [*trials(algorithm, **CRASH | served(list(downtimes)) | columns), *failed]
 
 
@@ -103,6 +103,13 @@ def test_compare_finds_a_run_without_leaders_slower(tmp_path):
 
 
 @pytest.mark.costly
+def test_compare_misses_no_time_if_only_one_run_has_a_failover(tmp_path):
+    stays = crashes(downtimes=[0.0] * 9, fault="partition:majority", failover_s=None)
+    deposed = crashes(downtimes=SLOW, fault="partition:majority")
+    assert compare_results(run_of(tmp_path / "a", stays), run_of(tmp_path / "b", deposed)).untimed == 0
+
+
+@pytest.mark.costly
 def test_compare_names_an_algorithm_whose_parameters_differ(tmp_path):
     runs = [
         run_of(tmp_path / name, crashes(downtimes=FAST), crashes("raft", FAST, parameters=parameters))
@@ -173,7 +180,7 @@ def test_downtime_includes_the_election_that_an_old_leader_forces(tmp_path):
 
 
 @pytest.mark.costly
-@pytest.mark.parametrize(("options", "delta_s"), [({}, 0.15), ({"delta": "60ms"}, 0.06), ({"latency": "30ms"}, 0.05)])
+@pytest.mark.parametrize(("options", "delta_s"), [({}, 0.15), ({"delta": "40ms"}, 0.04), ({"latency": "30ms"}, 0.05)])
 def test_the_delta_of_a_profile_follows_slow_links(tmp_path, options, delta_s):
     usual = PROFILE | {"algorithms": "bully", "faults": "none", "trials": 1, "latency": "100ms"}
     (row,) = eb.run(**usual | options, out=tmp_path / "run").trials.itertuples()

@@ -29,7 +29,7 @@ def test_each_format_has_the_chosen_measure(folder):
     assert FAILED in bench("report", "run", *files, *choice, cwd=folder).stdout
     assert list(pd.read_csv(folder / "out.csv")["value"].fillna(-1)) == [88.5, 88.5, 64, -1]
     for name in ("out.md", "out.tex"):
-        assert all(words in (folder / name).read_text() for words in ("88.5", "8/10 failed", FAILED))
+        assert all(words in (folder / name).read_text() for words in ("88.5", "no leader in 8 of 10", FAILED))
     assert re.search(rb"/MediaBox \[ ?0 0 216 144", (folder / "out.pdf").read_bytes())
     assert "most trials failed" in (folder / "out.svg").read_text()
     assert not (folder / "run" / "report.html").exists()

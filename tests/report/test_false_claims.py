@@ -124,8 +124,8 @@ def notebook(town: Results, lie: str) -> str:
 PLACES = (exit_code, summary, headline, table, compare, regress, notebook)
 ALARMS = {
     exit_code: "1",
-    summary: "no leader|split brain",
-    headline: r"(had|:) (no leader|split brain)",
+    summary: "no leader|split brain|disagreement",
+    headline: "had two leaders|ended without a leader",
     table: "✗",
 }
 ALARMS |= {

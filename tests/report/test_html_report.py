@@ -167,7 +167,8 @@ def test_an_older_run_lies_under_a_newer_one(tmp_path: Path) -> None:
     page = build_report(new, old).read_text()
     assert "pale, or after “was”: before, in old" in page
     assert "Latency, before" in page
-    assert re.findall(r"was [\d.]+ ?\w*", page.partition("</table>")[0]) == ["was 9.10"], "the messages are the same"
+    scorecard = re.search('<table class="scores">.*?</table>', page, re.S)[0]
+    assert re.findall(r"was [\d.]+ ?\w*", scorecard) == ["was 9.10"], "the messages are the same"
 
 
 def test_an_older_run_of_systems_lies_under_a_newer_one(tmp_path: Path) -> None:

@@ -36,12 +36,12 @@ def dots(axes):
 
 
 def test_a_run_opens_with_the_plots_that_its_trials_allow(results):
-    by_size, of_faults = ["messages_by_n", "latency_by_n"], ["failover_by_trial", "leaders_by_time"]
+    by_size, of_faults = ["messages_by_n", "latency_by_n"], ["downtime_by_share", "leaders_by_time"]
     assert opening(results) == by_size + of_faults
     trials = results.trials
     assert opening(results.select(trials["fault_spec"] == "none")) == by_size
     one_crash = results.select((trials["fault_spec"] == "leader-crash") & (trials["n"] == 3))
-    assert opening(one_crash) == ["messages_by_n", *of_faults], "the medians alone would repeat the dots"
+    assert opening(one_crash) == by_size + of_faults
 
 
 def test_each_trial_of_a_crash_and_of_a_partition_is_a_dot(results):
@@ -80,7 +80,7 @@ def test_a_timeline_ends_where_its_log_was_cut_short(results):
     assert max(bar.get_bbox().x1 for bar in axes.patches) < 0.001 < axes.get_xlim()[1]
 
 
-def test_simulated_loss_has_its_own_rows_and_split_brain_is_no_success(tmp_path, monkeypatch):
+def test_simulated_loss_has_its_own_row_and_split_brain_is_no_success(tmp_path, monkeypatch):
     unrelated = make_trial(1, fault="leader-crash", engine="simulate", wall_s=None)  # has another detector
     rows = [make_trial(0), unrelated]
     endings = {0.01: [{}] * 4, 0.1: [{}, {}, {"overlap_s": 0.2}, {"verdict": "no_leader"}]}
@@ -94,7 +94,7 @@ def test_simulated_loss_has_its_own_rows_and_split_brain_is_no_success(tmp_path,
     assert split.lines[0].get_xydata().tolist() == [[0.01, 0], [0.1, 25]]
     monkeypatch.setattr(render, "FIGURES", [])
     simulated = re.search('<tbody class="simulated">.*?</tbody>', build_report(run).read_text(), re.S)[0]
-    assert re.findall('<td class="(.*?)"', simulated) == ["one-leader", "split-brain"]
+    assert re.findall('<td class="(.*?)"', simulated) == ["split-brain"], "only the highest loss has a row"
 
 
 @pytest.mark.usefixtures("no_figures")
@@ -109,7 +109,7 @@ def test_the_page_says_once_which_elections_the_suite_restarts(tmp_path, faults,
 def test_the_conditions_stand_once_on_the_page_and_in_each_exported_figure(results):
     page = build_report(results).read_text()
     captions = " ".join(re.findall("<figcaption>.*?</figcaption>", page, re.S))
-    assert "from 3 to 5 nodes, " in captions
+    assert "Read across at 50% for the median" in captions
     assert "multiples of δ" not in captions
     assert re.search('id="conditions".*multiples of δ.*To repeat it', page, re.S)
     assert "multiples of δ" in eb.draw(results, "latency_by_n").heading.subtitle

@@ -91,10 +91,11 @@ class Markdown:
         parts = [re.sub(r"\\(.)", r"\1", part.replace("**", "<b>")) for part in list_markdown_parts(results)[1:]]
         self.findings = [line[2:] for part in parts if part.startswith("- ") for line in part.splitlines()]
         self.warnings = "" if parts[0].startswith(("- ", "| ")) else parts[0]
+        self.alarms = re.sub(r"Of the run's .*?\)\.", "", self.warnings)  # without the tally of failed trials
         self.tables = [part for part in parts if part.startswith("| ")]
         self.notes = parts[-1]
         # The tables of one size; a sweep may have only those along its axis
-        sizes = [re.match(r"\| (?:Failover, )?([\d,]+) node", table) for table in self.tables]
+        sizes = [re.match(r"\| (?:Failover, |Downtime, )?([\d,]+) node", table) for table in self.tables]
         self.sheet_tables = [size.string for size in sizes if size]
         self.n = next((size[1] for size in sizes if size), None)
         self.titles = [table.split("|")[1].strip() for table in self.tables]
@@ -126,10 +127,10 @@ def check_terminal(results, said):
     if list_sweep_tables(results):
         return
     text = " ".join(re.sub(r"\x1b\[[\d;]*m", "", captured.get()).split())
-    assert said.warnings in text
+    assert all(sentence in text for sentence in said.alarms.strip().split(". "))
     findings = [block for block in list_blocks(results) if isinstance(block, Finding)]
     assert [finding.sentence for finding in findings] == said.findings
-    assert all(f"{finding.answer}: {finding.detail}" in text for finding in findings)
+    assert all(f"{finding.topic} {finding.text}" in text for finding in findings)
     grids = " ".join(map(str, summary_table(results, 2000).columns[0].cells))
     assert Counter(re.findall(OUTCOME, grids)) == said.outcomes
     shown = [text.removeprefix("<b>") for _, head, text in said.cells if not head.startswith("Hops")]
@@ -147,21 +148,19 @@ def check_notebook(results, said):
 
 def check_page(results, said):
     page = build_report(results).read_text()
-    card = "".join(re.findall(r'<section class="(?:opening|scorecard)" data-n="\d+">.*?</section>', page, re.S))
+    card = "".join(re.findall(r'<section class="scorecard" data-n="\d+">.*?</section>', page, re.S))
     matrix = re.search(r'<div data-n="\d+">.*?</table>', page, re.S)
     # The page puts the tallies of failed trials below the scorecard, but in no fold
     unfolded = page.partition('<section id="growth"')[0]
     warnings = [plain(text) for text in re.findall(r'<p class="(?:alarm|warning|tally)">(.*?)</p>', unfolded, re.S)]
     assert " ".join(sorted(warnings, key=said.warnings.index)) == said.warnings
-    opening = page.partition("<section")[0]
-    tiles = re.findall(r"<strong>(.*?)</strong> (.*?)</small>\s<b>(.*?)</b>\s<span>(.*?)</span>", opening + card)
-    cards = [" ".join(Finding(*map(html.unescape, tile)).sentence.lower().split()) for tile in tiles]
-    assert cards == [sentence.lower() for sentence in said.findings]
+    findings = re.findall(r"<dt>(.*?)</dt>\s*<dd>(.*?)</dd>", page.partition("<section")[0], re.S)
+    assert [Finding(*map(plain, parts)).sentence for parts in findings] == said.findings
 
     by_axis = re.findall(r'<div class="wide by-axis".*?</div>', page, re.S)
     rows = read_html("".join([card, *by_axis]))
     label = r'(?:</i>|"row">)([^<\n]+)'
-    bold = [(row[0], cell) for row in rows for cell in row[1:] if re.match(r'<td class="(\w+ )?best', cell)]
+    bold = [(row[0], cell) for row in rows for cell in row[1:] if re.match(r'<td class="(\w+ )*best', cell)]
     assert Counter((html.unescape(re.search(label, th)[1]), number(plain(td))) for th, td in bold) == said.bold
     patterns = read_html(matrix[0]) if matrix and len(said.sheet_tables) > ("<table" in card) else []
     cells = [plain(cell) for row in (*rows, *patterns) for cell in row[1:]]
@@ -257,7 +256,7 @@ def test_a_comparison_says_what_the_two_reports_say(tmp_path, subjects, affected
         assert measure.format(change.after) == new[name][measure.head]
     for name, line in new.items():
         assert both[name]["Outcome, before"] == old[name]["Outcome"] == "one leader"
-        assert f": {line['Outcome']}, was one leader" in " ".join(describe_changes(comparison))
+        assert f": {line['Outcome']} for 3.00 s, was one leader" in " ".join(describe_changes(comparison))
     assert comparison.fails == (affected == 12)
 
 

@@ -255,7 +255,7 @@ def test_the_page_stands_alone_and_holds_everything(built: Path) -> None:
     assert files == sorted(f"{stem}.{kind}" for stem in seen for kind in ("svg", "png"))
     assert not addresses(text)
     identical = {"bytes_by_n", "cost_by_n"}  # made-up rows have the same costs
-    assert set(re.findall('<figure id="(.*?)"', text)) == set(seen) - identical
+    assert set(re.findall('<figure id="(.*?)(?:-further)?"', text)) == set(seen) - identical
     for stem in seen:
         assert f'href="figures/{stem}.svg"' in text
         assert "http" not in (built / "figures" / f"{stem}.svg").read_text().split("<defs>", 1)[1]
@@ -537,7 +537,8 @@ def test_the_same_rows_give_the_same_bytes(small: Path) -> None:
 
 def test_a_run_with_faults_has_more_figures(tmp_path: Path) -> None:
     results = read(tmp_path / "r", with_faults())
-    assert {shown.stem for shown, _ in list_figures(results)} == {*STEMS, *FAULT_STEMS, "failover_by_trial"}
+    stems = {*STEMS, *FAULT_STEMS, "failover_by_trial"} - {"downtime_by_pattern"}  # which these rows lack
+    assert {shown.stem for shown, _ in list_figures(results)} == stems
 
 
 @pytest.mark.usefixtures("few_figures")
@@ -576,7 +577,8 @@ def test_resting_on_a_mark_shows_its_values(built: Path) -> None:
     text = (built / "report.html").read_text()
     for stem in ("latency_by_n", "messages_by_n"):
         beside = marks((built / "figures" / f"{stem}.svg").read_text())
-        assert marks(text.split(f'<figure id="{stem}"', 1)[1].split("</figure>", 1)[0]) == beside
+        panels = re.findall(f'<figure id="{stem}(?:-further)?".*?</figure>', text, re.S)
+        assert marks("".join(panels)) == beside
         assert beside
     assert "Bully, n = 8: 64 messages" in marks(text)
 

@@ -51,7 +51,8 @@ def test_a_quorum_is_more_than_half(algorithm, n, dead, quorum, has_fault) -> No
     for node in history.scenario.live:
         history.follow(10 * (node + 1), leader=0, nodes=[node])
         served_ms = 100 - 10 * quorum if node + 1 >= quorum else 0
-        assert history.measure() == Availability(0.1, served_ms / 100, 0, 0, False, None)
+        ending = (100 - served_ms) / 1e3, served_ms > 0
+        assert history.measure() == Availability(0.1, served_ms / 100, 0, 0, False, None, *ending)
 
 
 @pytest.mark.parametrize("has_fault", [False, True], ids=["shortcut", "replay"])
@@ -75,7 +76,7 @@ def test_a_leader_serves_only_while_its_followers_stay() -> None:
     history = History()
     history.follow(30, leader=None, nodes=[1, 2])
     history.follow(50, leader=0, nodes=[1])
-    assert history.measure() == Availability(0.1, 0.8, 0, 0, False, None)
+    assert history.measure() == Availability(0.1, 0.8, 0, 0, False, None, 0.02, True)
 
 
 def test_a_crash_costs_the_time_until_the_successor_has_a_quorum() -> None:
@@ -83,7 +84,7 @@ def test_a_crash_costs_the_time_until_the_successor_has_a_quorum() -> None:
     history.inject(10, "crash", 0)
     history.elect(30, leader=1, voters=[1])
     history.follow(35, leader=1, nodes=[2])
-    assert history.measure() == Availability(0.1, 0.75, 1, 0, False, 0.02)
+    assert history.measure() == Availability(0.1, 0.75, 1, 0, False, 0.02, 0.025, True)
 
 
 @pytest.mark.parametrize("fault", ["partition:leader-alone", "partition:one-way", "cut:leader-all"])
@@ -91,21 +92,21 @@ def test_an_isolated_leader_does_not_serve_although_it_still_leads(fault: str) -
     history = History()
     history.inject(10, "cut", 0, fault)
     history.elect(50, leader=1, voters=[1, 2])
-    assert history.measure() == Availability(0.1, 0.6, 1, 0, False, 0.04)
+    assert history.measure() == Availability(0.1, 0.6, 1, 0, False, 0.04, 0.04, True)
 
 
 def test_deposing_a_leader_that_still_has_a_quorum_is_spurious_and_no_failover() -> None:
     history = History()
     history.inject(10, "cut", 0, "cut:leader-f2")
     history.elect(50, leader=2, voters=[1, 2])
-    assert history.measure() == Availability(0.1, 1.0, 1, 1, False, None)
+    assert history.measure() == Availability(0.1, 1.0, 1, 1, False, None, 0, True)
 
 
 def test_replacing_a_paused_leader_is_a_spurious_failover() -> None:
     history = History()
     history.inject(10, "pause", 0)
     history.elect(40, leader=1, voters=[1, 2])
-    assert history.measure() == Availability(0.1, 0.7, 1, 1, False, 0.03)
+    assert history.measure() == Availability(0.1, 0.7, 1, 1, False, 0.03, 0.03, True)
 
 
 @pytest.mark.parametrize(("begin", "end"), [("pause", "resume"), ("cut", "heal")])
@@ -114,7 +115,7 @@ def test_a_fault_that_the_leader_survived_is_not_blamed_for_a_later_election(beg
     history.inject(10, begin, 0, "partition:leader-alone")
     history.inject(20, end, 0, "partition:leader-alone")
     history.elect(90, leader=1, voters=[0, 1, 2])
-    assert history.measure() == Availability(0.1, 0.9, 1, 1, False, None)
+    assert history.measure() == Availability(0.1, 0.9, 1, 1, False, None, 0.01, True)
 
 
 def test_a_leader_whose_followers_crashed_does_not_serve() -> None:
@@ -163,7 +164,7 @@ def test_failover_is_that_of_the_first_fault() -> None:
     history.elect(30, leader=1, voters=[1, 2, 3, 4])
     history.inject(40, "crash", 1)
     history.elect(90, leader=2, voters=[2, 3, 4])
-    assert history.measure() == Availability(0.1, 0.3, 2, 0, False, 0.02)
+    assert history.measure() == Availability(0.1, 0.3, 2, 0, False, 0.02, 0.07, True)
 
 
 @pytest.mark.parametrize(("role", "failover_s"), [("leader", 0.03), ("follower", None)])
@@ -172,7 +173,7 @@ def test_a_winner_that_crashes_before_it_has_a_quorum_starts_a_failover(role, fa
     history.elect(5, leader=0, voters=[0])
     history.inject(10, "crash", 0, role=role)
     history.elect(40, leader=1, voters=[1, 2])
-    assert history.measure() == Availability(0.1, 0.6, 0, 0, False, failover_s)
+    assert history.measure() == Availability(0.1, 0.6, 0, 0, False, failover_s, 0.04, True)
 
 
 @pytest.mark.parametrize(("claimed", "failover_s"), [(5, 0.03), (10, 0)])
@@ -181,20 +182,20 @@ def test_a_rival_that_claimed_to_lead_before_the_fault_takes_office_with_its_quo
     history.elect(claimed, leader=1, voters=[1])
     history.inject(10, "crash", 0)
     history.follow(40, leader=1, nodes=[2])
-    assert history.measure() == Availability(0.1, 0.7, 1, 0, False, failover_s)
+    assert history.measure() == Availability(0.1, 0.7, 1, 0, False, failover_s, 0.03, True)
 
 
 def test_a_leader_that_steps_down_without_a_successor_lost_office() -> None:
     history = History()
     history.follow(20, leader=None, nodes=[0])
-    assert history.measure() == Availability(0.1, 0.2, 0, 1, False, None)
+    assert history.measure() == Availability(0.1, 0.2, 0, 1, False, None, 0.08, False)
 
 
 def test_a_leader_with_just_a_quorum_is_not_excused() -> None:
     history = History()
     history.inject(10, "crash", 2)
     history.elect(50, leader=1, voters=[0, 1])
-    assert history.measure() == Availability(0.1, 1.0, 1, 1, False, None)
+    assert history.measure() == Availability(0.1, 1.0, 1, 1, False, None, 0, True)
 
 
 def test_a_node_that_crashed_while_paused_counts_again_after_its_restart() -> None:
@@ -231,13 +232,13 @@ def test_an_observation_lasts_beyond_the_last_event(fault, leader, stop, observe
 def test_an_election_at_the_start_of_the_measured_interval_counts() -> None:
     history = History()
     history.elect(20, leader=1, voters=[0, 1, 2])
-    assert history.measure(counted_from=20 * MS) == Availability(0.08, 1.0, 1, 1, False, None)
+    assert history.measure(counted_from=20 * MS) == Availability(0.08, 1.0, 1, 1, False, None, 0, True)
 
 
 def test_what_happened_before_the_measured_interval_does_not_count() -> None:
     history = History()
     history.elect(10, leader=1, voters=[0, 1, 2])
-    assert history.measure(counted_from=20 * MS) == Availability(0.08, 1.0, 0, 0, False, None)
+    assert history.measure(counted_from=20 * MS) == Availability(0.08, 1.0, 0, 0, False, None, 0, True)
 
 
 def test_a_history_with_gaps_gives_no_figures() -> None:

@@ -156,6 +156,13 @@ def a_leader_crashes() -> tuple[Columns, Columns]:
 
 
 @written
+def raft_draws_its_timeouts() -> tuple[Columns, Columns]:
+    history = History("raft", delta=0.01, parameters={"check_quorum": "on"})
+    history.elect(10, leader=0, voters=[0, 1, 2])
+    return asdict(history.row(end=20)), {"timeout_s": 0.05, "max_timeout_s": 0.1, "quorum_window_s": 0.025}
+
+
+@written
 def a_paused_leader_returns_beside_its_successor() -> tuple[Columns, Columns]:
     history = History("bully", fault="pause:leader")
     history.elect(0, leader=2, voters=[0, 1, 2])

@@ -47,10 +47,12 @@ def classify_trials(trials: pd.DataFrame) -> "pd.Series[str]":
     shares_term = ~is_real & mark_shared_terms(trials)
     # The harness of real systems has judged the effect, since it knows their leases and backends
     had_no_effect = trials["untested"] | (~is_real & _mark_too_short(trials))
+    # A leader that served all the time is not stale: its rival took office without a quorum
+    kept_quorum = (trials["downtime_s"] == 0) & (trials["leader_changes"] == 0)
 
     # The first rule that holds decides
     rules = {
-        Outcome.SPLIT_BRAIN: shares_term | (has_two & ~trials["has_quorum"]),
+        Outcome.SPLIT_BRAIN: shares_term | (has_two & (kept_quorum | ~trials["has_quorum"])),
         Outcome.NO_LEADER: ~mark_served(trials) | trials["livelock"].isin([True]),
         Outcome.DISAGREEMENT: ~trials["elected"],
         Outcome.STALE_LEADER: has_two,

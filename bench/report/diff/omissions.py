@@ -16,6 +16,7 @@ from bench.report.diff.paired_cells import (
 )
 from bench.report.diff.paired_trials import pair_trials
 from bench.report.diff.samples import select_trials
+from bench.report.table.measures import DOWNTIME, FAILOVER
 from bench.runs.storage.rerun_commands import format_resume
 
 
@@ -116,7 +117,9 @@ def find_untimed(results: Results, changes: list[ComparedValue]) -> set[Compared
     for column in TIME_COLUMNS:
         trials = select_trials(results, column)
         timed = find_cells(trials[trials[column] > 0])
-        cells |= timed - {change.cell for change in changes if change.what == column}
+        # The downtime replaces the failover time, which a run lacks if its leader stayed
+        standing_in = {column, DOWNTIME.column} if column == FAILOVER.column else {column}
+        cells |= timed - {change.cell for change in changes if change.what in standing_in}
     return cells
 
 

@@ -57,7 +57,9 @@ def list_findings(book: Results) -> list[Finding]:
     if trials.empty:
         return []
     situations = map_faults(trials, _name_situation).mask(trials["no_majority"], NO_MAJORITY)
-    trials = trials.assign(situation=situations)
+    cells = [trials[key] for key in ("algorithm", "fault", "n")]
+    is_untested = mark_outcome(trials, Outcome.NOT_TESTED).groupby(cells).transform("all")
+    trials = trials.assign(situation=situations, in_untested_cell=is_untested)
     sentences = {
         "Uniqueness": _describe_uniqueness(book, trials),
         "Fault tolerance": _describe_fault_tolerance(book, trials),
@@ -102,10 +104,16 @@ def _describe_uniqueness(book: Results, trials: pd.DataFrame) -> Iterator[str]:
             who = _name_algorithms(book, own, trials, situation if is_alone else None)
             what = f"had two leaders {_count(book, own, seen)}{_describe_length(own[seen])}"
             yield f"{situation}, {who} {what}{remark}."
-    tested = trials[~mark_outcome(trials, Outcome.NOT_TESTED)]
-    if tested.empty:
-        yield "not tested: the faults ended before a node could notice them."
-    yield from _describe_spared(book, tested, has_two, situations, "had at most one leader in {}")
+    # Older rows, and clocks of several hosts, cannot always tell
+    known = trials[trials["overlap_anywhere"].notna()]
+    if known.empty:
+        yield "not measured."
+    yield from _describe_spared(book, known, has_two, situations, "had at most one leader in {}")
+    is_spared = ~known["algorithm"].isin(trials.loc[has_two, "algorithm"])
+    untested = known[is_spared & known["in_untested_cell"]]
+    if not untested.empty:
+        faults = name_some([f"“{title}”" for title in _list_titles(book, untested)])
+        yield f"{faults} ended too soon to test {_name_algorithms(book, untested, trials)}."
 
 
 def _describe_length(trials: pd.DataFrame) -> str:
@@ -128,7 +136,8 @@ def _describe_fault_tolerance(book: Results, trials: pd.DataFrame) -> Iterator[s
     crashes = [
         it for it in sections if _list_node_faults(it.setup.election.spec) == {"leader-crash"}
     ]
-    sections = crashes or sections
+    plain = [it for it in crashes if _name_situation(it.setup.election.spec) == CRASH]
+    sections = plain or crashes or sections
     is_shown = trials["fault"].isin([section.setup.name for section in sections])
     shown = trials[is_shown & (trials["n"] == sheet.n)]
     if shown.empty:
@@ -136,24 +145,28 @@ def _describe_fault_tolerance(book: Results, trials: pd.DataFrame) -> Iterator[s
         return
 
     recovered = mark_served(shown) & (shown["faults_fired"] > 0)
-    first, *others = dict.fromkeys(fault_title(it.setup.election.fault) for it in sections)
+    first, *others = _list_titles(book, shown)
     what = (
-        f"had a leader after {1 + len(others)} faults"
+        f"had a leader after each of {1 + len(others)} faults"
         if others
         else f"had a leader after “{first}”"
     )
     if crashes:
         recovered &= shown["failover_time_s"].notna()
         what = "replaced a crashed leader"
-    where = f"among {pluralize(sheet.n, 'node')}"
-    where += f" {NO_MAJORITY}, " if sections[0].lacks_majority else ", "
+    hardship = ""
+    if sections[0].lacks_majority:
+        hardship = NO_MAJORITY
+    elif crashes and not plain:
+        hardship = join_names([*shown["situation"].unique()], "or")
+    where = f"among {pluralize(sheet.n, 'node')} {hardship}".strip() + ", "
     always = recovered.groupby(shown["algorithm"]).transform("all")
     for own in (shown[always], shown[~always]):
         if not own.empty:
             who = _name_algorithms(book, own, trials)
             time = _describe_time(sections, set(own["algorithm"]))
             yield f"{where}{who} {what} {_count(book, own, recovered[own.index])}{time}."
-            where = ""
+            where = hardship and f"{hardship}, "
 
 
 def _hits_nodes(section: Section) -> bool:
@@ -195,6 +208,11 @@ def _describe_termination(book: Results, trials: pd.DataFrame) -> Iterator[str]:
 
 
 # -- their parts ---------------------------------------------------------------------------------
+
+
+def _list_titles(book: Results, trials: pd.DataFrame) -> list[str]:
+    faults = (book.elections[name].fault for name in trials["fault"].unique())
+    return [*dict.fromkeys(map(fault_title, faults))]
 
 
 def _list_situations(
@@ -244,9 +262,11 @@ def _name_algorithms(
     labels = [book.variant(name).label for name in everyone if name in names]
     others = [book.variant(name).label for name in everyone if name not in names]
     if not others and len(labels) > 2:
-        return f"all {NUMBERS.get(len(labels), len(labels))}"
-    is_tested = (trials["situation"] == situation) & ~mark_outcome(trials, Outcome.NOT_TESTED)
-    if 0 < 2 * len(others) < len(labels) and set(trials.loc[is_tested, "algorithm"]) == {*everyone}:
+        are_variants = any(book.variant(name).settings for name in everyone)
+        return f"all {NUMBERS.get(len(labels), len(labels))}{' variants' if are_variants else ''}"
+    there = trials[trials["situation"] == situation]
+    are_tested = set(there["algorithm"]) == {*everyone} and not there["in_untested_cell"].any()
+    if are_tested and 0 < 2 * len(others) < len(labels):
         return f"all but {name_some(others)}"
     return name_some(labels)
 

@@ -113,6 +113,8 @@ def list_endings(results: Results, keys: list[str]) -> dict[object, Ending]:
     is_unstable = valid["livelock"].isin([True])
     # A real system has one outcome a cell, and one that ends with two leaders has no disagreement
     is_timed = (places == worst).where(valid["real"], is_split | (valid["overlap_anywhere"] > 0))
+    # A cell that never had two leaders had them for 0 ms, if that was measured
+    is_timed |= ~is_timed.groupby(cells, sort=False).transform("any")
     marks = {
         "outcome": worst,
         "affected": places == worst,

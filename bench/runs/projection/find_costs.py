@@ -1,5 +1,7 @@
 """Find the CPU costs for a simulated run with `--cores`: in a stored run, or by calibration."""
 
+import sys
+
 from msgspec.structs import replace
 
 from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
@@ -8,7 +10,7 @@ from bench.engines.simulate.cpu_scheduler import FittedCosts
 from bench.errors import BadInputError
 from bench.runs.engine_registry import get_engine
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.projection.fit_costs import fit_costs
+from bench.runs.projection.fit_costs import fit_costs, is_usable
 from bench.runs.storage.reader import find_run, read_manifest, read_rows
 from bench.trial.row import Row, Trial
 
@@ -37,6 +39,10 @@ def find_costs(settings: Settings) -> list[FittedCosts]:
         raise BadInputError("--costs: the grids of a run must all name the same run, or none")
     source = sources.pop()
     rows = read_measured(source) if source else calibrate(grids)
+    if has_only_delayed_links(rows):
+        rows = calibrate(grids)
+        problem = f"--costs: {source!r} has no trial on bare pipes"
+        print(f"election-bench: {problem}, so the costs were calibrated here", file=sys.stderr)
     fitted = fit_costs(rows)
     names = [name for grid in grids for name in grid.algorithms]
     for name in names:
@@ -47,6 +53,15 @@ def find_costs(settings: Settings) -> list[FittedCosts]:
     if any(isinstance(row, Trial) and row.clock_error_s is not None for row in rows):
         return needed
     return [replace(it, costs=replace(it.costs, **TCP_COSTS)) for it in needed]
+
+
+def has_only_delayed_links(rows: list[Row]) -> bool:
+    """Return whether only their link delays keep some trials from giving costs.
+
+    Holding messages back doubles the CPU time of an election, as in a run of the default profile.
+    """
+    undelayed = (replace(row, link_delay="") for row in rows if isinstance(row, Trial))
+    return not any(map(is_usable, rows)) and any(map(is_usable, undelayed))
 
 
 def explain_missing(algorithm: str, source: str) -> str:
@@ -71,7 +86,7 @@ def read_measured(source: str) -> list[Row]:
 def calibrate(grids: list[Settings]) -> list[Row]:
     """Run a few fault-free elections of the grids' algorithms on real processes."""
     if not HAS_FORK:
-        raise BadInputError(f"--cores: {NEEDS_FORK}; add --costs RUN with a stored run")
+        raise BadInputError(f"--cores: {NEEDS_FORK}; add --costs RUN with a run on bare pipes")
     engine = get_engine("processes")
     reference = calibration_grid(Settings(algorithms=REFERENCE_ALGORITHMS, nodes=REFERENCE_SIZES))
     settings = replace(reference, also=tuple(map(calibration_grid, grids)))

@@ -1,5 +1,7 @@
 """Every column that loading adds has values that are worked out from a written run, and no row is lost."""
 
+import math
+
 import pytest
 
 from bench.errors import BadInputError
@@ -33,9 +35,19 @@ CASES = {
             "broken": [False, True, False, False, False, False, False, False],
             "real": [False] * 7 + [True],
             "has_quorum": [False] * 7 + [True],
-            "outcome": ["one leader", "no leader", None, None, "one leader", "no leader", "no leader", "one leader"],
+            "outcome": ["one leader", "disagreement", None, None, "one leader", "no leader", "no leader", "one leader"],
             "latency_s": [1.5, None, None, 1, 1, None, None, None],
         },
+    ),
+    "downtime": (
+        trials(verdict=["elected", "split", "split"], serves_at_end=[True, True, False], downtime_s=2.0),
+        {},
+        {"outcome": ["one leader", "disagreement", "no leader"], "downtime_s": [2, 2, math.inf]},
+    ),
+    "half of the nodes are down": (
+        trials(n=4, dead=["", "3", "2,3", "3"], fault_log=[CRASH, "", "", CRASH]),
+        {},
+        {"no_majority": [False, False, True, True]},
     ),
     "a successor must lead before the pause ends": (
         [*system_trials(fault="pause:leader,for=6s", failover_s=[5.0, 7.0], overlap_s=0.0), *trials()],

@@ -183,9 +183,7 @@ def test_the_figure_has_a_panel_for_each_fault_and_a_row_for_each_cell() -> None
     assert [label.get_text() for label in first.get_yticklabels()] == ["Bully, n = 8", "Bully, n = 16", "Ring, n = 4"]
     assert read(first) == [("None", [7, 9], -0.15), ("o", [8], -0.15), ("None", [7, 9], 1.15), ("D", [8], 1.15)]
     assert read(crash)[:2] == [("None", [0.1, 2], 1.85), ("o", [0.5], 1.85)]
-    assert [(it.get_text(), *it.get_position()) for it in crash.texts] == [
-        (" slower; no ratio to a time of 0", 1, 2.15)
-    ]
+    assert [(it.get_text(), *it.get_position()) for it in crash.texts] == [(" slower; no ratio", 1, 2.15)]
     assert [axis.lines[2].get_markerfacecolor() == "white" for axis in (first, crash)] == [False, True]
     assert [axis.get_title(loc="left") for axis in (first, crash)] == ["first election", "leader-crash"]
     assert (first.get_xscale(), first.get_xlabel()) == ("log", "new / old (above 1: longer)")

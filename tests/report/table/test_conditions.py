@@ -23,7 +23,7 @@ PHRASES = [
     (r"δ = (\S+) ms", "delta", r"\1ms"),
     (r"by heartbeats every (\S+) ms, timeout (\S+) ms", "detector", r"heartbeat:period=\1ms,timeout=\2ms"),
     (r"every (\S+) ms, timeout (\S+) ms, (probe=all)", "detector", r"heartbeat:period=\1ms,timeout=\2ms,\3"),
-    (r"own heartbeats every (\S+) ms, timeout (\S+) ms", "param", r"raft.heartbeat=\1ms,raft.timeout=\2ms"),
+    (r"own heartbeats every (\S+) ms, timeout (\S+) to", "param", r"raft.heartbeat=\1ms,raft.timeout=\2ms"),
     (r"; (lamport\.[^;]+)", "param", r"\1"),
     *((rf"; {name} ([^;]+)", name, r"\1") for name in ("seed", "horizon", "initiators")),
 ]
@@ -85,5 +85,5 @@ def test_own_heartbeats_are_ranked_with_the_detector_and_keep_their_timeout(tmp_
     cells = sheet.sections[0].columns[FAILOVER].values()
     assert [(cell.detector, cell.caveat is Caveat.DETECTION) for cell in cells] == [
         ("heartbeats every 50 ms, timeout 250 ms, probe=all", False),
-        ("own heartbeats every 50 ms, timeout 250 ms", False),
+        ("own heartbeats every 50 ms, timeout 250 to 500 ms", False),
     ]

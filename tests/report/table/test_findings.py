@@ -63,15 +63,37 @@ def test_split_brain_without_a_fault_is_not_hidden_by_a_partition(tmp_path):
 
 def test_a_fault_that_was_too_short_tests_nothing(tmp_path):
     said = say(tmp_path, trials("bully", 5, **ISOLATED | {"failover_s": None}))
-    assert said["Uniqueness"].startswith("Not tested")
+    assert said["Uniqueness"].endswith("“leader isolated for 1 s” ended too soon to test Bully.")
+
+
+def test_another_partition_does_not_stand_in_for_one_that_was_too_short(tmp_path):
+    kept = {"fault": "partition:majority,for=1s", **served(0.0)}
+    too_short = trials("raft", **ISOLATED | {"failover_s": None})
+    said = say(tmp_path, trials(TEXTBOOK, **SPLIT), too_short, trials("raft", **kept))["Uniqueness"]
+    assert ("all but" in said, said.endswith("too soon to test Raft.")) == (False, True)
+
+
+def test_a_leader_that_keeps_its_quorum_is_not_called_stale(tmp_path):
+    kept = {"fault": "partition:majority,for=1s", "overlap_s": 0.5, "leader_changes": 0, **served(0.0)}
+    said = say(tmp_path, trials("declared", 5, **kept), needs={"declared": [MAJORITY]})
+    assert said["Uniqueness"].endswith("had two leaders in all 5 trials, for up to 500 ms.")
+
+
+@pytest.mark.parametrize(
+    ("others", "begin"),
+    [([CRASH], "Among 8 nodes, Ring replaced a crashed leader in 1 trial"), ([], "Among 8 nodes under message loss, ")],
+)
+def test_a_crash_under_loss_is_not_pooled_with_one_without(tmp_path, others, begin):
+    said = say(tmp_path, trials("ring", **LOSSY | LEADERLESS), *(trials("ring", **it) for it in others))
+    assert said["Fault tolerance"].startswith(begin)
 
 
 def test_those_that_did_not_replace_a_leader_are_counted_apart(tmp_path):
     failing = [*trials("ring", **CRASH), *trials("ring", 2, **CRASH | LEADERLESS)]
     said = say(tmp_path, trials("bully", 3, **CRASH), trials("raft", 3, **CRASH | served(0.4)), failing)
     assert said["Fault tolerance"] == (
-        "Among 8 nodes, Bully and Raft replaced a crashed leader in all 6 trials, with a median downtime of 200 to 400 ms. "
-        "Ring replaced a crashed leader in 1 of 3 trials."
+        "Among 8 nodes, Bully and Raft replaced a crashed leader in all 6 trials, "
+        "with a median downtime of 200 to 400 ms. Ring replaced a crashed leader in 1 of 3 trials."
     )
     assert said["Termination"].startswith("After a crash, Ring ended without a leader in 2 of 3 trials.")
 
@@ -80,6 +102,7 @@ def test_without_a_majority_the_sentences_say_so(tmp_path):
     crash = CRASH | {"n": 2, "fault_log": "leader-crash: crash 1 (leader) after 0s"}
     said = say(tmp_path, trials("ring", **crash), trials("raft", **crash | LEADERLESS))
     assert said["Fault tolerance"].startswith("Among 2 nodes with no majority alive, Ring replaced")
+    assert "With no majority alive, Raft replaced a crashed leader in 0 of 1" in said["Fault tolerance"]
     assert said["Termination"].startswith("With no majority alive, Raft ended without a leader")
 
 

@@ -76,7 +76,7 @@ def test_a_row_says_if_it_covers_more_than_one_failover(tmp_path):
     assert [section.format_row_title() for section in sheet.sections] == [
         "leader crash",
         "winner crashes (counted from the start)",
-        "2 cascading crashes (sum of 2 failovers)",
+        "2 cascading crashes, no majority alive (sum of 2 failovers)",
     ]
 
 

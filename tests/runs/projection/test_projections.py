@@ -149,6 +149,15 @@ def test_costs_come_from_a_stored_run(measured: Path, tmp_path: Path) -> None:
 
 
 @pytest.mark.costly
+def test_a_run_on_delayed_links_gives_no_costs_but_is_accepted(tmp_path: Path, capsys) -> None:
+    options = {"algorithms": "ring", "nodes": 4, "faults": "none", "trials": 1}
+    api.run(**options, latency="5ms", out=tmp_path / "delayed")
+    run = api.run(**options, engine="simulate", cores=1, costs=tmp_path / "delayed", out=tmp_path / "run")
+    assert "has no trial on bare pipes, so the costs were calibrated here" in capsys.readouterr().err
+    assert run.trials["latency_s"].item() > 0
+
+
+@pytest.mark.costly
 def test_runs_with_different_cores_are_not_pooled(measured: Path, tmp_path: Path) -> None:
     options = {"engine": "simulate", "algorithms": "bully", "nodes": 4, "faults": "none", "trials": 1}
     for cores in ("1", "each"):

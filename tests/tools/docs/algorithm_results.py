@@ -127,10 +127,12 @@ def format_headline() -> str:
     assert min(detection) > 0.5
     messages, latency = every.columns[MESSAGES], every.columns[LATENCY]
     return (
-        "- **Without a quorum, a partition means split brain.** All five textbook algorithms elect a second leader, even if the "
-        f"first keeps its majority: for up to {format_time(longest)} of a partition of 1 s. Raft keeps one.\n"
+        "- **Without a quorum, a partition means split brain.** All five textbook algorithms elect a second leader, "
+        f"even if the first keeps its majority: for up to {format_time(longest)} of a partition of 1 s. "
+        "Raft keeps one.\n"
         f"- **Raft pays for that with a tail.** After a crash among {sheet().n} nodes, its median downtime is "
-        f"{downtimes['raft'].quantity}, against {format_range(others, format_ms)} ms, and a split vote adds a whole timeout. "
+        f"{downtimes['raft'].quantity}, against {format_range(others, format_ms)} ms, "
+        "and a split vote adds a whole timeout. "
         f"For all six, {100 * min(detection):.0f} to {math.floor(100 * max(detection))}% of the median is detection.\n"
         f"- **Few messages can cost time.** If all {sheet().n} nodes start, Chang–Roberts sends "
         f"{messages['chang_roberts'].quantity} and Bully {messages['bully'].text}. But on links of 20 ms, "
