@@ -60,11 +60,6 @@ class PatternMatrix(NamedTuple):
     labels: dict[str, str]  # of the columns, by algorithm
     outcomes: dict[Outcome, str]  # with their meanings
 
-    @property
-    def has_detector(self) -> bool:
-        """Return whether some cell also counts messages of the failure detector."""
-        return any(cell.explanation for row in self.rows for cell in row.columns[MESSAGES].values())
-
 
 class FailoverBar(NamedTuple):
     """The ends of a bar's parts and of its interval, in percent of the column's width."""

@@ -18,7 +18,7 @@ from bench.report.table.conditions import format_headline
 from bench.report.table.findings import Finding, list_findings
 from bench.report.table.grids import Entry, Grid, GridColumn, Tone
 from bench.report.table.growth import explain_growth
-from bench.report.table.measures import MESSAGES
+from bench.report.table.measures import DOWNTIME, LATENCY, MESSAGES
 from bench.report.table.outcomes import Ending, Outcome
 from bench.report.table.sections import Section
 from bench.report.table.sheets import Sheet, default_sheet, list_sheets
@@ -26,6 +26,8 @@ from bench.report.table.warnings import list_warnings
 
 # The outcomes that a reader does not understand without a note
 UNFAMILIAR = (Outcome.DISAGREEMENT, Outcome.STALE_LEADER, Outcome.NOT_TESTED)
+LATENCY_NOTE = "Latency: from the start of an election until all nodes know the leader."
+DOWNTIME_NOTE = "Downtime: all time without a leader that a majority follows, detection included."
 
 Block = Entry | Grid | Finding
 
@@ -84,6 +86,8 @@ def _list_sheet_blocks(sheet: Sheet, is_brief: bool, is_overview: bool) -> Itera
 
     notes = _list_notes(sheet, [*scored, *patterns], has_growth=bool(by_size) or not is_brief)
     yield from (Entry(note, Tone.NOTE) for note in notes)
+    if is_overview and {LATENCY, DOWNTIME} <= {it for own in scored for it in own.telling}:
+        yield Entry(f"{LATENCY_NOTE} {DOWNTIME_NOTE}", Tone.NOTE)
     if not is_brief:
         yield Entry(sheet.conditions, Tone.NOTE)
 

@@ -14,6 +14,7 @@ import pytest
 
 from bench._support.host.info import count_cores, cpu_name
 from bench.commands.progress import forecast, format_duration
+from bench.engines.processes.engine import CPU_SECONDS_PER_NODE
 from bench.runs.plan.duration_estimate import Estimate, read_pace
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import make_settings
@@ -22,7 +23,7 @@ from tests.helpers.commands import COMMAND, bench
 
 RUN = ("run", "-a", "bully,chang_roberts", "-n", "3,6", "-t", "3", "-e", "simulate", "-o")
 SUMMARY = (
-    r"rows: .*\none trial: (election-bench|\S+ -m bench) trace .* 0 -o trial\.svg \(trials with stored events: [14]\)\n"
+    r"rows: .*\none trial: (election-bench|\S+ -m bench) trace .* 0 -o trial\.svg \(trials with stored events: [16]\)\n"
 )
 
 
@@ -31,7 +32,8 @@ def test_the_simulator_knows_how_long_trials_take() -> None:
     estimate = Estimate(Schedule(make_settings(grid, ""), {}))
     assert 20 * 0.1 < estimate.left < 20 * 0.12, "Bully waits 2 delta for the dead leader"
     beating = Estimate(Schedule(make_settings(grid | {"detector": "heartbeat"}, ""), {}))
-    assert 20 * 0.225 < beating.left * 5 * count_cores() < 20 * 0.8, "side by side"
+    waiting = beating.left * count_cores() - 20 * 4 * CPU_SECONDS_PER_NODE
+    assert 20 * 0.225 < waiting * 5 < 20 * 0.8, "side by side"
 
 
 def test_what_is_left_is_corrected_by_what_trials_took() -> None:
@@ -64,9 +66,10 @@ def test_in_a_pipe_it_is_plain_and_short(tmp_path: Path) -> None:
     assert "\x1b" not in done.stdout + done.stderr
     lines = done.stderr.splitlines()
     assert lines[1] == "24 trials, about 1 s"
-    assert all(re.fullmatch(r"after \d+ s: \d+ of 24 trials, about .* left", line) for line in lines[2:-1])
+    assert all(re.fullmatch(r"after \d+ s: \d+% done, about .* left", line) for line in lines[2:-1])
     assert re.fullmatch(r"24 trials after [\d.]+ s", lines[-1])
     assert re.search(SUMMARY, done.stdout)
+    assert " \n" not in done.stdout + done.stderr, "no trailing blanks"
 
 
 def test_on_a_terminal_a_bar_keeps_to_its_line(tmp_path: Path) -> None:
@@ -86,10 +89,10 @@ def test_on_a_terminal_a_bar_keeps_to_its_line(tmp_path: Path) -> None:
     assert process.wait(60) == 0
     text = re.sub(r"\x1b\[[0-9;?]*[A-Za-z]", "", output.decode())
     lines = [line for part in text.splitlines() for line in part.split("\r")]
-    bars = [line for line in lines if "━" in line and "/10" in line]
+    bars = [line for line in lines if "━" in line and "%" in line]
     assert max(map(len, bars)) <= 100, "nothing wraps"
-    assert any(re.search(r" [1-9]/10 +\d+ s left n=3 bully leader-crash", line) for line in bars)
-    assert len({line.index("/10") for line in bars}) == 1, "the bar stays where it is"
+    assert any(re.search(r" [1-9]\d% +\d+ s left n=3 bully leader-crash", line) for line in bars)
+    assert len({line.index("%") for line in bars}) == 1, "the bar stays where it is"
     assert re.search(SUMMARY, text.replace("\r\n", "\n"))
 
 

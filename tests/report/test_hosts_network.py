@@ -6,7 +6,7 @@ from bench.errors import BadInputError
 from bench.report.narrative.hosts_network import describe_network
 from bench.report.narrative.run_metadata import format_busy_machine, list_facts
 from bench.report.table.measures import LATENCY
-from bench.report.table.sections import list_sections, rank
+from bench.report.table.sections import list_best, list_sections
 from tests.helpers.fake_runs import make_trial, read
 
 HOSTS = {
@@ -34,7 +34,7 @@ def read_hosts_run(folder, clock_error_s, hosts=HOSTS, **changes):
 def test_nothing_is_ranked_within_the_clock_error(tmp_path, clock_error_s, best):
     results = read_hosts_run(tmp_path, clock_error_s)
     (section,) = list_sections(results.textbook)
-    assert rank(section.columns[LATENCY]).best == best
+    assert list_best(section.columns[LATENCY]) == best
 
 
 @pytest.mark.parametrize(("overlap_s", "is_known"), [(0.0, True), (0.001, False), (0.003, True)])

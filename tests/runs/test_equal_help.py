@@ -69,7 +69,7 @@ def test_randomized_needs_no_second_round(run):
 def test_the_wait_for_a_first_timeout_is_detection_with_or_without_a_crash(run):
     trials = run(algorithms="raft", faults="none,leader-crash", initiators="spread")
     assert (trials["detect_s"] > 0.2).all()
-    assert trials.groupby("fault")["latency_s"].min().tolist() == pytest.approx([0.06, 0.06])
+    assert trials.groupby("fault")["latency_s"].min().tolist() == pytest.approx([0.1, 0.1]), "five hops, with PreVote"
 
 
 def test_an_isolated_raft_leader_steps_down_before_the_partition_heals(run):

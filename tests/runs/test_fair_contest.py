@@ -134,9 +134,9 @@ def test_one_initiator_is_spread_evenly_over_the_ranks(run):
 
 def test_under_each_fault_of_the_default_profile_the_nodes_draw_other_numbers():
     schedule = Schedule(choose_settings({}, "default"), {})
-    blocks = [it for it in schedule.blocks if it.n == 8 and it.grid.engine == "processes" and "raft" in it.grid.names]
+    blocks = [it for it in schedule.blocks if it.n == 5 and it.grid.engine == "processes" and "raft" in it.grid.names]
     scenarios = [schedule.make(it.numbers[0]).scenario for it in blocks if read_fault(it.fault).node_faults]
-    assert len({it.seed for it in scenarios}) == len(scenarios) == 7
+    assert len({it.seed for it in scenarios}) == len(scenarios) == 5
     assert len({it.ids for it in scenarios}) == 1
 
 

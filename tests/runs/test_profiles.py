@@ -64,7 +64,7 @@ def test_other_flags_keep_the_conditions(flags):
 
 def test_a_parameter_replaces_only_its_own_value():
     (grid,) = choose_settings({"algorithms": "raft", "faults": "none", "param": "raft.heartbeat=2"}, "default").grids
-    assert grid.parameters == {"raft": {"check_quorum": "on", "heartbeat": "2"}}
+    assert grid.parameters == {"raft": {"check_quorum": "on", "pre_vote": "on", "heartbeat": "2"}}
 
 
 def test_no_trial_runs_twice():
@@ -96,4 +96,4 @@ def test_a_further_grid_that_is_impossible_by_itself_is_refused(tmp_path):
 @pytest.mark.parametrize(("latency", "warns"), [("40ms", False), ("100ms", True)])
 def test_links_that_are_slower_than_the_profiles_delta_get_a_warning(capsys, latency, warns):
     choose_settings({"latency": latency, "nodes": "4"}, "default")
-    assert ("give a longer --delta" in capsys.readouterr().err) == warns
+    assert ("δ is 150ms; --delta sets another" in capsys.readouterr().err) == warns

@@ -18,6 +18,7 @@ from bench._compat.retired.todays_table import (
     count_unfailed,
     describe_flaw,
     list_rivals,
+    rank,
     read_column,
 )
 from bench.report.data.grouping import ONE_INITIATOR, ElectionKind, pick
@@ -25,7 +26,7 @@ from bench.report.data.ranking import is_slower
 from bench.report.data.results import Results
 from bench.report.narrative.run_metadata import format_delta
 from bench.report.table.measures import LATENCY, MESSAGES, Caveat
-from bench.report.table.sections import Column, list_sections, rank
+from bench.report.table.sections import Column, list_sections
 from bench.trial.format_names_and_units import (
     format_count,
     format_time,

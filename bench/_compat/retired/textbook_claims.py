@@ -13,7 +13,7 @@ from weakref import WeakKeyDictionary
 
 import pandas as pd
 
-from bench._compat.retired.todays_table import largest_sections
+from bench._compat.retired.todays_table import largest_sections, rank
 from bench._support.formula_finder import CANNOT_TELL, CLASSES, MIN_SIZES, find_class
 from bench._support.plural import pluralize
 from bench._support.shell_commands import format_invocation
@@ -28,7 +28,7 @@ from bench.report.table.estimators import BUSIEST
 from bench.report.table.growth import describe_growth
 from bench.report.table.measures import HOPS, LATENCY, MESSAGES, Measure
 from bench.report.table.outcomes import list_endings
-from bench.report.table.sections import Section, rank
+from bench.report.table.sections import Section
 from bench.trial.format_names_and_units import (
     BASELINE_FAULTS,
     algorithm_label,

@@ -8,12 +8,13 @@ import pandas as pd
 
 from bench._compat.retired.report_claims import Measure, MedianCost
 from bench.report.data.grouping import read_cells
+from bench.report.data.ranking import TOO_FEW
 from bench.report.data.results import Results
-from bench.report.table import measures
+from bench.report.table import measures, sections
 from bench.report.table.cells import Cell
 from bench.report.table.measures import MEASURES, Caveat
 from bench.report.table.outcomes import NO_VALID_TRIAL, Ending, Outcome
-from bench.report.table.sections import Column, Section, list_sections, rank
+from bench.report.table.sections import Column, Section, list_best, list_sections
 
 Columns = dict[measures.Measure, Column]
 # By the names of their columns in a summary
@@ -30,10 +31,31 @@ class Standings(NamedTuple):
     others_wait: bool = False  # a time that includes a timeout competes like any other
 
 
+class Ranking(NamedTuple):
+    """Which cells of a column were compared, and which of them share the first place."""
+
+    rivals: list[str]  # by ascending value
+    best: list[str]  # the first of the rivals; empty if there is no ranking
+    obstacle: str = ""  # why there is none
+
+
+def rank(column: Column) -> Ranking:
+    """Rank a column as the report does, or say why it has no ranking."""
+    rivals, best = sections.list_rivals(column), list_best(column)
+    caveats = {cell.caveat for cell in column.values()}
+    obstacles = {
+        "CPU-bound, so not ranked": Caveat.CPU_BOUND in caveats,
+        "No majority alive, so not ranked": Caveat.NO_MAJORITY in caveats,
+        "There is nothing to compare": len(rivals) < 2,
+        TOO_FEW: not best,
+    }
+    return Ranking(rivals, best, next((text for text, holds in obstacles.items() if holds), ""))
+
+
 def largest_sections(results: Results) -> dict[str, Section]:
     """Return the section of each fault at the largest size that most algorithms have."""
-    sections = sorted(list_sections(results), key=lambda it: results.faults.index(it.setup.name))
-    return {it.setup.name: it for it in sections if it.n == results.cells.largest_n(it.setup.name)}
+    found = sorted(list_sections(results), key=lambda it: results.faults.index(it.setup.name))
+    return {it.setup.name: it for it in found if it.n == results.cells.largest_n(it.setup.name)}
 
 
 def get_standings(results: Results, section: Section, measure: Measure) -> Standings:

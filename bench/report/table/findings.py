@@ -263,7 +263,7 @@ def _name_algorithms(
     others = [book.variant(name).label for name in everyone if name not in names]
     if not others and len(labels) > 2:
         are_variants = any(book.variant(name).settings for name in everyone)
-        return f"all {NUMBERS.get(len(labels), len(labels))}{' variants' if are_variants else ''}"
+        return f"all {NUMBERS.get(len(labels), len(labels))} {'variants' if are_variants else 'algorithms'}"
     there = trials[trials["situation"] == situation]
     are_tested = set(there["algorithm"]) == {*everyone} and not there["in_untested_cell"].any()
     if are_tested and 0 < 2 * len(others) < len(labels):

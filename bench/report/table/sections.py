@@ -9,7 +9,7 @@ from weakref import WeakKeyDictionary
 
 from bench.report.data.aggregates import median_interval
 from bench.report.data.cell_table import CellTable
-from bench.report.data.ranking import TOO_FEW, is_slower
+from bench.report.data.ranking import is_slower
 from bench.report.data.results import Results
 from bench.report.table.cells import Cell, compute_cells
 from bench.report.table.measures import (
@@ -26,6 +26,9 @@ from bench.report.table.outcomes import Ending, Outcome
 from bench.report.table.setups import Setup, Stage, choose_plainest, list_setups
 
 ROUNDING = 1e-6  # a relative difference below this is none
+# One such cell leaves its column without a ranking. CPU-bound times change their order from run to
+# run, and without a majority each algorithm's model decides what a quorum is
+UNRANKED = (Caveat.CPU_BOUND, Caveat.NO_MAJORITY)
 Column = dict[str, Cell]  # one measure, by algorithm
 
 
@@ -69,7 +72,7 @@ class Section(NamedTuple):
     @property
     def telling(self) -> list[Measure]:
         """Return the `scored` measures, but hops only if they stand in for the latency."""
-        has_latency = bool(rank(self.columns[LATENCY]).rivals)
+        has_latency = bool(list_rivals(self.columns[LATENCY]))
         return [measure for measure in self.scored if not (measure is HOPS and has_latency)]
 
     @property
@@ -94,9 +97,8 @@ class Section(NamedTuple):
     def describe_messages(self, name: str) -> str:
         """Return the messages of the election, and after a plus those of the failure detector."""
         cell = self.columns[MESSAGES][name]
-        if cell.explanation:
-            return f"{cell.text}+{MESSAGES.format(cell.extra)} messages"
-        return cell.quantity
+        extra = cell.explanation and f"+{MESSAGES.format(cell.extra)}"
+        return cell.quantity and f"{cell.text}{extra} msgs"
 
     @property
     def is_comparable(self) -> bool:
@@ -107,34 +109,20 @@ class Section(NamedTuple):
         return any(cell.quantity for cell in self.columns[measure].values())
 
 
-class Ranking(NamedTuple):
-    """Which cells of a column were compared, and which of them share the first place."""
-
-    rivals: list[str]  # by ascending value
-    best: list[str]  # the first of the rivals; empty if there is no ranking
-    obstacle: str = ""  # why there is none
-
-
-def rank(column: Column) -> Ranking:
-    """Rank the cells of a column. This is the only rule that does.
-
-    A cell competes if it has a value and no caveat, and none of its trials failed. The smallest
-    value is first, with the next ones until one is clearly larger. CPU-bound times change their
-    order from run to run, so a single one leaves its whole column without a ranking. So does the
-    lack of a majority, because each algorithm's model then decides what a quorum is.
-    """
-    if any(cell.caveat is Caveat.CPU_BOUND for cell in column.values()):
-        return Ranking([], [], "CPU-bound, so not ranked")
-    if any(cell.caveat is Caveat.NO_MAJORITY for cell in column.values()):
-        return Ranking([], [], "No majority alive, so not ranked")
+def list_rivals(column: Column) -> list[str]:
+    """List by ascending value the cells that have no caveat, and none of whose trials failed."""
+    if any(cell.caveat in UNRANKED for cell in column.values()):
+        return []
     rivals = [name for name, cell in column.items() if _succeeded(cell) and not cell.caveat]
-    rivals.sort(key=lambda name: (column[name].value, column[name].extra))
-    if len(rivals) < 2:
-        return Ranking(rivals, [], "There is nothing to compare")
-    if any(math.isnan(column[name].low) for name in rivals):
-        return Ranking(rivals, [], TOO_FEW)
-    smallest = column[rivals[0]]
-    return Ranking(rivals, [*takewhile(lambda it: not _is_larger(column[it], smallest), rivals)])
+    return sorted(rivals, key=lambda name: (column[name].value, column[name].extra))
+
+
+def list_best(column: Column) -> list[str]:
+    """List the smallest of the rivals, and the next ones until one is clearly larger."""
+    rivals = list_rivals(column)
+    if len(rivals) < 2 or any(math.isnan(column[name].low) for name in rivals):
+        return []
+    return [*takewhile(lambda name: not _is_larger(column[name], column[rivals[0]]), rivals)]
 
 
 def _succeeded(cell: Cell) -> bool:
@@ -216,7 +204,7 @@ def _mark_other_detectors(column: Column) -> Column:
 
 def _mark_best(column: Column) -> Column:
     """Mark the cells in the first place, unless all rivals share it."""
-    ranking = rank(column)
-    if ranking.best == ranking.rivals:
+    best = list_best(column)
+    if best == list_rivals(column):
         return column
-    return {name: cell._replace(is_best=name in ranking.best) for name, cell in column.items()}
+    return {name: cell._replace(is_best=name in best) for name, cell in column.items()}

@@ -125,5 +125,5 @@ def test_an_older_run_has_the_failover_time(tmp_path):
 def test_the_story_of_the_reference_run():
     said = dict(list_findings(load_results(ROOT / "results" / "reference").textbook))
     assert said["Uniqueness"].startswith("In a partition, all but Raft had two leaders in all ")
-    assert said["Fault tolerance"].startswith("Among 5 nodes, all six replaced a crashed leader in all ")
+    assert said["Fault tolerance"].startswith("Among 5 nodes, all six algorithms replaced a crashed leader in all ")
     assert said["Termination"].startswith("Under message loss, ")
