@@ -131,13 +131,7 @@ def _describe_fault_tolerance(book: Results, trials: pd.DataFrame) -> Iterator[s
         yield "not tested: no node failed. Add -f leader-crash."
         return
     sheet = default_sheet(sheets)
-    sections = list(filter(_hits_nodes, sheet.sections))
-    sections = [it for it in sections if not it.lacks_majority] or sections
-    crashes = [
-        it for it in sections if _list_node_faults(it.setup.election.spec) == {"leader-crash"}
-    ]
-    plain = [it for it in crashes if _name_situation(it.setup.election.spec) == CRASH]
-    sections = plain or crashes or sections
+    sections = _choose_plainest_faults(sheet.sections)
     is_shown = trials["fault"].isin([section.setup.name for section in sections])
     shown = trials[is_shown & (trials["n"] == sheet.n)]
     if shown.empty:
@@ -146,19 +140,12 @@ def _describe_fault_tolerance(book: Results, trials: pd.DataFrame) -> Iterator[s
 
     recovered = mark_served(shown) & (shown["faults_fired"] > 0)
     first, *others = _list_titles(book, shown)
-    what = (
-        f"had a leader after each of {1 + len(others)} faults"
-        if others
-        else f"had a leader after “{first}”"
-    )
-    if crashes:
+    what = "had a leader after " + (f"each of {1 + len(others)} faults" if others else f"“{first}”")
+    hardship = NO_MAJORITY if sections[0].lacks_majority else ""
+    if _is_leader_crash(sections[0]):
         recovered &= shown["failover_time_s"].notna()
         what = "replaced a crashed leader"
-    hardship = ""
-    if sections[0].lacks_majority:
-        hardship = NO_MAJORITY
-    elif crashes and not plain:
-        hardship = join_names([*shown["situation"].unique()], "or")
+        hardship = " or ".join(sorted(set(shown["situation"]) - {CRASH}))
     where = f"among {pluralize(sheet.n, 'node')} {hardship}".strip() + ", "
     always = recovered.groupby(shown["algorithm"]).transform("all")
     for own in (shown[always], shown[~always]):
@@ -167,6 +154,22 @@ def _describe_fault_tolerance(book: Results, trials: pd.DataFrame) -> Iterator[s
             time = _describe_time(sections, set(own["algorithm"]))
             yield f"{where}{who} {what} {_count(book, own, recovered[own.index])}{time}."
             where = hardship and f"{hardship}, "
+
+
+def _choose_plainest_faults(sections: Sequence[Section]) -> list[Section]:
+    """Prefer faults that leave a majority, then a leader crash, then one with nothing else."""
+
+    def order(section: Section) -> tuple[bool, bool, bool]:
+        is_crash = _is_leader_crash(section)
+        is_alone = is_crash and _name_situation(section.setup.election.spec) == CRASH
+        return section.lacks_majority, not is_crash, not is_alone
+
+    faulty = list(filter(_hits_nodes, sections))
+    return [it for it in faulty if order(it) == min(map(order, faulty))]
+
+
+def _is_leader_crash(section: Section) -> bool:
+    return _list_node_faults(section.setup.election.spec) == {"leader-crash"}
 
 
 def _hits_nodes(section: Section) -> bool:
@@ -262,8 +265,8 @@ def _name_algorithms(
     labels = [book.variant(name).label for name in everyone if name in names]
     others = [book.variant(name).label for name in everyone if name not in names]
     if not others and len(labels) > 2:
-        are_variants = any(book.variant(name).settings for name in everyone)
-        return f"all {NUMBERS.get(len(labels), len(labels))} {'variants' if are_variants else 'algorithms'}"
+        noun = "variants" if any(book.variant(it).settings for it in everyone) else "algorithms"
+        return f"all {NUMBERS.get(len(labels), len(labels))} {noun}"
     there = trials[trials["situation"] == situation]
     are_tested = set(there["algorithm"]) == {*everyone} and not there["in_untested_cell"].any()
     if are_tested and 0 < 2 * len(others) < len(labels):

@@ -128,8 +128,8 @@ def format_headline() -> str:
     messages, latency = every.columns[MESSAGES], every.columns[LATENCY]
     return (
         "- **Without a quorum, a partition means split brain.** All five textbook algorithms elect a second leader, "
-        f"even if the first keeps its majority: for up to {format_time(longest)} of a partition of 1 s. "
-        "Raft keeps one.\n"
+        f"even if the first keeps its majority: for up to {format_time(longest)} of a partition of 1 s "
+        "on real processes. Raft keeps one.\n"
         f"- **Raft pays for that with a tail.** After a crash among {sheet().n} nodes, its median downtime is "
         f"{downtimes['raft'].quantity}, against {format_range(others, format_ms)} ms, "
         "and a split vote adds a whole timeout. "
