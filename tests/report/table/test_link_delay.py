@@ -107,5 +107,7 @@ def test_the_summary_of_make_bench_has_the_main_columns_and_three_sentences():
     rows = [*map(str, table.columns[0].cells)]
     assert rows[0] == "Leader election among 5 real processes, 20 ms per link (medians)"
     assert sum(row.startswith("Raft") for row in rows) == 1
-    topics = [line[:17].strip() for line in str(table.caption).splitlines()]
+    findings, _, definitions = str(table.caption).partition("Latency: ")
+    assert "Downtime: " in definitions
+    topics = [line[:17].strip() for line in findings.splitlines()]
     assert [*filter(None, topics)] == ["Uniqueness", "Fault tolerance", "Termination"]
