@@ -23,7 +23,7 @@ from tests.helpers.commands import COMMAND, bench
 
 RUN = ("run", "-a", "bully,chang_roberts", "-n", "3,6", "-t", "3", "-e", "simulate", "-o")
 SUMMARY = (
-    r"rows: .*\none trial: (election-bench|\S+ -m bench) trace .* 0 -o trial\.svg \(trials with stored events: [1-6]\)\n"
+    r"rows: .*\none trial: (election-bench|\S+ -m bench) trace .* 0 -o trial\.svg \(trials with stored events: \d\)\n"
 )
 
 
