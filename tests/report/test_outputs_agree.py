@@ -122,7 +122,7 @@ def check_terminal(results, said):
     console = Console(width=2000, force_terminal=True, color_system="standard")
     with console.capture() as captured:
         console.print(summary_table(results, 2000))
-    bold = Counter(map(number, re.findall(r"\x1b\[1m *([^\x1b]+)", captured.get())))
+    bold = Counter(map(number, re.findall(r"\x1b\[1m *([^\x1b ]+)", captured.get())))
     assert bold <= Counter(value for _, value in said.bold.elements())
     if list_sweep_tables(results):
         return
@@ -183,7 +183,9 @@ def check_latex(results, said):
     assert bold == Counter((escape_latex(row), number(text)) for row, text in shown)
     # Beside split brain, the column `Elected` says how many trials had no leader
     in_column = sum("no leader" in cell and "split brain" in cell for _, _, cell in said.cells)
-    outcomes = said.outcomes - Counter({"no leader": in_column})
+    # A scorecard says it in place of the downtime, and again as the outcome
+    repeated = sum(head.startswith("Downtime, ms (") and "no leader" in cell for _, head, cell in said.cells)
+    outcomes = said.outcomes - Counter({"no leader": in_column + repeated})
     assert Counter(re.findall(OUTCOME, text)) >= outcomes
     assert set(outcomes) <= set(re.findall(OUTCOME, text)) <= set(said.outcomes)
     conditions = re.search(r"(Medians|Cells) of [^;]*", said.notes)[0].rpartition("trial")[2].removeprefix("s")

@@ -45,7 +45,9 @@ def test_everything_fits_a_column_of_a_paper(tmp_path: Path, run: str) -> None:
     """LaTeX itself says what is wider or higher than a page of two columns has room for."""
     need("pdflatex")
     folder = write_paper(load_results(Path(shutil.copytree(ROOT / "results" / run, tmp_path / run))))
-    assert (folder / "floats.tex").read_text().count(r"\caption") == len([*folder.iterdir()]) - 1 > 3
+    # The tables of the failover time are written only for documents that already include them
+    files = {*folder.iterdir()} - {*folder.glob("table-*-failover.tex")}
+    assert (folder / "floats.tex").read_text().count(r"\caption") == len(files) - 1 > 3
     floats = rf"\newcommand{{\benchdir}}{{{run}/paper}}\input{{\benchdir/floats}}"
     (tmp_path / "paper.tex").write_text("\n".join([PAPER, floats, r"\end{document}"]))
     command = ["pdflatex", "-interaction=nonstopmode", "-halt-on-error", "paper.tex"]
