@@ -38,11 +38,7 @@ def find_costs(settings: Settings) -> list[FittedCosts]:
     if len(sources) > 1:
         raise BadInputError("--costs: the grids of a run must all name the same run, or none")
     source = sources.pop()
-    rows = read_measured(source) if source else calibrate(grids)
-    if has_only_delayed_links(rows):
-        rows = calibrate(grids)
-        problem = f"--costs: {source!r} has no trial on bare pipes"
-        print(f"election-bench: {problem}, so the costs were calibrated here", file=sys.stderr)
+    rows = choose_rows(source, grids) if source else calibrate(grids)
     fitted = fit_costs(rows)
     names = [name for grid in grids for name in grid.algorithms]
     for name in names:
@@ -55,13 +51,19 @@ def find_costs(settings: Settings) -> list[FittedCosts]:
     return [replace(it, costs=replace(it.costs, **TCP_COSTS)) for it in needed]
 
 
-def has_only_delayed_links(rows: list[Row]) -> bool:
-    """Return whether only their link delays keep some trials from giving costs.
+def choose_rows(source: str, grids: list[Settings]) -> list[Row]:
+    """Return the rows of the run that `--costs` names, or better ones if its links were delayed.
 
     Holding messages back doubles the CPU time of an election, as in a run of the default profile.
     """
-    undelayed = (replace(row, link_delay="") for row in rows if isinstance(row, Trial))
-    return not any(map(is_usable, rows)) and any(map(is_usable, undelayed))
+    rows = read_measured(source)
+    undelayed: list[Row] = [replace(it, link_delay="") for it in rows if isinstance(it, Trial)]
+    if any(map(is_usable, rows)) or not any(map(is_usable, undelayed)):
+        return rows
+    outcome = "calibrated here" if HAS_FORK else "those of its delayed links, which are too high"
+    problem = f"--costs: {source!r} has no trial on bare pipes"
+    print(f"election-bench: {problem}, so the costs are {outcome}", file=sys.stderr)
+    return calibrate(grids) if HAS_FORK else undelayed
 
 
 def explain_missing(algorithm: str, source: str) -> str:

@@ -149,11 +149,13 @@ def test_costs_come_from_a_stored_run(measured: Path, tmp_path: Path) -> None:
 
 
 @pytest.mark.costly
-def test_a_run_on_delayed_links_gives_no_costs_but_is_accepted(tmp_path: Path, capsys) -> None:
+@pytest.mark.parametrize(("has_fork", "said"), [(True, "calibrated here"), (False, "those of its delayed links")])
+def test_costs_accepts_a_run_on_delayed_links(tmp_path: Path, capsys, monkeypatch, has_fork, said) -> None:
+    monkeypatch.setattr("bench.runs.projection.find_costs.HAS_FORK", has_fork)
     options = {"algorithms": "ring", "nodes": 4, "faults": "none", "trials": 1}
     api.run(**options, latency="5ms", out=tmp_path / "delayed")
     run = api.run(**options, engine="simulate", cores=1, costs=tmp_path / "delayed", out=tmp_path / "run")
-    assert "has no trial on bare pipes, so the costs were calibrated here" in capsys.readouterr().err
+    assert f"has no trial on bare pipes, so the costs are {said}" in capsys.readouterr().err
     assert run.trials["latency_s"].item() > 0
 
 
