@@ -72,6 +72,8 @@ def pair_overrides(owner: type, renamed: dict[str, str]) -> None:
     """
     defined = vars(owner)
     for old, new in renamed.items():
+        if ":" in new:  # a function elsewhere, which has no second name here
+            continue
         if old not in defined:
             if isinstance(defined.get(new), METHODS):
                 setattr(owner, old, defined[new])

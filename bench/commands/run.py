@@ -153,7 +153,7 @@ def run_and_show(  # noqa: PLR0913
         append_markdown(markdown, list_markdown_parts(results))
 
     click.echo(f"{pluralize(progress.finished, 'trial')} after {taken:.1f} s", err=True)
-    is_brief = settings.is_overview and report and not as_json
+    is_brief = settings.brief and report and not as_json
     print_warnings(run, settings, verdict.notices, is_brief)
     if not as_json:
         show_summary(run.folder, path, results, report, is_brief, show_projections)

@@ -5,11 +5,11 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
-from bench.report.data.aggregates import SUMMARY_COLUMNS, tally_trials
-from bench.report.data.grouping import depends_on_delta, read_cells
+from bench.report.data.aggregates import tally_trials
+from bench.report.data.grouping import CELL_COLUMNS, depends_on_delta, read_cells
+from bench.report.data.measures import LEADERLESS
 from bench.report.data.results import Results
 from bench.report.table.baseline import Baseline
-from bench.report.table.measures import LEADERLESS
 from bench.report.table.outcomes import Ending
 from bench.report.table.sections import Section, list_sections
 from bench.report.table.system_cells import SystemCell, list_system_cells
@@ -53,22 +53,21 @@ def list_everything(results: Results) -> Table:
 
 
 def _list_algorithms(book: Results) -> Iterator[TableLine]:
-    counts = read_cells(tally_trials(book.trials, SUMMARY_COLUMNS))
+    counts = read_cells(tally_trials(book.trials, CELL_COLUMNS))
     baseline = Baseline(book.before)
     trials = book.trials
     had_two = trials["violations"] > 0
     wrong = trials["broken"] | had_two | ~trials["elected"] | trials["livelock"].isin([True])
-    numbers = trials.loc[wrong, [*SUMMARY_COLUMNS, "trial"]].groupby(SUMMARY_COLUMNS)["trial"]
+    numbers = trials.loc[wrong, [*CELL_COLUMNS, "trial"]].groupby(CELL_COLUMNS)["trial"]
     odd = numbers.agg(list).to_dict()
-    waited = trials.loc[depends_on_delta(trials), [*SUMMARY_COLUMNS, "delta_s"]]
-    deltas = waited.groupby(SUMMARY_COLUMNS)["delta_s"].max().to_dict()
+    waited = trials.loc[depends_on_delta(trials), [*CELL_COLUMNS, "delta_s"]]
+    deltas = waited.groupby(CELL_COLUMNS)["delta_s"].max().to_dict()
     for section in list_sections(book):
-        for name, ending in section.endings.items():
-            key = (name, section.setup.name, section.n)
+        for key, (name, ending) in zip(section.keys, section.endings.items(), strict=True):
             change = baseline.compare_outcome(section, name)
             yield {
                 "Algorithm": book.variant(name).label,
-                "Election": section.setup.election.label,
+                "Election": section.conditions.label,
                 "Nodes": f"{section.n:,}",
                 "Elected": f"{ending.elected:,}/{ending.trials:,}",
                 "Outcome": ending.text,
@@ -113,10 +112,10 @@ def _list_systems(systems: Results) -> Iterator[TableLine]:
         if cell.failed:
             wrong = f"{cell.failed:,} had no single leader when the trial ended"
         yield {
-            "Algorithm": cell.system,
-            "Settings": cell.settings,
-            "Election": cell.election.label,
-            "Nodes": f"{cell.n:,}",
+            "Algorithm": cell.key.algorithm,
+            "Settings": cell.key.parameters,
+            "Election": cell.conditions.label,
+            "Nodes": f"{cell.key.n:,}",
             "Elected": f"{ending.elected:,}/{ending.trials:,}",
             "Outcome": ending.text,
             "Outcome, before": "" if before.ending.text == ending.text else before.ending.text,

@@ -13,6 +13,7 @@ from bench.report.data.figure_subsets import (
     select_simulated_loss,
 )
 from bench.report.data.load import load_results
+from bench.report.data.measures import MEASURES
 from bench.report.data.results import Results
 from bench.report.diff.paired_cells import overlay_runs
 from bench.report.embedded_traces import pack_traces
@@ -36,7 +37,6 @@ from bench.report.table.axis_summary import list_size_grids, summarise_sweep
 from bench.report.table.conditions import list_conditions
 from bench.report.table.findings import list_findings
 from bench.report.table.growth import GROWTH_NOTE
-from bench.report.table.measures import MEASURES
 from bench.report.table.sections import Section
 from bench.report.table.sheets import Sheet, default_sheet, list_sheets
 from bench.report.table.warnings import list_warnings
@@ -49,11 +49,11 @@ __all__ = ["build_report", "list_figures", "summary_table"]
 
 def _view_traces(book: Results) -> dict[str, Any]:
     """Return the packed players, and the faults and algorithms that have one."""
-    measured = book.primary.contest
+    measured = book.plotted
     begin, end, plays = pack_traces(measured)
     names = dict.fromkeys(name for players in plays.values() for name in players)
     return {
-        "faults": {fault: measured.election(fault).title for fault in plays},
+        "faults": {fault: measured.conditions(fault).title for fault in plays},
         "algorithms": {name: book.variant(name).label for name in names},
         "data": format_script_data({"begin": begin, "end": end, "between": plays}),
     }
@@ -90,7 +90,7 @@ def _list_simulated_sheets(book: Results, sizes: list[int]) -> tuple[dict[int, S
 
 def _is_disturbed(section: Section, is_swept: bool) -> bool:
     """Return whether a section is worth a matrix. The tables of a sweep have its leader crash."""
-    return not section.is_scored or not (section.setup.is_first or is_swept)
+    return not section.is_scored or not (section.conditions.is_first or is_swept)
 
 
 def _make_context(results: Results, advice: bool) -> dict[str, Any]:
@@ -98,11 +98,11 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
     book = results.textbook
     older = results.before
     wants_advice = advice or not results.systems.trials.empty
-    projections = list_projection_tables(book.primary)
+    projections = list_projection_tables(book.main)
     projection_notes = []
     if projections and book.projections:
         projection_notes = describe_projections(book.projections)
-    sheets = list_sheets(book.primary)
+    sheets = list_sheets(book.main)
     sections = [section for sheet in sheets for section in sheet.sections]
     sweep = summarise_sweep(results)
     lossy, simulated = _list_simulated_sheets(book, [sheet.n for sheet in sheets])
@@ -116,7 +116,7 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
         "network": describe_network(results),
         "sweep": sweep,
         "findings": list_findings(book),
-        "conditions": list_conditions(book.primary, sections) if sections else {},
+        "conditions": list_conditions(book.main, sections) if sections else {},
         # The tables of a sweep replace them, but do not show an older run
         "scorecards": [] if sweep.is_complete and older is None else sheets,
         "size_grids": list_size_grids(default_sheet(sheets))

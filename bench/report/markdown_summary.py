@@ -14,7 +14,7 @@ from bench.report.text_blocks import list_blocks
 
 def list_markdown_parts(results: Results) -> list[str]:
     """List the paragraphs and tables: warnings, findings, the table, projections, real systems."""
-    book = results.textbook.primary
+    book = results.textbook.main
     blocks = list_blocks(results)
     paragraphs = [block for block in blocks if isinstance(block, Entry)]
     findings = [escape_markdown(block.sentence) for block in blocks if isinstance(block, Finding)]

@@ -5,6 +5,7 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 
+from bench.report.data.measures import DETECTION, MESSAGES
 from bench.report.data.results import Results
 from bench.report.plots.drawing.style import (
     ON_OUTCOME,
@@ -20,9 +21,8 @@ from bench.report.systems.failover_matrix import Matrix
 from bench.report.systems.matrix_cells import MatrixCell
 from bench.report.table.baseline import Baseline
 from bench.report.table.cells import Cell
-from bench.report.table.conditions import Conditions, list_conditions
+from bench.report.table.conditions import Phrases, list_conditions
 from bench.report.table.ideas import describe_idea
-from bench.report.table.measures import DETECTION, MESSAGES
 from bench.report.table.outcomes import Ending, Outcome
 from bench.report.table.sections import Section
 from bench.report.table.sheets import Sheet
@@ -95,12 +95,14 @@ def place_figures(
     for figure in figures:
         if figure.panels:
             places[_choose_place(figure)].append(figure)
-    leading = [section.setup.name for section in sheet.leading] if sheet else []
+    leading = [section.conditions.name for section in sheet.leading] if sheet else []
     for number, figure in enumerate(places["opening"]):
         shown = [panel.shows for panel in figure.panels]
         first = next((name for name in leading if name in shown), shown[0])
         opening = [panel for panel in figure.panels if panel.shows == first]
-        places["opening"][number] = figure._replace(panels=opening, notes=figure.setup_notes[first])
+        places["opening"][number] = figure._replace(
+            panels=opening, notes=figure.notes_by_fault[first]
+        )
         if others := [panel for panel in figure.panels if panel.shows != first]:
             places["further"].append(figure._replace(panels=others))
     return places
@@ -146,9 +148,9 @@ def tooltip_of(cell: Cell) -> str:
 
 def view_matrix(sheet: Sheet, simulated: Sheet | None) -> PatternMatrix:
     """Return a cold start and all faults of a sheet, and the middle loss that was `simulated`."""
-    rows = [it for it in sheet.sections if not it.is_scored or not it.setup.is_first]
+    rows = [it for it in sheet.sections if not it.is_scored or not it.conditions.is_first]
     if sheet.results.has_downtime:
-        rows = [it for it in sheet.leading if it.setup.is_first] + rows
+        rows = [it for it in sheet.leading if it.conditions.is_first] + rows
     names = sheet.list_algorithms(rows)
     lossy = None
     if simulated:
@@ -160,7 +162,7 @@ def view_matrix(sheet: Sheet, simulated: Sheet | None) -> PatternMatrix:
 
 
 def _read_loss(section: Section) -> float:
-    loss = section.setup.election.spec.values.get("loss")
+    loss = section.conditions.spec.values.get("loss")
     return loss.number if loss else 0.0
 
 
@@ -170,7 +172,7 @@ def name_row(section: Section) -> str:
     return re.sub("^first election(, all start)?", "cold start", title)
 
 
-def list_differences(sheet: Sheet, usual: Conditions, sections: Sequence[Section] = ()) -> str:
+def list_differences(sheet: Sheet, usual: Phrases, sections: Sequence[Section] = ()) -> str:
     """Return the conditions of a sheet, or some sections, that the page's table does not have."""
     own = list_conditions(sheet.results, sections or sheet.sections)
     return f"{'; '.join(text for topic, text in own.items() if usual.get(topic) != text)}."
@@ -179,7 +181,7 @@ def list_differences(sheet: Sheet, usual: Conditions, sections: Sequence[Section
 def list_violators(sheet: Sheet, section: Section) -> set[str]:
     """Return the algorithms that violated a property in a section. Only their cells are red."""
     trials = sheet.results.trials
-    is_here = (trials["fault"] == section.setup.name) & (trials["n"] == section.n)
+    is_here = (trials["fault"] == section.conditions.name) & (trials["n"] == section.n)
     return set(trials.loc[is_here & trials["broken"], "algorithm"])
 
 
@@ -192,7 +194,7 @@ def paint(ending: Ending, is_violation: bool) -> str:
 
 def explain_gap(results: Results, algorithm: str, fault: str) -> str:
     """Say why a cell of the matrix has no trials: its fault does not apply, or it was not run."""
-    election = results.election(fault)
+    election = results.conditions(fault)
     stored = election.delayed_fault or election.fault
     cell = (results.engine, results.variant(algorithm).algorithm, stored, election.beats)
     for it in results.metadata.not_applicable:

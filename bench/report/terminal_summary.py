@@ -164,6 +164,6 @@ def print_projections(results: Results) -> None:
     if results.projections is None:
         print("Nothing is projected: no election without a fault or after a leader crash ended.")
         return
-    for table in list_projection_tables(results.textbook.primary):
+    for table in list_projection_tables(results.textbook.main):
         print_rows(*table.as_text())
     print(*describe_projections(results.projections), sep="\n")

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 
 from bench._support.formula_finder import CANNOT_TELL
 from bench._support.plural import pluralize
+from bench.report.data.measures import DOWNTIME, LATENCY, MESSAGES
 from bench.report.data.results import Results
 from bench.report.narrative.hosts_network import describe_network
 from bench.report.systems.advice import answer_service
@@ -18,7 +19,6 @@ from bench.report.table.conditions import format_headline
 from bench.report.table.findings import Finding, list_findings
 from bench.report.table.grids import Entry, Grid, GridColumn, Tone
 from bench.report.table.growth import explain_growth
-from bench.report.table.measures import DOWNTIME, LATENCY, MESSAGES
 from bench.report.table.outcomes import Ending, Outcome
 from bench.report.table.sections import Section
 from bench.report.table.sheets import Sheet, default_sheet, list_sheets
@@ -36,15 +36,15 @@ def list_blocks(results: Results, is_brief: bool = False) -> list[Block]:
     """List the grids of a run's sweep and default size, and then its findings, notes and warnings.
 
     A brief summary follows the command that has the conditions, so it only has a headline. It has
-    no intervals. If the run has the many grids of `make bench`, it has only the main columns.
+    no intervals. If the profile asks for it, it has only the main columns.
     """
     sweep = summarise_sweep(results, is_brief)
-    sheets = [] if sweep.is_complete else list_sheets(results.textbook.primary)
+    sheets = [] if sweep.is_complete else list_sheets(results.textbook.main)
     settings = results.metadata.settings
-    is_overview = is_brief and bool(settings and settings.is_overview and sheets)
+    is_digest = is_brief and bool(settings and settings.brief and sheets)
     blocks = list(_list_sweep_blocks(sweep, is_brief))
     if sheets:
-        blocks += _list_sheet_blocks(default_sheet(sheets), is_brief, is_overview)
+        blocks += _list_sheet_blocks(default_sheet(sheets), is_brief, is_digest)
     findings = list_findings(results.textbook)
     blocks = [*blocks, *findings] if is_brief else [*findings, *blocks]
     blocks += [Entry(note, Tone.NOTE) for note in describe_network(results)]
@@ -68,11 +68,11 @@ def _list_sweep_blocks(sweep: AxisSummary, is_brief: bool) -> Iterator[Block]:
     yield from (Entry(note, Tone.NOTE) for note in sweep.notes)
 
 
-def _list_sheet_blocks(sheet: Sheet, is_brief: bool, is_overview: bool) -> Iterator[Block]:
+def _list_sheet_blocks(sheet: Sheet, is_brief: bool, is_digest: bool) -> Iterator[Block]:
     scored = sheet.scorecard
     patterns = sheet.patterns
-    by_size = [] if is_overview and scored else list_size_grids(sheet)
-    if is_overview and scored:
+    by_size = [] if is_digest and scored else list_size_grids(sheet)
+    if is_digest and scored:
         scored = [*sheet.leading, *filter(None, [sheet.worst_pattern])]
         patterns = []
 
@@ -86,7 +86,7 @@ def _list_sheet_blocks(sheet: Sheet, is_brief: bool, is_overview: bool) -> Itera
 
     notes = _list_notes(sheet, [*scored, *patterns], has_growth=bool(by_size) or not is_brief)
     yield from (Entry(note, Tone.NOTE) for note in notes)
-    if is_overview and {LATENCY, DOWNTIME} <= {it for own in scored for it in own.telling}:
+    if is_digest and {LATENCY, DOWNTIME} <= {it for own in scored for it in own.telling}:
         yield Entry(f"{LATENCY_NOTE} {DOWNTIME_NOTE}", Tone.NOTE)
     if not is_brief:
         yield Entry(sheet.conditions, Tone.NOTE)

@@ -29,10 +29,10 @@ from bench.runs.storage.reader import (
 from bench.runs.storage.writer import Run
 from bench.trial.events import Log
 from bench.trial.loader.checksums import find_changed
-from bench.trial.row import SCHEMA, KindCount, Row, SystemTrial, Trial
+from bench.trial.row import GRID_COLUMNS, SCHEMA, KindCount, Row, SystemTrial, Trial
 
 # Columns in which equal simulations of two runs may differ
-RUN_SPECIFIC_COLUMNS = ("run", "trial", "rep", "load")
+RUN_SPECIFIC_COLUMNS = ("run", "trial", "rep", "load", *GRID_COLUMNS.values())
 
 
 class Joined(NamedTuple):

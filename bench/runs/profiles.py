@@ -14,6 +14,7 @@ import msgspec
 
 from algorithms import ALGORITHMS
 from bench._support.text_files import expand_home, read_toml
+from bench.engines.base.interface import PageSection
 from bench.engines.base.options import Assignment
 from bench.errors import BadInputError
 from bench.runs.parse_options import (
@@ -33,12 +34,23 @@ WITHOUT_PROFILE = Path(__file__).with_name("without_profile.toml")
 
 Table = dict[str, Any]  # options by their long names; at the top of a profile, with `also`
 
+
+def parse_section(text: str) -> str:
+    if text not in list(PageSection):
+        raise ValueError(f"the report has no section {text!r}; choose {', '.join(PageSection)}")
+    return text
+
+
 FEWER_TRIALS = "fewer_trials"
 FIRST_ELECTION_HEARTBEATS = "first_election_heartbeats"
-# The keys that no flag has, because they divide one grid into several
+SECTION = "section"
+BRIEF = "brief"
+# The keys that no flag has: two divide one grid into several, and two arrange the report
 PROFILE_KEYS = {
     FEWER_TRIALS: Option(dict, dict[str, Annotated[int, msgspec.Meta(ge=1)]], "{ ring = 5 }"),
     FIRST_ELECTION_HEARTBEATS: Option(bool, bool, "false"),
+    SECTION: Option(parse_section, str, '"main"'),
+    BRIEF: Option(bool, bool, "true"),
 }
 
 
@@ -130,6 +142,7 @@ def apply_flags(profile: Table, flags: Mapping[str, Any]) -> Table:
     further = profile.get("also", [])
     if flags.keys() & {"nodes", "faults"}:
         further = []
+        top.pop(BRIEF, None)  # such a run asks one question, and the terminal answers all of it
     if "engine" in flags:
         further = [table for table in further if "engine" not in table]
     if flags.get("project"):  # a projection starts from bare pipes, and from one grid

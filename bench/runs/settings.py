@@ -11,7 +11,7 @@ import msgspec
 
 from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
 from bench._support.shell_commands import format_arguments, format_command
-from bench.engines.base.interface import Engine, Settings
+from bench.engines.base.interface import Engine, PageSection, Settings
 from bench.engines.base.options import Options
 from bench.engines.base.validate_grid import check_start
 from bench.errors import BadInputError, LoadError, reading
@@ -35,7 +35,9 @@ from bench.runs.plan.parameter_sweep import expand_sweeps, has_values
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.plan.value_sweep import expand_options
 from bench.runs.profiles import (
+    BRIEF,
     FEWER_TRIALS,
+    SECTION,
     Table,
     apply_flags,
     check_known,
@@ -164,7 +166,7 @@ def apply_profile(options: dict[str, Any], profile: str) -> Settings:
         make(without_also(flagged))  # or else a flag is at fault
         make(apply_flags(stored, {}))  # or else the profile is
         settings = make(flagged | {"also": list(select_possible(flagged["also"], make))})
-    return join_grids(drop_repeated_cells(settings.grids), settings.project)
+    return join_grids(drop_repeated_cells(settings.grids), settings.project, settings.brief)
 
 
 def select_possible(tables: Iterable[Table], make: Callable[[Table], Settings]) -> Iterator[Table]:
@@ -181,10 +183,17 @@ def select_possible(tables: Iterable[Table], make: Callable[[Table], Settings]) 
         print(f"election-bench: a grid of the profile is left out: {reason}", file=sys.stderr)
 
 
-def join_grids(grids: Sequence[Settings], project: bool) -> Settings:
-    """Return the settings of a run with these grids."""
-    first, *others = (msgspec.structs.replace(grid, also=(), project=False) for grid in grids)
-    return msgspec.structs.replace(first, also=tuple(others), project=project)
+def join_grids(grids: Sequence[Settings], project: bool, brief: bool = False) -> Settings:
+    """Return the settings of a run with these grids. The switches hold for the whole run."""
+    alone = (msgspec.structs.replace(it, also=(), project=False, brief=False) for it in grids)
+    first, *others = alone
+    return msgspec.structs.replace(first, also=tuple(others), project=project, brief=brief)
+
+
+def without_layout(settings: Settings) -> Settings:
+    """Return settings without the keys that arrange the report, and change no trial."""
+    grids = [msgspec.structs.replace(grid, section="") for grid in settings.grids]
+    return join_grids(grids, settings.project)
 
 
 def make_settings(options: Mapping[str, Any], profile: str, chosen: bool = True) -> Settings:
@@ -193,13 +202,19 @@ def make_settings(options: Mapping[str, Any], profile: str, chosen: bool = True)
     `also` may hold more tables of options. Faults that apply to none of the algorithms are dropped,
     unless the user has `chosen` them.
     """
-    tables = list[tuple[Options, Mapping[str, int]]]()
+    tables = list[tuple[Options, Mapping[str, int], str]]()
     for own in ({}, *options.get("also", [])):
         for table in split_first_election(without_also({**options, **own})):
             limits = table.pop(FEWER_TRIALS, {})
-            tables += [(parse_options(expanded), limits) for expanded in expand_options(table)]
-    shared, _ = tables[0]
-    limited = [(grid, limits) for it, limits in tables for grid in make_grids(it, profile, chosen)]
+            section = table.pop(SECTION, "")
+            table.pop(BRIEF, None)  # it holds for the whole run
+            tables += [(parse_options(it), limits, section) for it in expand_options(table)]
+    shared, _, _ = tables[0]
+    limited = []
+    for parsed, limits, section in tables:
+        limited += [
+            (name_section(it, section), limits) for it in make_grids(parsed, profile, chosen)
+        ]
     grids = [part for grid, limits in limited for part in limit_trials(grid, limits)]
     if not grids:
         # This raises the error that says what the faults apply to
@@ -208,10 +223,25 @@ def make_settings(options: Mapping[str, Any], profile: str, chosen: bool = True)
     main, _ = limited[0]
     if not get_engine(main.engine).exclusive:
         check_start(main)
-    settings = join_grids(grids, shared.get("project", False))
+    settings = join_grids(grids, shared.get("project", False), options.get(BRIEF, False))
     # This refuses too many trials
     Schedule(settings, {})
     return settings
+
+
+def name_section(grid: Settings, section: str) -> Settings:
+    """Return a grid with its section of the report, unless that would mislabel its trials."""
+    is_simulated = get_engine(grid.engine).repeatable
+    is_bare = not is_simulated and grid.latency in ("", "0")
+    needs = {
+        PageSection.SIMULATION: (is_simulated, 'engine = "simulate"'),
+        PageSection.BARE_PIPES: (is_bare, "processes and no latency"),
+    }
+    for name, (fits, what) in needs.items():
+        if section == name and not fits:
+            problem = f"section {section!r} is for a grid with {what}"
+            raise BadInputError(f"--profile: {problem}; name another section, or none")
+    return msgspec.structs.replace(grid, section=section)
 
 
 def make_grids(options: Options, profile: str, chosen: bool) -> list[Settings]:
@@ -411,12 +441,14 @@ def restate_old_settings(settings: Settings, options: Mapping[str, Any]) -> Sett
 
 def check_resumed(settings: Settings, options: dict[str, Any], profile: str | None) -> None:
     """Check that the options of a resumed run agree with its stored `settings`."""
-    settings = restate_old_settings(settings, options)
+    settings = without_layout(restate_old_settings(settings, options))
     # The command that started a run resumes it, whatever grids its lists made
     with suppress(BadInputError):
         if options or profile:
             asked = apply_profile(options, profile or "")
-            if asked == settings or fit_delta(asked, options, profile or "") == settings:
+            if without_layout(asked) == settings:
+                return
+            if without_layout(fit_delta(asked, options, profile or "")) == settings:
                 return
     differs = "it differs from the run to resume; leave it out, or start a new run"
     options = dict(options)
@@ -429,6 +461,7 @@ def check_resumed(settings: Settings, options: dict[str, Any], profile: str | No
     asked = make_settings(
         options_of(settings) | base | options, settings.profile, "faults" in options
     )
+    asked = without_layout(asked)
     for field in settings.__struct_fields__:
         if getattr(asked, field) != getattr(settings, field):
             # These fields are no options

@@ -192,6 +192,14 @@ class Trial(Row, kw_only=True):
     # window in which a leader counts the answers to them
     max_timeout_s: float | None = None
     quorum_window_s: float | None = None
+    # The conditions that no other column has. The sweep stores the option NAME of the trial's grid
+    # in `option_NAME`, and a report never pools trials that differ in it
+    option_ids: str = ""
+    option_initiators: str = ""
+    option_latency: str = ""
+    option_detector: str = ""
+    option_delta: str = ""
+    section: str = ""  # the `PageSection` that its grid names
 
     @property
     def unaccounted(self) -> int:
@@ -259,6 +267,9 @@ class SystemTrial(Row, kw_only=True):
 
 
 COLUMNS = tuple(dict.fromkeys((*Trial.__struct_fields__, *SystemTrial.__struct_fields__)))
+# The columns that are copied from the grid, by the field of its `Settings`
+OPTION_COLUMNS = {it.removeprefix("option_"): it for it in COLUMNS if it.startswith("option_")}
+GRID_COLUMNS = OPTION_COLUMNS | {"section": "section"}
 
 
 class KindCount(msgspec.Struct, frozen=True, rename={"kind_class": "class"}):

@@ -14,6 +14,7 @@ from bench.report.tables import list_algorithms
 from bench.report import findings, links, views
 from tests.helpers.fake_runs import PAUSE, noticed
 from tests.helpers.fake_system_runs import results_of, timed
+from tests.helpers.written_runs import plain, run_of, system_trials, trials
 
 
 @pytest.mark.costly
@@ -79,3 +80,40 @@ def test_a_textbook_claim_is_ranked_as_in_the_table(tmp_path, bully_ms, verdict)
     [view] = views.list_cells(book)
     assert views.make_cell(view.at, "none", book.at("none"), {"bully": 0, "ring": 1}).no_winner == view.no_winner
     assert (view.no_winner is None) == (verdict != "not measured")
+
+
+def test_the_parameter_with_the_most_values_is_the_swept_one(tmp_path) -> None:
+    run = run_of(
+        tmp_path / "run",
+        # `b` moves with `a`, and `c` starts another curve
+        trials("plain", parameters=["a=1,b=x,c=p", "a=2,b=y,c=p", "a=3,b=z,c=p", "a=3,b=z"]),
+        trials("plain", fault="churn", parameters="a=1"),
+        # Beside a duration, a number is a multiple of δ, which is 50 ms
+        trials("timed", parameters=["t=2s", "t=3"], fault=["observe:for=1s", "observe:for=2s"]),
+        trials("detector", detector=["heartbeat:period=1ms,timeout=5ms", "heartbeat:period=2ms,timeout=10ms"]),
+        trials("words", parameters=["mode=on", "mode=off"]),
+        trials("by size", parameters=["a=1", "a=2"], n=[4, 8]),
+        system_trials(parameters=["lag=1", "lag=2"]),
+        system_trials("consul", count=2),
+        system_trials("nats"),
+    )
+    assert plain(run.swept.trials[["trial", "swept", "value", "others", "is_duration", "plan"]]) == {
+        "trial": [0, 1, 2, 3, 5, 6, 7, 8],
+        "swept": ["a"] * 4 + ["t"] * 2 + ["detector timeout"] * 2,
+        "value": [1, 2, 3, 3, 2000, 150, 5, 10],
+        "others": [", c=p"] * 3 + [", c=default"] + [""] * 4,
+        "is_duration": [False] * 4 + [True] * 4,
+        "plan": ["none"] * 4 + ["observe"] * 2 + ["none"] * 2,
+    }
+    assert [*run.select(run.trials["trial"].between(13, 16)).swept.trials["trial"]] == [13, 14], (
+        "half of the real systems' trials"
+    )
+
+
+def test_the_subsets_that_guessed_a_section_are_still_there(tmp_path) -> None:
+    rows = trials(fault=["none", "churn", "none", "delay:1ms"], parameters=["", "", "victory=wait", ""])
+    book = run_of(tmp_path / "run", rows).textbook
+    parts = (book.primary, book.contest, book.headline, book.plain, book.disturbed, book.delayed)
+    expected = [[0, 1, 2, 3], [0, 1, 3], [0, 1, 2], [0, 2, 3], [1], [0, 2, 3]]
+    assert [[*part.trials["trial"]] for part in parts] == expected
+    assert (book.election("none").plain, book.cells.at("none").loc["bully", "messages"]) == (True, 64)

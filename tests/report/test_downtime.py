@@ -8,13 +8,13 @@ import numpy as np
 import pytest
 from matplotlib.figure import Figure
 
+from bench.report.data.measures import DOWNTIME, FAILOVER
 from bench.report.diff.compare import compare_results
 from bench.report.diff.output import describe_changes, judge_comparison, make_json
 from bench.report.markdown_summary import list_markdown_parts
 from bench.report.plots.drawing.distribution import Distribution, draw_distributions
 from bench.report.plots.drawing.style import distinct_styles
 from bench.report.plots.failover import select_timelines
-from bench.report.table.measures import DOWNTIME, FAILOVER
 from bench.report.table.sections import list_sections
 from tests.helpers.written_runs import FAILED, SIMULATED, run_of, served, trials
 

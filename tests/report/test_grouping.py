@@ -5,8 +5,8 @@ from typing import Any
 
 import pytest
 
-from bench.report.data.aggregates import median_interval
 from bench.report.data.results import Results
+from bench.report.data.statistic import median_interval
 from bench.report.data.summary_frames import make_system_summary
 from bench.trial.row import CLOCK_SET
 from bench.trial.tolerated_failure_rate import is_tolerable_rate

@@ -3,9 +3,9 @@
 import pytest
 
 from bench.errors import BadInputError
+from bench.report.data.measures import LATENCY
 from bench.report.narrative.hosts_network import describe_network
 from bench.report.narrative.run_metadata import format_busy_machine, list_facts
-from bench.report.table.measures import LATENCY
 from bench.report.table.sections import list_best, list_sections
 from tests.helpers.fake_runs import make_trial, read
 

@@ -17,6 +17,7 @@ from bench import api
 from bench._support.escaping import escape_latex
 from bench.report.all_cells import list_everything
 from bench.report.data.load import load_results
+from bench.report.data.measures import FAILOVER, LEADERLESS
 from bench.report.diff.compare import compare_results
 from bench.report.diff.comparison import COMPARED
 from bench.report.diff.output import describe_changes
@@ -28,7 +29,6 @@ from bench.report.plots.paper import choose_systems
 from bench.report.systems.failover_matrix import list_matrices
 from bench.report.systems.text_table import SYSTEM_COLUMNS, list_systems
 from bench.report.table.findings import Finding
-from bench.report.table.measures import FAILOVER, LEADERLESS
 from bench.report.table.outcomes import Outcome
 from bench.report.table.questions import count_successes, list_size_tables, list_sweep_tables
 from bench.report.table.system_cells import list_system_cells
@@ -170,9 +170,9 @@ def check_page(results, said):
 
 def check_latex(results, said):
     assert describe_run(results).startswith(said.warnings)
-    tables = [it for it in list_algorithm_tables(results.textbook.primary) if f"-{said.n}-nodes" in it.stem]
+    tables = [it for it in list_algorithm_tables(results.textbook.main) if f"-{said.n}-nodes" in it.stem]
     sweeps = list_sweep_tables(results)
-    for by_axis in [*(sweeps and count_successes(sweeps)), *list_size_tables(results.textbook.primary)]:
+    for by_axis in [*(sweeps and count_successes(sweeps)), *list_size_tables(results.textbook.main)]:
         titles = tuple(f"{title}." for title in said.titles)
         tables += [table for table in list_axis_tables(by_axis, "") if table.caption.startswith(titles)]
     text = "\n".join(table.tabular for table in tables)

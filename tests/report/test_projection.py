@@ -16,7 +16,7 @@ from tests.tools.fuzz_claims.search import list_claims
 
 
 def test_a_projection_has_two_digits_and_the_range_of_its_error(tmp_path: Path) -> None:
-    book = load_results(projected_run(tmp_path / "r", error=0.25)).textbook.primary
+    book = load_results(projected_run(tmp_path / "r", error=0.25)).textbook.main
     first, after_crash = list_projection_tables(book)
     assert (first.title, first.heads) == ("first election, 8 nodes", ["one zone", "five regions"])
     assert first.rows[2] == ("Chang–Roberts", [("16", "13–20"), ("1,600", "1,300–2,000")])
@@ -37,7 +37,7 @@ def test_the_figure_of_projections_counts_their_own_trials(tmp_path: Path) -> No
     rows = folder / "projections" / "data-centre" / "trials.csv"
     rows.write_text("".join(rows.read_text().splitlines(keepends=True)[:-3]))
     book = load_results(folder).textbook
-    assert "4 to 5 trials" in plot_projected_latency_by_n(book.primary.projected).heading.subtitle
+    assert "4 to 5 trials" in plot_projected_latency_by_n(book.main.projected).heading.subtitle
 
 
 @pytest.mark.parametrize(

@@ -21,8 +21,9 @@ from bench._compat.retired.report_outcomes import outages_by_fault, outcomes_by_
 from bench._compat.retired.report_parts import plot_leaders_by_time
 from bench._compat.retired.textbook_claims import CLAIMS, CLASSICS, judge_claims
 from bench.engines.simulate.recording import record
+from bench.report.data.figure_subsets import count_messages_by_kind
 from bench.report.data.load import load_results
-from bench.report.data.results import Results, count_messages_by_kind
+from bench.report.data.results import Results
 from bench.report.data.theory_bounds import predict
 from bench.report.html_report import build_report, list_figures, summary_table
 from bench.report.plots.by_fault import (

@@ -11,7 +11,7 @@ from bench.engines.base.options import Options
 from bench.regress import main as regress
 from bench.runs.parse_options import OPTIONS
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.profiles import check_profile_table, read_profile
+from bench.runs.profiles import PROFILE_KEYS, check_profile_table, read_profile
 from bench.runs.settings import check_resumed, choose_settings, make_settings, settings_of
 from bench.runs.storage.manifest import Manifest
 from tests import ROOT
@@ -111,8 +111,8 @@ def test_a_wrong_value_in_a_profile_is_named_with_file_key_and_remedy(tmp_path, 
 
 def test_each_option_has_a_type_and_an_example_that_it_accepts():
     stored = set(Settings.__struct_fields__) - {"profile", "parameters", "also", "all_start", "old_rules"}
-    assert stored <= OPTIONS.keys() == Options.__annotations__.keys()
-    for name, option in OPTIONS.items():
+    assert stored - PROFILE_KEYS.keys() <= OPTIONS.keys() == Options.__annotations__.keys()
+    for name, option in (OPTIONS | PROFILE_KEYS).items():
         check_profile_table(tomllib.loads(f"{name} = {option.example}"), "example")
 
 

@@ -13,6 +13,7 @@ from msgspec.structs import asdict
 
 from algorithms.complete.bully import Coordinator, Election, Ok
 from algorithms.reelection import Newer
+from bench.engines.base.interface import Settings
 from bench.engines.hosts.clock_offsets import Offset, bound_error
 from bench.engines.processes.collect.build_execution import make_execution
 from bench.engines.processes.ipc import shared_memory as shm
@@ -24,6 +25,7 @@ from bench.engines.simulate.run_trial import Simulate
 from bench.runs.plan.shuffled_rounds import round_of
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import choose_settings
+from bench.runs.sweep import add_conditions
 from bench.services.harness.options_and_rows import make_system_row, make_system_scenario
 from bench.services.harness.trial_worker import Fixture, TrialResult, add_usage
 from bench.services.infra.process_groups import ResourceUsage
@@ -33,6 +35,7 @@ from bench.trial.execution_record import FOREVER, FiredFault, StopReason, kinds_
 from bench.trial.failure_detector import Heartbeat, Suspicion
 from bench.trial.row import COLUMNS, make_row
 from bench.trial.scenario import CpuCosts, CpuModel, Scenario
+from tests.helpers.fake_runs import make_trial
 from tests.helpers.histories import MS, History, make_scenario
 
 pytestmark = pytest.mark.quick
@@ -381,6 +384,14 @@ def a_server_loses_a_write() -> tuple[Columns, Columns]:
     servers = SimpleNamespace(writes=writes, system=SimpleNamespace(read=lambda _: {"a", "b"}))
     outage, lost = Ensemble.check_writes(servers, None, 100 * MS, 1000 * MS, settled=True)
     return {"outage_s": outage, "acked_lost": lost}, {"outage_s": 0.700 - 0.150, "acked_lost": 1}
+
+
+@written
+def conditions_from_the_grid():
+    options = {"ids": "worst", "initiators": "0,2", "latency": "5ms", "detector": "heartbeat", "delta": "9ms"}
+    row = make_trial(0)
+    add_conditions(row, Settings(algorithms=(), nodes=(), section="tables", **options))
+    return asdict(row), {f"option_{name}": text for name, text in options.items()} | {"section": "tables"}
 
 
 # -- the tests -------------------------------------------------------------------------------------------------------

@@ -20,13 +20,14 @@ from bench._compat.retired.report_links import (
 from bench._compat.retired.report_outcomes import name_deployment
 from bench._compat.retired.report_overlaps import split_brain_claims
 from bench._compat.retired.report_ranking import count_correct
+from bench._compat.retired.report_summary import list_slow_links
 from bench._compat.retired.todays_table import get_standings, largest_sections
 from bench._support.shell_commands import format_invocation
 from bench.report.data.grouping import pick
+from bench.report.data.measures import LEADERLESS
 from bench.report.data.results import Results
 from bench.report.systems.advice import AnsweredQuestion, answer_service, join_claims
 from bench.report.systems.claims import Claim
-from bench.report.table.measures import LEADERLESS
 from bench.report.table.sections import Section
 from bench.report.table.warnings import describe_livelocks
 from bench.trial.format_names_and_units import capitalize, link_delay
@@ -69,7 +70,7 @@ def _answer_textbook(results: Results) -> AnsweredQuestion:
         return join_claims(TEXTBOOK_QUESTION, [Missing("first election")])
     sections = largest_sections(results)
     claims: list[Claim] = []
-    for fault in dict.fromkeys([first.name, *results.slow_links]):
+    for fault in dict.fromkeys([first.name, *list_slow_links(results)]):
         claims += _find_best(results, sections[fault], "latency")
     claims += _find_best(results, sections[first.name], "messages")
     if not claims:
@@ -90,10 +91,10 @@ def _find_best(results: Results, section: Section, measure: Measure) -> Iterator
     if best:
         yield Best(
             measure=measure,
-            election=section.setup.election,
+            election=section.conditions,
             n=section.n,
-            place=f"on {name_deployment(results, section.setup.name)}",
-            delay=link_delay(section.setup.election.fault) or math.nan,
+            place=f"on {name_deployment(results, section.conditions.name)}",
+            delay=link_delay(section.conditions.fault) or math.nan,
             best=best,
             few=not standings.tied,
             fails_at=_find_failure(results, [cost.variant.name for cost in best], section.n),
@@ -114,7 +115,7 @@ def _find_failure(results: Results, names: list[str], n: int) -> int:
 
 def _warn_of_crashes(results: Results, section: Section) -> Iterator[Claim]:
     """Yield warnings on how the same algorithms behave after a leader crash."""
-    crash = section.setup.election
+    crash = section.conditions
     for name, cell in section.columns[LEADERLESS].items():
         if (
             pick(results.finished, algorithm=name, fault=crash.name, n=section.n)["waits"].mean()

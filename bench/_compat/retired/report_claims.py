@@ -8,10 +8,11 @@ from collections.abc import Iterable, Sequence
 from typing import Literal, NamedTuple
 
 from bench._support.plural import pluralize
-from bench.report.data.grouping import ElectionKind, Variant
+from bench.report.data.conditions import Conditions
+from bench.report.data.grouping import Variant
+from bench.report.data.measures import LATENCY, MESSAGES
 from bench.report.data.ranking import TOO_FEW
 from bench.report.systems.claims import Claim
-from bench.report.table.measures import LATENCY, MESSAGES
 from bench.trial.format_names_and_units import (
     format_ms,
     format_range,
@@ -59,7 +60,7 @@ class Best(Claim, frozen=True):
     """Which algorithms need least of something in a first election."""
 
     measure: Measure
-    election: ElectionKind
+    election: Conditions
     n: int
     place: str  # where the nodes are, in words
     delay: float  # seconds that a message takes there; NaN if it takes as long as it does
@@ -80,7 +81,7 @@ class FaultRanking(Claim, frozen=True):
     """Which algorithms need least of something under a fault."""
 
     measure: Measure
-    election: ElectionKind
+    election: Conditions
     n: int
     place: str  # where that holds
     crashes: int  # how many nodes crashed in a trial, at most
@@ -104,7 +105,7 @@ class NoneReliable(Claim, frozen=True):
     If they did it every time, none of their times counts.
     """
 
-    election: ElectionKind
+    election: Conditions
     n: int
     most: tuple[Variant, ...]
     good: int  # of the valid trials of the first of them
@@ -130,7 +131,7 @@ class WaitsForTimeout(Claim, frozen=True):
     """After a crash, an algorithm first waits for a timeout."""
 
     variant: Variant
-    election: ElectionKind
+    election: Conditions
     n: int
     leaderless: float  # seconds
     delta: float = math.nan  # seconds; the timeout is a multiple of it
@@ -147,7 +148,7 @@ class UnreliableFailover(Claim, frozen=True):
     """Some algorithms did not always elect another leader after a crash, or one before it."""
 
     variants: tuple[Variant, ...]
-    election: ElectionKind
+    election: Conditions
     n: int
     another: bool
 

@@ -8,10 +8,11 @@ import pandas as pd
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
+from bench._compat.retired.report_curve_panel import CurvePanel
+from bench._compat.retired.report_summary import list_sizes
 from bench.report.data.axes import Axis
 from bench.report.data.results import Results
-from bench.report.plots.drawing.curves import CurvePanel, panel_size
-from bench.report.plots.drawing.layout import MARGINS, Margins, make_panel_figure
+from bench.report.plots.drawing.layout import MARGINS, Margins, make_panel_figure, panel_size
 from bench.report.plots.drawing.scales import set_option_scale
 
 
@@ -33,7 +34,7 @@ def last_value(values: "pd.Series[float]") -> float:
 def dodge_factors(results: Results, algorithms: Sequence[str] = ()) -> dict[str, float]:
     """Return a factor on n for each algorithm, so that their markers do not overlap."""
     names = algorithms or results.algorithms
-    step = min(0.04, 0.5 * min_log_gap(results.sizes) / len(names))
+    step = min(0.04, 0.5 * min_log_gap(list_sizes(results)) / len(names))
     middle = (len(names) - 1) / 2
     return {name: math.exp((place - middle) * step) for place, name in enumerate(names)}
 
@@ -46,6 +47,6 @@ def make_growth_panels(
     figure, axes = make_panel_figure(title, subtitle, results.ran, size, margins=margins)
     panels = []
     for axis, fault in zip(axes, results.ran, strict=True):
-        axis.set_title(results.election(fault).title)
+        axis.set_title(results.conditions(fault).title)
         panels.append(CurvePanel(axis, results, dodge_factors(results), fault, results.algorithms))
     return figure, panels

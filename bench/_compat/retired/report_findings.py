@@ -9,14 +9,20 @@ from bench._compat.retired.report_claims import (
 )
 from bench._compat.retired.report_outcomes import count_crashes, name_deployment, outages_by_fault
 from bench._compat.retired.report_ranking import count_correct
+from bench._compat.retired.report_summary import estimate, get_cells
 from bench._compat.retired.todays_table import get_standings, largest_sections
-from bench.report.data.aggregates import P99_TRIALS, PHASES, estimate
+from bench.report.data.aggregates import PHASES
 from bench.report.data.classification import Outcome, mark_outcome
+from bench.report.data.figure_subsets import (
+    count_messages_by_kind,
+    find_largest_size,
+    trials_at_largest_n,
+)
 from bench.report.data.grouping import mark_faults, pick
-from bench.report.data.results import Results, count_messages_by_kind, trials_at_largest_n
+from bench.report.data.measures import BUSIEST, DETECTION, LATENCY, LEADERLESS
+from bench.report.data.results import Results
+from bench.report.data.statistic import P99
 from bench.report.plots.by_size import delay_slopes
-from bench.report.table.estimators import BUSIEST
-from bench.report.table.measures import DETECTION, LATENCY, LEADERLESS
 from bench.trial.format_names_and_units import (
     BASELINE_FAULTS,
     format_count,
@@ -29,7 +35,7 @@ def headline_faults(results: Results) -> list[str]:
     """Return the headline's faults: first election and leader crash, or else the first run."""
     plain = []
     for fault in results.ran:
-        election = results.election(fault)
+        election = results.conditions(fault)
         if election.fault in BASELINE_FAULTS and not election.conditions:
             plain.append(fault)
     return plain or results.ran[:1]
@@ -40,8 +46,8 @@ def headline_faults(results: Results) -> list[str]:
 
 def _format_place(results: Results, fault: str, n: int = 0) -> str:
     """Format the size and fault of a sentence; the default is the size that figures draw."""
-    size = n or results.cells.drawn_n(fault)
-    election = results.election(fault)
+    size = n or find_largest_size(results, fault)
+    election = results.conditions(fault)
     return f"at n = {size} ({election.title})"
 
 
@@ -63,7 +69,7 @@ def most_reliable(results: Results, cells: pd.DataFrame) -> NoneReliable:
     fault = str(cells["fault"].iloc[0])
     variants = [results.variant(str(name)) for name in most]
     return NoneReliable(
-        election=results.election(fault),
+        election=results.conditions(fault),
         n=int(cells["n"].iloc[0]),
         most=tuple(variants),
         good=int(good.get(first, 0)),
@@ -81,7 +87,7 @@ def rank_algorithms(results: Results, fault: str, measure: Measure) -> FaultRank
         return f"{standings.obstacle} {_format_place(results, fault, section.n)}"
     return FaultRanking(
         measure=measure,
-        election=results.election(fault),
+        election=results.conditions(fault),
         n=section.n,
         place=name_deployment(results, fault),
         crashes=int(count_crashes(pick(results.finished, fault=fault)).max()),
@@ -109,15 +115,15 @@ def describe_longest_tail(results: Results, fault: str) -> str:
 
     The tail is the 99th percentile at the largest n, or the slowest of fewer than 100 trials.
     """
-    n = results.cells.drawn_n(fault)
-    cells = results.cells.at(fault, n)
+    n = find_largest_size(results, fault)
+    cells = get_cells(results).at(fault, n)
     where = _format_place(results, fault)
     if cells["latency"].isna().all():
         return f"{describe_no_winner(results, cells)} {where}"
     cells = cells.dropna(subset="latency")
     what = "slowest trial"
     slow = cells["latency_max"]
-    if cells["finished"].min() >= P99_TRIALS:
+    if cells["finished"].min() >= P99.min_trials:
         what = "99th percentile"
         slow = cells["latency_p99"]
     stretch = (slow / cells["latency"]).fillna(1.0)  # a lone node takes no time at all
@@ -142,9 +148,9 @@ def describe_announcements(results: Results, fault: str) -> str:
 
 def describe_longest_phase(results: Results, fault: str) -> str:
     """Name the longest phase of the slowest algorithm at the largest common n."""
-    n = results.cells.drawn_n(fault)
+    n = find_largest_size(results, fault)
     where = _format_place(results, fault)
-    cells = results.cells.at(fault, n)
+    cells = get_cells(results).at(fault, n)
     measured = cells[list(PHASES)].dropna(how="all")
     phases = measured.fillna(0.0)
     if phases.empty:
@@ -202,7 +208,7 @@ def describe_detection(results: Results) -> str:
     for fault, section in largest_sections(results).items():
         detection = [cell.value for cell in section.columns[DETECTION].values() if cell.has_value]
         election = [cell.value for cell in section.columns[LATENCY].values() if cell.has_value]
-        if detection and election and not section.setup.is_first:
+        if detection and election and not section.conditions.is_first:
             return (
                 f"Failure detection takes {format_range(detection, format_ms)} ms, the election "
                 f"{format_range(election, format_ms)} ms {_format_place(results, fault, section.n)}"

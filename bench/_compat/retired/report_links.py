@@ -5,11 +5,15 @@ import math
 import pandas as pd
 
 from bench._compat.retired.report_outcomes import name_deployment
+from bench._compat.retired.report_summary import get_cells, list_slow_links
 from bench._compat.retired.todays_table import largest_sections, list_rivals
-from bench.report.data.grouping import ElectionKind
+from bench.report.data.conditions import Conditions
+from bench.report.data.figure_subsets import (
+    select_delayed,
+)
+from bench.report.data.measures import LATENCY
 from bench.report.data.results import Results
 from bench.report.plots.by_size import delay_slopes
-from bench.report.table.measures import LATENCY
 from bench.report.table.outcomes import list_endings
 from bench.report.table.sections import Section
 from bench.trial.format_names_and_units import link_delay
@@ -27,17 +31,17 @@ def summarise_first(results: Results) -> pd.DataFrame:
     first = find_first_election(results)
     if first is None:
         return results.summary.iloc[:0]
-    return results.cells.at(first.name)
+    return get_cells(results).at(first.name)
 
 
 def list_first(results: Results) -> list[str]:
     """Return the faults that are a first election, with or without link delay."""
-    return [fault for fault in results.faults if link_delay(results.election(fault).fault) >= 0]
+    return [fault for fault in results.faults if link_delay(results.conditions(fault).fault) >= 0]
 
 
-def find_first_election(results: Results) -> ElectionKind | None:
+def find_first_election(results: Results) -> Conditions | None:
     """Return the first election on the fastest links, or None if there is none."""
-    there = [results.election(fault) for fault in list_first(results)]
+    there = [results.conditions(fault) for fault in list_first(results)]
     return min(there, key=lambda it: link_delay(it.fault), default=None)
 
 
@@ -69,7 +73,7 @@ def _tabulate_latency(section: Section) -> pd.DataFrame:
 def _format_location(results: Results, fault: str) -> str:
     """Format where a first election was measured."""
     here = f"on {name_deployment(results, fault)}"
-    delay = link_delay(results.election(fault).fault)
+    delay = link_delay(results.conditions(fault).fault)
     if delay:
         here += f" with {1e3 * delay:g} ms more a message"
     return here
@@ -80,13 +84,13 @@ def estimate_section(results: Results, delay: float) -> Section | None:
 
     It is that of the slowest links up to `delay`, with its latencies moved along `delay_slopes`.
     """
-    slopes = delay_slopes(results.delayed)
-    faster = results.delayed.trials.query("delay <= @delay")
+    slopes = delay_slopes(select_delayed(results))
+    faster = select_delayed(results).trials.query("delay <= @delay")
     # Across hosts, the delays add to those of a network
     if not slopes or faster.empty or results.spans_hosts:
         return None
     nearest = faster.nlargest(1, "delay").iloc[0]
-    is_first = results.trials["fault"].isin([nearest["fault"], *results.slow_links])
+    is_first = results.trials["fault"].isin([nearest["fault"], *list_slow_links(results)])
     part = results.select(is_first & (results.trials["n"] == nearest["n"]))
     section = largest_sections(part)[nearest["fault"]]
     endings = list_endings(part, ["algorithm"])  # a failure at any delay counts
@@ -108,7 +112,7 @@ def estimate_section(results: Results, delay: float) -> Section | None:
 def count_slow(results: Results, n: int) -> pd.DataFrame:
     """Count how each algorithm's trials on slow links ended, over all delays."""
     cells = results.summary.reset_index()
-    is_slow = cells["fault"].isin(results.slow_links)
+    is_slow = cells["fault"].isin(list_slow_links(results))
     has_size = cells["n"] == n
     slow = cells[is_slow & has_size]
     return slow.groupby("algorithm")[["valid", "elected", "sound"]].sum()

@@ -2,11 +2,13 @@
 
 import pandas as pd
 
-from bench.report.data.aggregates import count_trials, estimate
+from bench._compat.retired.report_summary import estimate
+from bench.report.data.aggregates import count_trials
 from bench.report.data.classification import Outcome, mark_outcome, mark_shared_terms
+from bench.report.data.figure_subsets import trials_at_largest_n
 from bench.report.data.grouping import count_logged
-from bench.report.data.results import Results, trials_at_largest_n
-from bench.report.table.measures import LEADERLESS
+from bench.report.data.measures import LEADERLESS
+from bench.report.data.results import Results
 from bench.report.table.outcomes import list_endings
 from bench.trial.execution_record import EventKind, TrialVerdict
 

@@ -38,7 +38,7 @@ def split_brain_claims(results: Results) -> list[Claim]:
     had_two = mark_outcome(measured, Outcome.SPLIT_BRAIN, Outcome.STALE_LEADER)
     two = measured[had_two]
     if two.empty:
-        elections = [results.election(fault) for fault in measured["fault"].unique()]
+        elections = [results.conditions(fault) for fault in measured["fault"].unique()]
         faults = dict.fromkeys(election.fault for election in elections)
         sizes = sorted(measured["n"].unique().tolist())
         return [NoSplitBrain(tuple(faults), tuple(sizes), len(measured))]
@@ -58,7 +58,7 @@ def split_brain_claims(results: Results) -> list[Claim]:
 def _select_leader_faults(results: Results) -> Results:
     """Select the valid trials whose leader was paused or isolated."""
     systems = name_settings(results.systems)
-    book = results.textbook.primary
+    book = results.textbook.main
     trials = pd.concat([systems.trials, book.trials])
     is_hit = mark_faults(trials, lambda it: it.kind.startswith((LEADER_PAUSED, LEADER_ISOLATED)))
     affected = trials[is_hit & (trials["faults_fired"] > 0) & ~trials["invalid"]]

@@ -4,9 +4,12 @@ import math
 from typing import NamedTuple
 
 from bench._compat.retired.todays_table import describe_flaw, largest_sections
+from bench.report.data.figure_subsets import (
+    select_failure_patterns,
+)
+from bench.report.data.measures import LEADERLESS
 from bench.report.data.results import Results
 from bench.report.table.cells import PERFECT_DETECTOR, Cell
-from bench.report.table.measures import LEADERLESS
 from bench.report.table.outcomes import Outcome
 from bench.report.table.sections import list_sections
 from bench.trial.format_names_and_units import (
@@ -52,23 +55,23 @@ class FaultPanel(NamedTuple):
 
 def list_panels(results: Results) -> list[FaultPanel]:
     """Return a panel for each fault of the table, and for each way to detect it."""
-    part = results.disturbed
+    part = select_failure_patterns(results)
     if part.trials.empty:
         part = results.select(results.trials["fault"] == "leader-crash")
     older = list_sections(results.before) if results.before else []
-    baseline = {(it.setup.name, it.n): it.columns[LEADERLESS] for it in older}
+    baseline = {(it.conditions.name, it.n): it.columns[LEADERLESS] for it in older}
     panels = []
     for fault, section in largest_sections(part).items():
         column = section.columns[LEADERLESS]
         before = baseline.get((fault, section.n), {})
         trials = format_range([cell.ending.trials for cell in column.values()], format_count)
-        title = format_fault_name(section.setup.election.fault, LEADER_FAULT_TITLES)
-        if title == section.setup.election.fault:
+        title = format_fault_name(section.conditions.fault, LEADER_FAULT_TITLES)
+        if title == section.conditions.fault:
             title = fault_title(title)
         by_detection: dict[bool, list[OutageRow]] = {}
         for name, cell in column.items():
             row = _make_row(name, results.variant(name).label, cell, before.get(name))
-            by_detection.setdefault(cell.detector != PERFECT_DETECTOR, []).append(row)
+            by_detection.setdefault(cell.detection.words != PERFECT_DETECTOR, []).append(row)
         for noticed, rows in by_detection.items():
             rows.sort(key=_measure_harm, reverse=True)
             panels.append(FaultPanel(fault, title, section.n, trials, noticed, rows))

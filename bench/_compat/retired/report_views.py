@@ -13,6 +13,7 @@ from bench._compat.retired.report_links import (
 )
 from bench._compat.retired.report_outcomes import name_deployment
 from bench._compat.retired.report_parts import name_place
+from bench._compat.retired.report_summary import list_slow_links
 from bench._compat.retired.todays_table import (
     Columns,
     count_unfailed,
@@ -21,11 +22,15 @@ from bench._compat.retired.todays_table import (
     rank,
     read_column,
 )
-from bench.report.data.grouping import ONE_INITIATOR, ElectionKind, pick
+from bench.report.data.conditions import ONE_INITIATOR, Conditions
+from bench.report.data.figure_subsets import (
+    select_by_size,
+)
+from bench.report.data.grouping import pick
+from bench.report.data.measures import LATENCY, MESSAGES, Caveat
 from bench.report.data.ranking import is_slower
 from bench.report.data.results import Results
 from bench.report.narrative.run_metadata import format_delta
-from bench.report.table.measures import LATENCY, MESSAGES, Caveat
 from bench.report.table.sections import Column, list_sections
 from bench.trial.format_names_and_units import (
     format_count,
@@ -83,8 +88,8 @@ class View(msgspec.Struct):
 def list_views(results: Results) -> list[View]:
     """List the views of a run: measured, extrapolated from delayed links, and simulated."""
     places = {name: place for place, name in enumerate(results.algorithms)}
-    primary = results.primary
-    delays = sorted(primary.slow_links, key=link_delay)
+    primary = results.main
+    delays = sorted(list_slow_links(primary), key=link_delay)
     extremes = [*delays[:1], *delays[-1:]]
     views = _measure_views(primary, places, extremes) + _extrapolate_views(primary, places)
     if not results.simulation.trials.empty:
@@ -94,19 +99,19 @@ def list_views(results: Results) -> list[View]:
 
 def _measure_views(results: Results, places: dict[str, int], slow_links: list[str]) -> list[View]:
     """List a view for each size under the headline faults and under `slow_links`."""
-    here = {fault: name_deployment(results, fault) for fault in results.headline.faults}
+    here = {fault: name_deployment(results, fault) for fault in select_by_size(results).faults}
     links = here | {fault: name_place(link_delay(fault)) for fault in slow_links}
     views = []
     for section in sorted(
-        list_sections(results), key=lambda it: results.faults.index(it.setup.name)
+        list_sections(results), key=lambda it: results.faults.index(it.conditions.name)
     ):
-        fault, n = section.setup.name, section.n
+        fault, n = section.conditions.name, section.n
         if fault not in links:
             continue
         place = links[fault]
         election = "first"
         if place == here.get(fault):
-            election = name_election(results.election(fault))
+            election = name_election(results.conditions(fault))
         view = _convert((place, n, election), fault, section.columns, places)
         if delta := format_delta(pick(results.trials, fault=fault, n=n)):
             view.notes.append(delta)
@@ -116,7 +121,7 @@ def _measure_views(results: Results, places: dict[str, int], slow_links: list[st
     return views
 
 
-def name_election(election: ElectionKind) -> str:
+def name_election(election: Conditions) -> str:
     """Return the label of an election in the controls."""
     names = {"none": "first", "leader-crash": "after a crash"}
     words = [names.get(election.fault, election.fault)]
@@ -175,13 +180,13 @@ def _list_values(
 def _extrapolate_views(results: Results, places: dict[str, int]) -> list[View]:
     """Extrapolate latency to the slowest deployment, unless such links were measured."""
     delay = max(LINK_DELAYS.values())
-    longest = max(map(link_delay, results.slow_links), default=delay)
+    longest = max(map(link_delay, list_slow_links(results)), default=delay)
     section = estimate_section(results, delay)
     if section is None or longest >= delay:
         return []
     how = f"estimated from links of up to {1e3 * longest:g} ms"
     at = (name_place(delay), section.n, "first")
-    return [_convert(at, section.setup.name, section.columns, places, how)]
+    return [_convert(at, section.conditions.name, section.columns, places, how)]
 
 
 # -- controls ------------------------------------------------------------------------------------
@@ -260,7 +265,7 @@ def select_undelayed(results: Results) -> Results:
 
     If there are no other trials, return the whole run.
     """
-    others = ~results.trials["fault"].isin(results.slow_links)
+    others = ~results.trials["fault"].isin(list_slow_links(results))
     if not others.any():
         return results
     return results.select(others)

@@ -9,24 +9,27 @@ ask the report's table, at the largest common n. What the table does not rank de
 
 from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
-from weakref import WeakKeyDictionary
 
 import pandas as pd
 
+from bench._compat.retired.report_summary import estimate, list_sizes
 from bench._compat.retired.todays_table import largest_sections, rank
 from bench._support.formula_finder import CANNOT_TELL, CLASSES, MIN_SIZES, find_class
 from bench._support.plural import pluralize
 from bench._support.shell_commands import format_invocation
-from bench.report.data.aggregates import estimate
-from bench.report.data.cell_table import CellTable
 from bench.report.data.classification import Outcome
+from bench.report.data.figure_subsets import (
+    count_messages_by_kind,
+    select_by_size,
+    select_delayed,
+    select_failure_patterns,
+)
 from bench.report.data.grouping import pick
-from bench.report.data.results import Results, count_messages_by_kind
+from bench.report.data.measures import BUSIEST, HOPS, LATENCY, MESSAGES, Measure
+from bench.report.data.results import Results
 from bench.report.data.theory_bounds import predict_messages
 from bench.report.plots.by_size import delay_slopes
-from bench.report.table.estimators import BUSIEST
 from bench.report.table.growth import describe_growth
-from bench.report.table.measures import HOPS, LATENCY, MESSAGES, Measure
 from bench.report.table.outcomes import list_endings
 from bench.report.table.sections import Section
 from bench.trial.format_names_and_units import (
@@ -62,7 +65,6 @@ class TextbookClaim(NamedTuple):
 
 CLAIMS: list[TextbookClaim] = []
 # All claims share the table of a run. `Results` has no hash
-_sections = WeakKeyDictionary[CellTable, list[Section]]()
 
 
 def claim(
@@ -125,10 +127,11 @@ class FittedGrowth(NamedTuple):
 
 def _list_sections(results: Results, *faults: str) -> list[Section]:
     """List the sections of some faults in the headline, one for each setup."""
-    part = results.headline
-    if part.cells not in _sections:
-        _sections[part.cells] = list(largest_sections(part).values())
-    return [section for section in _sections[part.cells] if section.setup.election.fault in faults]
+    return [
+        section
+        for section in largest_sections(select_by_size(results)).values()
+        if section.conditions.fault in faults
+    ]
 
 
 def _test_less(results: Results, measure: Measure, ones: Sequence[str], other: str) -> Tests:
@@ -140,7 +143,7 @@ def _test_less(results: Results, measure: Measure, ones: Sequence[str], other: s
             continue
         rivals, best, _ = rank(column)
         values = [f"{algorithm_label(name)} {cell.quantity}" for name, cell in column.items()]
-        text = f"{', '.join(values)} (n = {section.n}, {section.setup.title})"
+        text = f"{', '.join(values)} (n = {section.n}, {section.conditions.heading})"
         if best and other in rivals:
             yield text, other not in best
         else:
@@ -150,18 +153,20 @@ def _test_less(results: Results, measure: Measure, ones: Sequence[str], other: s
 def _test_growth(results: Results, name: str, measure: Measure, classes: Sequence[str]) -> Tests:
     """Test whether a measure of each first election grows like one of `classes`."""
     for section in _list_sections(results, "none"):
-        trials = pick(results.finished, algorithm=name, fault=section.setup.name)
+        trials = pick(results.finished, algorithm=name, fault=section.conditions.name)
         medians = estimate(trials, ["n"], measure.column)["value"]
         if len(medians) < MIN_SIZES:
             continue
         variant = results.variant(name)
-        proven = describe_growth(variant, section.setup, trials) if measure is MESSAGES else None
+        proven = (
+            describe_growth(variant, section.conditions, trials) if measure is MESSAGES else None
+        )
         order = (
             proven
             if proven in CLASSES
             else find_class(dict(zip(medians.index, medians, strict=True)))
         )
-        text = f"{measure.name}, growth: {order or CANNOT_TELL} ({section.setup.title})"
+        text = f"{measure.name}, growth: {order or CANNOT_TELL} ({section.conditions.heading})"
         yield text, order in classes if order else None
 
 
@@ -171,7 +176,7 @@ def _test_growth(results: Results, name: str, measure: Measure, classes: Sequenc
 @claim("bully", "exchanges many messages")
 def _many_messages(results: Results) -> Tests:
     """Its messages grow faster than n log n; another classic sends fewer."""
-    if len(results.headline.sizes) < MIN_SIZES:
+    if len(list_sizes(select_by_size(results))) < MIN_SIZES:
         return
     yield from _test_growth(results, "bully", MESSAGES, ABOVE_N_LOG_N)
     yield from _test_less(results, MESSAGES, CLASSICS, "bully")
@@ -192,16 +197,16 @@ def _fewer_than_bully(results: Results) -> Tests:
 @claim("ring", "slow where latency is high", DELAY_RUN)
 def _slow_links(results: Results) -> Tests:
     """Each ms of delay on every link costs at least n ms."""
-    slope = delay_slopes(results.delayed).get("ring")
+    slope = delay_slopes(select_delayed(results)).get("ring")
     if slope is not None:
-        n = results.delayed.trials["n"].iloc[0]
+        n = select_delayed(results).trials["n"].iloc[0]
         yield f"each ms of delay on a link costs {slope:.1f} ms at n = {n}", slope >= n
 
 
 @claim("ring", "slow where the ring is long")
 def _long_ring(results: Results) -> Tests:
     """Its hops and its latency grow at least like n; another classic is faster."""
-    if len(results.headline.sizes) < MIN_SIZES:
+    if len(list_sizes(select_by_size(results))) < MIN_SIZES:
         return
     for measure in (HOPS, LATENCY):
         yield from _test_growth(results, "ring", measure, ["n", "n log n", *ABOVE_N_LOG_N])
@@ -213,8 +218,10 @@ def _reconfigured(results: Results) -> Tests:
     """After a leader crash the messages are exactly those of a ring of the n − 1 survivors; none
     goes to the dead."""
     for section in _list_sections(results, "leader-crash"):
-        expected = predict_messages(results, "ring", section.setup.name, results.sizes)["mean"]
-        rows = pick(results.finished, algorithm="ring", fault=section.setup.name)
+        expected = predict_messages(results, "ring", section.conditions.name, list_sizes(results))[
+            "mean"
+        ]
+        rows = pick(results.finished, algorithm="ring", fault=section.conditions.name)
         rows = rows[rows["n"].isin(expected.index)]
         if not rows.empty:
             exact = int((rows["messages"] == rows["n"].map(expected)).sum())
@@ -228,7 +235,7 @@ def _fair(results: Results) -> Tests:
     """In a first election the highest id wins at most twice its even share; no node sends more than
     twice the mean."""
     for section in _list_sections(results, "none"):
-        rows = pick(results.finished, algorithm="lamport", fault=section.setup.name, dead="")
+        rows = pick(results.finished, algorithm="lamport", fault=section.conditions.name, dead="")
         if section.n not in set(rows["n"]):
             continue
         highest = rows["ids"].map(lambda ids: max(map(int, ids.split(","))))
@@ -239,17 +246,17 @@ def _fair(results: Results) -> Tests:
         busiest = estimate(rows, ["n"], BUSIEST.column)["value"][section.n]
         mean = section.columns[MESSAGES]["lamport"].value / section.n
         text = f"the busiest node sends {busiest:g} messages, the mean is {mean:.3g}"
-        yield f"{text} (n = {section.n}, {section.setup.title})", busiest <= 2 * mean
+        yield f"{text} (n = {section.n}, {section.conditions.heading})", busiest <= 2 * mean
 
 
 @claim("lamport", "robust", FAULT_RUN)
 def _robust(results: Results) -> Tests:
     """Under each fault, no trial has split brain or ends without a leader."""
-    faulty = results.disturbed
+    faulty = select_failure_patterns(results)
     own = faulty.select(faulty.trials["algorithm"] == "lamport")
     for fault, ending in list_endings(own, ["fault"]).items():
         holds = None if ending.outcome is Outcome.NOT_TESTED else not ending.outcome.is_failure
-        yield f"{ending.text} ({results.election(str(fault)).title})", holds
+        yield f"{ending.text} ({results.conditions(str(fault)).title})", holds
 
 
 @claim("chang_roberts", "more efficient than the simple ring")
@@ -263,7 +270,7 @@ def _more_efficient(results: Results) -> Tests:
 def _simple(results: Results) -> Tests:
     """It sends no more kinds of message than any other."""
     for section in _list_sections(results, *BASELINE_FAULTS)[:1]:
-        kinds = count_messages_by_kind(results, section.setup.name)
+        kinds = count_messages_by_kind(results, section.conditions.name)
         counts = kinds.loc[kinds["count"] > 0, "algorithm"].value_counts().filter(CLASSICS)
         if "randomized" in counts and len(counts) > 1:
             mine = counts.pop("randomized")
@@ -274,7 +281,7 @@ def _simple(results: Results) -> Tests:
 @claim("randomized", "good at large scale")
 def _large_scale(results: Results) -> Tests:
     """Its messages grow at most like n log n; no other classic is faster."""
-    if len(results.headline.sizes) < MIN_SIZES:
+    if len(list_sizes(select_by_size(results))) < MIN_SIZES:
         return
     yield from _test_growth(results, "randomized", MESSAGES, UP_TO_N_LOG_N)
     for text, is_beaten in _test_less(results, LATENCY, CLASSICS, "randomized"):
@@ -285,10 +292,13 @@ def _large_scale(results: Results) -> Tests:
 def _uncertain(results: Results) -> Tests:
     """At some size, one election takes twice the messages of another; and twice the time."""
     for section in _list_sections(results, *BASELINE_FAULTS)[:1]:
-        trials = pick(results.finished, algorithm="randomized", fault=section.setup.name)
+        trials = pick(results.finished, algorithm="randomized", fault=section.conditions.name)
         for measure in (MESSAGES, LATENCY):
             cells = estimate(trials, ["n"], measure.column).dropna().query("least > 0")
             if not cells.empty:
                 spread = cells["most"] / cells["least"]
                 text = f"{measure.name}: trials differ by a factor of {spread.max():.1f}"
-                yield f"{text} (n = {spread.idxmax()}, {section.setup.title})", spread.max() >= 2
+                yield (
+                    f"{text} (n = {spread.idxmax()}, {section.conditions.heading})",
+                    spread.max() >= 2,
+                )

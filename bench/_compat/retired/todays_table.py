@@ -7,12 +7,14 @@ from typing import Any, NamedTuple
 import pandas as pd
 
 from bench._compat.retired.report_claims import Measure, MedianCost
+from bench._compat.retired.report_summary import get_cells
+from bench.report.data import measures
 from bench.report.data.grouping import read_cells
+from bench.report.data.measures import MEASURES, Caveat
 from bench.report.data.ranking import TOO_FEW
 from bench.report.data.results import Results
-from bench.report.table import measures, sections
+from bench.report.table import sections
 from bench.report.table.cells import Cell
-from bench.report.table.measures import MEASURES, Caveat
 from bench.report.table.outcomes import NO_VALID_TRIAL, Ending, Outcome
 from bench.report.table.sections import Column, Section, list_best, list_sections
 
@@ -54,8 +56,12 @@ def rank(column: Column) -> Ranking:
 
 def largest_sections(results: Results) -> dict[str, Section]:
     """Return the section of each fault at the largest size that most algorithms have."""
-    found = sorted(list_sections(results), key=lambda it: results.faults.index(it.setup.name))
-    return {it.setup.name: it for it in found if it.n == results.cells.largest_n(it.setup.name)}
+    found = sorted(list_sections(results), key=lambda it: results.faults.index(it.conditions.name))
+    return {
+        it.conditions.name: it
+        for it in found
+        if it.n == get_cells(results).largest_n(it.conditions.name)
+    }
 
 
 def get_standings(results: Results, section: Section, measure: Measure) -> Standings:
@@ -98,9 +104,7 @@ def read_column(summary: pd.DataFrame, by: str) -> Column:
             low=row.get(f"{by}_low", math.nan),
             high=row[f"{by}_high"],
             trials=ending.elected,
-            engine="",
             ending=ending,
-            detector="",
             caveat=next((caveat for caveat in measure.caveats if caveat in caveats), None),
         )
     return column

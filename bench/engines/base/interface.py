@@ -8,6 +8,7 @@ method. Whatever reads options raises `BadInputError` for the first one that is 
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager
+from enum import StrEnum
 from typing import TYPE_CHECKING, Any, ClassVar, NoReturn, Protocol
 
 import msgspec
@@ -18,13 +19,22 @@ from bench.trial.events import Event, Log
 from bench.trial.failure_detector import Detector
 from bench.trial.faults.parser import Faults, list_delays, parse_joined
 from bench.trial.faults.plan import Injection
-from bench.trial.ids_initiators_seed import SPREAD
 from bench.trial.resolve import is_users_code
 from bench.trial.row import KindCount, Row
 from bench.trial.scenario import Scenario
 
 if TYPE_CHECKING:
     from bench.engines.base.run_on_dask import Cluster
+
+
+class PageSection(StrEnum):
+    """Where the report shows the trials of a grid."""
+
+    MAIN = "main"  # the scorecard, the failure matrix and the plots
+    SIZES = "sizes"  # the same; the plots by cluster size then show these grids, and no others
+    TABLES = "tables"  # the scorecard and the failure matrix, but no plot
+    SIMULATION = "simulation"  # beside real processes, in a section of its own, like the next
+    BARE_PIPES = "bare-pipes"
 
 
 class Settings(msgspec.Struct, frozen=True, kw_only=True):
@@ -56,18 +66,14 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True):
     costs: str = ""  # the run whose CPU time gives those costs; empty for a calibration
     project: bool = False  # whether the run ends with `store_projections`
     profile: str = ""
+    section: str = ""  # a `PageSection`, if the profile names one
+    brief: bool = False  # whether the terminal shows only the main columns of the report
     old_rules: bool = False  # whether it was stored before schema 6: see `Scenario.old_rules`
     also: tuple["Settings", ...] = ()  # more grids of the same run
 
     @property
     def grids(self) -> tuple["Settings", ...]:
         return (self, *self.also)
-
-    @property
-    def is_overview(self) -> bool:
-        """Return whether the run has the grids of `make bench`, and so asks no single question."""
-        # An option such as `--faults` replaces them by grids that share their initiators
-        return {"all", SPREAD} <= {grid.initiators for grid in self.grids}
 
     @property
     def names(self) -> tuple[str, ...]:

@@ -1,1 +1,8 @@
-"""Load stored rows, decide which trials count, and aggregate them. No text and no drawing."""
+"""Turn stored rows into the table of cells. No text and no drawing.
+
+load, frames                    a trial is a row of a data frame
+condition_columns, conditions   its conditions, and their names
+measures, statistic             what is measured, and what stands for many trials
+cell_table                      a cell has the trials of equal conditions
+results                         all of that for one run, and for its sections
+"""

@@ -14,14 +14,10 @@ import pandas as pd
 
 from algorithms import ALGORITHMS
 from bench import services
-from bench.report.data.aggregates import SUMMARY_COLUMNS
-from bench.report.data.grouping import (
-    distinguishing_conditions,
-    has_heartbeats,
-    read_records,
-    trial_conditions,
-)
-from bench.report.data.results import Results
+from bench.report.data.condition_columns import read_conditions
+from bench.report.data.conditions import distinguishing_conditions
+from bench.report.data.grouping import CellKey, has_heartbeats, read_records
+from bench.report.data.results import Results, once
 from bench.runs.storage.manifest import Manifest
 from bench.trial.failure_detector import Detector
 from bench.trial.faults.catalogue import FAULTS
@@ -33,8 +29,6 @@ from bench.trial.network.topology import names_graph
 from bench.trial.parameter_units import join_parameters, normalize_value, split_parameters
 
 Value = float | str
-CellKey = tuple[str, str, int]  # the values of `SUMMARY_COLUMNS`
-Place = dict[str, Value]  # of a cell, by option; an option that does not apply to it is missing
 
 # Their values name things, even if they look like numbers
 CATEGORICAL = ("algorithm", "fault", "engine", "detector", "ids", "initiators", "dead", "topology")
@@ -94,11 +88,11 @@ class Coordinates(NamedTuple):
 
     options: dict[str, Axis]  # also those with one value
     axes: dict[str, Axis]
-    places: dict[CellKey, Place]
+    cells: dict[CellKey, dict[str, Value]]  # an option that does not apply to a cell is missing
 
     def list_values(self, name: str) -> list[Value]:
         """List the values of an option: numbers ascending, and texts as they ran."""
-        values = dict.fromkeys(place[name] for place in self.places.values() if name in place)
+        values = dict.fromkeys(cell[name] for cell in self.cells.values() if name in cell)
         return sorted(values) if self.options[name].is_numeric else list(values)
 
     @property
@@ -124,7 +118,7 @@ class Coordinates(NamedTuple):
             return []
         alike = ("algorithm", "fault", x.name)
         others = [axis for axis in self.sweeps if axis != x]
-        return [axis for axis in others if not _varies(self.places.values(), axis.name, alike)]
+        return [axis for axis in others if not _varies(self.cells.values(), axis.name, alike)]
 
 
 class Quantity(NamedTuple):
@@ -134,7 +128,7 @@ class Quantity(NamedTuple):
     unit: str  # as in `Axis`
 
 
-class TypedCell(NamedTuple):
+class OptionTexts(NamedTuple):
     """The options of one cell, as texts."""
 
     texts: dict[str, str]  # the fault is without its values, which have names of their own
@@ -144,33 +138,33 @@ class TypedCell(NamedTuple):
     has_pipes: bool  # or else it was simulated, where links are never without a delay
 
 
-def find_axes(results: Results, asked: Collection[str] = ()) -> Coordinates:
+@once
+def find_axes(results: Results, *asked: str) -> Coordinates:
     """Return the coordinates of the cells of `results.textbook`, or of a part of it.
 
     A number is swept if one algorithm met several of its values under the same kind of fault. The
     options that are `asked` for count as swept in any case.
     """
-    firsts = results.trials.drop_duplicates(SUMMARY_COLUMNS)
+    firsts = results.trials.iloc[[rows[0] for rows in results.cell_rows.values()]]
     names = [results.variant(name).algorithm for name in firsts["algorithm"]]
     typed = firsts.assign(algorithm=names, fault=firsts["fault_spec"])
     typed["parameters"] = _add_defaults(typed, results.metadata)
-    conditions = trial_conditions(typed, results.metadata)
-    keys = firsts[SUMMARY_COLUMNS].itertuples(index=False, name=None)
-    cells = dict(zip(keys, _read_cells(typed, conditions), strict=True))
+    conditions = read_conditions(typed)
+    texts = _read_cells(typed, conditions)
 
     options = {}
-    for name in dict.fromkeys(name for cell in cells.values() for name in cell.texts):
-        if axis := _make_axis(name, cells.values(), name in asked):
+    for name in dict.fromkeys(name for cell in texts for name in cell.texts):
+        if axis := _make_axis(name, texts, name in asked):
             options[name] = axis
-    places = {key: _locate(cell, options) for key, cell in cells.items()}
+    cells = {key: _locate(it, options) for key, it in zip(results.cell_rows, texts, strict=True)}
 
     # Other conditions, such as the topology, only differ because the algorithms do
     shared = {"algorithm", "n", "fault", "detector", *distinguishing_conditions(typed, conditions)}
     axes = {}
     for name, axis in options.items():
-        if _varies(places.values(), name, () if name in shared else ("algorithm",)):
+        if _varies(cells.values(), name, () if name in shared else ("algorithm",)):
             axes[name] = axis
-    return Coordinates(options, axes, places)
+    return Coordinates(options, axes, cells)
 
 
 def _add_defaults(typed: pd.DataFrame, manifest: Manifest) -> list[str]:
@@ -193,13 +187,13 @@ def _list_defaults(algorithm: str, manifest: Manifest) -> dict[str, str]:
     return manifest.defaults.get(algorithm, {})
 
 
-def _read_cells(typed: pd.DataFrame, conditions: pd.DataFrame) -> list[TypedCell]:
+def _read_cells(typed: pd.DataFrame, conditions: pd.DataFrame) -> list[OptionTexts]:
     columns = typed[["algorithm", "n", "fault", "parameters", "delta_s", "real", "wall_s"]]
     rows = read_records(columns.assign(beats=has_heartbeats(typed)))
     return list(map(_read_cell, rows, read_records(conditions)))
 
 
-def _read_cell(row: Mapping[str, Any], conditions: Mapping[str, str]) -> TypedCell:
+def _read_cell(row: Mapping[str, Any], conditions: Mapping[str, str]) -> OptionTexts:
     fault = read_fault(row["fault"])
     texts = {"algorithm": row["algorithm"], "n": str(row["n"])}
     texts["fault"] = _strip_values(fault, fault.values)
@@ -221,7 +215,7 @@ def _read_cell(row: Mapping[str, Any], conditions: Mapping[str, str]) -> TypedCe
         parameters[f"param.{name}" if is_taken else name] = text
     given = {name: text for name, text in (texts | parameters).items() if text not in ("", "auto")}
     has_pipes = pd.notna(row["wall_s"])
-    return TypedCell(given, list(parameters), fault, 1e3 * row["delta_s"], has_pipes)
+    return OptionTexts(given, list(parameters), fault, 1e3 * row["delta_s"], has_pipes)
 
 
 def _add_unit(system: str, name: str, text: str) -> str:
@@ -234,7 +228,7 @@ def _add_unit(system: str, name: str, text: str) -> str:
     return text
 
 
-def _make_axis(name: str, cells: Iterable[TypedCell], is_asked: bool) -> Axis | None:
+def _make_axis(name: str, cells: Iterable[OptionTexts], is_asked: bool) -> Axis | None:
     """Describe an option. Return None for a fault's value that is not swept: it stays in there."""
     having = [cell for cell in cells if name in cell.texts]
     is_parameter = name in having[0].parameters
@@ -251,17 +245,17 @@ def _make_axis(name: str, cells: Iterable[TypedCell], is_asked: bool) -> Axis | 
     return Axis(name, True, unit, is_parameter)
 
 
-def _locate(cell: TypedCell, options: Mapping[str, Axis]) -> Place:
-    place = Place()
+def _locate(cell: OptionTexts, options: Mapping[str, Axis]) -> dict[str, Value]:
+    values: dict[str, Value] = {}
     for name, axis in options.items():
         if name in cell.texts:
-            place[name] = _convert(cell.texts[name], axis, cell.delta_ms)
+            values[name] = _convert(cell.texts[name], axis, cell.delta_ms)
         elif name in ZERO_IF_ABSENT and name not in cell.fault.names:
-            place[name] = 0.0
+            values[name] = 0.0
         elif name == "latency" and axis.is_numeric and cell.has_pipes:
-            place[name] = 0.0  # bare pipes
-    place["fault"] = _strip_values(cell.fault, options.keys() & cell.fault.values.keys())
-    return place
+            values[name] = 0.0  # bare pipes
+    values["fault"] = _strip_values(cell.fault, options.keys() & cell.fault.values.keys())
+    return values
 
 
 def _convert(text: str, axis: Axis, delta_ms: float) -> Value:
@@ -293,9 +287,9 @@ def _strip_values(fault: FaultSpec, names: Collection[str]) -> str:
     return read_fault(format_joined(parts) or "none").without(*names)
 
 
-def _varies(places: Iterable[Mapping[str, Hashable]], name: str, alike: Collection[str]) -> bool:
-    """Return whether an option differs between places that agree in the options `alike`."""
+def _varies(cells: Iterable[Mapping[str, Hashable]], name: str, alike: Collection[str]) -> bool:
+    """Return whether an option differs between cells that agree in the options `alike`."""
     seen = defaultdict[Hashable, set[Hashable]](set)
-    for place in places:
-        seen[tuple(map(place.get, alike))].add(place.get(name))
+    for cell in cells:
+        seen[tuple(map(cell.get, alike))].add(cell.get(name))
     return any(len(values) > 1 for values in seen.values())

@@ -1,60 +1,43 @@
-"""Look up the cells of a run's summary by fault, algorithm and size."""
+"""Group trials into the table of cells, which every plot, table and comparison reads."""
 
-from functools import cached_property
+from functools import cache
 
+import numpy as np
 import pandas as pd
 
-from bench.report.data.grouping import pick
-from bench.report.data.summary_frames import make_summary
+from bench.report.data.grouping import CELL_COLUMNS, group_trials
+from bench.report.data.measures import Measure
+from bench.report.data.statistic import MEDIAN, Sample, Statistic
+
+# The statistic with its 95% interval; how many trials have the measure, and their values
+FIELDS = {
+    **dict.fromkeys(["value", "low", "high"], float),
+    "trials": int,
+    **dict.fromkeys(["least", "most"], float),
+    "sample": object,
+}
 
 
-class CellTable:
-    """The summary of some trials, for lookups."""
-
-    def __init__(self, trials: pd.DataFrame) -> None:
-        self._trials = trials
-
-    @cached_property
-    def summary(self) -> pd.DataFrame:
-        return make_summary(self._trials)
-
-    @cached_property
-    def _cells(self) -> pd.DataFrame:
-        """Return the summary with columns instead of an index."""
-        return self.summary.reset_index()
-
-    def largest_n(self, fault: str) -> int:
-        """Return the largest n at which most algorithms ran under `fault`.
-
-        Those that failed there count too: at a smaller size they might appear to be the best.
-        """
-        return self._find_largest(fault, "valid")
-
-    def drawn_n(self, fault: str) -> int:
-        """Return the largest n at which most algorithms have finished trials."""
-        return self._find_largest(fault, "finished")
-
-    def _find_largest(self, fault: str, mark: str) -> int:
-        """Return the largest n at which most algorithms have trials with a mark.
-
-        If the fault has no such trials, all of its trials count.
-        """
-        cells = pick(self._cells, fault=fault)
-        if cells[mark].any():
-            cells = cells[cells[mark] > 0]
-        algorithms = cells["n"].value_counts()
-        return int(algorithms[algorithms == algorithms.max()].index.max())
-
-    def at(self, fault: str, n: int = 0) -> pd.DataFrame:
-        """Return the summary under `fault` at `n`, or at the largest common n, by algorithm."""
-        n = n or self.largest_n(fault)
-        return pick(self._cells, fault=fault, n=n).set_index("algorithm")
-
-    def over_n(self, algorithm: str, fault: str) -> pd.DataFrame:
-        """Return the summary of `algorithm` under `fault`, indexed by n, ascending.
-
-        It has only the sizes with finished trials.
-        """
-        mine = pick(self._cells, algorithm=algorithm, fault=fault)
-        mine = mine[mine["finished"] > 0]
-        return mine.set_index("n").sort_index()
+def tabulate_cells(
+    trials: pd.DataFrame,
+    measure: Measure,
+    statistic: Statistic = MEDIAN,
+    keys: list[str] = CELL_COLUMNS,
+) -> pd.DataFrame:
+    """Return the `FIELDS` of each cell that has a measure, indexed by `keys`, as the cells ran."""
+    values = measure.evaluate(trials).to_numpy()
+    columns = cache(lambda name: trials[name].to_numpy())
+    is_correlated = measure.is_time or measure.is_foreign
+    firsts = []
+    cells = []
+    for rows in group_trials(trials, keys).values():
+        counted = rows[~np.isnan(values[rows])]
+        if len(counted):
+            own = values[counted]
+            sample = Sample(own, counted, columns, is_correlated)
+            firsts.append(counted[0])
+            cells.append(
+                (*measure.estimate(sample, statistic), len(own), own.min(), own.max(), sample)
+            )
+    index = trials[keys].iloc[firsts].set_index(keys).index
+    return pd.DataFrame(cells, index, [*FIELDS]).astype(FIELDS)

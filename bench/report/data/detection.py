@@ -15,7 +15,7 @@ def list_detectors(results: Results) -> "pd.Series[Any]":
     trials = results.trials
     own = {name for name in results.algorithms if has_pulse(results, name)}
     texts = trials["detector"].mask(trials["algorithm"].isin(own), "")
-    timings = map(_read_detector, texts, trials["heartbeat_s"], trials["timeout_s"])
+    timings = map(read_detector, texts, trials["heartbeat_s"], trials["timeout_s"])
     return pd.Series(list(timings), trials.index, dtype=object)
 
 
@@ -27,7 +27,7 @@ def has_pulse(results: Results, name: str) -> bool:
     return algorithm in results.metadata.own_heartbeats
 
 
-def _read_detector(text: str, period: float, timeout: float) -> HeartbeatTiming | None:
+def read_detector(text: str, period: float, timeout: float) -> HeartbeatTiming | None:
     """Parse a trial's detector, unless its times (s) show heartbeats of the algorithm's own."""
     timing = parse_detector(text, 1.0) if text else None
     if timing is None or math.isnan(period):  # older runs lack the times

@@ -1,15 +1,13 @@
-"""Group trials into cells, so that one median may stand for them.
+"""Group trials into cells, and mark them by what their rows say.
 
-The trials of a cell have the same algorithm, parameters, n and fault, and the same conditions: the
-columns of `trial_conditions`. If the grids of a run differ in their conditions, the name of the
-fault says how. All code that works on rows thus treats `leader-crash · dead 0` and `leader-crash`
-as two faults.
+The trials of a cell have the same algorithm, parameters, n and conditions, so that one statistic
+may stand for them.
 """
 
-from collections.abc import Callable, Iterable
-from dataclasses import dataclass, field, replace
-from functools import cache, partial
-from typing import Any, TypeVar
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from functools import cache
+from typing import Any, NamedTuple
 
 import numpy as np
 import pandas as pd
@@ -24,36 +22,32 @@ from bench.trial.failure_detector import Detector
 from bench.trial.fault_log import LoggedFault, read_fault_log
 from bench.trial.faults.spec import FaultSpec, read_fault
 from bench.trial.format_names_and_units import (
-    BASELINE_FAULTS,
     algorithm_label,
-    fault_label,
-    fault_title,
 )
-from bench.trial.ids_initiators_seed import SPREAD
 from bench.trial.network.topology import names_graph
 from bench.trial.parameter_units import join_parameters, normalize_parameters, split_parameters
 from bench.trial.resolve import find_variant, select_variant
-from bench.trial.row import NEW_RULES_SCHEMA
 
-CELL_COLUMNS = ["algorithm", "parameters", "n", "fault"]
-# Conditions that are stored only in the settings of a grid
-GRID_CONDITIONS = ("ids", "initiators", "latency", "detector", "delta", "cores")
-# Conditions that must also be equal between algorithms that are compared
-SHARED_CONDITIONS = ("ids", "latency", "cores")
-# The values that a name leaves out
-USUAL_CONDITIONS = {
-    "engine": ("processes", "systems"),
-    "dead": ("",),
-    "ids": ("random",),
-    "initiators": ("all",),
-    "latency": ("",),
-    "detector": ("",),
-    "delta": ("auto",),
-    "cores": ("",),
-}
-# A condition in a run whose other trials have all nodes initiate
-ONE_INITIATOR = "one initiator"
-BARE_PIPES = "bare pipes"  # a condition in a run whose other real processes have a link delay
+Values = np.ndarray[Any, Any]
+
+
+class CellKey(NamedTuple):
+    """What the trials of a cell share, as columns."""
+
+    algorithm: str
+    parameters: str
+    n: int
+    fault: str  # the name of its `Conditions`
+    dead: str = ""  # positions; between two runs, that name leaves them out
+
+
+CELL_COLUMNS = list(CellKey._fields)
+
+
+def group_trials(trials: pd.DataFrame, keys: list[str] = CELL_COLUMNS) -> dict[Any, Values]:
+    """Return the positions of the rows of each cell, in the order in which the cells ran."""
+    groups: dict[Any, Any] = trials.groupby(keys, sort=False).indices
+    return dict(sorted(groups.items(), key=lambda group: group[1][0]))
 
 
 def pick(rows: pd.DataFrame, **values: Any) -> pd.DataFrame:
@@ -80,11 +74,6 @@ def count_logged(trials: pd.DataFrame, holds: Callable[[LoggedFault], bool]) -> 
     return pd.Series(counts, trials.index, dtype=int)
 
 
-def count_leader_faults(trials: pd.DataFrame) -> "pd.Series[int]":
-    """Count in each trial how often a leader was crashed, paused or partitioned."""
-    return count_logged(trials, lambda entry: entry.removes_leader)
-
-
 def read_records(table: pd.DataFrame) -> list[dict[Any, Any]]:
     """Return each row as a dict.
 
@@ -99,62 +88,6 @@ def read_records(table: pd.DataFrame) -> list[dict[Any, Any]]:
 def read_cells(summary: pd.DataFrame) -> dict[Any, dict[Any, Any]]:
     """Return each row of a summary as a dict, keyed by its index."""
     return dict(zip(summary.index, read_records(summary), strict=True))
-
-
-@dataclass(frozen=True)
-class ElectionKind:
-    """The fault and conditions behind a value of column `fault`."""
-
-    fault: str  # as the command line accepts it
-    conditions: tuple[str, ...] = ()  # that distinguish it from others in the run
-    beats: bool = False  # whether heartbeats detect the fault
-    # The fault of an older run, if it also has the link delay: see `separate_link_delay`
-    delayed_fault: str = ""
-
-    @property
-    def spec(self) -> FaultSpec:
-        """Return the parsed fault."""
-        return read_fault(self.fault)
-
-    def _join(self, fault: str) -> str:
-        words = [fault, *self.conditions]
-        if self.beats:
-            words.append("heartbeats")
-        return " · ".join(words)
-
-    @property
-    def name(self) -> str:
-        """Return the value of column `fault`."""
-        return self._join(self.delayed_fault or self.fault)
-
-    @property
-    def label(self) -> str:
-        """Return the label for readers."""
-        return self._join(fault_label(self.delayed_fault or self.fault))
-
-    @property
-    def title(self) -> str:
-        """Return the label in words, for titles and sentences."""
-        words = [fault_title(self.fault), *self.conditions]
-        if self.beats:
-            words.append("with heartbeats")
-        return ", ".join(words)
-
-    @property
-    def link_delay_s(self) -> float:
-        """Return the delay of every hop, or NaN if more than that sets it apart from `none`."""
-        is_usual = not self.conditions and not self.beats and not self.delayed_fault
-        if is_usual and (self.spec.is_none or self.spec.is_only_delay):
-            return self.spec.delay_s
-        return np.nan
-
-    @property
-    def plain(self) -> bool:
-        """Return whether all algorithms are compared under this kind of election.
-
-        That is so without a fault, and for a leader crash that a perfect detector reports.
-        """
-        return self.fault in BASELINE_FAULTS and not self.beats
 
 
 @dataclass(frozen=True)
@@ -210,13 +143,6 @@ class ServiceVariant(Variant):
         return self.name
 
 
-ElectionKinds = dict[str, ElectionKind]  # by name
-Named = TypeVar("Named", ElectionKind, Variant)
-
-
-# -- conditions ----------------------------------------------------------------------------------
-
-
 def read_schedule(manifest: Manifest) -> Schedule:
     """Return the planned trials, or an empty schedule if the manifest does not have them."""
     return Schedule(manifest.settings or Settings(algorithms=(), nodes=()), {})
@@ -249,48 +175,6 @@ def find_link_delay(trials: pd.DataFrame) -> str:
     return delays[0] if is_only else ""
 
 
-def trial_conditions(trials: pd.DataFrame, manifest: Manifest) -> pd.DataFrame:
-    """Return the conditions of each trial other than its fault, as strings."""
-    schedule = read_schedule(manifest)
-    begins = [block.numbers.start for block in schedule.blocks] or [0]
-    grids = [block.grid for block in schedule.blocks] or [schedule.settings]
-    # A run that was extended past its last trial wrapped around to the first
-    numbers = trials["trial"] % max(1, schedule.total)
-    places = np.searchsorted(begins, numbers, side="right") - 1
-
-    found = trials[["engine", "topology", "dead"]].copy()
-    for name in GRID_CONDITIONS:
-        values = [str(getattr(grid, name)) for grid in grids]
-        found[name] = np.array(values, dtype=object)[places]
-    found["latency"] = found["latency"].mask(mark_delayed(trials), trials["link_delay"])
-    found["detector"] = found["detector"].str.replace("^(perfect|heartbeat):?", "", regex=True)
-    is_alone = (trials["starts"] == "one") | (found["initiators"] == SPREAD)
-    found["initiators"] = found["initiators"].mask(is_alone, "one")
-    # Every node has a timer, and so notices a fault
-    is_detected = has_heartbeats(trials) & (trials["faults_planned"] > 0)
-    found.loc[is_detected, "initiators"] = "all"
-    return found
-
-
-def name_comparable_elections(
-    trials: pd.DataFrame, manifest: Manifest, more: Iterable[str] = ()
-) -> "tuple[pd.Series[str], ElectionKinds]":
-    """Name elections like `name_elections`, but with names that are equal in every run.
-
-    A name has all non-default conditions except `dead`, and `delta` and `engine` only if they are
-    among `more`. Cells of two runs can thus be compared, whatever else the runs contain.
-    """
-    found = trial_conditions(trials, manifest)
-    found["detector"] = found["detector"].map(lambda text: normalize_parameters(text, {}))
-    described = pd.DataFrame(index=trials.index)
-    for name in ("ids", "initiators", "latency", "detector", "cores", *more):
-        words = f"{name} " + found[name]
-        described[name] = words.mask(found[name].isin(USUAL_CONDITIONS[name]), "")
-    topology = found["topology"]
-    described["topology"] = topology.where(is_graph(topology), "")
-    return name_elections(trials, described)
-
-
 def name_comparable_parameters(trials: pd.DataFrame) -> list[str]:
     """Return the parameters of each trial, in a text that is equal for equal values."""
 
@@ -302,96 +186,10 @@ def name_comparable_parameters(trials: pd.DataFrame) -> list[str]:
     return list(map(normalize, trials["algorithm"], trials["parameters"]))
 
 
-def distinguishing_conditions(trials: pd.DataFrame, conditions: pd.DataFrame) -> pd.DataFrame:
-    """Describe the conditions that distinguish trials which would otherwise share a cell.
-
-    Such a condition is named by its value, whichever trials ran first; `USUAL_CONDITIONS` are empty
-    strings. `SHARED_CONDITIONS` also distinguish one algorithm from another. The initiators and the
-    engine distinguish all trials of a run, since their formulas and times are not comparable.
-    """
-    beats = has_heartbeats(trials)
-    described = pd.DataFrame(index=trials.index)
-    for name, values in conditions.items():
-        alike = CELL_COLUMNS
-        if name in ("initiators", "engine"):
-            alike = ["real"]
-        elif name in SHARED_CONDITIONS:
-            alike = ["real", "n", "fault"]
-        keys = [trials[key] for key in alike]
-        if name != "engine":
-            keys.append(beats)
-        if values.groupby(keys, sort=False).nunique().max() > 1:
-            described[name] = values.map(partial(_describe_condition, str(name)))
-    return described
-
-
-def omit_link_delay(trials: pd.DataFrame, described: pd.DataFrame, delay: str) -> pd.DataFrame:
-    """Describe the real processes that lack the link `delay` of a run, and not all the others."""
-    if not delay:
-        return described
-    words = described.get("latency", pd.Series("", trials.index))
-    words = words.mask(mark_measured(trials), BARE_PIPES).mask(mark_delayed(trials), "")
-    return described.assign(latency=words)
-
-
-def _describe_condition(name: str, value: str) -> str:
-    """Return a condition in words, or an empty string for its usual value."""
-    if name == "topology":
-        return f"topology {value}" if names_graph(value) and value != "grid" else ""
-    if value in USUAL_CONDITIONS[name]:
-        return ""
-    return ONE_INITIATOR if (name, value) == ("initiators", "one") else f"{name} {value}"
-
-
-# -- names ---------------------------------------------------------------------------------------
-
-
-def name_elections(
-    trials: pd.DataFrame, described: pd.DataFrame
-) -> "tuple[pd.Series[str], ElectionKinds]":
-    """Return the name of each trial's election, and the kind behind each name.
-
-    `described` has the conditions of each trial in words; some of its strings are empty.
-    """
-
-    def make(fault: str, beats: bool, *words: str) -> ElectionKind:
-        conditions = tuple(filter(None, words))
-        return ElectionKind(fault, conditions, beats)
-
-    parts = pd.DataFrame({"fault": trials["fault_spec"], "beats": has_heartbeats(trials)})
-    return name_groups(parts.join(described), make)
-
-
-def separate_link_delay(trials: pd.DataFrame, elections: ElectionKinds) -> ElectionKinds:
-    """Take the link delay of an older run out of its faults, which keep their names.
-
-    Before schema 6, real processes stored `--latency 20ms` as the fault `delay:20ms`. It is taken
-    for a condition if it is the only delay, most trials have it, and every fault ran with it.
-    """
-    is_older = trials["schema"] < NEW_RULES_SCHEMA
-    if not is_older.any():
-        return elections
-    measured = trials.loc[mark_measured(trials), "fault"]
-    faults = {name: elections[name].spec for name in measured.unique()}
-    delayed = {name: fault for name, fault in faults.items() if "delay" in fault.values}
-    delays = {fault.values["delay"].number for fault in delayed.values()}
-    covered = {fault.undelayed for fault in delayed.values()}
-    covers_all = all(fault.undelayed in covered for fault in faults.values())
-    if len(delays) != 1 or not covers_all or measured.isin(delayed).mean() <= 0.5:
-        return elections
-    separated = dict(elections)
-    for name, fault in delayed.items():
-        separated[name] = replace(elections[name], fault=fault.undelayed, delayed_fault=fault.text)
-    return separated
-
-
-def name_groups(
-    parts: pd.DataFrame, make: "Callable[..., Named]"
-) -> "tuple[pd.Series[str], dict[str, Named]]":
-    """Return the name of each row, and the object behind each name.
-
-    `make` builds that object from the `parts` of a row, which must be hashable.
-    """
+def name_variants(
+    parts: pd.DataFrame, make: Callable[..., Variant] = Variant
+) -> "tuple[pd.Series[str], dict[str, Variant]]":
+    """Return the name of each row, and the variant that `make` builds from its `parts`."""
     groups = parts.groupby([*parts], sort=False).ngroup()
     firsts = parts[~groups.duplicated()]
     made = [make(*row) for row in firsts.itertuples(index=False, name=None)]

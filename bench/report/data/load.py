@@ -7,18 +7,15 @@ import numpy as np
 import pandas as pd
 
 from bench.report.data.classification import classify_trials, mark_no_majority, mark_quorums
-from bench.report.data.frames import Frames, check_memory, make_frames, stream_frames
-from bench.report.data.grouping import (
-    count_leader_faults,
-    count_logged,
+from bench.report.data.condition_columns import add_conditions, choose_sections, read_conditions
+from bench.report.data.conditions import (
     distinguishing_conditions,
-    find_link_delay,
-    mark_faults,
-    name_elections,
+    name_conditions,
     omit_link_delay,
     separate_link_delay,
-    trial_conditions,
 )
+from bench.report.data.frames import Frames, check_memory, make_frames, stream_frames
+from bench.report.data.grouping import count_logged, find_link_delay, mark_faults
 from bench.report.data.results import Results, may_average
 from bench.report.data.swept_parameter import add_swept_values
 from bench.runs.merge import join_runs
@@ -63,24 +60,26 @@ def load_results(
 
     trials["fault_spec"] = trials["fault"]
     _add_validity(trials)
+    trials["leader_faults"] = count_logged(trials, lambda entry: entry.removes_leader)
     _add_times(trials)
     trials["has_quorum"] = mark_quorums(trials, manifest)
     trials["no_majority"] = mark_no_majority(trials)
     trials["outcome"] = classify_trials(trials)
     add_swept_values(trials)
     trials["cpu_bound"] = _mark_cpu_bound(trials, manifest)
-    conditions = trial_conditions(trials, manifest)
-    conditions = distinguishing_conditions(trials, conditions)
+    add_conditions(trials, manifest)
     delay = find_link_delay(trials)
-    conditions = omit_link_delay(trials, conditions, delay)
-    trials["fault"], elections = name_elections(trials, conditions)
-    elections = separate_link_delay(trials, elections)
+    described = distinguishing_conditions(trials, read_conditions(trials))
+    trials["fault"], named = name_conditions(trials, omit_link_delay(trials, described, delay))
+    named = separate_link_delay(trials, named)
     trials["finished"] = may_average(trials)
     trials[["void", "away"]] = trials[["invalid_reason", "on_other_host"]]  # their old names
     stored = manifest.as_stored()
-    return Results(
-        folder, stored, trials, kinds, elections=elections, projections=projections, run_delay=delay
+    results = Results(
+        folder, stored, trials, kinds, elections=named, projections=projections, run_delay=delay
     )
+    trials["section"] = choose_sections(trials, results.is_delayed)
+    return results
 
 
 def _read_frames(folder: Path, manifest: Manifest, complete: bool, compact: bool) -> Frames:
@@ -173,7 +172,7 @@ def _failover_times(trials: pd.DataFrame) -> "pd.Series[float]":
     has_failover = has_failover.mask(trials["real"], _mark_system_failovers(trials))
     longer = trials[["leaderless_s", "failover_s"]].max(axis="columns").where(has_failover)
     # After a single fault, any further time without a leader has another cause, such as loss
-    is_single = count_leader_faults(trials) == 1
+    is_single = trials["leader_faults"] == 1
     return trials["failover_s"].where(is_single & ~trials["real"]).fillna(longer)
 
 

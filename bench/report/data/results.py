@@ -15,41 +15,64 @@ Which trials count:
     broken: valid or not, it shows an error of the algorithm or the suite, and `run` exits with 1.
 """
 
-from collections.abc import Callable, Hashable, Iterable, Mapping
+from collections.abc import Callable, Hashable, Mapping
 from dataclasses import dataclass, field, replace
-from functools import cached_property
+from functools import cached_property, wraps
 from pathlib import Path
-from typing import Any, ClassVar
+from typing import Any, ClassVar, Concatenate, ParamSpec, TypeVar, cast
 
 import pandas as pd
 
 from bench._support.plural import pluralize
-from bench.report.data.cell_table import CellTable
+from bench.engines.base.interface import PageSection
+from bench.report.data.cell_table import tabulate_cells
+from bench.report.data.conditions import BARE_PIPES, ONE_INITIATOR, Conditions
 from bench.report.data.grouping import (
     CELL_COLUMNS,
-    ONE_INITIATOR,
-    ElectionKind,
+    CellKey,
+    Values,
     Variant,
-    has_heartbeats,
+    group_trials,
     mark_delayed,
-    mark_faults,
-    name_groups,
+    name_variants,
 )
-from bench.report.data.summary_frames import make_system_summary
+from bench.report.data.measures import Measure
+from bench.report.data.statistic import MEDIAN, Statistic
+from bench.report.data.summary_frames import make_summary, make_system_summary
 from bench.runs.projection.projections import Projections
 from bench.runs.storage.manifest import Manifest
-from bench.trial.execution_record import EventKind
-from bench.trial.fault_log import list_targets
 from bench.trial.faults.spec import read_fault
 from bench.trial.format_names_and_units import (
-    BASELINE_FAULTS,
     disambiguating_files,
-    join_names,
 )
 from bench.trial.labels import is_one_shot, name_services
 from bench.trial.row import NEW_RULES_SCHEMA
 
-MAX_PANELS = 6  # faults that each get a panel in a figure by size
+MAIN_SECTIONS = (PageSection.MAIN, PageSection.SIZES, PageSection.TABLES)
+Found = TypeVar("Found")
+Arguments = ParamSpec("Arguments")
+
+
+class Memo(dict[Hashable, Any]):
+    """What was computed from some results. A pickle leaves it out."""
+
+    def __reduce__(self) -> tuple[type, tuple[()]]:
+        return Memo, ()
+
+
+def once(
+    compute: Callable[Concatenate["Results", Arguments], Found],
+) -> Callable[Concatenate["Results", Arguments], Found]:
+    """Let a function of some results compute each answer once. Callers must not change it."""
+
+    @wraps(compute)
+    def remember(results: "Results", /, *given: Arguments.args, **named: Arguments.kwargs) -> Found:
+        key = (compute, *given, *named.items())
+        if key not in results._memo:
+            results._memo[key] = compute(results, *given, **named)
+        return cast(Found, results._memo[key])
+
+    return remember
 
 
 def may_average(trials: pd.DataFrame) -> "pd.Series[bool]":
@@ -97,6 +120,9 @@ class Results:
         overlap_anywhere: the duration of split brain, also in those trials: whether it occurred
             does not depend on the machine.
         starts: which nodes initiated the election: all, one or some.
+        initiated_by: the same as a condition: `one`, `all`, or the positions that were given.
+        section: where the report shows it, also if its grid names no `PageSection`.
+        leader_faults: how often a leader was crashed, paused or partitioned.
         latency_s: from the start or first suspicion to the last live node's agreement.
         failover_time_s: from the leader's fault until a successor took office; after several
             faults, the sum of these gaps. It is missing if no leader was replaced.
@@ -116,10 +142,12 @@ class Results:
     # An older run, shown as the baseline. A subset of this run has the same subset of it
     before: "Results | None" = None
     # The meaning of names in the columns `fault` and `algorithm`
-    elections: Mapping[str, ElectionKind] = field(default_factory=dict)
+    elections: Mapping[str, Conditions] = field(default_factory=dict)
     variants: Mapping[str, Variant] = field(default_factory=dict)
     projections: Projections | None = None  # of the latency on a cluster, if the run made them
     run_delay: str = ""  # as `find_link_delay` returns it for the whole run
+    _source: "Results | None" = field(default=None, init=False, repr=False)  # of a subset
+    _memo: Memo = field(default_factory=Memo, init=False, repr=False)
     # Jupyter's rich display. The figures are a layer above this module, so `bench.api` sets it
     _repr_html_: ClassVar[Callable[["Results"], str]]
 
@@ -130,9 +158,9 @@ class Results:
 
     # -- names -----------------------------------------------------------------------------------
 
-    def election(self, fault: str) -> ElectionKind:
+    def conditions(self, fault: str) -> Conditions:
         """Return the fault and conditions behind a value of column `fault`."""
-        return self.elections.get(fault) or ElectionKind(fault)
+        return self.elections.get(fault) or Conditions(fault)
 
     def variant(self, algorithm: str) -> Variant:
         """Return the algorithm and settings behind a value of column `algorithm`."""
@@ -145,30 +173,25 @@ class Results:
             return is_one_shot(known.model)
         return variant.algorithm in self.metadata.one_shot
 
-    def join_names(self, algorithms: Iterable[Hashable], word: str = "and") -> str:
-        """Join the labels of algorithms for use in a sentence."""
-        labels = [self.variant(str(name)).label for name in algorithms]
-        return join_names(labels, word)
+    @once
+    def list_conditions(self) -> list[Conditions]:
+        """List the conditions by stage and fault, with remarks that tell their headings apart."""
+        found = [self.conditions(name) for name in self.faults]
+        faults = [it.fault for it in found]
 
-    def label(self, fault: str) -> str:
-        """Return the label of a fault.
+        def remark(own: Conditions) -> Conditions:
+            remarks = []
+            if any(it.fault == own.fault and it.beats != own.beats for it in found):
+                remarks.append("heartbeats" if own.beats else "perfect detector")
+            # Older runs do not have it among their conditions
+            if own.name in self.bare_pipes.faults and BARE_PIPES not in own.conditions:
+                remarks.append(BARE_PIPES)
+            return replace(own, remarks=tuple(remarks))
 
-        It omits the failure detector if all faults have the same one.
-        """
-        election = self.election(fault)
-        if self.noticed != "detected as labelled":
-            election = replace(election, beats=False)
-        return election.label
-
-    @cached_property
-    def noticed(self) -> str:
-        """Describe how the nodes detect a fault."""
-        heartbeats = {self.election(fault).beats for fault in self.faults}
-        if heartbeats == {True}:
-            return "detected by heartbeats"
-        if heartbeats == {False}:
-            return "reported at once by a perfect detector"
-        return "detected as labelled"
+        found.sort(
+            key=lambda it: (it.stage, faults.index(it.fault), it.initiators != "one", it.name)
+        )
+        return list(map(remark, found))
 
     # -- what ran --------------------------------------------------------------------------------
 
@@ -210,16 +233,11 @@ class Results:
         return list(self.finished["fault"].unique())
 
     @cached_property
-    def slow_links(self) -> list[str]:
-        """Return the faults that only add a constant delay to all links."""
-        return [fault for fault in self.faults if self.election(fault).link_delay_s > 0]
-
-    @cached_property
     def is_delayed(self) -> "pd.Series[bool]":
         """Mark the trials on real processes that have the link delay of the run."""
         if self.run_delay:
             return mark_delayed(self.trials)
-        return self.find_trials(lambda election: bool(election.delayed_fault))
+        return self.find_trials(lambda conditions: bool(conditions.delayed_fault))
 
     @cached_property
     def link_delay(self) -> str | None:
@@ -228,11 +246,6 @@ class Results:
             return None
         fault = self.trials.loc[self.is_delayed, "fault_spec"].iloc[0]
         return self.run_delay or read_fault(fault).values["delay"].text
-
-    @cached_property
-    def sizes(self) -> list[int]:
-        """Return the sizes with finished trials, ascending."""
-        return sorted(self.finished["n"].unique().tolist())
 
     @cached_property
     def engine(self) -> str:
@@ -276,11 +289,17 @@ class Results:
         """
         if those.all():
             return self
-        return replace(self, trials=self.trials[those])
+        return self._derive(trials=self.trials[those])
 
-    def find_trials(self, those: Callable[[ElectionKind], bool]) -> "pd.Series[bool]":
-        """Mark the trials whose kind of election satisfies `those`."""
-        faults = [fault for fault in self.faults if those(self.election(fault))]
+    def _derive(self, **changes: Any) -> "Results":
+        """Return a subset that remembers its source."""
+        part = replace(self, **changes)
+        object.__setattr__(part, "_source", self)
+        return part
+
+    def find_trials(self, those: Callable[[Conditions], bool]) -> "pd.Series[bool]":
+        """Mark the trials whose conditions satisfy `those`."""
+        faults = [fault for fault in self.faults if those(self.conditions(fault))]
         return self.trials["fault"].isin(faults)
 
     @cached_property
@@ -318,7 +337,7 @@ class Results:
         parts = pd.DataFrame({"algorithm": names, "settings": apart})
         parts["own_label"] = [labels.get(name, "") for name in names]
         parts["parameters"] = trials["parameters"]
-        names, variants = name_groups(parts, Variant)
+        names, variants = name_variants(parts)
         older = self.before and self.before.named_like(trials, names, variants)
         trials = trials.assign(algorithm=names)
         return replace(self, trials=trials, variants=variants, before=older)
@@ -333,33 +352,29 @@ class Results:
         trials = self.trials.assign(algorithm=found)[found.notna()]
         return replace(self, trials=trials, variants=variants)
 
+    # -- the sections of the page ----------------------------------------------------------------
+
     @cached_property
-    def primary(self) -> "Results":
-        """Return what was measured, except `bare_pipes`; of a simulation, the whole run."""
-        if self.simulated:
-            return self
-        if self.link_delay:
-            return self.select(self.is_delayed)
-        return self.select(self.trials["wall_s"].notna())
+    def main(self) -> "Results":
+        """Return the trials of the scorecard. If no grid is for it, another section stands in."""
+        for sections in (MAIN_SECTIONS, [PageSection.BARE_PIPES]):
+            if (is_there := self.trials["section"].isin(sections)).any():
+                return self.select(is_there)
+        return self
+
+    def _select_aside(self, section: PageSection) -> "Results":
+        is_main = self.trials.index.isin(self.main.trials.index)
+        return self._derive(trials=self.trials[(self.trials["section"] == section) & ~is_main])
+
+    @cached_property
+    def plotted(self) -> "Results":
+        """Return `main` without the trials that are only for its tables."""
+        return self.main.select(self.main.trials["section"] != PageSection.TABLES)
 
     @cached_property
     def bare_pipes(self) -> "Results":
-        """Return the subset that was measured without the `link_delay` of the run."""
-        others = self.trials.drop(self.primary.trials.index)
-        return replace(self, trials=others[others["wall_s"].notna()])
-
-    @cached_property
-    def contest(self) -> "Results":
-        """Return the subset without the variants that only answer a side question.
-
-        Such a variant ran under fewer faults than the same algorithm with its default settings.
-        """
-        faults = self.trials.groupby("algorithm")["fault"].nunique()
-        asides = []
-        for name, count in faults.items():
-            if count < faults.get(self.variant(str(name)).algorithm, 0):
-                asides.append(name)
-        return self.select(~self.trials["algorithm"].isin(asides))
+        """Return the trials that were measured without the `link_delay` of the run."""
+        return self._select_aside(PageSection.BARE_PIPES)
 
     @cached_property
     def simulation(self) -> "Results":
@@ -367,84 +382,38 @@ class Results:
 
         Its labels omit the conditions that all of them share, such as the engine.
         """
-        others = self.trials.drop(self.primary.trials.index)
-        part = replace(self, trials=others[others["wall_s"].isna()])
-        kinds = {fault: self.election(fault) for fault in part.faults}
-        elections = {}
-        for fault, kind in kinds.items():
-            own = [
-                condition
-                for condition in kind.conditions
-                if condition == ONE_INITIATOR
-                or any(condition not in other.conditions for other in kinds.values())
-            ]
-            elections[fault] = replace(kind, conditions=tuple(own))
-        return replace(part, elections=elections, projections=None)
+        part = self._select_aside(PageSection.SIMULATION)
+        found = [self.conditions(fault) for fault in part.faults]
+
+        def is_telling(word: str) -> bool:
+            return word == ONE_INITIATOR or any(word not in it.conditions for it in found)
+
+        own = [replace(it, conditions=tuple(filter(is_telling, it.conditions))) for it in found]
+        return part._derive(elections={it.name: it for it in own}, projections=None)
+
+    # -- cells -----------------------------------------------------------------------------------
 
     @cached_property
-    def headline(self) -> "Results":
-        """Return the subset that is plotted by size.
+    def cell_rows(self) -> dict[CellKey, Values]:
+        """Return the positions of the trials of each cell, in the order in which the cells ran."""
+        return {CellKey(*key): rows for key, rows in group_trials(self.trials).items()}
 
-        It is part of `primary`. It has one detector, the perfect one if that ran, and no delayed
-        links unless there is nothing else. Of many faults it has only the plain ones.
-        """
-        rows = self.primary.trials
-        beats = has_heartbeats(rows)
-        is_slow = rows["fault"].isin(self.slow_links)
-        for unlike in (beats, is_slow):
-            alike = keep_rows(rows, ~unlike[rows.index])
-            if not alike.empty:
-                rows = alike
-        if rows["fault"].nunique() > MAX_PANELS:
-            is_plain = self.find_trials(lambda it: it.fault in BASELINE_FAULTS)
-            plain = rows[is_plain[rows.index]]
-            if not plain.empty:
-                rows = plain
-        if len(rows) == len(self.trials):
+    @cached_property
+    def whole(self) -> "Results":
+        """Return the results that this is a part of if it splits no cell, or else itself."""
+        if self._source is None:
             return self
-        return replace(self, trials=rows)
+        whole = self._source.whole
+        is_uncut = all(len(whole.cell_rows[key]) == len(it) for key, it in self.cell_rows.items())
+        return whole if is_uncut else self
 
-    @cached_property
-    def plain(self) -> "Results":
-        """Return the subset without faults that disturb an election.
-
-        It has only delayed links, and leader crashes that a perfect detector reports.
-        """
-        # Also with other non-default conditions, which the name of the fault then states
-        slow = self.find_trials(lambda it: it.spec.is_only_delay and not it.beats)
-        plain = self.find_trials(lambda it: it.plain)
-        return self.select(slow | plain)
-
-    @cached_property
-    def disturbed(self) -> "Results":
-        """Return the complement of `plain`, without the trials that only watch an idle cluster."""
-        others = self.trials.drop(self.plain.trials.index)
-        return replace(self, trials=others[~mark_faults(others, lambda fault: fault.is_idle)])
-
-    @cached_property
-    def delayed(self) -> "Results":
-        """Return the subset that is plotted by link delay, which is in column `delay` (s).
-
-        It has the first elections at the size with the most delays, and is empty without delays. A
-        simulated one has link delays of its own, and is left out.
-        """
-        delays = {fault: self.election(fault).link_delay_s for fault in self.faults}
-        rows = self.finished[["fault", "n", "latency_s", "wall_s"]]
-        rows = rows.assign(delay=rows["fault"].map(delays))
-        rows = rows.dropna(subset=["delay", "latency_s"])
-        slow = rows["delay"] > 0
-        tried = rows[slow].groupby("n")["delay"].nunique()
-        n = tried.idxmax() if len(tried) else 0
-        shown = slow | rows["wall_s"].notna()
-        has_size = rows["n"] == n
-        chosen = rows.loc[shown & has_size, "delay"]
-        return replace(self, trials=self.trials.loc[chosen.index].assign(delay=chosen))
-
-    # -- summaries ------------------------------------------------------------------------
-
-    @cached_property
-    def cells(self) -> CellTable:
-        return CellTable(self.trials)
+    @once
+    def tabulate(self, measure: Measure, statistic: Statistic = MEDIAN) -> pd.DataFrame:
+        """Return its rows of the table of cells (see `tabulate_cells`)."""
+        if self.whole is self:
+            return tabulate_cells(self.trials, measure, statistic)
+        cells = self.whole.tabulate(measure, statistic)
+        return cells.loc[[key in self.cell_rows for key in cells.index]]
 
     @cached_property
     def summary(self) -> pd.DataFrame:
@@ -453,11 +422,9 @@ class Results:
         Settings that differ within an algorithm are part of its name, and never pooled.
         """
         settings = _differing_settings(self.trials)
-        if (settings == "").all():
-            return self.cells.summary
         parts = pd.DataFrame({"algorithm": self.trials["algorithm"], "settings": settings})
-        names, _ = name_groups(parts, Variant)
-        return CellTable(self.trials.assign(algorithm=names)).summary
+        names, _ = name_variants(parts)
+        return make_summary(self.trials.assign(algorithm=names))
 
     @cached_property
     def system_summary(self) -> pd.DataFrame:
@@ -465,42 +432,3 @@ class Results:
         if self.trials.empty:
             return pd.DataFrame()
         return make_system_summary(self.trials)
-
-
-# -- all sizes of a fault ------------------------------------------------------------------------
-
-
-def count_messages_by_kind(results: Results, fault: str) -> pd.DataFrame:
-    """Return mean messages per trial at the largest common n, by algorithm, kind, class.
-
-    Messages that decide the election come before those that announce it.
-    """
-    trials = trials_at_largest_n(results, fault)
-    kinds = results.kinds
-    kinds = kinds[kinds["class"] != "detector"]
-    kinds = kinds.merge(trials[["trial", "algorithm"]], on="trial")
-    groups = kinds.groupby(["algorithm", "kind", "class"], sort=False)
-    sums = groups["count"].sum().reset_index()
-    sizes = trials["algorithm"].value_counts()
-    number_of_trials = sums["algorithm"].map(sizes)
-    sums["messages"] = sums["count"] / number_of_trials
-    return sums.sort_values("class", ascending=False, kind="stable")
-
-
-def paused_ids(trials: pd.DataFrame) -> "pd.Series[float]":
-    """Return the id that was paused in each trial of a real system; NaN if none was."""
-    # The log has positions, and column `leader` has ids: those of real systems are one higher
-    paused = [list_targets(text, EventKind.PAUSE) for text in trials["fault_log"]]
-    return pd.Series([it[0] + 1 if it else None for it in paused], trials.index, dtype=float)
-
-
-def trials_at_largest_n(results: Results, *faults: str) -> pd.DataFrame:
-    """Return the finished trials of `faults`, or of all, at the largest common n.
-
-    That size may differ between faults.
-    """
-    rows = results.finished
-    chosen = faults or results.ran
-    sizes = {fault: results.cells.drawn_n(fault) for fault in chosen}
-    n = rows["fault"].map(sizes)
-    return rows[rows["n"] == n]

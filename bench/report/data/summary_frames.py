@@ -5,27 +5,32 @@ These are for analyses in Python. They hold medians alone, so no outcome can be 
 
 import pandas as pd
 
-from bench.report.data.aggregates import (
-    PHASES,
-    SAMPLING,
-    SUMMARY_COLUMNS,
-    estimate,
-    tally_systems,
-    tally_trials,
+from bench.report.data.aggregates import PHASES, tally_systems, tally_trials
+from bench.report.data.cell_table import tabulate_cells
+from bench.report.data.measures import (
+    FAILOVER,
+    HOPS,
+    LATENCY,
+    LEADERLESS,
+    MESSAGES,
+    OUTAGE,
+    REQUESTS,
+    measure_column,
 )
-from bench.report.data.grouping import CELL_COLUMNS
 
+SUMMARY_COLUMNS = ["algorithm", "fault", "n"]
+SYSTEM_COLUMNS = ["algorithm", "parameters", "n", "fault"]
 MEDIAN = {"value": ""}
 INTERVAL = MEDIAN | {"low": "_low", "high": "_high"}
 RANGE = INTERVAL | {"least": "_min", "most": "_max"}
-# For each column of the trials, the fields of its `Estimate` in a summary, and their suffixes
+# For each measure, the fields of its cells in a summary, and their suffixes
 LAYOUT = {
-    **dict.fromkeys(["leaderless_s", "overlap_s", "timeouts"], MEDIAN),
-    **{f"{phase}_s": MEDIAN for phase in PHASES},
-    "messages": RANGE,
-    "message_delays": INTERVAL,
-    "latency_s": RANGE,
-    "failover_time_s": INTERVAL,
+    **{measure_column(column): MEDIAN for column in ("leaderless_s", "overlap_s", "timeouts")},
+    **{measure_column(f"{phase}_s"): MEDIAN for phase in PHASES},
+    MESSAGES: RANGE,
+    HOPS: INTERVAL,
+    LATENCY: RANGE,
+    FAILOVER: INTERVAL,
 }
 
 
@@ -49,12 +54,11 @@ def make_summary(trials: pd.DataFrame, keys: list[str] = SUMMARY_COLUMNS) -> pd.
             as failing.
     """
     summary = tally_trials(trials, keys)
-    finished = trials.loc[trials["finished"], list(dict.fromkeys([*keys, *LAYOUT, *SAMPLING]))]
-    for column, suffixes in LAYOUT.items():
-        estimates = estimate(finished, keys, column, with_interval="low" in suffixes)
+    for measure, suffixes in LAYOUT.items():
+        cells = tabulate_cells(trials, measure, keys=keys)
         for field, suffix in suffixes.items():
-            summary[column.removesuffix("_s") + suffix] = estimates[field]
-    latencies = finished.groupby(keys, sort=False)["latency_s"]
+            summary[measure.column.removesuffix("_s") + suffix] = cells[field]
+    latencies = LATENCY.evaluate(trials).groupby([trials[key] for key in keys], sort=False)
     summary["latency_p95"] = latencies.quantile(0.95)
     summary["latency_p99"] = latencies.quantile(0.99)
 
@@ -80,14 +84,13 @@ def make_system_summary(trials: pd.DataFrame) -> pd.DataFrame:
         untested: trials whose fault had no effect. They have no failover time and no overlap.
     """
     trials = trials.assign(overlap_s=trials["overlap_s"].mask(trials["untested"]))
-    finished = trials[trials["finished"]]
-    leaderless = estimate(finished, CELL_COLUMNS, "leaderless_s")
-    tally = tally_systems(trials)
-    return make_summary(trials, CELL_COLUMNS).assign(
+    leaderless = tabulate_cells(trials, LEADERLESS, keys=SYSTEM_COLUMNS)
+    tally = tally_systems(trials).droplevel("dead")
+    return make_summary(trials, SYSTEM_COLUMNS).assign(
         least=leaderless["least"],
         most=leaderless["most"],
-        outage=estimate(finished, CELL_COLUMNS, "outage_s")["value"],
-        requests=estimate(finished, CELL_COLUMNS, "idle_requests_s")["value"],
+        outage=tabulate_cells(trials, OUTAGE, keys=SYSTEM_COLUMNS)["value"],
+        requests=tabulate_cells(trials, REQUESTS, keys=SYSTEM_COLUMNS)["value"],
         split=tally["ended_with_two"],
         untested=tally["untested"],
         no_leader=tally["ended_leaderless"],

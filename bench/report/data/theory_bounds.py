@@ -1,16 +1,14 @@
 """Compute the message counts of the theorems and lower bounds that apply to a run."""
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import NamedTuple
 
 import numpy as np
 import pandas as pd
 
 from bench._support.stats import harmonic
-from bench.report.data.aggregates import SUMMARY_COLUMNS
-from bench.report.data.axes import CellKey, Place
-from bench.report.data.grouping import Variant, pick
-from bench.report.data.results import Results
+from bench.report.data.grouping import CellKey, Variant, pick
+from bench.report.data.results import Results, once
 from bench.trial.faults.spec import read_fault
 from bench.trial.format_names_and_units import BASELINE_FAULTS
 from bench.trial.parameter_units import normalize_parameters
@@ -84,40 +82,42 @@ def predict_messages(
     variant = results.variant(algorithm)
     # If only some nodes start, there is no formula
     initiators = starts[0] if fits else "some"
-    spec = results.election(fault).fault
+    spec = results.conditions(fault).fault
     return predict(variant.algorithm, spec, initiators, nodes, variant.parameters)
 
 
-def predict_cells(results: Results, places: Mapping[CellKey, Place]) -> dict[CellKey, float]:
+@once
+def predict_cells(results: Results) -> dict[CellKey, float]:
     """Return the messages that theorems give: the mean for random ids, or the best or worst."""
-    firsts = results.trials.drop_duplicates(SUMMARY_COLUMNS)
-    rows = firsts[[*SUMMARY_COLUMNS, "starts", "parameters", "dead"]].itertuples(index=False)
+    starts, ids = (results.trials[column].to_numpy() for column in ("starts", "option_ids"))
     found = {}
-    for algorithm, fault, n, starts, *settings in rows:
-        case = CASES.get(str(places[algorithm, fault, n]["ids"]))
-        live = n - results.election(fault).spec.is_leader_crash
-        has_formula = starts != "some" and _has_theorem(results, algorithm, fault, *settings)
+    for key, rows in results.cell_rows.items():
+        first = rows[0]
+        algorithm, parameters, n, fault, dead = key
+        case = CASES.get(ids[first])
+        live = n - results.conditions(fault).spec.is_leader_crash
+        has_formula = _has_theorem(results, algorithm, fault, parameters, dead)
         known = results.variant(algorithm).built_in
-        if known and case and has_formula and live >= 2:
-            bounds = getattr(known.claims, starts)
-            found[algorithm, fault, n] = _evaluate(getattr(bounds, case).value, n, live)
+        if known and case and has_formula and starts[first] != "some" and live >= 2:
+            bounds = getattr(known.claims, starts[first])
+            found[key] = _evaluate(getattr(bounds, case).value, n, live)
     return found
 
 
 def _has_theorem(results: Results, algorithm: str, fault: str, parameters: str, dead: str) -> bool:
     """Return whether an algorithm is built in, and ran as its theorem assumes."""
     known = results.variant(algorithm).built_in
-    if known is None or dead or not results.election(fault).plain:
+    if known is None or dead or not results.conditions(fault).has_theorems:
         return False
     return not normalize_parameters(parameters, known.parameters)
 
 
 def lower_bounds(results: Results, fault: str, algorithms: Sequence[str]) -> list[LowerBound]:
-    """Return the lower bounds under a plain fault that hold for some of `algorithms`.
+    """Return the lower bounds under a fault that hold for some of `algorithms`.
 
     A node may send no message at all if it knows all other ids, or need not learn the leader.
     """
-    if not results.election(fault).plain:
+    if not results.conditions(fault).has_theorems:
         return []
     rows = pick(results.finished[["fault", "algorithm", "starts", "topology"]], fault=fault)
     rows = rows[rows["algorithm"].isin(algorithms)]

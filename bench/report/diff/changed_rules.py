@@ -14,7 +14,6 @@ from bench.report.data.grouping import (
     map_faults,
     mark_faults,
     mark_measured,
-    trial_conditions,
 )
 from bench.report.data.results import Results
 
@@ -32,13 +31,13 @@ def restate_link_delay(run: Results, other: Results) -> Results:
     faults = map_faults(trials, lambda fault: fault.split_delay()[0])
     delays = map_faults(trials, lambda fault: fault.split_delay()[1])
     # In a simulation, only a matrix was stored as a fault, and as the latency too
-    latencies = trial_conditions(trials, run.metadata)["latency"]
-    was_option = mark_measured(trials) | (delays == latencies)
+    was_option = mark_measured(trials) | (delays == trials["option_latency"])
     is_condition = (delays != "") & delays.isin(other.trials["link_delay"])
     is_condition &= was_option & ~trials["fault_spec"].isin(other.trials["fault_spec"])
     restated = trials.assign(
         fault_spec=trials["fault_spec"].mask(is_condition, faults),
         link_delay=trials["link_delay"].mask(is_condition, delays),
+        option_latency=trials["option_latency"].mask(is_condition, delays),
     )
     return replace(run, trials=restated)
 

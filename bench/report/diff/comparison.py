@@ -5,11 +5,9 @@ from enum import StrEnum, auto
 from pathlib import Path
 from typing import NamedTuple
 
-from bench.report.data.grouping import ElectionKinds
-from bench.report.diff.paired_cells import (
-    ComparedCell,
-)
-from bench.report.table.measures import (
+from bench.report.data.conditions import NamedConditions
+from bench.report.data.grouping import CellKey
+from bench.report.data.measures import (
     DOWNTIME,
     FAILOVER,
     MEASURES,
@@ -46,7 +44,7 @@ class Difference(StrEnum):
 class ComparedValue:
     """One thing that was compared."""
 
-    cell: ComparedCell
+    cell: CellKey
     what: str  # a kind of message, or a key of `COMPARED` or `FAILURES`
     before: float  # the mean of exact counts, the median of a sample, or a number of trials
     after: float
@@ -63,7 +61,7 @@ class ComparedValue:
 class OutcomeChange(NamedTuple):
     """A cell to which the two reports give different outcomes, by chance or not."""
 
-    cell: ComparedCell
+    cell: CellKey
     before: Ending
     after: Ending
 
@@ -78,7 +76,7 @@ class Comparison:
     notes: list[str]  # what to know about the runs
     # Why it cannot pass, though nothing that was compared got worse
     gaps: list[str] = field(default_factory=list)
-    elections: ElectionKinds = field(default_factory=dict)  # what the names of faults stand for
+    elections: NamedConditions = field(default_factory=dict)  # what the names of faults stand for
     folders: tuple[Path, Path] = (Path(), Path())
     manifest: Manifest = field(default_factory=Manifest)  # of the second run
     labels: dict[str, str] = field(default_factory=dict)  # that users' algorithms declare

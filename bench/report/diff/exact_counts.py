@@ -4,16 +4,14 @@ from dataclasses import replace
 
 import pandas as pd
 
+from bench.report.data.grouping import CELL_COLUMNS, CellKey
 from bench.report.data.results import Results
 from bench.report.diff.comparison import ComparedValue, Difference
-from bench.report.diff.paired_cells import ComparedCell
-from bench.report.diff.paired_trials import PAIRED_COLUMNS, pair_kinds, pair_trials
+from bench.report.diff.paired_trials import pair_kinds, pair_trials
 from bench.report.diff.significance import ALPHA, Significance, holm_correction, paired_sign_test
 
 
-def compare_counts(
-    before: Results, after: Results
-) -> tuple[list[ComparedValue], set[ComparedCell]]:
+def compare_counts(before: Results, after: Results) -> tuple[list[ComparedValue], set[CellKey]]:
     """Compare the messages, by kind, of the trials that must send the same.
 
     Also return the cells in which the theorem fixes all counts.
@@ -21,7 +19,7 @@ def compare_counts(
     pairs = pair_trials(before, after)
     pairs["pair"] = range(len(pairs))
     counts = _count_messages(before, after, pairs)
-    sizes = pairs.groupby(PAIRED_COLUMNS)["exact"].agg(["size", "all"])
+    sizes = pairs.groupby(CELL_COLUMNS)["exact"].agg(["size", "all"])
 
     changes: list[ComparedValue] = []
     tests: dict[int, Significance] = {}  # of changes that the schedule may explain, by their places
@@ -35,7 +33,7 @@ def compare_counts(
             tests[len(changes)] = paired_sign_test(int(more), int(differ))
         changes.append(
             ComparedValue(
-                ComparedCell(*key),
+                CellKey(*key),
                 kind,
                 before=old / size,
                 after=new / size,
@@ -70,16 +68,16 @@ def _count_messages(before: Results, after: Results, pairs: pd.DataFrame) -> pd.
     counts["more"] = counts["new"] > counts["old"]
 
     trials = counts.merge(pairs, on="pair")
-    cells = trials.groupby([*PAIRED_COLUMNS, "kind"], sort=False)
+    cells = trials.groupby([*CELL_COLUMNS, "kind"], sort=False)
     sums = cells[["old", "new", "differ", "more"]].sum()
     was_sent = sums["old"] + sums["new"] > 0
     return sums[was_sent]
 
 
-def _find_fixed(before: Results, after: Results, pairs: pd.DataFrame) -> set[ComparedCell]:
+def _find_fixed(before: Results, after: Results, pairs: pd.DataFrame) -> set[CellKey]:
     """Return the cells in which the theorem fixes the counts of all finished trials."""
-    fixed = pairs[pairs["exact"]].groupby(PAIRED_COLUMNS).size()
-    old = before.finished.groupby(PAIRED_COLUMNS).size().reindex(fixed.index)
-    new = after.finished.groupby(PAIRED_COLUMNS).size().reindex(fixed.index)
+    fixed = pairs[pairs["exact"]].groupby(CELL_COLUMNS).size()
+    old = before.finished.groupby(CELL_COLUMNS).size().reindex(fixed.index)
+    new = after.finished.groupby(CELL_COLUMNS).size().reindex(fixed.index)
     whole = (fixed == old) | (fixed == new)
-    return {ComparedCell(*key) for key in fixed.index[whole]}
+    return {CellKey(*key) for key in fixed.index[whole]}

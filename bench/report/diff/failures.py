@@ -5,14 +5,10 @@ from dataclasses import replace
 from typing import Any
 
 from bench.report.data.classification import BROKEN, FAILURES, MarkFailed, Outcome, mark_outcome
+from bench.report.data.grouping import CELL_COLUMNS, CellKey
 from bench.report.data.results import Results
 from bench.report.diff.comparison import ComparedValue, Difference, OutcomeChange
-from bench.report.diff.paired_cells import (
-    CellPair,
-    ComparedCell,
-    pair_cells,
-)
-from bench.report.diff.paired_trials import PAIRED_COLUMNS
+from bench.report.diff.paired_cells import CellPair, pair_cells
 from bench.report.diff.significance import ALPHA, fisher_test, holm_correction
 from bench.report.table.outcomes import Ending, list_endings
 
@@ -35,11 +31,11 @@ def compare_safety(before: Results, after: Results) -> list[ComparedValue]:
 
 def compare_outcomes(before: Results, after: Results) -> Iterator[OutcomeChange]:
     """Yield the cells whose outcome differs between the tables of two runs."""
-    old: dict[Any, Ending] = list_endings(before, PAIRED_COLUMNS)
-    new = list_endings(after, PAIRED_COLUMNS)
+    old: dict[Any, Ending] = list_endings(before, CELL_COLUMNS)
+    new = list_endings(after, CELL_COLUMNS)
     for key, ending in old.items():
         if key in new and new[key].outcome is not ending.outcome:
-            yield OutcomeChange(ComparedCell(*key), ending, new[key])
+            yield OutcomeChange(CellKey(*key), ending, new[key])
 
 
 def _count_failed(pair: CellPair, what: str, mark_failed: MarkFailed) -> ComparedValue:

@@ -6,9 +6,8 @@ from typing import Any
 import numpy as np
 
 from algorithms import ALGORITHMS
+from bench.report.data.grouping import CELL_COLUMNS, CellKey
 from bench.report.data.results import Results
-from bench.report.diff.paired_cells import ComparedCell
-from bench.report.diff.paired_trials import PAIRED_COLUMNS
 from bench.report.diff.samples import MARGIN_IF_BUSY, slowdown_margin
 from bench.report.narrative.hosts_network import list_hosts
 from bench.trial.format_names_and_units import format_ms
@@ -66,13 +65,13 @@ def _describe_delta(before: Results, after: Results) -> list[str]:
 
     Engines calibrate it for each run, and nodes wait for multiples of it.
     """
-    old = before.trials.groupby(PAIRED_COLUMNS)["delta_s"].median()
-    new = after.trials.groupby(PAIRED_COLUMNS)["delta_s"].median()
+    old = before.trials.groupby(CELL_COLUMNS)["delta_s"].median()
+    new = after.trials.groupby(CELL_COLUMNS)["delta_s"].median()
     distances = (new / old).dropna().transform("log").abs()  # real systems have no delta
     if not (distances > np.log(1.05)).any():
         return []
     key: Any = distances.idxmax()
     now = format_ms(new[key])
     then = format_ms(old[key])
-    what = f"delta is {now} ms instead of {then} ms at n = {ComparedCell(*key).n}"
+    what = f"delta is {now} ms instead of {then} ms at n = {CellKey(*key).n}"
     return [f"{what}: times of nodes that wait for it count as other ones only beyond that"]

@@ -5,18 +5,13 @@ from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from bench._support.plural import pluralize
-from bench.report.data.grouping import ElectionKinds
+from bench.report.data.conditions import NamedConditions
+from bench.report.data.grouping import CellKey
+from bench.report.data.measures import DOWNTIME, FAILOVER
 from bench.report.data.results import Results
-from bench.report.diff.comparison import GATED, TIME_COLUMNS, ComparedValue, Difference
-from bench.report.diff.paired_cells import (
-    ComparedCell,
-    describe_election,
-    find_cells,
-    list_unpaired,
-)
+from bench.report.diff.comparison import COMPARED, GATED, TIME_COLUMNS, ComparedValue, Difference
+from bench.report.diff.paired_cells import describe_election, find_cells, list_unpaired
 from bench.report.diff.paired_trials import pair_trials
-from bench.report.diff.samples import select_trials
-from bench.report.table.measures import DOWNTIME, FAILOVER
 from bench.runs.storage.rerun_commands import format_resume
 
 
@@ -28,7 +23,7 @@ class Omission(NamedTuple):
 
 
 def describe_changed_rules(
-    changes: list[ComparedValue], affected: set[ComparedCell], edited: set[str]
+    changes: list[ComparedValue], affected: set[CellKey], edited: set[str]
 ) -> Iterator[Omission]:
     """Describe the cells that the suite has changed. They cannot clear an algorithm's new code."""
     if not affected:
@@ -42,9 +37,7 @@ def describe_changed_rules(
         yield Omission(f"{what}, so a difference there is no regression", is_gap=False)
 
 
-def describe_invalid(
-    before: Results, after: Results, shared: set[ComparedCell]
-) -> Iterator[Omission]:
+def describe_invalid(before: Results, after: Results, shared: set[CellKey]) -> Iterator[Omission]:
     old, new = (shared & find_cells(run.valid) for run in (before, after))
     if unjudged := shared - (old & new):
         text = f"a run has no valid trial in {len(unjudged)} of {len(shared)} cells"
@@ -53,7 +46,7 @@ def describe_invalid(
 
 
 def describe_inconclusive(
-    changes: list[ComparedValue], elections: ElectionKinds
+    changes: list[ComparedValue], elections: NamedConditions
 ) -> Iterator[Omission]:
     """Describe what seems worse, but has too few trials to show it."""
     unclear = [change for change in changes if change.verdict == Difference.UNCLEAR]
@@ -71,7 +64,7 @@ def describe_inconclusive(
 
 
 def describe_uncounted(
-    before: Results, shared: set[ComparedCell], compared: set[ComparedCell]
+    before: Results, shared: set[CellKey], compared: set[CellKey]
 ) -> Iterator[Omission]:
     counted = shared & find_cells(before.trials.dropna(subset="messages"))
     if uncounted := counted - compared:
@@ -89,7 +82,7 @@ def describe_unpaired(before: Results, after: Results, cells: int) -> Iterator[O
         yield Omission(text, is_gap=False)
 
 
-def find_unpaired(before: Results, after: Results) -> set[ComparedCell]:
+def find_unpaired(before: Results, after: Results) -> set[CellKey]:
     """Return the cells that both runs simulated, but of which no two trials are a pair."""
     old, new = (run.finished[run.finished["wall_s"].isna()] for run in (before, after))
     simulated = find_cells(old) & find_cells(new)
@@ -106,28 +99,25 @@ def _lost_seeds(before: Results, after: Results) -> bool:
     return must_share and not before.trials["seed"].isin(after.trials["seed"]).any()
 
 
-def find_counted(changes: Iterable[ComparedValue]) -> set[ComparedCell]:
+def find_counted(changes: Iterable[ComparedValue]) -> set[CellKey]:
     """Return the cells whose message counts were compared, in pairs or as samples."""
     return {it.cell for it in changes if it.pairs[1] or it.what in GATED}
 
 
-def find_untimed(results: Results, changes: list[ComparedValue]) -> set[ComparedCell]:
+def find_untimed(results: Results, changes: list[ComparedValue]) -> set[CellKey]:
     """Return the cells that have a time above 0 which is not among the `changes`."""
-    cells = set[ComparedCell]()
+    cells = set[CellKey]()
     for column in TIME_COLUMNS:
-        trials = select_trials(results, column)
-        timed = find_cells(trials[trials[column] > 0])
+        timed = find_cells(results.trials[COMPARED[column].evaluate(results.trials) > 0])
         # The downtime replaces the failover time, which a run lacks if its leader stayed
         standing_in = {column, DOWNTIME.column} if column == FAILOVER.column else {column}
         cells |= timed - {change.cell for change in changes if change.what in standing_in}
     return cells
 
 
-def describe_other_parameters(
-    before: set[ComparedCell], after: set[ComparedCell]
-) -> dict[str, str]:
+def describe_other_parameters(before: set[CellKey], after: set[CellKey]) -> dict[str, str]:
     """Say by algorithm how the parameters differ, if no other condition keeps cells apart."""
-    newer = defaultdict[ComparedCell, set[str]](set)
+    newer = defaultdict[CellKey, set[str]](set)
     for cell in after - before:
         newer[cell._replace(parameters="")].add(cell.parameters)
     found = {}

@@ -20,7 +20,8 @@ from bench._support.shell_commands import format_command
 from bench._support.text_tables import as_markdown
 from bench._support.verdict import Decision, Verdict
 from bench.report.data.classification import BROKEN, FAILURES, WORST_FIRST, Outcome
-from bench.report.data.grouping import Variant
+from bench.report.data.grouping import CellKey, Variant
+from bench.report.data.measures import LEADERLESS, MESSAGES
 from bench.report.diff.comparison import (
     COMPARED,
     TIME_COLUMNS,
@@ -28,10 +29,9 @@ from bench.report.diff.comparison import (
     Comparison,
     Difference,
 )
-from bench.report.diff.paired_cells import ComparedCell, describe_election
+from bench.report.diff.paired_cells import describe_election
 from bench.report.diff.significance import ALPHA
 from bench.report.plots.drawing.style import algorithm_style
-from bench.report.table.measures import LEADERLESS, MESSAGES
 from bench.runs.storage.rerun_commands import format_replay
 from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY
 from bench.trial.format_names_and_units import (
@@ -113,7 +113,7 @@ def _describe_outcomes(comparison: Comparison) -> list[str]:
     return lines
 
 
-def _name_cell(comparison: Comparison, cell: ComparedCell) -> str:
+def _name_cell(comparison: Comparison, cell: CellKey) -> str:
     name = _label(comparison, cell.algorithm, cell.parameters)
     return f"{name}, {cell.n} nodes, {describe_election(comparison.elections, cell)}"
 

@@ -8,44 +8,38 @@ from collections.abc import Callable, Hashable, Iterable, Iterator
 from dataclasses import replace
 from itertools import product
 from pathlib import PurePath
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import pandas as pd
 
 from algorithms import ALGORITHMS
 from bench.errors import BadInputError
+from bench.report.data.condition_columns import CONDITIONS
+from bench.report.data.conditions import (
+    LOOSE_CONDITIONS,
+    NamedConditions,
+    describe_all_conditions,
+    name_conditions,
+)
 from bench.report.data.grouping import (
-    ElectionKinds,
+    CELL_COLUMNS,
+    CellKey,
+    group_trials,
     map_faults,
-    name_comparable_elections,
     name_comparable_parameters,
-    trial_conditions,
 )
 from bench.report.data.results import Results
 from bench.report.diff.changed_rules import restate_link_delay
-from bench.report.diff.paired_trials import PAIRED_COLUMNS
 from bench.trial.faults.spec import read_fault
 from bench.trial.labels import pair
 
-# Two runs may differ in these. They set cells apart only where one run has several values
-LOOSE_CONDITIONS = ("delta", "engine")
 ADVICE = "repeat one with the options of the other, or give both to report to see them side by side"
-
-
-class ComparedCell(NamedTuple):
-    """What the trials of a cell have in common in both runs: the columns `PAIRED_COLUMNS`."""
-
-    algorithm: str
-    parameters: str
-    n: int
-    fault: str
-    dead: str  # positions
 
 
 class CellPair(NamedTuple):
     """The trials of both runs in one cell."""
 
-    cell: ComparedCell
+    cell: CellKey
     before: pd.DataFrame
     after: pd.DataFrame
 
@@ -103,7 +97,7 @@ def _is_left_over(_: Results, name: str) -> bool:
 
 
 def align_runs(run: Results, other: Results, aliases: dict[str, str]) -> tuple[Results, Results]:
-    """Return both runs with equal `PAIRED_COLUMNS` for equal conditions.
+    """Return both runs with equal `CELL_COLUMNS` for equal conditions.
 
     `other` takes the spelling of `run`, and `aliases` renames its algorithms.
     """
@@ -124,41 +118,35 @@ def align_runs(run: Results, other: Results, aliases: dict[str, str]) -> tuple[R
 
 
 def _name_cells(run: Results, more: Iterable[str] = ()) -> Results:
-    faults, elections = name_comparable_elections(run.trials, run.metadata, more)
+    faults, elections = name_conditions(run.trials, describe_all_conditions(run.trials, more))
     trials = run.trials.assign(parameters=name_comparable_parameters(run.trials), fault=faults)
     return replace(run, trials=trials, elections=elections)
 
 
 def _varies(run: Results, condition: str) -> bool:
     """Return whether a condition has several values within a cell."""
-    values = trial_conditions(run.trials, run.metadata)[condition]
-    cells = [run.trials[key] for key in PAIRED_COLUMNS]
+    values = run.trials[CONDITIONS[condition]]
+    cells = [run.trials[key] for key in CELL_COLUMNS]
     return bool(values.groupby(cells).nunique().max() > 1)
 
 
-def find_cells(trials: pd.DataFrame) -> set[ComparedCell]:
-    rows = trials[PAIRED_COLUMNS].itertuples(index=False, name=None)
-    return {ComparedCell(*row) for row in rows}
+def find_cells(trials: pd.DataFrame) -> set[CellKey]:
+    return set(map(CellKey._make, group_trials(trials)))
 
 
 def pair_cells(before: pd.DataFrame, after: pd.DataFrame) -> Iterator[CellPair]:
     """Return the trials of both runs for each cell that they share."""
-    new = _split_cells(after)
-    for cell, rows in _split_cells(before).items():
-        if cell in new:
-            yield CellPair(cell, rows, new[cell])
-
-
-def _split_cells(trials: pd.DataFrame) -> dict[ComparedCell, pd.DataFrame]:
-    cells: Any = trials.groupby(PAIRED_COLUMNS, sort=False)
-    return {ComparedCell(*key): rows for key, rows in cells}
+    new = group_trials(after)
+    for key, rows in group_trials(before).items():
+        if key in new:
+            yield CellPair(CellKey(*key), before.iloc[rows], after.iloc[new[key]])
 
 
 def explain_no_common_cell(
     names: tuple[str, str],
-    before: set[ComparedCell],
-    after: set[ComparedCell],
-    elections: ElectionKinds,
+    before: set[CellKey],
+    after: set[CellKey],
+    elections: NamedConditions,
 ) -> str:
     """Explain why two runs share no cell.
 
@@ -187,7 +175,7 @@ def explain_no_common_cell(
     return f"{both} have no algorithm, size and fault in common; {ADVICE}"
 
 
-def describe_election(elections: ElectionKinds, cell: ComparedCell) -> str:
+def describe_election(elections: NamedConditions, cell: CellKey) -> str:
     """Format the election of a cell as users write it."""
     label = elections[cell.fault].label
     return f"{label}, dead {cell.dead}" if cell.dead else label
@@ -202,7 +190,7 @@ def overlay_runs(results: Results, older: Results) -> Results:
     Raise BadInputError if there is no such part: what cannot be compared is not shown side by side.
     """
     new, old = align_runs(results, older, pair_algorithms(older, results))
-    keys = [*PAIRED_COLUMNS, "engine"]  # simulated and real times do not compare
+    keys = [*CELL_COLUMNS, "engine"]  # simulated and real times do not compare
     new_cells = pd.MultiIndex.from_frame(new.trials[keys])
     old_cells = pd.MultiIndex.from_frame(old.trials[keys])
     is_alike = old_cells.isin(new_cells)

@@ -8,7 +8,7 @@ import pandas as pd
 
 from algorithms import ALGORITHMS
 from algorithms.model import Arrangement
-from bench.report.data.grouping import Variant
+from bench.report.data.grouping import CELL_COLUMNS, Variant
 from bench.report.data.results import Results
 from bench.trial.execution_record import EventKind
 from bench.trial.fault_log import list_targets
@@ -16,7 +16,6 @@ from bench.trial.network.topology import make_arrangement
 from bench.trial.parameter_units import resolve_units, split_parameters
 from bench.trial.scenario import find_variant, parse_parameters
 
-PAIRED_COLUMNS = ["algorithm", "parameters", "n", "fault", "dead"]  # of a cell of both runs
 Counts = dict[str, dict[Any, int]]  # of messages, by type and pair of trials
 
 
@@ -115,7 +114,7 @@ def _predictable_trials(results: Results) -> "pd.Series[bool]":
     # One with heartbeats takes more the longer it runs, except in virtual time
     is_virtual = trials["wall_s"].isna()
     is_repeatable &= is_virtual | ~trials["algorithm"].isin(periodic)
-    plain = results.find_trials(lambda it: it.plain)
+    plain = results.find_trials(lambda it: it.has_theorems)
     is_within_model = trials["within_model"].eq(True)
     return trials["finished"] & is_within_model & plain & is_repeatable
 
@@ -127,15 +126,15 @@ def pair_trials(before: Results, after: Results) -> pd.DataFrame:
     theorem fixes their counts, or if both are the same simulation. If the runs share no seed,
     trials are paired when the theorem gives them the same counts.
 
-    Columns: those of `PAIRED_COLUMNS`; `trial_a` and `trial_b`; and `exact`, whether the theorem
+    Columns: those of `CELL_COLUMNS`; `trial_a` and `trial_b`; and `exact`, whether the theorem
     fixes the counts.
     """
     old_seeds = set(before.trials["seed"])
     shared = not old_seeds.isdisjoint(after.trials["seed"])
     repeats = shared and _same_simulation(before, after)
-    same = [*PAIRED_COLUMNS, "fixed"]
+    same = [*CELL_COLUMNS, "fixed"]
     if shared:
-        same = [*PAIRED_COLUMNS, "seed", "topology", "ids", "initiators"]
+        same = [*CELL_COLUMNS, "seed", "topology", "ids", "initiators"]
     kept = [*same, "occurrence", "trial", "exact", "repeated"]
     sides = []
     for results in (before, after):
@@ -149,7 +148,7 @@ def pair_trials(before: Results, after: Results) -> pd.DataFrame:
     old, new = sides
     both = old.merge(new, on=[*same, "occurrence"], suffixes=("_a", "_b"))
     both["exact"] = both["exact_a"] & both["exact_b"]
-    columns = [*PAIRED_COLUMNS, "trial_a", "trial_b", "exact"]
+    columns = [*CELL_COLUMNS, "trial_a", "trial_b", "exact"]
     is_repeated = both["repeated_a"] & both["repeated_b"]
     return both.loc[both["exact"] | is_repeated, columns]
 

@@ -6,8 +6,10 @@ from typing import NamedTuple
 import numpy as np
 import pandas as pd
 
-from bench.report.data.grouping import has_heartbeats
+from bench.report.data.grouping import CellKey, Values, has_heartbeats
+from bench.report.data.measures import DOWNTIME, HOPS, MESSAGES
 from bench.report.data.results import Results
+from bench.report.data.statistic import Sample
 from bench.report.diff.comparison import (
     COMPARED,
     GATED,
@@ -16,17 +18,14 @@ from bench.report.diff.comparison import (
     ComparedValue,
     Difference,
 )
-from bench.report.diff.paired_cells import ComparedCell, pair_cells
 from bench.report.diff.significance import (
     ALPHA,
     Ratio,
-    Sample,
     Significance,
     hodges_lehmann,
     holm_correction,
     rank_test,
 )
-from bench.report.table.measures import DOWNTIME, HOPS, MESSAGES
 
 # How many times as long real processes must take to count as slower, by what else the machine did
 MARGIN_IF_QUIET = 1.1
@@ -46,11 +45,6 @@ def add_rate(results: Results) -> Results:
     return replace(results, trials=trials.assign(**{RATE: rate.where(sent_only_heartbeats)}))
 
 
-def select_trials(results: Results, column: str) -> pd.DataFrame:
-    """Return the trials over which a measure is compared."""
-    return COMPARED[column].select_trials(results)
-
-
 def keep_shared_measures(before: Results, after: Results) -> tuple[Results, Results]:
     """Return both runs, without the downtime if one of them lacks it."""
     if before.has_downtime and after.has_downtime:
@@ -59,14 +53,14 @@ def keep_shared_measures(before: Results, after: Results) -> tuple[Results, Resu
     return replace(before, trials=old), replace(after, trials=new)
 
 
-def compare_measures(
-    before: Results, after: Results, exact: set[ComparedCell]
-) -> list[ComparedValue]:
+def compare_measures(before: Results, after: Results, exact: set[CellKey]) -> list[ComparedValue]:
     """Compare counts and times as samples; not the messages of cells whose counts are `exact`."""
     gated = [column for column in GATED if before.trials[column].notna().any()]
     reported = []
     for column in COMPARED:
-        is_measured = any((select_trials(run, column)[column] > 0).any() for run in (before, after))
+        is_measured = any(
+            (COMPARED[column].evaluate(run.trials) > 0).any() for run in (before, after)
+        )
         if is_measured and column not in GATED:
             reported.append(column)
 
@@ -82,9 +76,9 @@ def compare_measures(
 class SamplePair(NamedTuple):
     """The values of both runs in one cell."""
 
-    cell: ComparedCell
-    old: Sample
-    new: Sample
+    cell: CellKey
+    old: Values
+    new: Values
     grown: bool  # whether the new ones are higher
     delta: float  # how many times as long nodes wait in the second run
 
@@ -93,7 +87,7 @@ def compare_measure(
     before: Results,
     after: Results,
     column: str,
-    without: set[ComparedCell],
+    without: set[CellKey],
     measures: int,
 ) -> list[ComparedValue]:
     """Compare one of several `measures`, cell by cell, as two samples.
@@ -102,18 +96,15 @@ def compare_measure(
     """
     samples = []
     tests: list[Significance] = []
-    for cell, old_trials, new_trials in pair_cells(
-        *(select_trials(it, column) for it in (before, after))
-    ):
-        old = old_trials[column].dropna().to_numpy(float)
-        new = new_trials[column].dropna().to_numpy(float)
-        if cell in without or not len(old) or not len(new):
+    tables = (run.tabulate(COMPARED[column])["sample"] for run in (before, after))
+    for key, first, second in pd.concat(tables, axis="columns", join="inner").itertuples():
+        cell = CellKey(*key)
+        old, new = first.values, second.values
+        is_time = column in TIME_COLUMNS
+        took_no_time = is_time and not old.any() and not new.any()
+        if cell in without or took_no_time:
             continue
-        delta = 1.0
-        if column in TIME_COLUMNS:
-            if not old.any() and not new.any():  # it took no time in either run
-                continue
-            delta = _delta_ratio(old_trials, new_trials)
+        delta = _delta_ratio(first, second) if is_time else 1.0
         significance, grown = rank_test(old, new)
         samples.append(SamplePair(cell, old, new, grown, delta))
         tests.append(significance)
@@ -177,13 +168,13 @@ def slowdown_margin(before: Results, after: Results) -> float:
     return MARGIN_IF_QUIET
 
 
-def _delta_ratio(before: pd.DataFrame, after: pd.DataFrame) -> float:
+def _delta_ratio(before: Sample, after: Sample) -> float:
     """Return δ of the second run divided by δ of the first.
 
     It is 1 if no node waits for multiples of δ.
     """
-    for rows in (before, after):
-        is_waiting = has_heartbeats(rows) | (rows["timeouts"] > 0)
-        if is_waiting.any():
-            return float(after["delta_s"].median() / before["delta_s"].median())
+    for sample in (before, after):
+        rows = pd.DataFrame({column: sample.read(column) for column in ("detector", "timeouts")})
+        if (has_heartbeats(rows) | (rows["timeouts"] > 0)).any():
+            return float(np.median(after.read("delta_s")) / np.median(before.read("delta_s")))
     return 1.0

@@ -6,13 +6,12 @@ Each test returns a `Significance`, and `holm_correction` corrects for multiple 
 from collections.abc import Sequence
 from math import comb
 from statistics import NormalDist
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import numpy as np
 
 from bench._support.stats import fisher_exact, mann_whitney_u, sign_test
-
-Sample = np.ndarray[Any, Any]
+from bench.report.data.grouping import Values
 
 # How often chance may call anything a change between two equal runs: counts, times, failures each
 ALPHA = 0.01
@@ -52,7 +51,7 @@ def fisher_test(old: int, m: int, new: int, n: int) -> Significance:
     return Significance(least, find_p(old))
 
 
-def rank_test(old: Sample, new: Sample) -> tuple[Significance, bool]:
+def rank_test(old: Values, new: Values) -> tuple[Significance, bool]:
     """Run the Mann-Whitney U test, and also return whether `new` has the higher values."""
     found = mann_whitney_u(new.tolist(), old.tolist())
     m = len(old)
@@ -89,7 +88,7 @@ def holm_correction(tests: Sequence[tuple[float, float]], measures: int) -> list
     return corrected
 
 
-def hodges_lehmann(before: Sample, after: Sample) -> Ratio:
+def hodges_lehmann(before: Values, after: Values) -> Ratio:
     """Estimate the ratio of `after` to `before`: the median ratio over all pairs.
 
     The interval is Moses's. The samples must be positive. Ratios are used instead of differences
@@ -116,7 +115,7 @@ def hodges_lehmann(before: Sample, after: Sample) -> Ratio:
     )
 
 
-def find_ratio(before: Sample, after: Sample, rank: int) -> float:
+def find_ratio(before: Values, after: Values, rank: int) -> float:
     """Return the ratio after / before at index `rank` among the sorted ratios of all pairs.
 
     Both samples must be sorted. This bisects, because all pairs would not fit into memory.

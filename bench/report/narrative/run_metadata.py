@@ -227,7 +227,7 @@ def list_meanings(disturbed: Results) -> list[tuple[str, str]]:
     """Return the name and meaning of each fault of a run."""
     meanings = {}
     for name in disturbed.faults:
-        for fault in disturbed.election(name).spec.names:
+        for fault in disturbed.conditions(name).spec.names:
             meanings[fault] = FAULTS[fault].meaning
     return list(meanings.items())
 

@@ -7,9 +7,9 @@ import pandas as pd
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
-from bench.report.data.figure_subsets import name_settings
+from bench.report.data.figure_subsets import name_settings, trials_at_largest_n
 from bench.report.data.grouping import map_faults, mark_faults
-from bench.report.data.results import Results, trials_at_largest_n
+from bench.report.data.results import Results
 from bench.report.plots.drawing.layout import describe_conditions, make_figure, set_ticks
 from bench.report.plots.drawing.strips import (
     StripLane,
@@ -26,7 +26,7 @@ from bench.trial.faults.spec import read_fault
 
 
 @report_figure(
-    "disturbed",
+    "patterns",
     "Zero means that some live node led all the time, even if it was only a leader that was paused "
     "or cut off.",
     needs="leaderless_s",
@@ -42,7 +42,7 @@ def plot_leaderless_by_fault(results: Results) -> Figure:
 
 
 @report_figure(
-    "disturbed",
+    "patterns",
     "The timeout of the failure detector decides how fast a fault is detected, not the algorithm. "
     "A node that is dead, paused or cut off agrees only when it is back, so the right-hand side "
     "then contains the rest of the fault. A trial without a new leader after the last crash has no "
@@ -61,7 +61,7 @@ def plot_noticing_by_fault(results: Results) -> Figure:
 
 
 @report_figure(
-    "disturbed",
+    "patterns",
     "A leader that is paused, isolated or falsely suspected goes on leading while the others elect "
     "another one, often for as long as the fault lasts. That is split brain, unless the "
     "algorithm needs a quorum: then the old one is a stale leader, and cannot commit.",

@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 from matplotlib.figure import Figure
 
 from bench.report.data.axes import find_axes
+from bench.report.data.measures import TIME
 from bench.report.data.results import Results
 from bench.report.plots.drawing.page_figure import CAPTION, plot_table
 from bench.report.plots.drawing.style import (
@@ -15,7 +16,6 @@ from bench.report.plots.drawing.style import (
     report_figure,
 )
 from bench.report.table.by_axis import AxisTable
-from bench.report.table.estimators import TIME
 from bench.report.table.questions import count_successes, tabulate_sweep
 
 MAX_OPENING_PANELS = 4  # unless the main measure alone has more

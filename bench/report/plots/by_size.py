@@ -10,22 +10,24 @@ from matplotlib.figure import Figure
 from matplotlib.patches import Patch
 
 from bench._support.stats import fit_line
-from bench.report.data.aggregates import P99_TRIALS, PHASES
-from bench.report.data.results import (
-    Results,
+from bench.report.data.aggregates import PHASES
+from bench.report.data.figure_subsets import (
     count_messages_by_kind,
+    find_largest_size,
     trials_at_largest_n,
 )
+from bench.report.data.grouping import pick
+from bench.report.data.measures import LATENCY
+from bench.report.data.results import Results
+from bench.report.data.statistic import P99
 from bench.report.plots.drawing.bars import EDGE, Segment, draw_bars, make_bar_figure
-from bench.report.plots.drawing.curves import (
-    panel_size,
-)
 from bench.report.plots.drawing.layout import (
     ALGORITHM_GID_PREFIX,
     add_tooltips,
     describe_conditions,
     label_in_order,
     make_panel_figure,
+    panel_size,
     set_ticks,
     set_value_axis,
 )
@@ -39,18 +41,17 @@ from bench.report.plots.drawing.style import (
     tint,
 )
 from bench.report.table.by_axis import Curve, Panel, tabulate
-from bench.report.table.measures import LATENCY
 from bench.trial.format_names_and_units import format_count, format_ms, format_value
 
 # -- how latency is distributed ------------------------------------------------------------------
 
 
 @report_figure(
-    "headline",
+    "by_size",
     "Read across at 50% for the median. The tail panels enlarge the slowest trials: the further "
     "a curve reaches to the right, the slower they were.",
     rank=FOLDED,
-    min_trials=P99_TRIALS,
+    min_trials=P99.min_trials,
 )
 def plot_latency_by_share(results: Results) -> Figure:
     """Plot the distribution of election latency (ms) at the largest common n, by fault.
@@ -70,7 +71,7 @@ def plot_latency_by_share(results: Results) -> Figure:
         rows = trials_at_largest_n(results, fault).dropna(subset="latency_s")
         for name, sample in rows.groupby("algorithm", sort=False)["latency_s"]:
             _draw_distribution(body, tail, results, str(name), sample)
-        what = f"{results.election(fault).title}, n = {results.cells.drawn_n(fault)}"
+        what = f"{results.conditions(fault).title}, n = {find_largest_size(results, fault)}"
         for axis, heading in ((body, what), (tail, f"{what}: tail")):
             set_value_axis(axis, "x", rows["latency_s"] * 1e3)
             axis.set(title=heading, xlabel="election latency (ms)")
@@ -139,7 +140,7 @@ def _downsample(
 
 
 @report_figure(
-    "headline",
+    "by_size",
     "The length of a bar is the cost of one election; the hatched part only announces the outcome.",
 )
 def plot_messages_by_kind(results: Results) -> Figure:
@@ -159,7 +160,7 @@ def plot_messages_by_kind(results: Results) -> Figure:
     order = {str(name): list(kinds.unique()) for name, kinds in sent.groupby("algorithm")["kind"]}
     for axis, fault in zip(axes, results.ran, strict=True):
         kinds = count_messages_by_kind(results, fault)
-        finished = results.cells.at(fault, results.cells.drawn_n(fault))["finished"]
+        finished = _summarise_largest(results, fault)["finished"]
         bars = {}
         for name in results.algorithms:
             parts = _list_kinds(name, kinds[kinds["algorithm"] == name], order.get(name, []))
@@ -168,6 +169,12 @@ def plot_messages_by_kind(results: Results) -> Figure:
             bars[name] = parts
         draw_bars(axis, results, bars, format_count, "messages per election")
     return figure
+
+
+def _summarise_largest(results: Results, fault: str) -> pd.DataFrame:
+    """Return the summary of a fault at the largest common n, by algorithm."""
+    summary = results.summary.reset_index()
+    return pick(summary, fault=fault, n=find_largest_size(results, fault)).set_index("algorithm")
 
 
 def _list_kinds(name: str, kinds: pd.DataFrame, order: list[str]) -> list[Segment]:
@@ -188,7 +195,7 @@ def _list_kinds(name: str, kinds: pd.DataFrame, order: list[str]) -> list[Segmen
 
 
 @report_figure(
-    "headline",
+    "by_size",
     "Each bar shows where the time goes, from left to right. Election latency is elect and agree "
     "together.",
 )
@@ -205,7 +212,7 @@ def plot_phases_by_algorithm(results: Results) -> Figure:
     title = "The phases of an election"
     figure, axes = make_bar_figure(results, title, subtitle, handles)
     for axis, fault in zip(axes, results.ran, strict=True):
-        cells = results.cells.at(fault, results.cells.drawn_n(fault)).reindex(results.algorithms)
+        cells = _summarise_largest(results, fault).reindex(results.algorithms)
         bars = {}
         for name, row in cells[list(PHASES)].iterrows():
             bars[str(name)] = [

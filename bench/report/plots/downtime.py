@@ -9,7 +9,8 @@ from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 
-from bench.report.data.aggregates import Values
+from bench.report.data.grouping import Values
+from bench.report.data.measures import DOWNTIME, MESSAGES
 from bench.report.data.results import Results
 from bench.report.plots.drawing.distribution import Distribution, draw_distributions, find_limits
 from bench.report.plots.drawing.layout import ReportFigure, make_panel_figure
@@ -26,7 +27,6 @@ from bench.report.plots.failover import choose_faults
 from bench.report.table.by_axis import tabulate
 from bench.report.table.captions import label_measure
 from bench.report.table.conditions import describe_conditions
-from bench.report.table.measures import DOWNTIME, MESSAGES
 from bench.report.table.sections import list_sections
 from bench.trial.format_names_and_units import format_trial_counts
 
@@ -44,9 +44,9 @@ def plot_downtime_by_n(results: Results) -> Figure:
 
 def select_distributions(book: Results) -> Results:
     """Return the trials of one fault at its smallest sizes, and simulations of the same cells."""
-    contest = book.primary.contest
-    trials = contest.trials.dropna(subset=DOWNTIME.column)
-    trials = trials[trials["fault"].isin(choose_faults(contest)[:1]) & ~trials["invalid"]]
+    plotted = book.plotted
+    trials = plotted.trials.dropna(subset=DOWNTIME.column)
+    trials = trials[trials["fault"].isin(choose_faults(plotted)[:1]) & ~trials["invalid"]]
     trials = trials[trials["n"].isin(sorted(trials["n"].unique())[:MAX_SIZES])]
     simulated = book.simulation.trials
     cells = pd.MultiIndex.from_frame(trials[SAME_CONDITIONS])
@@ -63,7 +63,7 @@ def select_distributions(book: Results) -> Results:
 )
 def plot_downtime_by_share(results: Results) -> Figure:
     """Plot the distribution of the downtime (ms), with a panel for each size."""
-    main = results.primary
+    main = results.main
     sections = list_sections(main)
     panels = [_list_distributions(results, section.n) for section in sections]
     everything = [distribution for panel in panels for distribution in panel]
@@ -110,8 +110,8 @@ def _list_distributions(results: Results, n: int) -> list[Distribution]:
         return DOWNTIME.scale * trials[DOWNTIME.column].to_numpy(dtype=float)
 
     distributions = []
-    for name in results.primary.algorithms:
-        measured = read(results.primary, name)
+    for name in results.main.algorithms:
+        measured = read(results.main, name)
         simulated = read(results.simulation, name)
         samples = (simulated, measured) if len(simulated) > len(measured) else (measured,)
         if len(measured):

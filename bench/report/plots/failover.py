@@ -5,19 +5,17 @@ from collections import defaultdict
 import pandas as pd
 from matplotlib.figure import Figure
 
-from bench.report.data.aggregates import SUMMARY_COLUMNS
-from bench.report.data.grouping import mark_faults
+from bench.report.data.conditions import Stage, choose_plainest
+from bench.report.data.grouping import CELL_COLUMNS, mark_faults
+from bench.report.data.measures import DOWNTIME, FAILOVER, MESSAGES, SPLIT_BRAIN, SUCCEEDED
 from bench.report.data.results import Results
 from bench.report.plots.drawing.layout import ReportFigure
 from bench.report.plots.drawing.page_figure import CAPTION, plot_table
 from bench.report.plots.drawing.panel import MAX_DOTS
 from bench.report.plots.drawing.style import report_figure
 from bench.report.plots.timeline import Strip, plot_timelines
-from bench.report.table.by_axis import AxisTable, Curve, Panel, tabulate
+from bench.report.table.by_axis import Panel, tabulate
 from bench.report.table.captions import describe_caveats, describe_timeouts, describe_trials
-from bench.report.table.estimators import SPLIT_BRAIN, SUCCEEDED
-from bench.report.table.measures import DOWNTIME, FAILOVER, MESSAGES
-from bench.report.table.setups import Stage, choose_plainest, list_setups
 from bench.runs.storage.reader import read_events, stored_events
 from bench.trial.format_names_and_units import ENGINE_LABELS
 
@@ -28,23 +26,18 @@ MAX_FAULTS = 2  # which stand side by side
 
 def choose_faults(results: Results) -> list[str]:
     """Choose a leader crash and a partition. Other faults of nodes stand in for a missing one."""
-    if results.trials.empty:
-        return []
-    setups = list_setups(results)
-    crashes = choose_plainest(setups, Stage.LEADER_CRASH)
-    others = [setup for setup in setups if setup.stage is Stage.OTHER_FAULT]
-    others.sort(
-        key=lambda it: (not it.election.spec.partitions, not it.election.spec.unseats_leader)
-    )
+    listed = results.list_conditions()
+    crashes = choose_plainest(listed, Stage.LEADER_CRASH)
+    others = [it for it in listed if it.stage is Stage.OTHER_FAULT]
+    others.sort(key=lambda it: (not it.spec.partitions, not it.spec.unseats_leader))
     preferred = [*crashes[:1], *others, *crashes[1:]]
-    return [setup.name for setup in preferred[:MAX_FAULTS]]
+    return [it.name for it in preferred[:MAX_FAULTS]]
 
 
 def select_crashes(results: Results, main: Results) -> Results:
     """Return the leader crashes that ran at several sizes, unless the `main` plots have them."""
-    setups = [] if results.trials.empty else list_setups(results)
     sizes = results.trials.groupby("fault")["n"].nunique()
-    crashes = [setup.name for setup in choose_plainest(setups, Stage.LEADER_CRASH)]
+    crashes = [it.name for it in choose_plainest(results.list_conditions(), Stage.LEADER_CRASH)]
     faults = [fault for fault in crashes if sizes[fault] > 1 and fault not in main.faults]
     return results.select(results.trials["fault"].isin(faults))
 
@@ -55,7 +48,7 @@ def select_failovers(results: Results) -> Results:
     As in the scorecard, that is the size with the most cells, and of several the largest.
     """
     trials = results.trials
-    cells = results.finished.dropna(subset=FAILOVER.column).drop_duplicates(SUMMARY_COLUMNS)
+    cells = results.finished.dropna(subset=FAILOVER.column).drop_duplicates(CELL_COLUMNS)
     n = cells["n"].mode().max()
     faults = cells.loc[cells["n"] == n, "fault"]
     part = results.select((trials["n"] == n) & trials["fault"].isin(faults))
@@ -69,10 +62,10 @@ def select_timelines(results: Results) -> Results:
     """
     trials = results.valid
     time = trials[DOWNTIME.column if results.has_downtime else FAILOVER.column].astype(float)
-    medians = time.groupby([trials[key] for key in SUMMARY_COLUMNS]).transform("median")
+    medians = time.groupby([trials[key] for key in CELL_COLUMNS]).transform("median")
     distances = (time - medians).abs().mask(time == medians, 0.0)
     stored = trials.assign(distance=distances)[trials["trial"].isin(stored_events(results.folder))]
-    nearest = stored.sort_values(["distance", "trial"]).drop_duplicates(SUMMARY_COLUMNS)
+    nearest = stored.sort_values(["distance", "trial"]).drop_duplicates(CELL_COLUMNS)
     is_faulty = mark_faults(nearest, lambda fault: bool(fault.node_faults))
     n = (nearest[is_faulty] if is_faulty.any() else nearest)["n"].mode().min()
     part = results.select(results.trials["trial"].isin(nearest.loc[nearest["n"] == n, "trial"]))
@@ -96,23 +89,12 @@ def plot_failover_by_n(results: Results) -> Figure:
 )
 def plot_failover_by_trial(results: Results) -> Figure:
     """Plot the failover time (ms) of each trial, with a row for each algorithm."""
-    table = _add_samples(tabulate(results, [FAILOVER], "algorithm"))
+    table = tabulate(results, [FAILOVER], "algorithm")
+    table = table.keep(panel._replace(shows_trials=True) for panel in table.panels)
     notes = [describe_trials(table), *describe_timeouts(table), *describe_caveats(table)]
-    if any(len(point.sample) > MAX_DOTS for panel in table.panels for point in panel.points):
+    if any(point.cell.trials > MAX_DOTS for panel in table.panels for point in panel.points):
         notes.append(f"Of more than {MAX_DOTS} trials, the dots are evenly spaced ranks.")
     return plot_table(table.keep(map(_name_size, table.panels)), "Failover time", " ".join(notes))
-
-
-def _add_samples(table: AxisTable) -> AxisTable:
-    """Give each point the failover times of which it is the median."""
-    timed = table.results.finished.dropna(subset=FAILOVER.column)
-    samples = {key: tuple(times) for key, times in timed.groupby(SUMMARY_COLUMNS)[FAILOVER.column]}
-
-    def fill(curve: Curve) -> Curve:
-        points = [point._replace(sample=samples.get(point.key, ())) for point in curve.points]
-        return curve._replace(points=points)
-
-    return table.keep(panel._replace(curves=[*map(fill, panel.curves)]) for panel in table.panels)
 
 
 def _name_size(panel: Panel) -> Panel:
@@ -133,14 +115,16 @@ def plot_leaders_by_time(results: Results) -> Figure:
     def order(names: "pd.Series[str]") -> "pd.Series[int]":
         return names.map(list(results.variants).index)
 
-    for setup in list_setups(results):
-        own = trials.loc[trials["fault"] == setup.name, ["trial", "algorithm", "n", "has_quorum"]]
+    for conditions in results.list_conditions():
+        own = trials.loc[
+            trials["fault"] == conditions.name, ["trial", "algorithm", "n", "has_quorum"]
+        ]
         for trial, name, n, has_quorum in own.sort_values("algorithm", key=order).itertuples(
             index=False
         ):
             log = read_events(results.folder, trial)
             strip = Strip(results.variant(name).label, log, has_quorum)
-            panels[f"{setup.title}, n = {n:,}"].append(strip)
+            panels[f"{conditions.heading}, n = {n:,}"].append(strip)
     time = "downtime" if results.has_downtime else "failover time"
     which = f"the stored trial nearest to the median {time}, {ENGINE_LABELS[results.engine]}"
     figure = plot_timelines(panels, f"For each algorithm, {which}.")

@@ -8,12 +8,12 @@ from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.patches import Patch, Rectangle
 
+from bench.report.data.measures import DOWNTIME, MESSAGES, Measure
 from bench.report.data.results import Results
 from bench.report.plots.drawing.layout import make_figure
 from bench.report.plots.drawing.style import SPLIT_BRAIN_SHADES, outcome_colour, report_figure
 from bench.report.table.caveats import list_caveats
 from bench.report.table.conditions import describe_conditions
-from bench.report.table.measures import DOWNTIME, MESSAGES, Measure
 from bench.report.table.outcomes import Outcome
 from bench.report.table.sections import Section, list_sections
 
@@ -25,7 +25,7 @@ WriteCell = Callable[[Section, str], str]
 ChooseTime = Callable[[Section], Measure]
 
 
-@report_figure("disturbed", CAPTION)
+@report_figure("patterns", CAPTION)
 def plot_failover_by_pattern(results: Results) -> Figure:
     """Plot the median failover time by failure pattern, algorithm and size."""
 
@@ -35,7 +35,7 @@ def plot_failover_by_pattern(results: Results) -> Figure:
     return _plot(results, "Failover time by failure pattern", write, attrgetter("election_time"))
 
 
-@report_figure("disturbed", CAPTION, time=DOWNTIME)
+@report_figure("patterns", CAPTION, time=DOWNTIME)
 def plot_downtime_by_pattern(results: Results) -> Figure:
     """Plot the median downtime by failure pattern, algorithm and size."""
 
@@ -45,7 +45,7 @@ def plot_downtime_by_pattern(results: Results) -> Figure:
     return _plot(results, "Downtime by failure pattern", write, attrgetter("time"))
 
 
-@report_figure("disturbed", CAPTION)
+@report_figure("patterns", CAPTION)
 def plot_messages_by_pattern(results: Results) -> Figure:
     """Plot the median number of messages by failure pattern, algorithm and size."""
 
@@ -55,7 +55,7 @@ def plot_messages_by_pattern(results: Results) -> Figure:
     return _plot(results, "Messages by failure pattern", write)
 
 
-@report_figure("disturbed", CAPTION)
+@report_figure("patterns", CAPTION)
 def plot_verdicts_by_fault(results: Results) -> Figure:
     """Plot how many trials ended with one leader, by failure pattern, algorithm and size."""
 
@@ -66,13 +66,13 @@ def plot_verdicts_by_fault(results: Results) -> Figure:
     return _plot(results, "Trials that ended with one leader, by failure pattern", write)
 
 
-@report_figure("simulation.disturbed", CAPTION)
+@report_figure("simulated_patterns", CAPTION)
 def plot_simulated_failover_by_pattern(results: Results) -> Figure:
     """Plot the failover time of the simulated trials of a run that also has measured ones."""
     return plot_failover_by_pattern(results)
 
 
-@report_figure("simulation.disturbed", CAPTION)
+@report_figure("simulated_patterns", CAPTION)
 def plot_simulated_messages_by_pattern(results: Results) -> Figure:
     """Plot the messages of the simulated trials of a run that also has measured ones."""
     return plot_messages_by_pattern(results)
@@ -81,14 +81,14 @@ def plot_simulated_messages_by_pattern(results: Results) -> Figure:
 def _plot(results: Results, title: str, write: WriteCell, time: ChooseTime | None = None) -> Figure:
     sections = list_sections(results)
     sizes = sorted({section.n for section in sections})
-    setups = {section.setup for section in sections}
+    faults = {section.conditions for section in sections}
     notes = [describe_conditions(results, sections)]
     if time:
         notes += list_caveats(results, [it.columns[time(it)] for it in sections])
     seen = {outcome for section in sections for outcome in section.outcomes}
     handles = [handle for it in Outcome if it in seen for handle in _list_handles(it)]
     width = LABEL_WIDTH + CELL_SIZE[0] * len(results.algorithms)
-    size = (width, 0.8 + CELL_SIZE[1] * len(setups))
+    size = (width, 0.8 + CELL_SIZE[1] * len(faults))
     figure, axes = make_figure(title, " ".join(notes), handles, len(sizes), size)
     for axis, n in zip(axes, sizes, strict=True):
         own = [section for section in sections if section.n == n]

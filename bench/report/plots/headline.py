@@ -4,6 +4,7 @@ import math
 
 from matplotlib.figure import Figure
 
+from bench.report.data.measures import LATENCY, MESSAGES, SHOWN_TIME
 from bench.report.data.projected_latency import list_clusters, projected_sizes
 from bench.report.data.results import Results
 from bench.report.narrative.cluster_projection import (
@@ -16,19 +17,17 @@ from bench.report.plots.drawing.page_figure import CAPTION, label_with_value, pl
 from bench.report.plots.drawing.style import SIMULATION, report_figure
 from bench.report.table.by_axis import AxisTable, Curve, Panel, Point
 from bench.report.table.captions import format_caption
-from bench.report.table.estimators import SHOWN_TIME
-from bench.report.table.measures import LATENCY, MESSAGES
 from bench.report.table.questions import tabulate_by_size
 from bench.runs.projection.deployments import Deployment
 
 
 @report_figure("main", CAPTION, rank=1)
 def plot_messages_by_n(results: Results) -> Figure:
-    """Plot the messages against n on log scales, with a panel for each setup."""
+    """Plot the messages against n on log scales, with a panel for each fault."""
     return plot_table(tabulate_by_size(results, [MESSAGES]))
 
 
-@report_figure("simulation.headline", CAPTION, rank=SIMULATION)
+@report_figure("simulated_by_size", CAPTION, rank=SIMULATION)
 def plot_simulated_messages_by_n(results: Results) -> Figure:
     """Plot the messages of the simulated trials of a run that also has measured ones."""
     return plot_messages_by_n(results)
@@ -36,7 +35,7 @@ def plot_simulated_messages_by_n(results: Results) -> Figure:
 
 @report_figure("main", CAPTION, rank=2)
 def plot_latency_by_n(results: Results) -> Figure:
-    """Plot the time (ms) of each setup against n; with projections, beside that on a cluster."""
+    """Plot the time (ms) of each fault against n; with projections, beside that on a cluster."""
     if projected_sizes(results):
         return _plot_beside_cluster(results)
     return plot_table(tabulate_by_size(results, [SHOWN_TIME]))
@@ -46,7 +45,7 @@ def plot_latency_by_n(results: Results) -> Figure:
 def plot_projected_latency_by_n(results: Results) -> Figure:
     """Plot the projected latency (ms) against n, with a panel for each fault and cluster."""
     assert results.projections is not None
-    table = _tabulate_projected_setups(results)
+    table = _tabulate_projected(results)
     panels = []
     for panel in table.panels:
         for cluster in list_clusters(results):
@@ -59,7 +58,7 @@ def plot_projected_latency_by_n(results: Results) -> Figure:
     return figure
 
 
-def _tabulate_projected_setups(results: Results) -> AxisTable:
+def _tabulate_projected(results: Results) -> AxisTable:
     is_projected = results.trials["fault"].isin([*projected_sizes(results)])
     return tabulate_by_size(results.select(is_projected), [LATENCY])
 
@@ -71,16 +70,16 @@ def _plot_beside_cluster(results: Results) -> Figure:
     cluster = Deployment.ZONES if Deployment.ZONES in clusters else clusters[0]
     here = f"measured: all nodes on {results.projections.cores} cores"
     there = f"projected: a machine each, {DEPLOYMENT_LABELS[cluster]}"
-    table = _tabulate_projected_setups(results)
+    table = _tabulate_projected(results)
     title = f"Election latency by {table.x.words}"
     is_single = len(table.panels) == 1
     if is_single:
         title += f": {table.panels[0].title}"
     panels = []
     for panel in table.panels:
-        setup = () if is_single else panel.words
-        panels.append(panel._replace(words=(*setup, here)))
-        panels.append(_project(results, panel, cluster)._replace(words=(*setup, there)))
+        words = () if is_single else panel.words
+        panels.append(panel._replace(words=(*words, here)))
+        panels.append(_project(results, panel, cluster)._replace(words=(*words, there)))
     table = table.keep(panels)
     error = describe_model_error(results.projections)
     note = f"The projected intervals include the {error}."
@@ -96,8 +95,8 @@ def _project(results: Results, panel: Panel, cluster: Deployment) -> Panel:
 
     def project(point: Point) -> Point:
         value = low = high = math.nan
-        if point.key in projected:
-            latency = projected[point.key].project(cluster)
+        if own := projected.get((point.key.algorithm, point.key.fault, point.key.n)):
+            latency = own.project(cluster)
             value, low, high = latency.median, latency.low, latency.high
         cell = point.cell._replace(value=value, low=low, high=high, caveat=None, is_best=False)
         return point._replace(cell=cell._replace(extra=0.0))

@@ -11,6 +11,7 @@ from bench._support.escaping import escape_latex
 from bench.report.all_cells import EMPTY_CELL, TableLine
 from bench.report.data.classification import Outcome
 from bench.report.data.grouping import read_cells
+from bench.report.data.measures import DOWNTIME, FAILOVER, LATENCY, MESSAGES, Measure
 from bench.report.data.results import Results
 from bench.report.narrative.hosts_network import describe_network
 from bench.report.table.by_axis import AxisTable
@@ -18,7 +19,6 @@ from bench.report.table.captions import format_caption, name_measure
 from bench.report.table.caveats import list_caveats
 from bench.report.table.conditions import describe_conditions
 from bench.report.table.grids import Entry, Grid, Tone, make_axis_grid
-from bench.report.table.measures import DOWNTIME, FAILOVER, LATENCY, MESSAGES, Measure
 from bench.report.table.outcomes import Ending
 from bench.report.table.sections import Section
 from bench.report.table.sheets import Sheet, list_sheets
@@ -105,8 +105,8 @@ def caption_figure(table: AxisTable) -> str:
     """Say what the figure of a table with one panel shows, and what its error bars are."""
     panel = table.panels[0]
     results = table.results
-    setups = [section.setup.name for section in panel.sections]
-    part = results.select(results.trials["fault"].isin(setups))
+    faults = [section.conditions.name for section in panel.sections]
+    part = results.select(results.trials["fault"].isin(faults))
     subject = SUBJECTS.get(panel.measure) or capitalize(name_measure(panel.measure))
     sentences = [
         f"{subject} by {table.x.words} ({panel.title}).",
@@ -149,10 +149,10 @@ def list_algorithm_tables(results: Results, time: Measure | None = None) -> list
     failovers = list[LatexTable]()
     for sheet in list_sheets(results):
         stem = f"table-{sheet.n}-nodes"
-        plain = [it for it in sheet.sections if it.is_scored or it.setup.is_first]
+        plain = [it for it in sheet.sections if it.is_scored or it.conditions.is_first]
         elections += _make_tables(sheet, plain, stem, [MESSAGES, LATENCY])
         shown = time or sheet.time
-        faulty = [it for it in sheet.sections if shown is DOWNTIME or not it.setup.is_first]
+        faulty = [it for it in sheet.sections if shown is DOWNTIME or not it.conditions.is_first]
         failovers += _make_tables(sheet, faulty, f"{stem}-{shown.name.lower()}", [shown])
     return [*elections, *failovers]
 
@@ -162,7 +162,7 @@ def _make_tables(
 ) -> Iterator[LatexTable]:
     """Yield as many tables as it takes for each to fit on a page."""
     rows = len(sheet.list_algorithms(sections))
-    if any(section.setup.is_first and not section.is_uneventful for section in sections):
+    if any(section.conditions.is_first and not section.is_uneventful for section in sections):
         rows *= 2  # for the outcomes
     step = max(1, MAX_ROWS // (1 + rows))
     for number, first in enumerate(range(0, len(sections), step), 1):
@@ -183,13 +183,13 @@ def _make_table(
     for section in sections:
         lines += [_make_line(sheet, section, name, measures) for name in section.endings]
 
-    is_shown = results.trials["fault"].isin([section.setup.name for section in sections])
+    is_shown = results.trials["fault"].isin([section.conditions.name for section in sections])
     part = results.select(is_shown & (results.trials["n"] == sheet.n))
     what = " and ".join(measure.name.lower() for measure in measures).capitalize()
     caption = [f"{what} at n = {sheet.n}. Brackets hold 95% confidence intervals."]
     caption += [describe_conditions(results, sections), ELECTED_NOTE, "Bold marks the best."]
     caption += list_caveats(results, [it.columns[one] for it in sections for one in measures])
-    if has_outcomes or any(it.setup.is_first and not it.is_uneventful for it in sections):
+    if has_outcomes or any(it.conditions.is_first and not it.is_uneventful for it in sections):
         outcomes = sheet.list_outcomes(sections).items()
         caption += [f"{outcome.value.capitalize()}: {meaning}." for outcome, meaning in outcomes]
     caption += describe_network(part)
@@ -207,7 +207,7 @@ def _make_line(sheet: Sheet, section: Section, name: str, measures: Sequence[Mea
     # A column of a paper has room for one outcome, and beside two measures for none
     below = ending.details[:-1]
     if FAULT_TIMES.isdisjoint(measures):
-        below = ending.details if section.setup.is_first and not ending.is_uneventful else []
+        below = ending.details if section.conditions.is_first and not ending.is_uneventful else []
     if any(section.columns[measure][name].is_leaderless for measure in measures):
         below = below[1:]
     if below:

@@ -18,6 +18,8 @@ from matplotlib.colors import to_hex, to_rgb
 from matplotlib.figure import Figure
 
 from bench._support.atomic_write import make_folder, replace_file
+from bench.report.data.figure_subsets import select_by_size
+from bench.report.data.measures import FAILOVER, LATENCY, MESSAGES, TIME
 from bench.report.data.results import Results
 from bench.report.plots.drawing.panel import Look
 from bench.report.plots.drawing.plain_figure import fill_figure
@@ -39,8 +41,6 @@ from bench.report.plots.latex import (
     make_systems_table,
 )
 from bench.report.table.by_axis import AxisTable
-from bench.report.table.estimators import TIME
-from bench.report.table.measures import FAILOVER, LATENCY, MESSAGES
 from bench.report.table.questions import list_size_tables, list_sweep_tables, tabulate_by_size
 from bench.report.table.system_cells import list_system_cells
 from bench.trace.figure_style_and_save import FIGURE_STYLE, save_figure
@@ -70,7 +70,7 @@ DRAWN_MEASURES = {"messages": MESSAGES, "latency": LATENCY}  # under each fault
 def write_paper(results: Results) -> Path:
     """Write the figures, tables and captions of a run for a paper, and return their directory."""
     folder = make_folder(results.folder / "paper")
-    book = results.textbook.primary
+    book = results.textbook.main
     systems = choose_systems(results.systems)
     sweeps = list_sweep_tables(results)
     floats = [PREAMBLE]
@@ -104,7 +104,7 @@ def write_paper(results: Results) -> Path:
 
 def _write_failovers(folder: Path, results: Results, written: set[str]) -> None:
     """Write the files of the failover time, which papers include by name, but no floats."""
-    book = results.textbook.primary
+    book = results.textbook.main
     sweeps = list_sweep_tables(results, TIME)
     tables = list_algorithm_tables(book, FAILOVER)
     for swept in sweeps:
@@ -124,10 +124,10 @@ def _list_figures(book: Results, sweeps: Iterable[AxisTable]) -> Iterator[tuple[
         for number, panel in enumerate(table.panels, 1):
             stem = f"{table.stem}-{number}" if number > 1 else table.stem
             yield _file_stem(stem), table.keep([panel])
-    for fault, measure in product(book.headline.ran, DRAWN_MEASURES):
+    for fault, measure in product(select_by_size(book).ran, DRAWN_MEASURES):
         # Papers include the first election by this name
         name = "cold-start" if read_fault(fault).is_none else _file_stem(fault)
-        yield f"{measure}-{name}", tabulate_fault(book.headline, fault, measure)
+        yield f"{measure}-{name}", tabulate_fault(select_by_size(book), fault, measure)
 
 
 def _describe_scales(figure: Figure) -> str:
@@ -214,7 +214,7 @@ def choose_systems(systems: Results) -> dict[str, pd.DataFrame]:
     cells = cells[cells["parameters"] == ""]
     usual_n = cells["n"].mode().min()
     cells = cells[cells["n"] == usual_n]
-    kinds = cells["fault"].map(lambda name: systems.election(name).spec.kind)
+    kinds = cells["fault"].map(lambda name: systems.conditions(name).spec.kind)
     found = {}
     for fault in SYSTEM_FAULTS:
         has_met = kinds == fault

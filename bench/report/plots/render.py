@@ -14,15 +14,20 @@ from matplotlib.figure import Figure
 from bench._support.atomic_write import make_folder, replace_file
 from bench._support.host.fork import is_fork_safe
 from bench._support.host.worker_pool import worker_main
-from bench.report.data.aggregates import SUMMARY_COLUMNS
 from bench.report.data.figure_subsets import (
+    select_by_size,
+    select_delayed,
+    select_failure_patterns,
     select_idle,
     select_leases,
     select_other_simulated,
     select_projected,
     select_simulated_loss,
+    trials_at_largest_n,
 )
-from bench.report.data.results import Results, trials_at_largest_n
+from bench.report.data.grouping import CELL_COLUMNS
+from bench.report.data.measures import DOWNTIME, FAILOVER
+from bench.report.data.results import Results, once
 from bench.report.plots import (  # noqa: F401 (they register their figures)
     by_fault,
     by_parameter,
@@ -39,10 +44,8 @@ from bench.report.plots.drawing.layout import ReportFigure, panel_box
 from bench.report.plots.drawing.style import FIGURES, FOLDED, ON_REQUEST, SIMULATION, FigureSpec
 from bench.report.plots.drawing.svg_panels import FigurePanel, cut_panels
 from bench.report.table.effects import changes_only_time
-from bench.report.table.measures import DOWNTIME, FAILOVER
 from bench.report.table.questions import select_sweep
 from bench.report.table.sections import list_sections
-from bench.report.table.setups import list_setups
 from bench.trace.figure_style_and_save import format_svg, save_figure
 
 
@@ -56,7 +59,7 @@ class RenderedFigure(NamedTuple):
     notes: list[str]  # what explains its values
     is_simulation: bool  # whether it shows the simulated trials beside measured ones
     is_folded: bool = False
-    setup_notes: Mapping[str, list[str]] = {}  # as in `ReportFigure`
+    notes_by_fault: Mapping[str, list[str]] = {}  # as in `ReportFigure`
 
 
 Figures = list[tuple[FigureSpec, Results]]  # each with the subset that it draws
@@ -90,10 +93,8 @@ def _says_little(spec: FigureSpec, part: Results) -> bool:
     if spec.time is FAILOVER:
         return part.has_downtime
     if spec.part == "timelines":
-        return all(setup.is_first for setup in list_setups(part))
-    return (
-        spec.min_trials > 1 and part.finished.value_counts(SUMMARY_COLUMNS).max() < spec.min_trials
-    )
+        return all(it.is_first for it in part.list_conditions())
+    return spec.min_trials > 1 and part.finished.value_counts(CELL_COLUMNS).max() < spec.min_trials
 
 
 def _lead_with_change(found: Figures) -> Figures:
@@ -122,29 +123,34 @@ def _add_sweeps(found: Figures) -> Figures:
     return sorted(figures.values(), key=lambda figure: figure[0].rank)
 
 
+@once
 def _select_part(results: Results, part: str) -> Results:
     """Return the subset that a figure names."""
-    contest = results.textbook.primary.contest
+    book = results.textbook
+    plotted = book.plotted
     selectors: dict[str, Callable[[], Results]] = {
+        "systems": lambda: results.systems,
         "leases": lambda: select_leases(results),
         "swept": lambda: select_sweep(results),
-        "projected": lambda: select_projected(contest),
-        "main": lambda: _select_main(contest),
-        "undelayed": lambda: _select_undelayed(results.textbook),
-        "idle": lambda: select_idle(contest),
-        "failovers": lambda: failover.select_failovers(contest),
-        "crashes": lambda: failover.select_crashes(contest, _select_main(contest)),
-        "distributions": lambda: downtime.select_distributions(results.textbook),
-        "timelines": lambda: failover.select_timelines(contest),
-        "simulation.headline": lambda: _select_other_simulated(results.textbook).headline,
-        "simulated_loss": lambda: select_simulated_loss(results.textbook),
+        "by_size": lambda: select_by_size(plotted),
+        "main": lambda: _select_main(plotted),
+        "patterns": lambda: select_failure_patterns(plotted),
+        "delayed": lambda: select_delayed(plotted),
+        "projected": lambda: select_projected(plotted),
+        # A link delay costs CPU time
+        "undelayed": lambda: select_by_size(
+            plotted if book.bare_pipes.trials.empty else book.bare_pipes
+        ),
+        "idle": lambda: select_idle(plotted),
+        "failovers": lambda: failover.select_failovers(plotted),
+        "crashes": lambda: failover.select_crashes(plotted, _select_main(plotted)),
+        "distributions": lambda: downtime.select_distributions(book),
+        "timelines": lambda: failover.select_timelines(plotted),
+        "simulated_by_size": lambda: select_by_size(_select_other_simulated(book)),
+        "simulated_patterns": lambda: select_failure_patterns(book.simulation),
+        "simulated_loss": lambda: select_simulated_loss(book),
     }
-    if part in selectors:
-        return selectors[part]()
-    homes = {"systems": results, "simulation": results.textbook}
-    home = homes.get(part.partition(".")[0], contest)
-    subset: Results = attrgetter(part)(home)
-    return subset
+    return selectors[part]()
 
 
 def _select_other_simulated(book: Results) -> Results:
@@ -153,16 +159,10 @@ def _select_other_simulated(book: Results) -> Results:
     return book.simulation if others.trials.empty else others
 
 
-def _select_undelayed(book: Results) -> Results:
-    """Return the headline on bare pipes if the run has both, since a delay costs CPU time."""
-    part = book.primary if book.bare_pipes.trials.empty else book.bare_pipes
-    return part.contest.headline
-
-
-def _select_main(contest: Results) -> Results:
-    """Return the faults of the headline, under every failure detector."""
-    faults = contest.headline.trials["fault_spec"].unique()
-    return contest.select(contest.trials["fault_spec"].isin(faults))
+def _select_main(plotted: Results) -> Results:
+    """Return the faults of the plots by size, under every failure detector."""
+    faults = select_by_size(plotted).trials["fault_spec"].unique()
+    return plotted.select(plotted.trials["fault_spec"].isin(faults))
 
 
 def _list_jobs(results: Results, every: bool) -> list[Job]:
@@ -195,7 +195,7 @@ def _draw_figure(folder: Path, spec: FigureSpec, part: Results, every: bool) -> 
         figure.notes,
         is_simulation,
         is_folded,
-        figure.setup_notes,
+        figure.notes_by_fault,
     )
 
 

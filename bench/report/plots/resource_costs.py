@@ -2,19 +2,19 @@
 
 from matplotlib.figure import Figure
 
+from bench.report.data import measures
+from bench.report.data.measures import Measure
 from bench.report.data.results import Results
 from bench.report.narrative.run_metadata import format_heartbeats
 from bench.report.plots.drawing.page_figure import plot_table
 from bench.report.plots.drawing.style import FOLDED, report_figure
-from bench.report.table import estimators
 from bench.report.table.captions import format_caption
-from bench.report.table.measures import Measure
 from bench.report.table.questions import tabulate_by_size
 from bench.trial.format_names_and_units import capitalize
 
 
 @report_figure(
-    "headline",
+    "by_size",
     "Encoded payloads, without frames and heartbeats. Algorithms that send equally many messages "
     "differ in bytes if their messages grow with n.",
     needs="bytes",
@@ -22,7 +22,7 @@ from bench.trial.format_names_and_units import capitalize
 )
 def plot_bytes_by_n(results: Results) -> Figure:
     """Plot the bytes of an election and of a single message against n."""
-    return _plot_costs(results, "Bytes", [estimators.BYTES, estimators.MESSAGE_SIZE])
+    return _plot_costs(results, "Bytes", [measures.BYTES, measures.MESSAGE_SIZE])
 
 
 @report_figure(
@@ -33,7 +33,7 @@ def plot_bytes_by_n(results: Results) -> Figure:
 )
 def plot_idle_traffic_by_n(results: Results) -> Figure:
     """Plot the heartbeat traffic of an idle cluster against n."""
-    return _plot_costs(results, "Idle traffic", [estimators.IDLE_MESSAGES, estimators.IDLE_BYTES])
+    return _plot_costs(results, "Idle traffic", [measures.IDLE_MESSAGES, measures.IDLE_BYTES])
 
 
 @report_figure(
@@ -45,7 +45,7 @@ def plot_idle_traffic_by_n(results: Results) -> Figure:
 )
 def plot_cost_by_n(results: Results) -> Figure:
     """Plot the CPU time, memory, messages and context switches of a node against n."""
-    costs = [estimators.CPU_TIME, estimators.MEMORY, estimators.BUSIEST, estimators.SWITCHES]
+    costs = [measures.CPU_TIME, measures.MEMORY, measures.BUSIEST, measures.SWITCHES]
     return _plot_costs(results, "The cost of one node", costs)
 
 
@@ -53,10 +53,10 @@ def _plot_costs(results: Results, subject: str, costs: list[Measure]) -> Figure:
     """Plot each cost that was measured under the first fault, in a panel of its own."""
     part = results.select(results.trials["fault"] == results.ran[0])
     table = tabulate_by_size(part, costs)
-    setup = ", ".join(filter(None, [table.panels[0].title, format_heartbeats(part)]))
+    fault = ", ".join(filter(None, [table.panels[0].title, format_heartbeats(part)]))
     measured = [panel for panel in table.panels if panel.has_values] or table.panels
     table = table.keep(panel._replace(words=(panel.measure.note,)) for panel in measured)
-    subtitle = f"{capitalize(setup)}. {format_caption(table)} Whiskers are 95% intervals."
+    subtitle = f"{capitalize(fault)}. {format_caption(table)} Whiskers are 95% intervals."
     figure = plot_table(table, f"{subject} by {table.x.words}", subtitle)
-    figure.key.append(f"{capitalize(setup)}.")
+    figure.key.append(f"{capitalize(fault)}.")
     return figure

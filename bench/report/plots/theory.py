@@ -8,31 +8,31 @@ import numpy as np
 from matplotlib.figure import Figure
 
 from bench.report.data.grouping import Variant
+from bench.report.data.measures import MESSAGES
 from bench.report.data.results import Results
+from bench.report.data.statistic import MEAN
 from bench.report.data.theory_bounds import lower_bounds, predict_messages
 from bench.report.plots.drawing.page_figure import THEOREM, Guide, plot_table
 from bench.report.plots.drawing.style import DASHED, FOLDED, report_figure
 from bench.report.table.by_axis import Curve, Panel, tabulate
-from bench.report.table.estimators import Statistic
-from bench.report.table.measures import MESSAGES
 from bench.trial.faults.spec import read_fault
 
-MEAN = {"linewidth": 4, "alpha": 0.25}
+BROAD = {"linewidth": 4, "alpha": 0.25}
 EXTREME = {"linewidth": 0.7, "linestyle": DASHED, "alpha": 0.6}
 LOWER_BOUND = {"linewidth": 1.1, "linestyle": "dotted"}
 
 
 @report_figure(
-    "headline",
+    "by_size",
     "Markers are means, and whiskers their 95% intervals. A broad pale line is the theorem's mean, "
     "and thin dashed ones are its best and worst case; at a single size, they are short bars. Grey "
     "dotted lines are lower bounds; a bound on the mean does not limit single runs.",
     rank=FOLDED,
 )
 def plot_bounds_by_n(results: Results) -> Figure:
-    """Plot messages against n with the theorems' curves and lower bounds, a panel per setup."""
+    """Plot messages against n with the theorems' curves and lower bounds, a panel per fault."""
     x = "n" if results.trials["n"].nunique() > 1 else "algorithm"
-    table = tabulate(results, [MESSAGES], x, Statistic.MEAN)
+    table = tabulate(results, [MESSAGES], x, MEAN)
     title = "Messages, theorems and lower bounds"
     return plot_table(table, title, "", partial(_label, results), partial(_list_guides, results))
 
@@ -40,33 +40,33 @@ def plot_bounds_by_n(results: Results) -> Figure:
 def _list_guides(results: Results, panel: Panel) -> Iterator[Guide]:
     ran = sorted(section.n for section in panel.sections)
     sizes = sorted({*ran, *(round(n) for n in np.geomspace(ran[0], ran[-1], 40))})
-    setup = panel.sections[0].setup
+    conditions = panel.sections[0].conditions
     for curve in panel.curves:
-        cases = predict_messages(results, curve.name, setup.name, sizes).dropna(axis="columns")
+        cases = predict_messages(results, curve.name, conditions.name, sizes).dropna(axis="columns")
         if cases.empty:
             continue
         for case, counts in cases.items():
             if not panel.has_lines:
                 yield Guide(curve.name, [curve.points[0].x], list(counts), THEOREM)
             elif case == "mean":
-                yield Guide(curve.name, list(cases.index), list(counts), MEAN)
+                yield Guide(curve.name, list(cases.index), list(counts), BROAD)
             elif "mean" not in cases or not np.allclose(counts, cases["mean"]):
                 yield Guide(curve.name, list(cases.index), list(counts), EXTREME)
     if not panel.has_lines:
         return
-    dead = int(setup.election.spec.is_leader_crash)
-    for bound in lower_bounds(results, setup.name, [curve.name for curve in panel.curves]):
+    dead = int(conditions.spec.is_leader_crash)
+    for bound in lower_bounds(results, conditions.name, [curve.name for curve in panel.curves]):
         if shown := [n for n in sizes if bound.value(n - dead) > 0]:
             yield Guide("", shown, [bound.value(n - dead) for n in shown], LOWER_BOUND, bound.text)
 
 
 def _label(results: Results, panel: Panel, curve: Curve) -> str:
     """Label a line with its formula, if that is the one for its ids and initiators."""
-    setup = panel.sections[0].setup
-    is_usual = setup.has_random_ids and setup.initiators == "all"
+    conditions = panel.sections[0].conditions
+    is_usual = conditions.has_random_ids and conditions.initiators == "all"
     if not is_usual or np.isnan(curve.points[-1].theorem):
         return curve.label
-    formula = mean_formula(results.variant(curve.name), setup.election.fault)
+    formula = mean_formula(results.variant(curve.name), conditions.fault)
     return f"{curve.label} {formula}".strip()
 
 

@@ -1,20 +1,27 @@
 """Plot the messages of an election against its message delays."""
 
+from typing import Any
+
+import numpy as np
 import pandas as pd
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
-from bench.report.data.grouping import read_cells
-from bench.report.data.results import Results, trials_at_largest_n
-from bench.report.plots.drawing.curves import CurvePanel
+from bench.report.data.figure_subsets import trials_at_largest_n
+from bench.report.data.measures import HOPS, MESSAGES
+from bench.report.data.results import Results
+from bench.report.data.statistic import MEDIAN
 from bench.report.plots.drawing.layout import (
+    ALGORITHM_GID_PREFIX,
     MARGINS,
     PANEL,
+    add_tooltips,
     describe_conditions,
     make_panel_figure,
     set_value_axis,
 )
-from bench.report.plots.drawing.style import FOLDED, report_figure
+from bench.report.plots.drawing.style import FOLDED, algorithm_style, line_weight, report_figure
+from bench.report.table.cells import Cell, list_cells
 from bench.trial.format_names_and_units import format_count
 
 # In fractions of the panel: between a point and its label, of a character, and of a line
@@ -24,7 +31,7 @@ LINE = 0.065
 
 
 @report_figure(
-    "headline",
+    "by_size",
     "Hops are the message delays until all nodes agree if all links are "
     "equally fast: multiply them by the delay of your network, and add any timeout.",
     needs="message_delays",
@@ -36,27 +43,41 @@ def plot_messages_by_delays(results: Results) -> Figure:
     fault = rows["fault"].iloc[0]
     n = int(rows["n"].iloc[0])
     results = results.select(results.trials["fault"] == fault)
-    cells = results.cells.at(fault, n)
-    cells = cells[cells["message_delays"].gt(0) & ~cells["uncounted"]]
+    hops, messages = (list_cells(results, it, MEDIAN) for it in (HOPS, MESSAGES))
+    keys = [it for it in hops if it.n == n and hops[it].value > 0 and messages[it].has_value]
     title = "Messages against hops"
     subtitle = describe_conditions(results, "medians; whiskers are 95% intervals")
     margins = MARGINS._replace(right=0.15)
     figure, (axis,) = make_panel_figure(title, subtitle, [fault], PANEL, margins=margins)
-    panel = CurvePanel(axis, results, nudges={})
     labels = {}
-    for name, cell in read_cells(cells).items():
-        point = [[cell["messages"], cell["messages_low"], cell["messages_high"]]]
-        points = pd.DataFrame(point, index=[cell["message_delays"]])
-        panel.draw_points(name, points, "{:g} hops: {} messages", "none", format_count)
-        label = results.variant(name).label + (", after a timeout" if cell["waits"] else "")
-        labels[label] = (cell["message_delays"], cell["messages"])
-    set_value_axis(axis, "x", cells["message_delays"])
-    set_value_axis(axis, "y", cells["messages"])
+    for key in keys:
+        label = results.variant(key.algorithm).label
+        _draw_point(axis, key.algorithm, label, hops[key].value, messages[key])
+        label += ", after a timeout" if hops[key].extra else ""
+        labels[label] = (hops[key].value, messages[key].value)
+    set_value_axis(axis, "x", pd.Series([hops[key].value for key in keys]))
+    set_value_axis(axis, "y", pd.Series([messages[key].value for key in keys]))
     axis.margins(0.12)
     axis.set(xlabel="hops until all agree", ylabel="messages")
-    axis.set_title(f"{results.election(fault).title}, n = {n}")
+    axis.set_title(f"{results.conditions(fault).title}, n = {n}")
     _label_points(axis, labels)
     return figure
+
+
+def _draw_point(axis: Axes, name: str, label: str, hops: float, cell: Cell) -> None:
+    """Draw the messages of an algorithm with their interval, and give them a tooltip."""
+    colour, marker, _ = algorithm_style(name)
+    weight = line_weight(name)
+    lengths = np.nan_to_num([[cell.value - cell.low], [cell.high - cell.value]])
+    ink: Any = {"color": colour, "linestyle": "none", "linewidth": 1.4 * weight, "elinewidth": 0.7}
+    ink |= {"marker": marker, "markersize": 6, "markeredgecolor": "white", "markeredgewidth": 0.5}
+    for artist in axis.errorbar(
+        [hops], [cell.value], lengths, zorder=1 + weight, **ink
+    ).get_children():
+        artist.set_gid(ALGORITHM_GID_PREFIX + name)
+    interval = f"{format_count(cell.low)} to {format_count(cell.high)}"
+    text = f"{label}, {hops:g} hops: {cell.text} ({interval}) messages"
+    add_tooltips(axis, [hops], [cell.value], [text], name)
 
 
 def _label_points(axis: Axes, points: dict[str, tuple[float, float]]) -> None:

@@ -10,9 +10,13 @@ from typing import NamedTuple
 import pandas as pd
 
 import bench.services as services
-from bench.report.data.aggregates import medians_with_intervals
 from bench.report.data.grouping import mark_faults
-from bench.report.data.ranking import TOO_FEW, has_too_few_trials, tied_for_best
+from bench.report.data.ranking import (
+    TOO_FEW,
+    has_too_few_trials,
+    medians_with_intervals,
+    tied_for_best,
+)
 from bench.report.data.results import Results
 from bench.report.systems.claims import FastestFailover, NotRecommended
 from bench.report.systems.failover_race import Racer, list_racers
@@ -44,24 +48,26 @@ def list_matrix_cells(systems: Results) -> dict[tuple[str, int], Spots]:
     """Return every cell, by settings and size."""
     views: dict[tuple[str, int], list[SystemCell]] = {}
     for cell in list_system_cells(systems):
-        views.setdefault((cell.settings, cell.n), []).append(cell)
+        views.setdefault((cell.key.parameters, cell.key.n), []).append(cell)
     older = list_system_cells(systems.before) if systems.before else []
     past = {cell.key: make_matrix_cell(cell) for cell in older}
 
     spots: dict[tuple[str, int], Spots] = {view: {} for view in views}
     for view, cells in views.items():
         for cell, column in zip(cells, _name_columns(cells), strict=True):
-            spots[view][cell.system, column] = _add_past(make_matrix_cell(cell), past.get(cell.key))
+            spots[view][cell.key.algorithm, column] = _add_past(
+                make_matrix_cell(cell), past.get(cell.key)
+            )
     return spots
 
 
 def _name_columns(cells: list[SystemCell]) -> Iterator[str]:
     """Yield the kind of each cell's fault, or all of it if a system ran several of that kind."""
-    counts = Counter((cell.system, cell.election.spec.kind) for cell in cells)
+    counts = Counter((cell.key.algorithm, cell.conditions.spec.kind) for cell in cells)
     ambiguous = {kind for (_, kind), count in counts.items() if count > 1}
     for cell in cells:
-        kind = cell.election.spec.kind
-        yield cell.election.name if kind in ambiguous else kind
+        kind = cell.conditions.spec.kind
+        yield cell.conditions.name if kind in ambiguous else kind
 
 
 SETTING_NAMES = {  # as a reader knows them

@@ -6,8 +6,8 @@ from typing import NamedTuple
 from bench._support.plural import pluralize
 from bench.report.data.aggregates import NEARLY_ALL
 from bench.report.data.classification import Outcome
+from bench.report.data.measures import FAILOVER, LEADERLESS
 from bench.report.systems.fault_columns import shows_failover
-from bench.report.table.measures import FAILOVER, LEADERLESS
 from bench.report.table.outcomes import name_two_leaders
 from bench.report.table.system_cells import SystemCell
 from bench.trial.format_names_and_units import NOT_TESTED, format_time
@@ -68,7 +68,7 @@ def _describe_trials(cell: SystemCell) -> MatrixCell:
     untested = cell.tally.untested
     # A lock that stays taken for the whole fault is a result, but not one on split brain
     if untested == valid and not made.more:
-        return MatrixCell(NOT_TESTED, detail=f"{cell.election.label} had no effect")
+        return MatrixCell(NOT_TESTED, detail=f"{cell.conditions.label} had no effect")
     notes = [made.more] if made.more else []
     if untested:
         notes.append(f"{untested:,} of {valid:,}: split brain {NOT_TESTED}")
@@ -80,10 +80,10 @@ def _describe_trials(cell: SystemCell) -> MatrixCell:
 def _describe_time(cell: SystemCell) -> MatrixCell:
     """Build the cell of a system that recovered in most trials."""
     leaderless = cell.estimates[LEADERLESS]
-    fills_fault = leaderless.value >= NEARLY_ALL * cell.election.spec.duration_s
+    fills_fault = leaderless.value >= NEARLY_ALL * cell.conditions.spec.duration_s
     time = cell.estimates[FAILOVER]
     # If nobody took over, the time without a leader is all there is to show
-    if not shows_failover(cell.election.fault) or (fills_fault and not time.trials):
+    if not shows_failover(cell.conditions.fault) or (fills_fault and not time.trials):
         time = leaderless
     if not time.trials:
         detail = f"no failover was recorded; leaderless for {format_time(leaderless.value)}"
@@ -93,7 +93,7 @@ def _describe_time(cell: SystemCell) -> MatrixCell:
         text=format_time(time.value),
         heat=_heat(time.value),
         more="as long as the fault" if fills_fault and time.value >= leaderless.value else "",
-        detail=f"{cell.election.label}: {span} in {pluralize(time.trials, 'trial')}",
+        detail=f"{cell.conditions.label}: {span} in {pluralize(time.trials, 'trial')}",
         time=time.value,
     )
 

@@ -7,12 +7,13 @@ import numpy as np
 import pandas as pd
 
 import bench.services as services
-from bench.report.data.aggregates import median_interval
 from bench.report.data.classification import Outcome, mark_outcome
+from bench.report.data.figure_subsets import paused_ids
 from bench.report.data.grouping import map_faults
 from bench.report.data.load import load_results
 from bench.report.data.ranking import tied_for_best
-from bench.report.data.results import Results, paused_ids
+from bench.report.data.results import Results
+from bench.report.data.statistic import median_interval
 from bench.trial.execution_record import TrialVerdict
 
 ROOT = Path(__file__).parents[3]

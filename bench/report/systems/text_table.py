@@ -3,8 +3,8 @@
 import pandas as pd
 
 from bench.report.data.classification import Outcome
+from bench.report.data.measures import FAILOVER, LEADERLESS, OUTAGE, REQUESTS
 from bench.report.data.results import Results
-from bench.report.table.measures import FAILOVER, LEADERLESS, OUTAGE, REQUESTS
 from bench.report.table.system_cells import SystemCell, list_system_cells
 from bench.trial.format_names_and_units import FAILS
 
@@ -36,9 +36,9 @@ def list_systems(results: Results) -> list[list[str]]:
     """
     lines = []
     for cell in list_system_cells(results.systems):
-        name = f"{cell.system} {cell.settings}".strip()
+        name = f"{cell.key.algorithm} {cell.key.parameters}".strip()
         elected = f"{cell.ending.elected}/{cell.ending.trials}"
-        line = [name, cell.election.name, str(cell.n), elected]
+        line = [name, cell.conditions.name, str(cell.key.n), elected]
         if cell.ending.trials:
             line += _list_costs(cell)
         lines.append(line)

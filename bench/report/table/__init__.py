@@ -2,11 +2,9 @@
 
 The page, the terminal, Markdown, LaTeX, the notebook and the main plots only render it.
 
-    setups      what was done in an election, named by value
-    outcomes    how its trials ended
-    measures    what is measured
-    cells       a measure of one algorithm, and whether it can be compared
-    sections    the cells of one setup and size, and which are best
+    outcomes    how the trials of a cell ended
+    cells       a row of the table of cells, and whether it can be compared
+    sections    the cells of equal conditions and size, and which are best
     caveats     why some are not ranked
     conditions  under which they ran
     sheets      all of that for one size
@@ -14,7 +12,6 @@ The page, the terminal, Markdown, LaTeX, the notebook and the main plots only re
 
 The same cells along an axis of the run:
 
-    estimators    means, fractions and costs, besides the medians
     by_axis       a measure against an axis, in panels and curves
     captions      its title and conditions, and which trials failed
     grids         a panel as texts

@@ -4,10 +4,10 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from bench._support.formula_finder import CANNOT_TELL
+from bench.report.data.measures import ELECTED
 from bench.report.data.results import Results
 from bench.report.table.by_axis import AxisTable
 from bench.report.table.captions import describe_caveats
-from bench.report.table.estimators import ELECTED
 from bench.report.table.grids import Entry, Grid, GridColumn, make_axis_grid
 from bench.report.table.questions import count_successes, list_size_tables, list_sweep_tables
 from bench.report.table.sheets import Sheet
@@ -36,7 +36,7 @@ def summarise_sweep(results: Results, is_brief: bool = False) -> AxisSummary:
     if len(panels) > MAX_GRIDS:
         notes.append(f"Shown: {MAX_GRIDS} of {len(panels)} tables; report --export writes any.")
     cells = {point.key for panel in shown.panels for point in panel.points}
-    is_complete = cells == shown.coordinates.places.keys() and not results.trials["real"].any()
+    is_complete = cells == shown.coordinates.cells.keys() and not results.trials["real"].any()
     grids = [make_axis_grid(shown, panel, has_intervals=not is_brief) for panel in shown.panels]
     return AxisSummary(shown, grids, notes, is_complete)
 
@@ -52,7 +52,7 @@ def list_size_grids(sheet: Sheet) -> list[Grid]:
 
     With fixed ids the counts are exact, so in any case readers compare each size with a formula.
     """
-    if sheet.patterns and all(section.setup.has_random_ids for section in sheet.scorecard):
+    if sheet.patterns and all(section.conditions.has_random_ids for section in sheet.scorecard):
         return []
     tables = list_size_tables(sheet.results)
     grids = []

@@ -2,10 +2,10 @@
 
 from typing import NamedTuple
 
+from bench.report.data.measures import MESSAGES, Measure
 from bench.report.data.ranking import is_slower
 from bench.report.data.results import Results
 from bench.report.table.cells import Cell
-from bench.report.table.measures import MESSAGES, Measure
 from bench.report.table.sections import Section, list_sections
 
 
@@ -25,10 +25,10 @@ class Baseline:
 
     def __init__(self, older: Results | None) -> None:
         sections = list_sections(older) if older else []
-        self.sections = {(section.setup.name, section.n): section for section in sections}
+        self.sections = {(section.conditions.name, section.n): section for section in sections}
 
     def _find(self, section: Section, measure: Measure, name: str) -> Cell | None:
-        before = self.sections.get((section.setup.name, section.n))
+        before = self.sections.get((section.conditions.name, section.n))
         return before.columns[measure].get(name) if before else None
 
     def compare(self, section: Section, measure: Measure, name: str) -> Change | None:

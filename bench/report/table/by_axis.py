@@ -8,19 +8,28 @@ import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
-from functools import cache, partial
 from typing import NamedTuple
 
-from bench.report.data.axes import Axis, CellKey, Coordinates, Place, Value, find_axes
-from bench.report.data.grouping import Variant
+from bench.report.data.axes import Axis, Coordinates, Value, find_axes
+from bench.report.data.grouping import CellKey, Variant
+from bench.report.data.measures import (
+    DOWNTIME,
+    FAILOVER,
+    LATENCY,
+    MEASURES,
+    MESSAGES,
+    SHOWN_TIME,
+    SPURIOUS,
+    TIME,
+    Caveat,
+    Measure,
+)
 from bench.report.data.results import Results
+from bench.report.data.statistic import MEDIAN, Statistic
 from bench.report.data.theory_bounds import predict_cells
-from bench.report.table.cells import NO_ESTIMATE, Cell
+from bench.report.table.cells import Cell, list_cells
 from bench.report.table.effects import differ
-from bench.report.table.estimators import SHOWN_TIME, SPURIOUS, TIME, Statistic, estimate, key_of
-from bench.report.table.measures import DOWNTIME, FAILOVER, LATENCY, MESSAGES, Caveat, Measure
 from bench.report.table.sections import Section, list_sections, order_algorithms
-from bench.report.table.setups import describe_initiators
 from bench.trial.format_names_and_units import disambiguating_files, fault_title
 
 CASE_ORDER: dict[Value, int] = {"best": -1, "worst": 1}  # the average case lies between them
@@ -33,7 +42,6 @@ class Point(NamedTuple):
     cell: Cell
     key: CellKey
     theorem: float = math.nan  # the messages that a theorem gives for its ids
-    sample: Sequence[float] = ()  # the value of each trial, if a plot shows them
 
     @property
     def has_failures(self) -> bool:
@@ -64,7 +72,9 @@ class Panel(NamedTuple):
     x: Axis
     curves: list[Curve]
     sections: list[Section]  # from which its cells come
+    statistic: Statistic = MEDIAN
     is_measured: bool = True  # or else projected
+    shows_trials: bool = False  # whether a dot plot has a dot for each of them
 
     @property
     def title(self) -> str:
@@ -126,7 +136,7 @@ class AxisTable(NamedTuple):
     def measure_key(self) -> str:
         """Return the key of its measure, for a table that was made for one."""
         measures = {panel.measure for panel in self.panels}
-        return key_of(measures.pop() if len(measures) == 1 else TIME)
+        return (measures.pop() if len(measures) == 1 else TIME).key
 
     @property
     def stem(self) -> str:
@@ -137,30 +147,22 @@ class AxisTable(NamedTuple):
         return self._replace(panels=list(panels))
 
 
-Member = tuple[str, Section]  # an algorithm and its section: a cell with all its measures
-
-
 def tabulate(
     results: Results,
     measures: Sequence[Measure],
     x: str,
-    statistic: Statistic = Statistic.MEDIAN,
+    statistic: Statistic = MEDIAN,
     asked: Collection[str] = (),
 ) -> AxisTable:
     """Tabulate measures of `results.textbook`, or of a part of it, against the option `x`.
 
     The options in `asked` are kept apart from their faults, as in `find_axes`.
     """
-    coordinates = find_axes(results, (x, *asked))
+    coordinates = find_axes(results, x, *asked)
     table = AxisTable(results, coordinates, coordinates.options[x], statistic, [])
     maker = PanelMaker(table)
     groups = maker.group_cells()
-    return table.keep(maker.make(members, measure) for measure in measures for members in groups)
-
-
-def _key(member: Member) -> CellKey:
-    name, section = member
-    return name, section.setup.name, section.n
+    return table.keep(maker.make(keys, measure) for measure in measures for keys in groups)
 
 
 class PanelMaker:
@@ -169,10 +171,9 @@ class PanelMaker:
     def __init__(self, table: AxisTable) -> None:
         self.results = table.results
         self.x = table.x
-        self.places = table.coordinates.places
-        self.is_median = table.statistic is Statistic.MEDIAN
-        self.estimate = cache(partial(estimate, table.results, statistic=table.statistic))
-        self.theorems = predict_cells(table.results, self.places)
+        self.statistic = table.statistic
+        self.options = table.coordinates.cells
+        self.sections = {key: it for it in list_sections(table.results) for key in it.keys}
         algorithms = list(map(str, table.coordinates.list_values("algorithm")))
         self.files = disambiguating_files(algorithms, table.results.metadata.labels)
 
@@ -185,33 +186,28 @@ class PanelMaker:
         self.curve_axes = [axis for axis in further if axis.is_parameter]
         self.panel_axes = [axis for axis in further if not axis.is_parameter]
 
-    def place(self, member: Member) -> Place:
-        return self.places[_key(member)]
-
-    def group_cells(self) -> list[list[Member]]:
+    def group_cells(self) -> list[list[CellKey]]:
         """Return the cells of each panel, in the order of the scorecard, but numbers ascending."""
-        groups = defaultdict[tuple[Value | None, ...], list[Member]](list)
-        for section in list_sections(self.results):
-            for name in section.endings:
-                place = self.place((name, section))
-                values = tuple(place.get(axis.name) for axis in self.panel_axes)
-                groups[values].append((name, section))
+        groups = defaultdict[tuple[Value | None, ...], list[CellKey]](list)
+        for key in self.sections:
+            groups[tuple(self.options[key].get(axis.name) for axis in self.panel_axes)].append(key)
 
-        def order(members: list[Member]) -> list[Value]:
-            place = self.place(members[0])
-            numbers = [place.get(axis.name, 0) for axis in self.panel_axes if axis.is_numeric]
-            return [members[0][1].setup.stage, CASE_ORDER.get(place["ids"], 0), *numbers]
+        def order(keys: list[CellKey]) -> list[Value]:
+            options = self.options[keys[0]]
+            numbers = [options.get(axis.name, 0) for axis in self.panel_axes if axis.is_numeric]
+            stage = self.sections[keys[0]].conditions.stage
+            return [stage, CASE_ORDER.get(options["ids"], 0), *numbers]
 
         return sorted(groups.values(), key=order)
 
-    def make(self, members: Sequence[Member], measure: Measure) -> Panel:
-        sections = list({id(section): section for _, section in members}.values())
+    def make(self, keys: Sequence[CellKey], measure: Measure) -> Panel:
+        sections = list({(key.fault, key.n): self.sections[key] for key in keys}.values())
         if measure in (TIME, SHOWN_TIME):
             measure = _choose_time(sections, allows_downtime=measure is SHOWN_TIME)
         algorithms = order_algorithms(self.results)
         by_variant = defaultdict[Variant, list[Point]](list)
-        for member in sorted(members, key=lambda member: algorithms.index(member[0])):
-            by_variant[self._name_curve(member)].append(self._make_point(member, measure))
+        for key in sorted(keys, key=lambda key: algorithms.index(key.algorithm)):
+            by_variant[self._name_curve(key)].append(self._make_point(key, measure))
 
         curves = []
         for variant, points in by_variant.items():
@@ -223,69 +219,60 @@ class PanelMaker:
                 curves.append(Curve(variant.name, variant.label, placed))
             label = f"{variant.label} (default)" if placed else variant.label
             curves += [Curve(variant.name, label, [point]) for point in levels]
-        return Panel(self._list_words(members), measure, self.x, curves, sections)
+        words = self._list_words(sections, self.options[keys[0]])
+        return Panel(words, measure, self.x, curves, sections, self.statistic)
 
-    def _name_curve(self, member: Member) -> Variant:
+    def _name_curve(self, key: CellKey) -> Variant:
         """Return the algorithm of a cell, with those of its settings that are not on the axis."""
-        variant = self.results.variant(member[0])
+        variant = self.results.variant(key.algorithm)
         if not self.x.is_parameter:
             return variant
-        place = self.place(member)
+        options = self.options[key]
         words = [self.files[variant.algorithm]]
-        for axis in self.curve_axes:
-            if axis.name in place:
-                words.append(axis.describe(place[axis.name]))
+        words += [it.describe(options[it.name]) for it in self.curve_axes if it.name in options]
         return replace(variant, settings=", ".join(filter(None, words)))
 
-    def _make_point(self, member: Member, measure: Measure) -> Point:
-        name, section = member
-        key = _key(member)
-        if measure in section.columns:
-            cell = section.columns[measure][name]
-        else:
-            cell = section.columns[MESSAGES][name]._replace(measure=measure, caveat=None)
-        is_computed = measure in section.columns and self.is_median
-        if not is_computed and cell.caveat is not Caveat.PERIODIC:
-            value, low, high, trials = self.estimate(measure).get(key, NO_ESTIMATE)
-            cell = cell._replace(value=value, low=low, high=high, trials=trials)
-            cell = cell._replace(is_best=False, extra=0.0, sample=None)
-        if self.x.name not in ("n", "algorithm"):
-            # The scorecard has ranked it among other cells than those of this table
-            cell = cell._replace(is_best=False)
+    def _make_point(self, key: CellKey, measure: Measure) -> Point:
+        cell = list_cells(self.results, measure, self.statistic)[key]
+        if measure in MEASURES:
+            ranked = self.sections[key].columns[measure][key.algorithm]
+            # The scorecard ranks medians, and on another axis than these, among other cells
+            is_ranked = self.statistic == MEDIAN and self.x.name in ("n", "algorithm")
+            cell = cell._replace(caveat=ranked.caveat, is_best=ranked.is_best and is_ranked)
         # If the axis sets the timeouts, their effect is the question, and no caveat
         is_setting = self.x.is_parameter or self.x.name.startswith("heartbeat.")
         if is_setting and cell.caveat is Caveat.DETECTION:
             cell = cell._replace(caveat=None)
-        theorem = self.theorems.get(key, math.nan) if measure is MESSAGES else math.nan
+        theorem = math.nan
+        if measure is MESSAGES:
+            theorem = predict_cells(self.results.whole).get(key, math.nan)
         absent = None if self.x.is_numeric else "default"
-        return Point(self.place(member).get(self.x.name, absent), cell, key, theorem)
+        return Point(self.options[key].get(self.x.name, absent), cell, key, theorem)
 
-    def _list_words(self, members: Sequence[Member]) -> tuple[str, ...]:
-        """Name what the cells of a panel share."""
-        setups = [section.setup for _, section in members]
-        first = setups[0]
-        place = self.place(members[0])
+    def _list_words(self, sections: list[Section], options: dict[str, Value]) -> tuple[str, ...]:
+        """Name what the cells of a panel share. `options` are those of the first."""
+        first = sections[0].conditions
         # No option chooses which nodes of a real system start
         is_real = self.results.trials["real"].all()
-        if len(set(setups)) == 1 and not is_real:
-            words = first.title.split(", ")
+        if all(section.conditions == first for section in sections) and not is_real:
+            words = first.heading.split(", ")
             if first.has_random_ids and any(axis.name == "ids" for axis in self.panel_axes):
                 words.append("random ids")
             unnamed = [axis for axis in self.panel_axes if axis.name == "n"]
         else:
-            words = [] if self.x.name == "fault" else [fault_title(str(place["fault"]))]
-            if self.x.name != "initiators" and not first.election.beats and not is_real:
-                words.append(describe_initiators(first.initiators, first.stage))
+            words = [] if self.x.name == "fault" else [fault_title(str(options["fault"]))]
+            if self.x.name != "initiators" and not first.beats and not is_real:
+                words.append(first.describe_initiators())
             unnamed = [axis for axis in self.panel_axes if axis.name not in ("fault", "initiators")]
-        words += [axis.describe(place[axis.name]) for axis in unnamed if axis.name in place]
+        words += [axis.describe(options[axis.name]) for axis in unnamed if axis.name in options]
         return tuple(words)
 
 
 def _choose_time(sections: Sequence[Section], allows_downtime: bool) -> Measure:
     """Return what a panel asks about time. An observation has only a rate of elections."""
-    if all("observe" in section.setup.election.spec.names for section in sections):
+    if all("observe" in section.conditions.spec.names for section in sections):
         return SPURIOUS
-    faulty = [section for section in sections if not section.setup.is_first]
+    faulty = [section for section in sections if not section.conditions.is_first]
     if allows_downtime and any(section.has_downtime for section in faulty):
         return DOWNTIME
     if any(section.has_values(FAILOVER) for section in faulty):

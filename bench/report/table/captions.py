@@ -3,12 +3,19 @@
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 
-from bench.report.data.axes import Axis, CellKey
+from bench.report.data.axes import Axis
+from bench.report.data.grouping import CellKey
+from bench.report.data.measures import (
+    ELECTED,
+    FRACTIONS,
+    SPURIOUS,
+    SUCCEEDED,
+    Caveat,
+    Measure,
+)
 from bench.report.table.by_axis import AxisTable, Point
 from bench.report.table.caveats import list_caveats
 from bench.report.table.conditions import describe_conditions
-from bench.report.table.estimators import ELECTED, FRACTIONS, SPURIOUS, SUCCEEDED, count_split_brain
-from bench.report.table.measures import Caveat, Measure
 from bench.report.table.outcomes import Ending
 from bench.trial.format_names_and_units import capitalize, format_ms, format_range, join_names
 
@@ -54,7 +61,7 @@ def format_caption(table: AxisTable) -> str:
 def describe_trials(table: AxisTable) -> str:
     """Say which statistic of how many trials a table has, and under which conditions."""
     averaged = [panel for panel in table.panels if panel.measure not in (*FRACTIONS, SPURIOUS)]
-    statistic = f"{table.statistic.capitalize()}s" if averaged else "Cells"
+    statistic = f"{capitalize(table.statistic.words)}s" if averaged else "Cells"
     counts = [point.cell.trials for panel in averaged or table.panels for point in panel.points]
     sentences = [describe_conditions(table.results, table.sections, statistic, counts)]
     if followers := table.coordinates.list_followers(table.x):
@@ -85,15 +92,15 @@ def describe_failures(table: AxisTable) -> Iterator[str]:
     """Yield for each kind of failure which algorithms had it, how often and where."""
     if failed := _list_failures(table, lambda ending: ending.trials - ending.elected):
         yield f"Trials that failed to end with one leader: {failed}."
-    if split := _list_failures(table, count_split_brain):
+    if split := _list_failures(table, lambda ending: ending.split_brains):
         yield f"Trials with split brain: {split}."
-    if stale := _list_failures(table, lambda ending: ending.stale - count_split_brain(ending)):
+    if stale := _list_failures(table, lambda ending: ending.stale - ending.split_brains):
         yield f"Trials with a stale leader: {stale}."
     if unstable := _list_failures(table, lambda ending: ending.livelocks):
         yield f"Trials with a livelock, in which no leader was stable: {unstable}."
     for panel in table.panels:
         if any(point.has_failures and not point.cell.quantity for point in panel.points):
-            yield f"Where most trials failed, there is no {table.statistic}."
+            yield f"Where most trials failed, there is no {table.statistic.words}."
             return
 
 

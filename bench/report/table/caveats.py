@@ -4,9 +4,9 @@ import math
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from algorithms import ALGORITHMS
+from bench.report.data.measures import Caveat
 from bench.report.data.results import Results
 from bench.report.table.cells import Cell, Detection
-from bench.report.table.measures import Caveat
 from bench.report.table.sections import Column
 from bench.trial.failure_detector import choose_times
 from bench.trial.format_names_and_units import join_names, name_some
@@ -53,7 +53,7 @@ def _describe_detection(column: Column) -> str:
     odd = [name for name, cell in column.items() if cell.caveat is Caveat.DETECTION]
     usual = [name for name in column if name not in odd]
     verb = "detects" if len(odd) == 1 else "detect"
-    detector = column[usual[0]].detector
+    detector = column[usual[0]].detection.words
     difference = f"{name_some(odd)} {verb} faults otherwise than {name_some(usual)} ({detector})"
     flags = dict.fromkeys(flag for cell in column.values() for flag in _list_flags(cell.detection))
     steps = [f"use {' '.join(flags)}"] if flags else []

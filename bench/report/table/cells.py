@@ -1,18 +1,22 @@
-"""Compute the cells of a run: each measure of each algorithm, under each setup and at each size."""
+"""Read the rows of the table of cells as objects, with how their trials ended and behaved."""
 
 import math
-from collections.abc import Iterator
-from dataclasses import dataclass
+from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 import numpy as np
 import pandas as pd
 
-from bench.report.data.aggregates import SUMMARY_COLUMNS, read_estimates, sends_periodically
-from bench.report.data.detection import count_suspicions, has_pulse, list_detectors
-from bench.report.data.grouping import has_heartbeats, mark_faults
-from bench.report.data.results import Results
-from bench.report.table.measures import (
+from bench.report.data.aggregates import sends_periodically
+from bench.report.data.detection import count_suspicions, has_pulse, read_detector
+from bench.report.data.grouping import (
+    CELL_COLUMNS,
+    CellKey,
+    has_heartbeats,
+    mark_faults,
+    read_records,
+)
+from bench.report.data.measures import (
     DOWNTIME,
     FAILOVER,
     HOPS,
@@ -22,59 +26,75 @@ from bench.report.table.measures import (
     Caveat,
     Measure,
 )
+from bench.report.data.results import Results, once
+from bench.report.data.statistic import MEDIAN, Sample, Statistic
 from bench.report.table.outcomes import NO_VALID_TRIAL, Ending, list_endings
-from bench.report.table.setups import Setup
 from bench.trial.failure_detector import PROBE_ALL, HeartbeatTiming, ProbingTiming
 from bench.trial.format_names_and_units import format_range, format_setting, format_span
 
 PERFECT_DETECTOR = "a perfect detector"
-NO_ESTIMATE = (math.nan, math.nan, math.nan, 0)
-
-
-@dataclass(frozen=True, eq=False)
-class Sample:
-    """The value of each trial of a cell. Trials with the same seed had the same scenario."""
-
-    seeds: "np.ndarray[Any, Any]"
-    values: "np.ndarray[Any, Any]"
-
-    def subtract(self, other: "Sample") -> "pd.Series[float]":
-        """Return the difference in each scenario that both have."""
-        _, own, others = np.intersect1d(self.seeds, other.seeds, return_indices=True)
-        return pd.Series(self.values[own] - other.values[others], dtype=float)
+TIMINGS = ["heartbeat_s", "timeout_s", "max_timeout_s", "quorum_window_s", "delta_s"]
 
 
 class Detection(NamedTuple):
-    """How soon the nodes detect a fault. Both times are NaN with a perfect detector."""
+    """How the nodes of a cell detect a fault. With a perfect detector, the times are NaN."""
 
-    period_s: float = math.nan  # of the heartbeats
+    period_s: float = math.nan  # of the heartbeats; NaN if unknown, like the next three
     timeout_s: float = math.nan  # the shortest
-    owner: str = ""  # the algorithm, if the heartbeats are its own
+    max_timeout_s: float = math.nan  # of an algorithm's own heartbeats, like the next
+    quorum_window_s: float = math.nan
     delta_s: float = 1.0
+    timing: HeartbeatTiming | None = None  # of the heartbeat detector, as it was set
+    owner: str = ""  # the algorithm, if the heartbeats are its own
 
     @property
     def key(self) -> str:
         """Return a text that is equal for equal timings."""
         return f"{self.period_s:.4g} {self.timeout_s:.4g}"
 
+    @property
+    def words(self) -> str:
+        """Describe it, with the values that set it so."""
+        if self.timing:
+            timeout = format_setting(self.timing.timeout)
+            words = (
+                f"heartbeats every {format_setting(self.timing.period)} ms, timeout {timeout} ms"
+            )
+            return f"{words}, {PROBE_ALL}" if isinstance(self.timing, ProbingTiming) else words
+        return self._describe_own_heartbeats() if self.owner else PERFECT_DETECTOR
+
+    def _describe_own_heartbeats(self) -> str:
+        """Name their period, the range of the timeout and the quorum window, where known."""
+        if math.isnan(self.period_s):
+            return "own heartbeats"
+        parts = [f"own heartbeats every {format_setting(self.period_s)} ms"]
+        if not math.isnan(self.timeout_s):
+            bound = "at least " if math.isnan(self.max_timeout_s) else ""
+            timeouts = format_range([self.timeout_s, self.max_timeout_s], format_setting)
+            parts.append(f"timeout {bound}{timeouts} ms")
+        if not math.isnan(self.quorum_window_s):
+            parts.append(f"quorum window {format_setting(self.quorum_window_s)} ms")
+        return ", ".join(parts)
+
 
 class Cell(NamedTuple):
-    """One measure of one algorithm, under one setup and at one size."""
+    """A statistic of one measure, over the trials that have the same conditions."""
 
     measure: Measure
-    value: float  # the median; NaN if there is none, and infinite if that trial had no leader
-    low: float  # the 95% interval; NaN with too few trials
-    high: float
-    trials: int  # of which it is the median
-    engine: str
     ending: Ending
-    detector: str  # how the nodes detect a fault, in words
+    # From here to `sample`, its row in the table of cells
+    value: float = math.nan  # NaN if there is none, and infinite if that trial had no leader
+    low: float = math.nan  # the 95% interval; NaN with too few trials
+    high: float = math.nan
+    trials: int = 0  # that have the measure
+    least: float = math.nan
+    most: float = math.nan
+    sample: Sample | None = None
     detection: Detection = Detection()
     caveat: Caveat | None = None
     is_best: bool = False
     # Of a time, the part in which the algorithm waited; beside messages, those of the detector
     extra: float = 0.0
-    sample: Sample | None = None
 
     @property
     def has_value(self) -> bool:
@@ -130,115 +150,79 @@ class Cell(NamedTuple):
 
 
 class Behaviour(NamedTuple):
-    """How the nodes of a cell detect a fault, and what most of its trials did."""
+    """What the trials of a cell did, whatever is measured."""
 
-    engine: str
-    algorithm: str  # as the command line accepts it
-    has_own_heartbeats: bool
-    uses_heartbeats: bool  # its own, or those of a failure detector
-    heartbeat_s: float  # the period; NaN if unknown, like the next
-    timeout_s: float  # the shortest
-    max_timeout_s: float  # of its own heartbeats, like the next
-    quorum_window_s: float
-    delta_s: float
-    timing: HeartbeatTiming | None  # of the heartbeat detector, as it was set
-    is_cpu_bound: bool
-    is_silent: bool  # whether it elected with fewer messages than reach all nodes
+    ending: Ending
+    detection: Detection
+    caveats: set[Caveat]  # that hold for most of its finished trials
+    extras: dict[Measure, float]  # as in `Cell`
 
-    @property
-    def detector(self) -> str:
-        """Say how the nodes detect a fault, with the values that set it so."""
-        if self.timing:
-            timeout = format_setting(self.timing.timeout)
-            words = (
-                f"heartbeats every {format_setting(self.timing.period)} ms, timeout {timeout} ms"
-            )
-            return f"{words}, {PROBE_ALL}" if isinstance(self.timing, ProbingTiming) else words
-        return self._describe_own_heartbeats() if self.uses_heartbeats else PERFECT_DETECTOR
-
-    def _describe_own_heartbeats(self) -> str:
-        """Name their period, the range of the timeout and the quorum window, where known."""
-        if math.isnan(self.heartbeat_s):
-            return "own heartbeats"
-        parts = [f"own heartbeats every {format_setting(self.heartbeat_s)} ms"]
-        if not math.isnan(self.timeout_s):
-            bound = "at least " if math.isnan(self.max_timeout_s) else ""
-            timeouts = format_range([self.timeout_s, self.max_timeout_s], format_setting)
-            parts.append(f"timeout {bound}{timeouts} ms")
-        if not math.isnan(self.quorum_window_s):
-            parts.append(f"quorum window {format_setting(self.quorum_window_s)} ms")
-        return ", ".join(parts)
-
-    @property
-    def detection(self) -> Detection:
-        if not self.uses_heartbeats:
-            return Detection()
-        owner = "" if self.timing else self.algorithm
-        return Detection(self.heartbeat_s, self.timeout_s, owner, self.delta_s)
-
-    def find_caveat(self, measure: Measure) -> Caveat | None:
-        """Return why a measure of these trials says nothing about the algorithm, if it does."""
-        holds = {
-            Caveat.CPU_BOUND: self.is_cpu_bound,
-            Caveat.PERIODIC: self.has_own_heartbeats and self.is_silent,
-        }
-        return next((caveat for caveat in measure.caveats if holds.get(caveat)), None)
-
-
-def compute_cells(results: Results, setups: list[Setup]) -> Iterator[tuple[str, Setup, int, Cell]]:
-    """Yield every cell with its algorithm, setup and size."""
-    by_name = {setup.name: setup for setup in setups}
-    endings = list_endings(results, SUMMARY_COLUMNS)
-    behaviours = _observe(results)
-    extras = _list_extras(results)
-    for measure in MEASURES:
-        estimates = estimate_measure(results, measure)
-        samples = list_samples(results, measure)
-        for key, behaviour in behaviours.items():
-            algorithm, fault, n = key
-            caveat = behaviour.find_caveat(measure) if key in estimates else None
+    def make_cell(self, measure: Measure, statistic: Statistic, row: Sequence[Any]) -> Cell:
+        """Make the cell of a row of the table, which is empty if no trial has the measure."""
+        cell = Cell(measure, self.ending, *row)
+        caveat = next((it for it in measure.caveats if row and it in self.caveats), None)
+        if caveat is Caveat.PERIODIC:
             # An election by heartbeats takes time, unless the nodes agree from the start
-            if caveat is Caveat.PERIODIC and measure.is_time and estimates[key][0] > 0:
-                caveat = None
-            ending = endings.get(key, NO_VALID_TRIAL)
-            if ending.lacks_majority and not caveat:
-                caveat = Caveat.NO_MAJORITY
-            has_value = key in estimates and caveat is not Caveat.PERIODIC
-            cell = Cell(
-                measure,
-                *(estimates[key] if has_value else NO_ESTIMATE),
-                engine=behaviour.engine,
-                ending=ending,
-                detector=behaviour.detector,
-                detection=behaviour.detection,
-                caveat=caveat,
-                extra=extras.get(measure, {}).get(key, 0.0),
-                sample=samples.get(key),
-            )
-            yield algorithm, by_name[fault], int(n), cell
+            takes_time = measure.is_time and cell.sample and np.median(cell.sample.values) > 0
+            cell, caveat = (cell, None) if takes_time else (Cell(measure, self.ending), caveat)
+        if self.ending.lacks_majority and measure in MEASURES:
+            caveat = caveat or Caveat.NO_MAJORITY
+        extra = self.extras.get(measure, 0.0) if statistic == MEDIAN else 0.0
+        return cell._replace(detection=self.detection, caveat=caveat, extra=extra)
 
 
-def estimate_measure(
-    results: Results, measure: Measure
-) -> dict[Any, tuple[float, float, float, int]]:
-    """Return the median of each cell, its interval, and the number of trials."""
-    estimates = read_estimates(measure.select_trials(results), SUMMARY_COLUMNS, measure.column)
-    return {key: estimate[:4] for key, estimate in estimates.items()}
+@once
+def list_cells(results: Results, measure: Measure, statistic: Statistic) -> dict[CellKey, Cell]:
+    """Return every cell, also one in which no trial has the measure, in the order of the run."""
+    if results.whole is not results:
+        cells = list_cells(results.whole, measure, statistic)
+        return {key: cells[key] for key in results.cell_rows}
+    table = results.tabulate(measure, statistic)
+    rows = {key: row for key, *row in table.itertuples(name=None)}
+    behaviours = _observe(results).items()
+    return {key: it.make_cell(measure, statistic, rows.get(key, ())) for key, it in behaviours}
 
 
-def list_samples(results: Results, measure: Measure) -> dict[Any, Sample]:
-    """Return the values of each cell's trials."""
-    trials = measure.select_trials(results)[[*SUMMARY_COLUMNS, "seed", measure.column]].dropna()
-    seeds = trials["seed"].to_numpy()
-    values = trials[measure.column].to_numpy(dtype=float)
-    cells = trials.groupby(SUMMARY_COLUMNS).indices
-    return {key: Sample(seeds[rows], values[rows]) for key, rows in cells.items()}
+@once
+def _observe(results: Results) -> dict[CellKey, Behaviour]:
+    trials = results.trials
+    cells = [trials[key] for key in CELL_COLUMNS]
+    periodic = set(trials.loc[sends_periodically(trials), "algorithm"])
+    periodic.update(name for name in results.algorithms if has_pulse(results, name))
+    settings = trials[["detector", *TIMINGS]].assign(beats=has_heartbeats(trials))
+    marks = _mark_caveats(trials, periodic).astype(float).where(trials["finished"])
+    frames = (
+        settings.groupby(cells, sort=False).first(),
+        marks.groupby(cells, sort=False).mean() > 0.5,
+        _list_extras(results).groupby(cells, sort=False).median().fillna(0.0),
+    )
+    endings = list_endings(results, CELL_COLUMNS)
+
+    found = {}
+    for key, own, usual, extras in zip(results.cell_rows, *map(read_records, frames), strict=True):
+        detection = Detection()
+        if own["beats"] or key.algorithm in periodic:
+            text = "" if has_pulse(results, key.algorithm) else own["detector"]
+            timing = read_detector(text, own["heartbeat_s"], own["timeout_s"])
+            owner = "" if timing else results.variant(key.algorithm).algorithm
+            detection = Detection._make([*(own[name] for name in TIMINGS), timing, owner])
+        caveats = {caveat for caveat, holds in usual.items() if holds}
+        found[key] = Behaviour(endings.get(key, NO_VALID_TRIAL), detection, caveats, extras)
+    return found
 
 
-def _list_extras(results: Results) -> dict[Measure, dict[Any, float]]:
-    """Return the median of what `Cell.extra` holds, by measure and cell."""
+def _mark_caveats(trials: pd.DataFrame, periodic: set[str]) -> pd.DataFrame:
+    """Mark the trials of which a measure may say nothing. `periodic` have their own heartbeats."""
+    has_elected = trials["failover_time_s"].notna() | (trials["faults_planned"] == 0)
+    has_elected |= mark_faults(trials, lambda fault: not fault.node_faults)
+    reaches_all = trials["messages"] >= trials["n"] - 1
+    is_periodic = trials["algorithm"].isin(periodic) & has_elected & ~reaches_all
+    return pd.DataFrame({Caveat.CPU_BOUND: trials["cpu_bound"], Caveat.PERIODIC: is_periodic})
+
+
+def _list_extras(results: Results) -> pd.DataFrame:
+    """Return what `Cell.extra` is the median of, in the finished trials, by measure."""
     trials = results.finished
-    cells = [trials[key] for key in SUMMARY_COLUMNS]
     waited = trials["waited_s"].astype(float)
     extras = {
         MESSAGES: count_suspicions(results),
@@ -248,51 +232,4 @@ def _list_extras(results: Results) -> dict[Measure, dict[Any, float]]:
         FAILOVER: waited.where(waited <= trials[FAILOVER.column], 0.0),
         DOWNTIME: waited.where(waited <= trials[DOWNTIME.column], 0.0),
     }
-    return {measure: own.groupby(cells).median().to_dict() for measure, own in extras.items()}
-
-
-def _observe(results: Results) -> dict[Any, Behaviour]:
-    """Return the behaviour of each cell, in the order of the trials."""
-    trials = results.trials
-    cells = [trials[key] for key in SUMMARY_COLUMNS]
-    settings = _list_settings(results).groupby(cells, sort=False).first()
-
-    # A mark holds for a cell if it does for most of its finished trials
-    marks = _mark_trials(trials).astype(float).where(trials["finished"])
-    usual = marks.groupby(cells, sort=False).mean() > 0.5
-
-    rows = settings.join(usual).itertuples(name=None)
-    return {key: Behaviour(*fields) for key, *fields in rows}
-
-
-def _list_settings(results: Results) -> pd.DataFrame:
-    """Return the fields of `Behaviour` that all trials of a cell share."""
-    trials = results.trials
-    periodic = set(trials.loc[sends_periodically(trials), "algorithm"])
-    periodic.update(name for name in results.algorithms if has_pulse(results, name))
-    names = {name: results.variant(name).algorithm for name in results.algorithms}
-    has_own_heartbeats = trials["algorithm"].isin(periodic)
-    return pd.DataFrame(
-        {
-            "engine": trials["engine"],
-            "algorithm_name": trials["algorithm"].map(names),
-            "has_own_heartbeats": has_own_heartbeats,
-            "uses_heartbeats": has_heartbeats(trials) | has_own_heartbeats,
-            "heartbeat_s": trials["heartbeat_s"],
-            "timeout_s": trials["timeout_s"],
-            "max_timeout_s": trials["max_timeout_s"],
-            "quorum_window_s": trials["quorum_window_s"],
-            "delta_s": trials["delta_s"],
-            "timing": list_detectors(results),
-        }
-    )
-
-
-def _mark_trials(trials: pd.DataFrame) -> pd.DataFrame:
-    """Return the fields of `Behaviour` in which the trials of a cell may differ."""
-    has_elected = trials["failover_time_s"].notna() | (trials["faults_planned"] == 0)
-    has_elected |= mark_faults(trials, lambda fault: not fault.node_faults)
-    reaches_all = trials["messages"] >= trials["n"] - 1
-    return pd.DataFrame(
-        {"is_cpu_bound": trials["cpu_bound"], "is_silent": has_elected & ~reaches_all}
-    )
+    return pd.DataFrame(extras).reindex(results.trials.index)

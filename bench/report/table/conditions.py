@@ -5,14 +5,15 @@ from collections.abc import Iterator, Sequence
 
 import pandas as pd
 
-from bench.report.data.grouping import is_graph, trial_conditions
+from bench.report.data.condition_columns import read_conditions
+from bench.report.data.grouping import is_graph
+from bench.report.data.measures import MESSAGES
 from bench.report.data.results import Results
 from bench.report.narrative.run_metadata import (
     format_delta,
     list_unlabelled_parameters,
     list_unusual_options,
 )
-from bench.report.table.measures import MESSAGES
 from bench.report.table.sections import Section
 from bench.trial.format_names_and_units import (
     ENGINE_LABELS,
@@ -27,7 +28,7 @@ from bench.trial.network.latency import choose_delta
 
 MAX_DETECTORS = 3  # that the conditions name
 
-Conditions = dict[str, str]  # a phrase for each topic
+Phrases = dict[str, str]  # a phrase for each topic
 
 
 def list_conditions(
@@ -35,13 +36,13 @@ def list_conditions(
     sections: Sequence[Section],
     statistic: str = "Medians",
     counts: Sequence[int] = (),
-) -> Conditions:
+) -> Phrases:
     """Say where the trials of some sections ran, with which ids, links and failure detector.
 
     `counts` are the trials behind each value, if they are not those of the messages.
     """
     trials = results.trials
-    is_shown = trials["fault"].isin([section.setup.name for section in sections])
+    is_shown = trials["fault"].isin([section.conditions.name for section in sections])
     trials = trials[is_shown & trials["n"].isin([section.n for section in sections])]
     cells = [cell for section in sections for cell in section.columns[MESSAGES].values()]
     counts = [*filter(None, counts or (cell.trials or cell.ending.trials for cell in cells))] or [0]
@@ -52,7 +53,7 @@ def list_conditions(
     delta = format_delta(trials)
     conditions = {
         "Trials": f"{values} {engines}",
-        **dict(_describe_shared(trial_conditions(trials, results.metadata), results)),
+        **dict(_describe_shared(read_conditions(trials), results)),
         "Options": "; ".join(list_unusual_options(results, trials)),
         "Parameters": "; ".join(list_unlabelled_parameters(results, trials)),
         "Timeouts": f"timeouts are multiples of {delta}" if delta else "",
@@ -88,8 +89,8 @@ def _describe_detectors(sections: Sequence[Section]) -> str:
     """Say how the nodes of some sections detect faults; a first election has none to detect."""
     detectors = set[str]()
     for section in sections:
-        if not section.setup.is_first:
-            detectors.update(cell.detector for cell in section.columns[MESSAGES].values())
+        if not section.conditions.is_first:
+            detectors.update(cell.detection.words for cell in section.columns[MESSAGES].values())
     if len(detectors) > MAX_DETECTORS:
         return f"faults are detected with {len(detectors)} different timings"
     return f"faults are detected by {', or '.join(sorted(detectors))}" if detectors else ""
@@ -97,7 +98,7 @@ def _describe_detectors(sections: Sequence[Section]) -> str:
 
 def _describe_restarts(results: Results, sections: Sequence[Section]) -> str:
     """Name the algorithms that survive a fault only because the suite runs them again."""
-    faulty = [section for section in sections if not section.setup.is_first]
+    faulty = [section for section in sections if not section.conditions.is_first]
     names = dict.fromkeys(name for section in faulty for name in section.endings)
     labels = [results.variant(name).label for name in names if results.is_one_shot(name)]
     if not labels:

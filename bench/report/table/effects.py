@@ -5,8 +5,8 @@ from collections.abc import Hashable, Iterable, Sequence
 
 import numpy as np
 
+from bench.report.data.measures import MESSAGES, Measure
 from bench.report.table.cells import Cell
-from bench.report.table.measures import MESSAGES, Measure
 from bench.report.table.sections import Section
 
 
@@ -20,8 +20,7 @@ def differ(cells: Iterable[Cell]) -> bool:
 
 def get_family(section: Section) -> Hashable:
     """Return what sections share that differ only in conditions, such as the cores or the ids."""
-    election = section.setup.election
-    return election.fault, election.beats, section.n
+    return section.conditions.fault, section.conditions.beats, section.n
 
 
 def list_changed(sections: Sequence[Section]) -> set[Measure]:

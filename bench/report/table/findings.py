@@ -12,8 +12,8 @@ import pandas as pd
 from bench._support.plural import pluralize
 from bench.report.data.classification import Outcome, mark_outcome, mark_served
 from bench.report.data.grouping import map_faults
+from bench.report.data.measures import Caveat
 from bench.report.data.results import Results
-from bench.report.table.measures import Caveat
 from bench.report.table.sections import Section
 from bench.report.table.sheets import default_sheet, list_sheets
 from bench.trial.execution_record import TrialVerdict
@@ -53,7 +53,7 @@ class Finding(NamedTuple):
 def list_findings(book: Results) -> list[Finding]:
     """Describe the algorithms of a run's main table, also by their simulated trials."""
     trials = book.trials
-    trials = trials[trials["algorithm"].isin(book.primary.algorithms) & ~trials["invalid"]]
+    trials = trials[trials["algorithm"].isin(book.main.algorithms) & ~trials["invalid"]]
     if trials.empty:
         return []
     situations = map_faults(trials, _name_situation).mask(trials["no_majority"], NO_MAJORITY)
@@ -126,13 +126,13 @@ def _describe_length(trials: pd.DataFrame) -> str:
 
 def _describe_fault_tolerance(book: Results, trials: pd.DataFrame) -> Iterator[str]:
     """Say who had a leader again after a crash, or else after the faults that ran, and how soon."""
-    sheets = [it for it in list_sheets(book.primary) if any(map(_hits_nodes, it.sections))]
+    sheets = [it for it in list_sheets(book.main) if any(map(_hits_nodes, it.sections))]
     if not sheets:
         yield "not tested: no node failed. Add -f leader-crash."
         return
     sheet = default_sheet(sheets)
     sections = _choose_plainest_faults(sheet.sections)
-    is_shown = trials["fault"].isin([section.setup.name for section in sections])
+    is_shown = trials["fault"].isin([section.conditions.name for section in sections])
     shown = trials[is_shown & (trials["n"] == sheet.n)]
     if shown.empty:
         yield "not tested: no fault found its target."
@@ -161,7 +161,7 @@ def _choose_plainest_faults(sections: Sequence[Section]) -> list[Section]:
 
     def order(section: Section) -> tuple[bool, bool, bool]:
         is_crash = _is_leader_crash(section)
-        is_alone = is_crash and _name_situation(section.setup.election.spec) == CRASH
+        is_alone = is_crash and _name_situation(section.conditions.spec) == CRASH
         return section.lacks_majority, not is_crash, not is_alone
 
     faulty = list(filter(_hits_nodes, sections))
@@ -169,11 +169,11 @@ def _choose_plainest_faults(sections: Sequence[Section]) -> list[Section]:
 
 
 def _is_leader_crash(section: Section) -> bool:
-    return _list_node_faults(section.setup.election.spec) == {"leader-crash"}
+    return _list_node_faults(section.conditions.spec) == {"leader-crash"}
 
 
 def _hits_nodes(section: Section) -> bool:
-    return bool(_list_node_faults(section.setup.election.spec))
+    return bool(_list_node_faults(section.conditions.spec))
 
 
 def _describe_time(sections: Sequence[Section], names: set[str]) -> str:
@@ -260,7 +260,7 @@ def _name_algorithms(
     book: Results, own: pd.DataFrame, trials: pd.DataFrame, situation: str | None = None
 ) -> str:
     """Name the algorithms of some trials; with a `situation` that all met, perhaps by the rest."""
-    everyone = book.primary.algorithms
+    everyone = book.main.algorithms
     names = set(own["algorithm"])
     labels = [book.variant(name).label for name in everyone if name in names]
     others = [book.variant(name).label for name in everyone if name not in names]

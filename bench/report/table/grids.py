@@ -5,11 +5,11 @@ from enum import Enum, auto
 from typing import NamedTuple
 
 from bench.report.data.axes import Value
+from bench.report.data.measures import FRACTIONS, SPLIT_BRAIN, SPURIOUS, SUCCEEDED, Caveat
+from bench.report.data.statistic import MEAN
 from bench.report.table.by_axis import AxisTable, Curve, Panel, Point
 from bench.report.table.captions import label_measure
 from bench.report.table.cells import Cell
-from bench.report.table.estimators import FRACTIONS, SPLIT_BRAIN, SPURIOUS, SUCCEEDED, Statistic
-from bench.report.table.measures import Caveat
 from bench.report.table.outcomes import Outcome
 from bench.trial.format_names_and_units import capitalize
 
@@ -62,7 +62,7 @@ class Grid(NamedTuple):
 
 def make_axis_grid(table: AxisTable, panel: Panel, has_intervals: bool = True) -> Grid:
     """Return a row for each curve of a panel, and a column for each value of its axis."""
-    is_mean = table.statistic is Statistic.MEAN and panel.measure not in (*FRACTIONS, SPURIOUS)
+    is_mean = table.statistic == MEAN and panel.measure not in (*FRACTIONS, SPURIOUS)
     name = label_measure(panel.measure)
     name = capitalize(f"mean {name}" if is_mean else name)
 

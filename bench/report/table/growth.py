@@ -8,9 +8,9 @@ import pandas as pd
 
 from algorithms.formula import Formula
 from bench._support.formula_finder import FOUND, MIN_SIZES, describe_counts
+from bench.report.data.conditions import Conditions
 from bench.report.data.grouping import Variant
 from bench.report.data.theory_bounds import predict
-from bench.report.table.setups import Setup
 
 # A formula's order shows at these sizes, where each order has this slope on log scales
 LARGE_SIZES = (1024, 8192)
@@ -23,18 +23,18 @@ GROWTH_NOTE = (
 )
 
 
-def describe_growth(variant: Variant, setup: Setup, trials: pd.DataFrame) -> str:
+def describe_growth(variant: Variant, conditions: Conditions, trials: pd.DataFrame) -> str:
     """Describe the messages of an algorithm's finished trials; one size gives an empty string.
 
     A few sizes cannot tell n from n log n, so the theorem comes first, even with one size.
     """
     medians = trials.groupby("n")["messages"].median()
-    if order := _proven_order(variant, setup, medians[medians > 0]):
+    if order := _proven_order(variant, conditions, medians[medians > 0]):
         return order
     if len(medians) < 2:
         return ""
     dead = trials["dead"].str.count(r"\d+")
-    crashed = 0 if setup.is_first else 1
+    crashed = 0 if conditions.is_first else 1
     messages = trials["messages"].groupby(trials["n"] - dead - crashed)
     # One trial for each size does not show whether counts vary, so it takes a further size
     has_evidence = messages.size().min() > 1 or len(medians) > MIN_SIZES
@@ -49,20 +49,24 @@ def explain_growth(texts: Iterable[str]) -> Iterator[str]:
         yield FOUND_NOTE
 
 
-def _proven_order(variant: Variant, setup: Setup, medians: "pd.Series[float]") -> str | None:
+def _proven_order(
+    variant: Variant, conditions: Conditions, medians: "pd.Series[float]"
+) -> str | None:
     """Return the order of the theorem's mean, or of the case that ids in a fixed order reach."""
     known = variant.built_in
     if known is None:
         return None
-    fault = "none" if setup.is_first else "leader-crash"
-    cases = predict(variant.algorithm, fault, setup.initiators, medians.index, variant.parameters)
+    fault = "none" if conditions.is_first else "leader-crash"
+    cases = predict(
+        variant.algorithm, fault, conditions.initiators, medians.index, variant.parameters
+    )
     medians = medians[cases.index]
     if cases.empty or ((medians < cases["best"]) | (medians > cases["worst"])).any():
         return None
     reached = [case for case in ("best", "worst") if (medians == cases[case]).all()]
-    case = "mean" if setup.has_random_ids else next(iter(reached), None)
-    bounds = getattr(known.claims, setup.initiators)
-    crashed = 0 if setup.is_first else 1
+    case = "mean" if conditions.has_random_ids else next(iter(reached), None)
+    bounds = getattr(known.claims, conditions.initiators)
+    crashed = 0 if conditions.is_first else 1
     count = _read_formula(getattr(bounds, case), crashed) if case else None
     small, large = LARGE_SIZES
     if count is None or not count(small) > 0:

@@ -69,6 +69,11 @@ class Ending(NamedTuple):
         return [*others, f"{last} for {self.duration}" if self.duration else last]
 
     @property
+    def split_brains(self) -> int:
+        """Count the trials with split brain. It is the worst outcome, so no other hides it."""
+        return self.affected if self.outcome is Outcome.SPLIT_BRAIN else 0
+
+    @property
     def frequency(self) -> str:
         """Return `in 2 of 5`, or an empty string if all trials had the outcome."""
         return self.share and f"in {self.share}"

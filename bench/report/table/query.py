@@ -6,15 +6,15 @@ from typing import Any, NamedTuple
 import pandas as pd
 
 from bench.errors import BadInputError
-from bench.report.data.aggregates import SUMMARY_COLUMNS
-from bench.report.data.axes import Axis, CellKey, Coordinates, find_axes
+from bench.report.data.axes import Axis, Coordinates, find_axes
 from bench.report.data.figure_subsets import name_settings
+from bench.report.data.grouping import CELL_COLUMNS, CellKey
+from bench.report.data.measures import MESSAGES, SHOWN_TIME, TIME, Measure, find_measure
 from bench.report.data.results import Results
+from bench.report.data.statistic import parse_statistic
 from bench.report.table.by_axis import AxisTable, Panel, Point, tabulate
 from bench.report.table.captions import format_whole_caption
 from bench.report.table.effects import changes_only_time
-from bench.report.table.estimators import SHOWN_TIME, TIME, Statistic, find_measure, key_of
-from bench.report.table.measures import MESSAGES, Measure
 from bench.report.table.questions import tabulate_sweep
 from bench.report.table.sections import list_sections
 from bench.trial.algorithm_names import normalize_name, select_algorithms
@@ -69,23 +69,21 @@ def query(results: Results, question: Question) -> AxisTable:
         BadInputError: if the run has no such measure, option or value.
     """
     measure, x, statistic, where = question
-    if statistic not in list(Statistic):
-        raise BadInputError(f"no statistic {statistic!r}; choose median or mean")
     part = _choose_part(results, where)
     asked = []
     for word, texts in where.items():
         asked.append(_find_option(part, word))
         part = _select(part, asked[-1], question.algorithms if asked[-1] == "algorithm" else texts)
     coordinates = find_axes(part)
-    name = find_axes(part.primary).main.name if x is None else _find_option(part, x)
+    name = find_axes(part.main).main.name if x is None else _find_option(part, x)
     if measure is None:
         chosen = _choose_measure(part, coordinates, name)
     else:
-        chosen = find_measure(part, measure)
-    table = tabulate(part, [chosen], name, Statistic(statistic), asked)
+        chosen = find_measure(part.trials, measure)
+    table = tabulate(part, [chosen], name, parse_statistic(statistic), asked)
     panels = [panel for panel in table.panels if panel.x_values and _is_measured(panel)]
     if not panels:
-        missing = measure or key_of(chosen)
+        missing = measure or chosen.key
         raise BadInputError(f"no trial here has measured {missing!r}; try time or elected")
     return table.keep(panels)
 
@@ -109,7 +107,7 @@ def _choose_part(results: Results, where: Mapping[str, Sequence[str]]) -> Result
 def _choose_measure(results: Results, coordinates: Coordinates, x: str) -> Measure:
     if coordinates.axes.get(x) in coordinates.sweeps:
         for table in tabulate_sweep(results, coordinates.axes[x]):
-            measure = find_measure(results, table.measure_key)
+            measure = find_measure(results.trials, table.measure_key)
             return SHOWN_TIME if measure is TIME else measure
     is_about_time = results.trials["real"].any() or changes_only_time(list_sections(results))
     return SHOWN_TIME if is_about_time else MESSAGES
@@ -119,7 +117,7 @@ def _find_option(results: Results, word: str) -> str:
     """Return the option that a word means, also `raft.timeout` and the keyword `pause_for`."""
     faults = map(read_fault, results.trials["fault_spec"].unique())
     fault_values = [name for fault in faults for name in fault.values]
-    options = find_axes(results, fault_values).options
+    options = find_axes(results, *fault_values).options
     spellings = {"_".join(name.replace("-", ".").split(".")): name for name in options}
     parameter = word.rpartition(".")[2]
     for name in (word, spellings.get(word), ALIASES.get(word), f"param.{parameter}", parameter):
@@ -131,37 +129,36 @@ def _find_option(results: Results, word: str) -> str:
 
 def _select(results: Results, name: str, texts: Sequence[str]) -> Results:
     """Keep the cells with one of some values, and the algorithms that have no such parameter."""
-    coordinates = find_axes(results, [name])
+    coordinates = find_axes(results, name)
     axis = coordinates.options[name]
-    places = coordinates.places
+    cells = coordinates.cells
     kept = []
     for text in texts or [""]:
         if name == "algorithm":
             variants = find_variants(results, text)
-            matches = [key for key in places if key[0] in variants]
+            matches = [key for key in cells if key.algorithm in variants]
         else:
-            matches = [key for key in places if _matches(results, coordinates, key, axis, text)]
+            matches = [key for key in cells if _matches(results, coordinates, key, axis, text)]
         if not matches:
             values = ", ".join(map(axis.format, coordinates.list_values(name)))
             raise BadInputError(f"no trial has {name} {text!r}; choose from {values}")
         kept += matches
     if axis.is_parameter:
-        owners = {place["algorithm"] for place in places.values() if name in place}
-        kept += [key for key, place in places.items() if place["algorithm"] not in owners]
-    is_kept = pd.MultiIndex.from_frame(results.trials[SUMMARY_COLUMNS]).isin(kept)
+        owners = {options["algorithm"] for options in cells.values() if name in options}
+        kept += [key for key, options in cells.items() if options["algorithm"] not in owners]
+    is_kept = pd.MultiIndex.from_frame(results.trials[CELL_COLUMNS]).isin(kept)
     return results.select(pd.Series(is_kept, results.trials.index))
 
 
 def _matches(
     results: Results, coordinates: Coordinates, key: CellKey, axis: Axis, text: str
 ) -> bool:
-    algorithm, fault, _ = key
-    if coordinates.places[key].get(axis.name, "default") == axis.parse(text):
+    if coordinates.cells[key].get(axis.name, "default") == axis.parse(text):
         return True
     if axis.is_parameter and text == "default":
-        given = split_parameters(results.variant(algorithm).parameters)
+        given = split_parameters(results.variant(key.algorithm).parameters)
         return axis.name.removeprefix("param.") not in given
-    spec = results.election(fault).spec
+    spec = results.conditions(key.fault).spec
     return axis.name == "fault" and text in (spec.text, spec.kind)
 
 
@@ -171,8 +168,8 @@ def make_frame(table: AxisTable) -> pd.DataFrame:
     axes = dict.fromkeys([coordinates.options["algorithm"], table.x, *coordinates.axes.values()])
     rows = []
     for point in (point for panel in table.panels for point in panel.points):
-        place = coordinates.places[point.key] | {"n": point.key[2]}
-        row = {_name_column(axis): place.get(axis.name) for axis in axes}
+        options = coordinates.cells[point.key] | {"n": point.key.n}
+        row = {_name_column(axis): options.get(axis.name) for axis in axes}
         rows.append(row | _list_fields(point))
     frame = pd.DataFrame(rows)
     if "latency_ms" in frame and "delay_ms" not in frame:
@@ -189,7 +186,7 @@ def _list_fields(point: Point) -> dict[str, Any]:
     cell = point.cell
     scale = cell.measure.scale
     return {
-        "measure": key_of(cell.measure),
+        "measure": cell.measure.key,
         "value": scale * cell.value,
         "low": scale * cell.low,
         "high": scale * cell.high,
@@ -198,6 +195,6 @@ def _list_fields(point: Point) -> dict[str, Any]:
         "trials": cell.ending.trials,
         "elected": cell.ending.elected,
         "outcome": cell.ending.text,
-        "caveat": cell.caveat.value.format(detector=cell.detector) if cell.caveat else "",
+        "caveat": cell.caveat.value.format(detector=cell.detection.words) if cell.caveat else "",
         "two_leaders_ms": 1e3 * cell.ending.overlap_s,
     }

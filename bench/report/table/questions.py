@@ -4,23 +4,25 @@ from collections.abc import Sequence
 
 from bench.report.data.axes import Axis, find_axes
 from bench.report.data.figure_subsets import name_settings, select_leases
-from bench.report.data.results import Results
-from bench.report.table.by_axis import AxisTable, tabulate
-from bench.report.table.estimators import (
+from bench.report.data.measures import (
     ELECTED,
     FRACTIONS,
+    MESSAGES,
     SHOWN_TIME,
     SPLIT_BRAIN,
     SUCCEEDED,
-    Statistic,
+    Measure,
 )
-from bench.report.table.measures import MESSAGES, Measure
+from bench.report.data.results import Results, once
+from bench.report.data.statistic import MEAN, MEDIAN
+from bench.report.table.by_axis import AxisTable, tabulate
 from bench.trial.ids_initiators_seed import EXTREMES
 
 
+@once
 def select_sweep(results: Results) -> Results:
     """Return the algorithms or else the real systems if they have a sweep, or no trial."""
-    parts = [results.textbook.primary]
+    parts = [results.textbook.main]
     # TTLs have their own figure
     if select_leases(results).trials.empty:
         parts.append(name_settings(results.systems))
@@ -38,7 +40,7 @@ def _is_mostly_swept(results: Results) -> bool:
     table = tabulate(results, [ELECTED], coordinates.main.name)
     curves = [curve for panel in table.panels for curve in panel.curves]
     swept = sum(len(curve.points) for curve in curves if len(curve.points) > 1)
-    return 2 * swept >= len(coordinates.places)
+    return 2 * swept >= len(coordinates.cells)
 
 
 def list_sweep_tables(results: Results, time: Measure = SHOWN_TIME) -> list[AxisTable]:
@@ -95,4 +97,4 @@ def tabulate_by_size(results: Results, measures: Sequence[Measure]) -> AxisTable
     # Beside the best and the worst case stands the average case, which theorems give as a mean
     has_extremes = not set(EXTREMES).isdisjoint(coordinates.list_values("ids"))
     is_mean = has_extremes and list(measures) == [MESSAGES]
-    return tabulate(results, measures, x, Statistic.MEAN if is_mean else Statistic.MEDIAN)
+    return tabulate(results, measures, x, MEAN if is_mean else MEDIAN)

@@ -1,18 +1,14 @@
-"""Group the cells of one setup and size, and decide by one rule which of them are best."""
+"""Group the cells of equal conditions and size, and decide by one rule which of them are best."""
 
 import math
 from collections import defaultdict
 from itertools import chain, takewhile
 from operator import attrgetter
 from typing import NamedTuple
-from weakref import WeakKeyDictionary
 
-from bench.report.data.aggregates import median_interval
-from bench.report.data.cell_table import CellTable
-from bench.report.data.ranking import is_slower
-from bench.report.data.results import Results
-from bench.report.table.cells import Cell, compute_cells
-from bench.report.table.measures import (
+from bench.report.data.conditions import Conditions, Stage, choose_plainest
+from bench.report.data.grouping import CellKey
+from bench.report.data.measures import (
     DOWNTIME,
     FAILOVER,
     HOPS,
@@ -22,8 +18,11 @@ from bench.report.table.measures import (
     Caveat,
     Measure,
 )
+from bench.report.data.ranking import is_slower
+from bench.report.data.results import Results, once
+from bench.report.data.statistic import MEDIAN, median_interval
+from bench.report.table.cells import Cell, list_cells
 from bench.report.table.outcomes import Ending, Outcome
-from bench.report.table.setups import Setup, Stage, choose_plainest, list_setups
 
 ROUNDING = 1e-6  # a relative difference below this is none
 # One such cell leaves its column without a ranking. CPU-bound times change their order from run to
@@ -33,13 +32,14 @@ Column = dict[str, Cell]  # one measure, by algorithm
 
 
 class Section(NamedTuple):
-    """All cells of one setup at one size."""
+    """The cells of all algorithms under the same conditions and at one size."""
 
-    setup: Setup
+    conditions: Conditions
     n: int
     columns: dict[Measure, Column]
     is_scored: bool  # whether the scorecard shows it; otherwise it is a failure pattern
-    has_downtime: bool = False  # older runs lack it
+    has_downtime: bool  # older runs lack it
+    keys: list[CellKey]  # of its cells
 
     @property
     def endings(self) -> dict[str, Ending]:
@@ -58,14 +58,14 @@ class Section(NamedTuple):
     @property
     def election_time(self) -> Measure:
         """Return the latency of a first election, or else the failover time."""
-        return LATENCY if self.setup.is_first else FAILOVER
+        return LATENCY if self.conditions.is_first else FAILOVER
 
     @property
     def scored(self) -> list[Measure]:
         """Return the measures that the scorecard shows: messages, and others that have values."""
         if not self.is_scored:
             return []
-        due = [measure for measure in self.columns if self.setup.stage in measure.stages]
+        due = [measure for measure in self.columns if self.conditions.stage in measure.stages]
         due = [it for it in due if it is not (FAILOVER if self.has_downtime else DOWNTIME)]
         return [measure for measure in due if measure is MESSAGES or self.has_values(measure)]
 
@@ -81,12 +81,12 @@ class Section(NamedTuple):
 
     @property
     def title(self) -> str:
-        title = self.setup.title
+        title = self.conditions.heading
         return f"{title}, {Caveat.NO_MAJORITY.value}" if self.lacks_majority else title
 
     def format_row_title(self, time: Measure | None = None) -> str:
         """Return its title in a matrix of times, by default of its own `time`."""
-        scope = "latency" if (time or self.time) is LATENCY else self.setup.scope
+        scope = "latency" if (time or self.time) is LATENCY else self.conditions.scope
         return f"{self.title} ({scope})" if scope else self.title
 
     @property
@@ -136,44 +136,39 @@ def _is_larger(cell: Cell, other: Cell) -> bool:
         return True
     if not (cell.sample and other.sample):
         return False
-    low, _ = median_interval(cell.sample.subtract(other.sample))
+    low, _ = median_interval(cell.sample.subtract(other.sample).select_independent())
     return low > ROUNDING * cell.value
 
 
-# A page asks for those of the same trials many times
-_sections = WeakKeyDictionary[CellTable, list[Section]]()
-
-
+@once
 def list_sections(results: Results) -> list[Section]:
-    """List the sections of a run of algorithms, by setup and ascending size."""
-    if results.cells not in _sections:
-        _sections[results.cells] = [] if results.trials.empty else _make_sections(results)
-    return list(_sections[results.cells])
-
-
-def _make_sections(results: Results) -> list[Section]:
-    setups = list_setups(results)
-    scored = choose_plainest(setups, Stage.FIRST_ELECTION)
-    scored += choose_plainest(setups, Stage.LEADER_CRASH)
-    found = defaultdict[tuple[Setup, int], dict[Measure, Column]](lambda: defaultdict(dict))
-    for algorithm, setup, n, cell in compute_cells(results, setups):
-        found[setup, n][cell.measure][algorithm] = cell
-
+    """List the sections of a run of algorithms, by their conditions and ascending size."""
+    listed = results.list_conditions()
+    scored = choose_plainest(listed, Stage.FIRST_ELECTION)
+    scored += choose_plainest(listed, Stage.LEADER_CRASH)
     order = order_algorithms(results)
+    keys = defaultdict[str, dict[int, list[CellKey]]](lambda: defaultdict(list))  # by fault and n
+    for key in sorted(results.cell_rows, key=lambda it: (it.n, order.index(it.algorithm))):
+        keys[key.fault][int(key.n)].append(key)
+
     sections = []
-    for setup, n in sorted(found, key=lambda key: (setups.index(key[0]), key[1])):
-        columns = {}
-        for measure in MEASURES:
-            cells = found[setup, n][measure]
-            column = {name: cells[name] for name in order if name in cells}
-            # Caveats come first, since a cell that has one does not compete
-            if not setup.is_first:
-                column = _mark_other_detectors(column)
-            if setup in scored and setup.stage in measure.stages:
-                column = _mark_best(column)
-            columns[measure] = column
-        sections.append(Section(setup, n, columns, setup in scored, results.has_downtime))
+    for conditions in listed:
+        is_scored = conditions in scored
+        for n, own in keys[conditions.name].items():
+            columns = {it: _make_column(results, own, it, conditions, is_scored) for it in MEASURES}
+            sections.append(Section(conditions, n, columns, is_scored, results.has_downtime, own))
     return sections
+
+
+def _make_column(
+    results: Results, keys: list[CellKey], measure: Measure, conditions: Conditions, is_scored: bool
+) -> Column:
+    cells = list_cells(results, measure, MEDIAN)
+    column = {key.algorithm: cells[key] for key in keys}
+    # Caveats come first, since a cell that has one does not compete
+    if not conditions.is_first:
+        column = _mark_other_detectors(column)
+    return _mark_best(column) if is_scored and conditions.stage in measure.stages else column
 
 
 def order_algorithms(results: Results) -> list[str]:

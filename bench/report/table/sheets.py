@@ -3,14 +3,14 @@
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from bench.report.data.results import Results
+from bench.report.data.conditions import Conditions, Stage
+from bench.report.data.measures import DOWNTIME, FAILOVER, MESSAGES, Measure
+from bench.report.data.results import Results, once
 from bench.report.table.caveats import list_caveats
 from bench.report.table.conditions import describe_conditions, format_headline
 from bench.report.table.growth import describe_growth
-from bench.report.table.measures import DOWNTIME, FAILOVER, MESSAGES, Measure
 from bench.report.table.outcomes import MEANINGS, WORST_FIRST, Outcome
 from bench.report.table.sections import Section, list_sections, order_algorithms
-from bench.report.table.setups import Setup, Stage
 from bench.trial.labels import list_needs
 
 
@@ -20,7 +20,6 @@ class Sheet(NamedTuple):
     results: Results
     n: int
     sections: list[Section]
-    growth: dict[tuple[Setup, str], str]  # of the messages, by setup and algorithm
 
     @property
     def headline(self) -> str:
@@ -50,10 +49,12 @@ class Sheet(NamedTuple):
         """Return the first election and the leader crash that a summary shows."""
 
         def order(section: Section) -> tuple[bool, bool, bool]:
-            setup = section.setup
-            return not section.is_comparable, not setup.has_random_ids, setup.initiators != "all"
+            own = section.conditions
+            return not section.is_comparable, not own.has_random_ids, own.initiators != "all"
 
-        by_stage = ([it for it in self.scorecard if it.setup.stage is stage] for stage in Stage)
+        by_stage = (
+            [it for it in self.scorecard if it.conditions.stage is stage] for stage in Stage
+        )
         return [min(sections, key=order) for sections in by_stage if sections]
 
     @property
@@ -62,7 +63,7 @@ class Sheet(NamedTuple):
 
         def order(section: Section) -> tuple[int, bool]:
             worst = min(map(WORST_FIRST.index, section.outcomes))
-            return worst, section.setup.election.spec.kind != "partition:leader-alone"
+            return worst, section.conditions.spec.kind != "partition:leader-alone"
 
         return min((it for it in self.patterns if not it.is_uneventful), key=order, default=None)
 
@@ -84,8 +85,8 @@ class Sheet(NamedTuple):
     def list_growth(self, section: Section) -> dict[str, str]:
         """Return how the messages of a section grow with n, by algorithm, where that is known."""
         names = [name for name, cell in section.columns[MESSAGES].items() if cell.has_value]
-        orders = {name: self.growth.get((section.setup, name), "") for name in names}
-        return {name: order for name, order in orders.items() if order}
+        orders = _list_growth(self.results, section.conditions) if section.is_scored else {}
+        return {name: orders[name] for name in names if orders.get(name)}
 
     def list_caveats(self, sections: Sequence[Section]) -> list[str]:
         """Say why some values of the scorecard are not ranked."""
@@ -103,14 +104,13 @@ def list_sheets(results: Results) -> list[Sheet]:
     """Return a sheet for each size of some algorithms' trials, ascending."""
     sections = list_sections(results)
     # An idle cluster has a plot of its own
-    elections = [section for section in sections if section.setup.stage is not Stage.IDLE]
+    elections = [section for section in sections if section.conditions.stage is not Stage.IDLE]
     shown = elections or sections
-    growth = _list_growth(results, shown)
     sheets = []
     for n in sorted({section.n for section in shown}):
         own = [section for section in shown if section.n == n]
-        own.sort(key=lambda it: (it.setup.stage, it.is_scored and not it.is_comparable))
-        sheets.append(Sheet(results, n, own, growth))
+        own.sort(key=lambda it: (it.conditions.stage, it.is_scored and not it.is_comparable))
+        sheets.append(Sheet(results, n, own))
     return sheets
 
 
@@ -124,13 +124,12 @@ def default_sheet(sheets: Sequence[Sheet]) -> Sheet:
     return max(sheets, key=extent)
 
 
-def _list_growth(results: Results, sections: Sequence[Section]) -> dict[tuple[Setup, str], str]:
-    """Describe the growth of the messages in each setup of the scorecard."""
-    growth = {}
-    for setup in {section.setup for section in sections if section.is_scored}:
-        own = results.finished["fault"] == setup.name
-        counts = results.finished.loc[own, ["algorithm", "n", "dead", "messages"]]
-        for name, trials in counts.groupby("algorithm"):
-            variant = results.variant(str(name))
-            growth[setup, str(name)] = describe_growth(variant, setup, trials)
-    return growth
+@once
+def _list_growth(results: Results, conditions: Conditions) -> dict[str, str]:
+    """Describe how the messages grow under some conditions, by algorithm."""
+    own = results.finished["fault"] == conditions.name
+    counts = results.finished.loc[own, ["algorithm", "n", "dead", "messages"]]
+    by_name = {str(name): trials for name, trials in counts.groupby("algorithm")}
+    return {
+        name: describe_growth(results.variant(name), conditions, it) for name, it in by_name.items()
+    }

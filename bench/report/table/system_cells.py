@@ -5,11 +5,14 @@ from typing import NamedTuple
 import pandas as pd
 
 import bench.services as services
-from bench.report.data.aggregates import NO_ESTIMATE, Estimate, read_estimates, tally_systems
-from bench.report.data.grouping import CELL_COLUMNS, ElectionKind, read_cells
-from bench.report.data.results import Results
-from bench.report.table.measures import SYSTEM_MEASURES, Measure
-from bench.report.table.outcomes import NO_VALID_TRIAL, Ending, list_endings
+from bench.report.data.aggregates import tally_systems
+from bench.report.data.conditions import Conditions
+from bench.report.data.grouping import CELL_COLUMNS, CellKey, read_cells
+from bench.report.data.measures import SYSTEM_MEASURES, Measure
+from bench.report.data.results import Results, once
+from bench.report.data.statistic import MEDIAN
+from bench.report.table.cells import Cell, list_cells
+from bench.report.table.outcomes import Ending
 
 
 class Tally(NamedTuple):
@@ -30,20 +33,13 @@ class Tally(NamedTuple):
 class SystemCell(NamedTuple):
     """The trials of one real system, at one of its settings and sizes, under one fault."""
 
-    system: str
-    settings: str
-    n: int
-    election: ElectionKind
+    key: CellKey
+    conditions: Conditions
     ending: Ending
-    estimates: dict[Measure, Estimate]
+    estimates: dict[Measure, Cell]
     tally: Tally
     has_quorum: bool
     uses_stand_in: bool
-
-    @property
-    def key(self) -> tuple[str, str, int, str]:
-        """Return its values of `CELL_COLUMNS`."""
-        return self.system, self.settings, self.n, self.election.name
 
     @property
     def failed(self) -> int:
@@ -56,34 +52,24 @@ class SystemCell(NamedTuple):
         return self.failed > self.ending.elected
 
 
+@once
 def list_system_cells(systems: Results) -> list[SystemCell]:
     """List the cells of some trials of real systems, in the order in which they ran."""
     trials = systems.trials
     if trials.empty:
         return []
-    endings = list_endings(systems, CELL_COLUMNS)
-    columns = {
-        measure: read_estimates(systems.finished, CELL_COLUMNS, measure.column)
-        for measure in SYSTEM_MEASURES
-    }
+    columns = {it: list_cells(systems, it, MEDIAN) for it in SYSTEM_MEASURES}
     traits = trials.assign(uses_stand_in=uses_stand_in(trials)).groupby(CELL_COLUMNS)
     traits_by_cell = read_cells(traits[["has_quorum", "uses_stand_in"]].any())
+    tallies = read_cells(tally_systems(trials))
 
     cells = []
-    for key, tally in read_cells(tally_systems(trials)).items():
-        system, settings, n, fault = key
-        estimates = {measure: column.get(key, NO_ESTIMATE) for measure, column in columns.items()}
-        cell = SystemCell(
-            system=system,
-            settings=settings,
-            n=int(n),
-            election=systems.election(fault),
-            ending=endings.get(key, NO_VALID_TRIAL),
-            estimates=estimates,
-            tally=Tally(**tally),
-            **traits_by_cell[key],
-        )
-        cells.append(cell)
+    for key in systems.cell_rows:
+        estimates = {measure: column[key] for measure, column in columns.items()}
+        ending = estimates[SYSTEM_MEASURES[0]].ending
+        conditions = systems.conditions(key.fault)
+        tally = Tally(**tallies[key])
+        cells.append(SystemCell(key, conditions, ending, estimates, tally, **traits_by_cell[key]))
     return cells
 
 

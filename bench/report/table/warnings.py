@@ -60,7 +60,7 @@ def describe_failures(results: Results) -> str | None:
     }
     parts = []
     for words, failed in kinds.items():
-        elections = map(results.election, failed["fault"].unique())
+        elections = map(results.conditions, failed["fault"].unique())
         if faults := list(dict.fromkeys(fault_title(election.fault) for election in elections)):
             parts.append(f"{len(failed):,} {words} ({_list_some(faults)})")
     if not parts:
@@ -145,7 +145,7 @@ def _format_broken_cells(results: Results, broken: pd.DataFrame) -> str:
     places = []
     for name, fault in cells.itertuples(index=False, name=None):
         algorithm = results.variant(name).label
-        election = results.election(fault).label
+        election = results.conditions(fault).label
         places.append(f"{algorithm} under {election}")
     return _list_some(places)
 
@@ -160,7 +160,7 @@ def describe_livelocks(results: Results) -> str | None:
     livelocked = trials[trials["livelock"].isin([True])]
     for (name, fault, n), stuck in livelocked.groupby(keys, sort=False):
         availability = stuck["availability"].median()
-        who = f"{results.variant(str(name)).label} under {results.election(str(fault)).label}"
+        who = f"{results.variant(str(name)).label} under {results.conditions(str(fault)).label}"
         count = f"n = {n}, {len(stuck):,} of {sizes[name, fault, n]:,} trials"
         changes = f"{stuck['leader_changes'].median():,.0f} leader changes"
         cost = f"a median of {changes} and {availability:.0%} availability"

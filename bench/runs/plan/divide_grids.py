@@ -52,7 +52,8 @@ def drop_repeated_cells(grids: Sequence[Settings]) -> list[Settings]:
 def _identify(grid: Settings, algorithm: str, n: int, fault: str) -> Hashable:
     """Return what is equal for the same cell of two grids."""
     alone = _keep_algorithms(grid, (algorithm,))
-    return repr(replace(alone, nodes=(n,), faults=(fault,), trials=0, also=(), project=False))
+    alone = replace(alone, also=(), project=False, brief=False, section="")
+    return repr(replace(alone, nodes=(n,), faults=(fault,), trials=0))
 
 
 def _keep_algorithms(grid: Settings, names: tuple[str, ...]) -> Settings:

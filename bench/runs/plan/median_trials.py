@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from itertools import islice
 from statistics import median_low
 
-from bench.runs.plan.trial_numbering import Cell, Schedule
+from bench.runs.plan.trial_numbering import CellIndex, Schedule
 from bench.trial.events import MAX_EVENTS, Log
 from bench.trial.faults.spec import read_fault
 from bench.trial.row import Row, Trial
@@ -58,9 +58,9 @@ def measure_distance(downtime: float, other: float) -> float:
     return 0.0 if downtime == other else abs(downtime - other)
 
 
-def choose_cells(planned: Schedule) -> list[Cell]:
+def choose_cells(planned: Schedule) -> list[CellIndex]:
     """List the first cell of each algorithm and fault of nodes, at the size that has the most."""
-    by_size = defaultdict[int, dict[tuple[str, str, str], Cell]](dict)
+    by_size = defaultdict[int, dict[tuple[str, str, str], CellIndex]](dict)
     for cell in planned.list_cells():
         _, grid, n, fault = planned.blocks[cell.block]
         if read_fault(fault).node_faults:

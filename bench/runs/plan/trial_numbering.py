@@ -38,8 +38,8 @@ class Block(NamedTuple):
         return [engine.exclusion_reason(self.grid, it, self.fault) for it in self.grid.algorithms]
 
 
-class Cell(NamedTuple):
-    """Trials that differ in their repetition alone."""
+class CellIndex(NamedTuple):
+    """Where a schedule has a cell: the trials that differ in their repetition alone."""
 
     block: int  # its index
     algorithm: int  # its index in the grid of the block
@@ -88,13 +88,13 @@ class Schedule(Sequence[Planned]):
 
     # -- one trial ---------------------------------------------------------------------------------
 
-    def cell_of(self, number: int) -> Cell:
+    def cell_of(self, number: int) -> CellIndex:
         """Return the cell of a trial."""
         within = number % self.total
         begun = bisect_right(self.blocks, within, key=lambda block: block.numbers.start)
         block = self.blocks[begun - 1]
         place = within - block.numbers.start
-        return Cell(begun - 1, place % len(block.grid.algorithms))
+        return CellIndex(begun - 1, place % len(block.grid.algorithms))
 
     def grid_of(self, number: int) -> Settings:
         return self.blocks[self.cell_of(number).block].grid
@@ -152,14 +152,14 @@ class Schedule(Sequence[Planned]):
 
     def count_cells(self) -> dict[int, int]:
         """Count the trials of each cell, keyed by the number of its first one."""
-        firsts = dict[Cell, int]()
+        firsts = dict[CellIndex, int]()
         counts = Counter[int]()
         for number in self.numbers:
             first = firsts.setdefault(self.cell_of(number), number)
             counts[first] += 1
         return counts
 
-    def list_cells(self) -> list[Cell]:
+    def list_cells(self) -> list[CellIndex]:
         """List all cells in the order of their first trials."""
         return [self.cell_of(first) for first in self.count_cells()]
 
@@ -186,7 +186,7 @@ class Schedule(Sequence[Planned]):
             numbers += sorted(taken[at])
         return self.pick(numbers)
 
-    def list_numbers(self, cell: Cell) -> Iterator[int]:
+    def list_numbers(self, cell: CellIndex) -> Iterator[int]:
         """Yield the trial numbers of a cell without end, repeating the schedule."""
         numbers, grid, _, _ = self.blocks[cell.block]
         own = numbers[cell.algorithm :: len(grid.algorithms)]
@@ -218,7 +218,7 @@ class Schedule(Sequence[Planned]):
 
     def split_runnable(self) -> tuple["Schedule", list[str]]:
         """Return the trials that this machine can run, and the skip reasons of the others."""
-        skip_reasons = dict[Cell, str | None]()
+        skip_reasons = dict[CellIndex, str | None]()
         for number in self.count_cells():
             skip_reasons[self.cell_of(number)] = self.skip_reason(number)
         if not any(skip_reasons.values()):

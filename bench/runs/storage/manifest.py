@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from bench.engines.base.interface import Settings
 from bench.engines.simulate.cpu_scheduler import FittedCosts
+from bench.trial.ids_initiators_seed import SPREAD
 from bench.trial.network.measurements import Measurement
 from bench.trial.row import NEW_RULES_SCHEMA, SCHEMA
 
@@ -112,6 +113,8 @@ class Manifest(Struct):
         manifest.parse_hosts()
         if manifest.settings and manifest.schema < NEW_RULES_SCHEMA:
             manifest.settings = _with_old_rules(manifest.settings)
+        if manifest.settings and "brief" not in stored["settings"]:
+            manifest.settings = _with_brief(manifest.settings)
         # Earlier versions did not call a run finished if it skipped trials, but counted its trials
         if manifest.skipped and manifest.trials is not None:
             manifest.finished = True
@@ -149,6 +152,12 @@ class Manifest(Struct):
         """List the latency files that both store under one name with different contents."""
         theirs = other.measurements
         return [name for name, it in self.measurements.items() if theirs.get(name, it) != it]
+
+
+def _with_brief(settings: Settings) -> Settings:
+    """Return the settings of an earlier version, in which only `make bench` had both initiators."""
+    initiators = {grid.initiators for grid in settings.grids}
+    return replace(settings, brief={"all", SPREAD} <= initiators)
 
 
 def _with_old_rules(settings: Settings) -> Settings:

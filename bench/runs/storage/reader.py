@@ -29,7 +29,8 @@ from bench.trial.faults.catalogue import FAULTS
 from bench.trial.row import SCHEMA, KindCount, Row, SystemTrial, Trial
 
 KIND_COLUMNS = ("trial", "kind", "class", "count", "bytes")
-LIST_COLUMNS = {"ids", "initiators", "dead"}  # columns with numbers and commas
+# Columns with numbers and commas
+LIST_COLUMNS = {"ids", "initiators", "dead", "option_ids", "option_initiators"}
 WORD_COLUMNS = {"engine", "verdict", "stop"}  # columns with one word of ours
 VERDICTS = tuple(TrialVerdict)
 MAX_NAME_BYTES = 255  # of a directory

@@ -6,7 +6,7 @@ The tests compare whole rows of each table, so a new column fails until it has a
 import pytest
 
 from bench._compat.retired.report_outcomes import count_crashes, outages_by_fault, outcomes_by_fault
-from bench.report.data.results import count_messages_by_kind
+from bench.report.data.figure_subsets import count_messages_by_kind
 from tests.helpers.fake_runs import HEARTBEAT
 from tests.helpers.written_runs import FAILED, KILLED, plain, run_of, system_trials, trials
 

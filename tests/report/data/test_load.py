@@ -84,6 +84,14 @@ CASES = {
         {},
         {"waits": [True, False, True, False]},
     ),
+    "conditions": (
+        [
+            *trials(initiators=["0", "0,1", "0,1"], option_ids="random", option_initiators=["all", "spread", "0,1"]),
+            *trials(fault="leader-crash", detector=HEARTBEAT, initiators="0"),  # an older row
+        ],
+        {},
+        {"initiated_by": ["one", "one", "0,1", "all"], "option_ids": ["random"] * 4, "section": ["main"] * 4},
+    ),
     "failover": (
         [
             *trials(fault_log=[CRASH, PAUSE, f"{CRASH}; {PAUSE}"], failover_s=2.0, leaderless_s=5.0, observed_s=9.0),
@@ -94,7 +102,7 @@ CASES = {
             *system_trials(fault_log=PAUSE, failover_s=[2.0, None], leaderless_s=5.0),
         ],
         {},
-        {"failover_time_s": [2, 2, 5, 6, None, 5, None, 5, 5, 5]},
+        {"failover_time_s": [2, 2, 5, 6, None, 5, None, 5, 5, 5], "leader_faults": [1, 1, 2, 2, 1, 1, 1, 0, 1, 1]},
     ),
     "a paused leader led before schema 5": (
         [

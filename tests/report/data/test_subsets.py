@@ -1,17 +1,23 @@
 """Which trials of a written run each part of a report gets, and what they are called."""
 
+import pickle
 from dataclasses import replace
 
 import pandas as pd
 import pytest
 
-from bench.report.data.figure_subsets import name_settings, select_idle, select_leases, select_projected, select_swept
-from bench.report.data.grouping import (
-    ElectionKind,
-    name_comparable_elections,
-    name_comparable_parameters,
-    needs_quorum,
+from bench.report.data.conditions import Conditions, describe_all_conditions, name_conditions
+from bench.report.data.figure_subsets import (
+    name_settings,
+    select_by_size,
+    select_delayed,
+    select_failure_patterns,
+    select_idle,
+    select_leases,
+    select_projected,
 )
+from bench.report.data.grouping import name_comparable_parameters, needs_quorum
+from bench.report.data.measures import MESSAGES
 from bench.report.data.projected_latency import list_clusters, projected_at, projected_sizes
 from bench.report.page_views import explain_gap
 from bench.runs.projection.deployments import Deployment
@@ -38,15 +44,15 @@ def test_the_subsets_of_a_run(tmp_path) -> None:
         trials(fault=["leader-crash", "none:for=1s", "delay:1ms"], detector=HEARTBEAT, n=4),  # 6 to 8
         trials(fault=["none", "loss:0.1"], **SIMULATED),  # 9 and 10
     )
-    assert numbers(run.primary) == [*range(9)]
+    assert numbers(run.main) == [*range(9)]
     assert numbers(run.simulation) == [9, 10]
-    assert numbers(run.headline) == [0, 1, 2]
-    assert numbers(only(run, 3, 6).headline) == [3]
-    assert numbers(only(run, 6, 7).headline) == [6, 7]
+    assert numbers(select_by_size(run)) == [0, 1, 2]
+    assert numbers(select_by_size(only(run, 3, 6))) == [3]
+    assert numbers(select_by_size(only(run, 6, 7))) == [6, 7]
     assert numbers(run.plain) == [0, 1, 3, 4, 5, 9]
-    assert numbers(run.disturbed) == [2, 6, 8, 10]
-    assert plain(run.delayed.trials[["trial", "delay"]]) == {"trial": [0, 3, 4], "delay": [0, 0.001, 0.002]}
-    assert numbers(only(run, 0, 1).delayed) == []
+    assert numbers(select_failure_patterns(run)) == [2, 6, 8, 10]
+    assert plain(select_delayed(run).trials[["trial", "delay"]]) == {"trial": [0, 3, 4], "delay": [0, 0.001, 0.002]}
+    assert numbers(select_delayed(only(run, 0, 1))) == []
     assert (run.engine, run.sizes) == ("processes, simulate", [4, 8, 16])
     assert [run.here, run.simulation.here] == ["one machine", "simulated links"]
     assert [run.tell_place(run.faults[at]) for at in (0, -1)] == ["one machine", "simulated links"]
@@ -63,9 +69,9 @@ def test_the_subsets_of_a_run(tmp_path) -> None:
     ]
 
 
-def test_of_more_than_six_faults_the_headline_has_the_plain_ones(tmp_path) -> None:
+def test_of_more_than_six_faults_the_plots_by_size_have_the_plain_ones(tmp_path) -> None:
     run = run_of(tmp_path / "run", trials(fault=["none", *(f"loss:0.{digit}" for digit in range(1, 8))]))
-    assert [len(only(run, *part).headline.trials) for part in (range(6), range(7), range(1, 8))] == [6, 1, 7]
+    assert [len(select_by_size(only(run, *part)).trials) for part in (range(6), range(7), range(1, 8))] == [6, 1, 7]
 
 
 def test_what_ran_and_what_is_left_out(tmp_path) -> None:
@@ -97,7 +103,7 @@ def test_variants_and_namesakes_get_names_of_their_own(tmp_path) -> None:
         *("Bully", "Bully [victory=wait]", "Ring"),
         *("Mine [a.py]", "Mine [a.py, k=1]", "Mine [b.py]"),
     ]
-    assert numbers(book.contest) == [0, 1, 3, 4, 5, 6]
+    assert numbers(book.plotted) == [0, 1, 3, 4, 5, 6]
     assert book.join_names(["bully", "ring"]) == "Bully and Ring"
     assert book.join_names(["bully", "ring"], "or") == "Bully or Ring"
     systems = name_settings(run.systems)
@@ -114,7 +120,7 @@ def test_each_condition_that_differs_gets_into_the_name_of_the_fault(tmp_path) -
         ({"dead": [0]}, {"dead": "0"}, "dead 0"),
         ({"ids": "worst", "algorithms": ["ring"]}, {"algorithm": "ring"}, "ids worst"),
         ({"latency": "5ms"}, {}, "latency 5ms"),
-        ({"cores": "2"}, {}, "cores 2"),
+        ({"cores": "2"}, {"cores": "2"}, "cores 2"),
         ({"delta": "1ms"}, {}, "delta 1ms"),
         ({"initiators": "one"}, {"initiators": "0"}, "one initiator"),
         ({"topology": "torus"}, {"topology": "torus"}, "topology torus"),
@@ -125,11 +131,39 @@ def test_each_condition_that_differs_gets_into_the_name_of_the_fault(tmp_path) -
     rows = [trials(), *(trials(**columns) for _, columns, _ in others), trials()]
     run = run_of(tmp_path / "run", *rows, settings=GRID | {"also": [GRID | grid for grid, _, _ in others]})
     assert [*run.trials["fault"]] == ["none", *(f"none · {words}" for _, _, words in others), "none"]
-    names, _ = name_comparable_elections(run.trials, run.metadata)
+    names, _ = name_conditions(run.trials, describe_all_conditions(run.trials))
     assert [name.removeprefix("none · ") for name in names] == [
         *("none", "none", "ids worst", "latency 5ms", "cores 2", "none", "initiators one"),
         *("torus", "none", "initiators one · heartbeats", "none"),
     ]
+
+
+def test_a_row_has_its_conditions_whatever_its_number(tmp_path) -> None:
+    stored = {"option_ids": ["worst", "random", "worst"], "option_initiators": "all", "option_delta": "auto"}
+    run = run_of(tmp_path / "run", trials(**stored), settings=GRID | {"ids": "best"})
+    assert [*run.trials["fault"]] == ["none · ids worst", "none", "none · ids worst"]
+
+
+def test_a_grid_names_its_section_and_any_other_gets_the_default(tmp_path) -> None:
+    run = run_of(
+        tmp_path / "run",
+        trials(fault=["none", "churn", "leader-crash"], section=["", "sizes", "tables"], link_delay="5ms"),
+        trials(fault=["none", "churn"], section=["", "main"]),  # 3 and 4
+        trials(fault=["none", "churn"], section=["", "main"], **SIMULATED),  # 5 and 6
+    )
+    parts = (run.main, run.plotted, select_by_size(run), run.bare_pipes, run.simulation)
+    assert [*map(numbers, parts)] == [[0, 1, 2, 4, 6], [0, 1, 4, 6], [1], [3], [5]]
+    assert numbers(only(run, 5).main) == [5], "a report always has a scorecard"
+    alone = run_of(tmp_path / "alone", trials(section=["", "simulation"], n=[4, 8], **SIMULATED))
+    assert numbers(alone.main) == [0, 1], "as on Windows, where make bench only simulates"
+
+
+def test_a_part_shares_the_cells_of_its_run_unless_it_splits_one(tmp_path) -> None:
+    run = run_of(tmp_path / "run", trials(messages=[1, 2, 9]), trials("ring", messages=5))
+    assert (only(run, 3).whole is run, only(run, 0, 1).whole is run) == (True, False)
+    medians = [[*part.tabulate(MESSAGES)["value"]] for part in (run, only(run, 3), only(run, 0, 1))]
+    assert medians == [[2, 5], [5], [1.5]]
+    assert [*pickle.loads(pickle.dumps(run)).tabulate(MESSAGES)["value"]] == [2, 5]
 
 
 def test_parameters_are_compared_by_value() -> None:
@@ -139,8 +173,8 @@ def test_parameters_are_compared_by_value() -> None:
 
 
 def test_the_words_for_an_election() -> None:
-    election = ElectionKind("none", ("ids worst",), beats=True)
-    assert (election.name, election.plain) == ("none · ids worst · heartbeats", False)
+    election = Conditions("none", ("ids worst",), beats=True)
+    assert (election.name, election.has_theorems) == ("none · ids worst · heartbeats", False)
     assert election.label == "first election · ids worst · heartbeats"
     assert election.title == "first election, ids worst, with heartbeats"
 
@@ -159,33 +193,6 @@ def test_leases_and_whom_a_pause_unseated(tmp_path) -> None:
     leases = select_leases(run).trials[["trial", "ttl", "unseated"]]
     assert plain(leases) == {"trial": [0, 1, 3], "ttl": [0.5, 2, 5], "unseated": [True, False, False]}
     assert numbers(select_leases(only(run, 0, 3))) == []
-    assert numbers(select_swept(run)) == [], "they have a figure of their own"
-
-
-def test_the_parameter_with_the_most_values_is_the_swept_one(tmp_path) -> None:
-    run = run_of(
-        tmp_path / "run",
-        # `b` moves with `a`, and `c` starts another curve
-        trials("plain", parameters=["a=1,b=x,c=p", "a=2,b=y,c=p", "a=3,b=z,c=p", "a=3,b=z"]),
-        trials("plain", fault="churn", parameters="a=1"),
-        # Beside a duration, a number is a multiple of δ, which is 50 ms
-        trials("timed", parameters=["t=2s", "t=3"], fault=["observe:for=1s", "observe:for=2s"]),
-        trials("detector", detector=["heartbeat:period=1ms,timeout=5ms", "heartbeat:period=2ms,timeout=10ms"]),
-        trials("words", parameters=["mode=on", "mode=off"]),
-        trials("by size", parameters=["a=1", "a=2"], n=[4, 8]),
-        system_trials(parameters=["lag=1", "lag=2"]),
-        system_trials("consul", count=2),
-        system_trials("nats"),
-    )
-    assert plain(select_swept(run).trials[["trial", "swept", "value", "others", "is_duration", "plan"]]) == {
-        "trial": [0, 1, 2, 3, 5, 6, 7, 8],
-        "swept": ["a"] * 4 + ["t"] * 2 + ["detector timeout"] * 2,
-        "value": [1, 2, 3, 3, 2000, 150, 5, 10],
-        "others": [", c=p"] * 3 + [", c=default"] + [""] * 4,
-        "is_duration": [False] * 4 + [True] * 4,
-        "plan": ["none"] * 4 + ["observe"] * 2 + ["none"] * 2,
-    }
-    assert numbers(select_swept(only(run, 13, 14, 15, 16))) == [13, 14], "half of the real systems' trials"
 
 
 def test_projections_idle_traffic_and_cells_that_were_left_out(tmp_path) -> None:

@@ -6,7 +6,8 @@ from pathlib import Path
 import pytest
 
 from bench.engines.base.interface import Settings
-from bench.report.data.grouping import ElectionKind
+from bench.report.data.conditions import Conditions
+from bench.report.data.grouping import CellKey
 from bench.report.diff.comparison import ComparedValue, Comparison, Difference
 from bench.report.diff.output import (
     changed_table,
@@ -16,14 +17,13 @@ from bench.report.diff.output import (
     make_json,
     plot_ratios_by_cell,
 )
-from bench.report.diff.paired_cells import ComparedCell
 from bench.runs.storage.manifest import Manifest
 from tests.helpers.written_runs import plain
 
 pytestmark = pytest.mark.quick
 
-BULLY = ComparedCell("bully", "", 8, "none", "")
-RING = ComparedCell("ring", "", 4, "leader-crash", "0")
+BULLY = CellKey("bully", "", 8, "none", "")
+RING = CellKey("ring", "", 4, "leader-crash", "0")
 SAME = ComparedValue(BULLY, "Coordinator", 7, 7, Difference.SAME, pairs=(0, 5))
 MORE = ComparedValue(BULLY, "Ok", 20, 25, Difference.WORSE, pairs=(2, 5))
 NEW = ComparedValue(RING, "Token", 0, 1, Difference.WORSE, pairs=(5, 5))
@@ -37,7 +37,7 @@ UNCLEAR = ComparedValue(RING, "failed elections", 0, 2, Difference.UNCLEAR, tria
 
 
 def compared(*changes: ComparedValue, **more) -> Comparison:
-    elections = {fault: ElectionKind(fault) for fault in ("none", "leader-crash")}
+    elections = {fault: Conditions(fault) for fault in ("none", "leader-crash")}
     manifest = Manifest(settings=Settings(algorithms=("bully",), nodes=(8,)))
     more = {"notes": [], "elections": elections, "folders": (Path("old"), Path("new")), "manifest": manifest} | more
     return Comparison("old", "new", list(changes), **more)

@@ -7,7 +7,7 @@ import pandas as pd
 import pytest
 
 from bench import api
-from bench.report.table.measures import FAILOVER, Caveat
+from bench.report.data.measures import FAILOVER, Caveat
 from bench.report.table.sheets import list_sheets
 from tests import ROOT
 

@@ -4,8 +4,8 @@ import pytest
 
 from bench import api
 from bench.report.data.load import load_results
+from bench.report.data.measures import LATENCY
 from bench.report.plots.render import list_figures
-from bench.report.table.measures import LATENCY
 from bench.report.table.sheets import default_sheet, list_sheets
 from bench.report.terminal_summary import summary_table
 from tests import ROOT
@@ -30,10 +30,10 @@ def simulate(folder, **options):
 )
 def test_the_scorecard_has_the_delayed_trials_and_bare_pipes_stand_apart(tmp_path, columns):
     run = run_of(tmp_path / "run", trials(**columns)).textbook
-    sheet = default_sheet(list_sheets(run.primary))
-    assert [it.setup.title for it in sheet.sections] == ["first election, all start", "leader crash, all notice"]
+    sheet = default_sheet(list_sheets(run.main))
+    assert [it.conditions.heading for it in sheet.sections] == ["first election, all start", "leader crash, all notice"]
     assert "; link delay 20ms" in sheet.conditions
-    assert [part.trials["trial"].tolist() for part in (run.primary, run.bare_pipes)] == [[0, 1], [2]]
+    assert [part.trials["trial"].tolist() for part in (run.main, run.bare_pipes)] == [[0, 1], [2]]
 
 
 @pytest.mark.quick
@@ -44,20 +44,22 @@ def test_the_scorecard_has_the_delayed_trials_and_bare_pipes_stand_apart(tmp_pat
 )
 def test_any_other_delay_of_an_older_run_stays_a_fault(tmp_path, faults):
     run = run_of(tmp_path / "run", trials(fault=faults, schema=5)).textbook
-    assert (run.link_delay, run.primary.faults) == (None, run.faults)
+    assert (run.link_delay, run.main.faults) == (None, run.faults)
 
 
 @pytest.mark.quick
 def test_a_delay_that_is_given_as_a_fault_stays_one(tmp_path):
     run = run_of(tmp_path / "run", trials(fault=["none", SLOW, CRASH])).textbook
-    assert (run.link_delay, run.primary.faults) == (None, run.faults)
+    assert (run.link_delay, run.main.faults) == (None, run.faults)
 
 
 @pytest.mark.costly
 def test_bare_pipes_are_named_beside_delayed_links_and_give_the_cpu_cost(tmp_path):
     run = run_of(tmp_path / "run", trials(link_delay=["20ms", "20ms", ""]))
     sheet = default_sheet(list_sheets(run.textbook))
-    assert {it.setup.name for it in sheet.sections if it.setup.title.endswith("bare pipes")} == {"none · bare pipes"}
+    assert {it.conditions.name for it in sheet.sections if it.conditions.heading.endswith("bare pipes")} == {
+        "none · bare pipes"
+    }
     assert "link delay 20ms unless a title says otherwise" in sheet.conditions
     assert [part.faults for spec, part in list_figures(run) if spec.stem == "cost_by_n"] == [["none · bare pipes"]]
     assert sorted(api.table(run, "messages", "delay")["delay_ms"]) == [0, 20]
@@ -66,7 +68,7 @@ def test_bare_pipes_are_named_beside_delayed_links_and_give_the_cpu_cost(tmp_pat
 @pytest.mark.costly
 def test_a_first_election_with_heartbeats_names_its_initiator(tmp_path):
     (section,) = simulate(tmp_path, algorithms="bully,ring", faults="none", initiators="one").sections
-    assert section.setup.title == "first election, one node starts"
+    assert section.conditions.heading == "first election, one node starts"
     assert [cell.caveat for cell in section.columns[LATENCY].values()] == [None, None]
 
 

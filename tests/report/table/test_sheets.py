@@ -6,13 +6,13 @@ import pytest
 
 from algorithms import ALGORITHMS
 from bench import api
+from bench.report.data import measures
+from bench.report.data.conditions import Stage
 from bench.report.data.load import load_results
+from bench.report.data.measures import DOWNTIME, FAILOVER, HOPS, LATENCY, MESSAGES, Caveat, Measure
 from bench.report.html_report import build_report
 from bench.report.markdown_summary import list_markdown_parts
-from bench.report.table import measures
 from bench.report.table.ideas import IDEAS
-from bench.report.table.measures import DOWNTIME, FAILOVER, HOPS, LATENCY, MESSAGES, Caveat, Measure
-from bench.report.table.setups import Stage
 from bench.report.table.sheets import default_sheet, list_sheets
 from bench.report.table.warnings import list_warnings
 from bench.report.terminal_summary import summary_table
@@ -168,8 +168,8 @@ def test_the_scorecard_has_the_plainest_elections_and_the_matrix_the_others(tmp_
     faults = ["churn", "delay:2ms", "delay:1ms", "leader-crash+loss:0.1", "leader-crash+delay:1ms", "none:for=1s"]
     run = run_of(tmp_path / "run", trials(fault=faults), trials(fault="cascade:2", n=4)).textbook
     sheet = default_sheet(list_sheets(run))
-    assert [it.setup.name for it in sheet.scorecard] == ["delay:1ms", "leader-crash+delay:1ms"]
-    assert [it.setup.name for it in sheet.patterns] == ["delay:2ms", "leader-crash+loss:0.1", "churn"]
+    assert [it.conditions.name for it in sheet.scorecard] == ["delay:1ms", "leader-crash+delay:1ms"]
+    assert [it.conditions.name for it in sheet.patterns] == ["delay:2ms", "leader-crash+loss:0.1", "churn"]
 
 
 @pytest.mark.quick

@@ -7,7 +7,6 @@ import pytest
 
 from bench import api
 from bench.errors import BadInputError
-from bench.report.data.grouping import trial_conditions
 from bench.runs.projection.deployments import Deployment
 from bench.runs.projection.projections import ProjectedCell, Projections, load_projections
 from bench.runs.settings import choose_settings
@@ -165,7 +164,7 @@ def test_runs_with_different_cores_are_not_pooled(measured: Path, tmp_path: Path
     for cores in ("1", "each"):
         api.run(**options, cores=cores, costs=measured, out=tmp_path / cores)
     joined = api.read(tmp_path / "1", tmp_path / "each")
-    assert set(trial_conditions(joined.trials, joined.metadata)["cores"]) == {"1", "each"}
+    assert set(joined.trials["cores"]) == {"1", "each"}
 
 
 @pytest.mark.costly

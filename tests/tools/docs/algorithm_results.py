@@ -11,15 +11,15 @@ from tempfile import TemporaryDirectory
 
 from bench import api
 from bench._support.escaping import escape_markdown
+from bench.report.data.conditions import Stage
 from bench.report.data.load import load_results
+from bench.report.data.measures import DETECTION, DOWNTIME, LATENCY, MESSAGES, Measure
 from bench.report.data.results import Results
 from bench.report.markdown_summary import format_grid
 from bench.report.table.caveats import list_caveats
 from bench.report.table.cells import Cell
-from bench.report.table.measures import DETECTION, DOWNTIME, LATENCY, MESSAGES, Measure
 from bench.report.table.outcomes import Outcome
 from bench.report.table.sections import list_sections
-from bench.report.table.setups import Stage
 from bench.report.table.sheets import Sheet, default_sheet, list_sheets
 from bench.report.text_blocks import make_matrix, make_scorecard
 from bench.trial.execution_record import EventKind
@@ -40,7 +40,7 @@ RAFT_TRIALS = 50
 @cache
 def reference() -> Results:
     """Load the trials of the reference run that ran on real processes."""
-    return load_results(ROOT / "results" / "reference").textbook.primary
+    return load_results(ROOT / "results" / "reference").textbook.main
 
 
 @cache
@@ -51,13 +51,13 @@ def sheet() -> Sheet:
 
 def format_by_size(measure: Measure, initiators: str) -> str:
     """Tabulate a measure of a first election by algorithm and size."""
-    sections = [it for it in list_sections(reference()) if it.setup.stage is Stage.FIRST_ELECTION]
-    sections = [it for it in sections if it.setup.initiators == initiators]
+    sections = [it for it in list_sections(reference()) if it.conditions.stage is Stage.FIRST_ELECTION]
+    sections = [it for it in sections if it.conditions.initiators == initiators]
     rows = []
     for name in sections[0].endings:
         cells = [section.columns[measure][name] for section in sections]
         rows.append([reference().variant(name).label, *map(format_cell, cells)])
-    table = format_table([sections[0].setup.title, *(f"{it.n} nodes" for it in sections)], rows)
+    table = format_table([sections[0].conditions.heading, *(f"{it.n} nodes" for it in sections)], rows)
     caveats = list_caveats(reference(), [it.columns[measure] for it in sections])
     return "\n\n".join([table, *map(escape_markdown, caveats)])
 
@@ -86,13 +86,13 @@ def format_loss() -> str:
     for fault in lossy.faults:
         counts = [outcomes[fault, name] for name in lossy.algorithms]
         cells = [", ".join(f"{word} {count}" for word, count in own.items() if count) for own in counts]
-        rows.append([fault_title(lossy.election(fault).fault), *cells])
+        rows.append([fault_title(lossy.conditions(fault).fault), *cells])
     return format_table([f"Trials, {lossy.sizes[0]} nodes", *map(sheet().label, lossy.algorithms)], rows)
 
 
 def format_failover() -> str:
     """Tabulate the leader crash, and the other failure patterns."""
-    crash = [it for it in sheet().scorecard if not it.setup.is_first]
+    crash = [it for it in sheet().scorecard if not it.conditions.is_first]
     return "\n\n".join(map(format_grid, [make_scorecard(sheet(), crash), make_matrix(sheet())]))
 
 
@@ -114,7 +114,7 @@ def format_prevote() -> str:
 def format_headline() -> str:
     """State the findings of the README. If the reference run no longer shows one, an assertion fails."""
     every, crash = sheet().leading
-    partitions = [it for it in sheet().patterns if it.setup.election.spec.partitions]
+    partitions = [it for it in sheet().patterns if it.conditions.spec.partitions]
     for section in partitions:
         assert [name for name, ending in section.endings.items() if ending.outcome is not Outcome.SPLIT_BRAIN] == [
             "raft"

@@ -13,6 +13,7 @@ from typing import NamedTuple
 from bench import BadInputError
 from bench.commands.run import RunVerdict
 from bench.report.data.load import load_results
+from bench.report.data.measures import LATENCY, MESSAGES
 from bench.report.data.results import Results
 from bench.report.diff.compare import compare_results
 from bench.report.diff.comparison import Comparison
@@ -23,7 +24,6 @@ from bench.report.systems import recipe_rating as recipes
 from bench.report.systems.advice import answer_service
 from bench.report.systems.failover_matrix import list_matrices
 from bench.report.table.baseline import Baseline
-from bench.report.table.measures import LATENCY, MESSAGES
 from bench.report.table.sections import list_sections
 from bench.runs.storage.reader import read_rows
 from tests.tools.fuzz_claims.chosen import choose_run
@@ -71,9 +71,9 @@ def list_claims(folder: Path) -> Iterator[tuple[str, object]]:
 def list_cells(book: Results) -> Iterator[tuple[str, Bar | Scored]]:
     """What the table says of algorithms."""
     for section in list_sections(book):
-        election = section.setup.election
+        election = section.conditions
         for name, ending in section.endings.items():
-            said = f"{section.setup.title}, {section.n} nodes: {name}"
+            said = f"{section.conditions.heading}, {section.n} nodes: {name}"
             is_best = any(column[name].is_best for column in section.columns.values())
             yield said, Scored(name, election.name, section.n, ending.outcome.value, is_best)
             for measure, columns in ((MESSAGES, ("messages",)), (LATENCY, ("elect_s", "agree_s"))):
@@ -93,10 +93,10 @@ def list_changes(folder: Path, older: Path) -> Iterator[tuple[str, Comparison | 
         if book.before is None or book.trials.empty or book.before.finished.empty:
             return
         baseline = Baseline(book.before)
-        for section in list_sections(book.primary):
+        for section in list_sections(book.main):
             for name, measure in product(section.endings, section.scored):
                 if was := baseline.compare(section, measure, name):
-                    yield f"{section.n} nodes: {name} {was}", Laid(name, section.setup.election.fault, section.n)
+                    yield f"{section.n} nodes: {name} {was}", Laid(name, section.conditions.fault, section.n)
 
 
 def examine(run: Run | Gate, examined: Counter[str] | None = None) -> Iterator[Finding]:

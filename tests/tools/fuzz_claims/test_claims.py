@@ -173,14 +173,14 @@ PLANTED = {
         Run((Group(), Group("ring"))),
     ),
     "resumed": (
-        "bench.report.data.load:trial_conditions",
+        "bench.report.data.condition_columns:_infer_options",
         'trials["trial"] %',
         "np.arange(len(trials)) %",
         Run(BOTH, resumed=2),
         Run(BOTH),
     ),
     "begun again": (
-        "bench.report.data.load:trial_conditions",
+        "bench.report.data.condition_columns:_infer_options",
         "% max(1, schedule.total)",
         "",
         Run(BOTH, rounds=2),

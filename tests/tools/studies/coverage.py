@@ -40,7 +40,7 @@ def list_intervals(run: Results, over_rounds: bool = True) -> pd.DataFrame:
     The measure is the election latency, or the failover time under a fault that disturbs an election. Simulated cells
     are left out, because the same seed repeats them exactly. So are failover times of 0, which any interval covers.
     """
-    measured = run.textbook.primary
+    measured = run.textbook.main
     parts = {}
     for measure, part in (("latency", measured.plain), ("failover_time", measured.disturbed)):
         trials = part.trials[part.trials["wall_s"].notna()]

@@ -16,8 +16,8 @@ from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.report.data.grouping import pick, read_schedule
 from bench.report.data.load import load_results
+from bench.report.data.measures import DOWNTIME, LATENCY, Measure
 from bench.report.data.results import Results
-from bench.report.table.measures import DOWNTIME, LATENCY, Measure
 from bench.report.table.sections import Section
 from bench.report.table.sheets import default_sheet, list_sheets
 from bench.trial.execution_record import Execution
@@ -34,18 +34,18 @@ Engine = Callable[[Scenario], Execution]
 
 
 def choose_time(section: Section) -> Measure:
-    return LATENCY if section.setup.is_first else DOWNTIME
+    return LATENCY if section.conditions.is_first else DOWNTIME
 
 
 def repeat(results: Results, section: Section, engine: Engine) -> dict[str, float]:
     """Run the trials of a section again, one at a time, and return each algorithm's median time (s)."""
     schedule = read_schedule(results.metadata)
-    trials = pick(results.finished, fault=section.setup.name, n=section.n)
+    trials = pick(results.finished, fault=section.conditions.name, n=section.n)
     times = {name: list[float]() for name in section.endings}
     for name, number in zip(trials["algorithm"], trials["trial"], strict=True):
         scenario = schedule.make(number).scenario
         row, _ = make_row(engine(scenario), scenario, "", number, 0, "")
-        times[name].append(row.elect_s + row.agree_s if section.setup.is_first else row.downtime_s)
+        times[name].append(row.elect_s + row.agree_s if section.conditions.is_first else row.downtime_s)
     return {name: median(own) for name, own in times.items()}
 
 
@@ -57,7 +57,7 @@ def list_errors(section: Section, expected: dict[str, float]) -> dict[str, float
 def list_rows(results: Results, section: Section, alone: Engine) -> Iterator[list[str]]:
     """Yield the measured times of a section, and those of both repetitions."""
     cells = section.columns[choose_time(section)].values()
-    yield [f"**{section.setup.title}**", *(format_ms(cell.value) for cell in cells)]
+    yield [f"**{section.conditions.heading}**", *(format_ms(cell.value) for cell in cells)]
     for label, engine in (("alone", alone), ("simulated", Simulate().run)):
         times = repeat(results, section, engine)
         errors = list_errors(section, times)
@@ -77,7 +77,7 @@ def describe_sizes(results: Results) -> Iterator[str]:
 
 def compare(run: Path) -> str:
     """Return the comparison as Markdown."""
-    results = load_results(run).textbook.primary
+    results = load_results(run).textbook.main
     sheet = default_sheet(list_sheets(results))
     with LauncherClient(results.metadata.settings.names) as pool:
         rows = [row for section in sheet.scorecard for row in list_rows(results, section, pool.run)]

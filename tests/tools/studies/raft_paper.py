@@ -58,7 +58,7 @@ def write_tables(folder: Path) -> str:
     others = trials[trials["parameters"] == "spread=100,timeout=100"]
     for _, rows in others.groupby(["n", "dead", "fault"], sort=False):
         n, dead, fault = rows[["n", "dead", "fault"]].iloc[0]
-        survivors, share = n - 1 - bool(dead), seconds(results.election(fault).fault.rpartition(":")[2]) / 0.1
+        survivors, share = n - 1 - bool(dead), seconds(results.conditions(fault).fault.rpartition(":")[2]) / 0.1
         split, formula = (rows["epochs"] > 1).mean(), split_probability(n, survivors, share)
         error = 1.96 * math.sqrt(split * (1 - split) / len(rows))
         splits.append([str(n), str(survivors), f"{share:.0%}", f"{split:.1%} ± {error:.1%}", f"{formula:.1%}"])

@@ -20,10 +20,10 @@ from bench.engines.base.interface import Settings
 from bench.report.data.classification import Outcome, mark_outcome, mark_served
 from bench.report.data.grouping import mark_faults
 from bench.report.data.load import load_results
+from bench.report.data.measures import DOWNTIME
 from bench.report.data.results import Results
 from bench.report.table.cells import Cell
 from bench.report.table.findings import list_findings
-from bench.report.table.measures import DOWNTIME
 from bench.report.table.sheets import list_sheets
 from bench.runs.profiles import read_profile
 from bench.runs.settings import choose_settings, join_grids
@@ -66,7 +66,7 @@ def measure(grids: Sequence[Settings]) -> Results:
 
 def read_story(book: Results) -> tuple[frozenset[str], ...]:
     """Return who had split brain in a partition, who always replaced a leader, and who often failed under loss."""
-    measured = book.primary.valid
+    measured = book.main.valid
     partitioned = measured[mark_faults(measured, lambda fault: fault.partitions)]
     crashed = measured[mark_faults(measured, lambda fault: fault.is_leader_crash)]
     lossy = book.valid[mark_faults(book.valid, lambda fault: "loss" in fault.values)]

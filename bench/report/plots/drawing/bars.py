@@ -8,6 +8,7 @@ from matplotlib.artist import Artist
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
+from bench.report.data.figure_subsets import find_largest_size
 from bench.report.data.results import Results
 from bench.report.plots.drawing.layout import make_figure
 from bench.trace.figure_style_and_save import GREY
@@ -35,7 +36,9 @@ def make_bar_figure(
     size = (5.2, 0.85 + 0.56 * len(results.algorithms))
     figure, axes = make_figure(title, subtitle, handles, len(faults), size)
     for axis, fault in zip(axes, faults, strict=True):
-        axis.set_title(f"{results.election(fault).label}, n = {results.cells.drawn_n(fault)}")
+        axis.set_title(
+            f"{results.conditions(fault).label}, n = {find_largest_size(results, fault)}"
+        )
     return figure, axes
 
 

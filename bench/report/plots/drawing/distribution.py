@@ -7,7 +7,7 @@ import matplotlib as mpl
 import numpy as np
 from matplotlib.axes import Axes
 
-from bench.report.data.aggregates import Values
+from bench.report.data.grouping import Values
 from bench.report.plots.drawing.layout import ALGORITHM_GID_PREFIX
 from bench.report.plots.drawing.style import Style
 

@@ -20,6 +20,8 @@ from matplotlib.text import Text
 from matplotlib.ticker import FixedLocator, LogLocator, NullLocator
 from matplotlib.transforms import offset_copy
 
+from bench.report.data.aggregates import tally_trials
+from bench.report.data.grouping import CELL_COLUMNS
 from bench.report.data.results import Results
 from bench.report.narrative.run_metadata import format_delta
 from bench.report.plots.drawing.style import Style, algorithm_style
@@ -69,7 +71,7 @@ class ReportFigure(Figure):
         self.heading = heading
         # What explains its values, and what its marks mean. On the page, they replace the subtitle
         self.notes = [heading.subtitle]
-        self.setup_notes = dict[str, list[str]]()  # the same for the panels of each setup alone
+        self.notes_by_fault = dict[str, list[str]]()  # the same for the panels of each fault alone
         self.key = list[str]()
         self.boxes = dict[Axes, Box]()  # empty if the figure is shown whole
         self.compares = True  # whether it has several values; the page leaves out a single one
@@ -138,15 +140,20 @@ def describe_conditions(
 ) -> str:
     """Return the subtitle of a figure: what is drawn, δ, the trial count and the engine.
 
-    `delta` replaces the δ of the trials. `count` is the column of the summary that counts them.
+    `delta` replaces the δ of the trials. `count` is the column of `tally_trials` that counts them.
     """
-    counts = results.summary[count]
+    counts = tally_trials(results.trials, CELL_COLUMNS)[count]
     trials = format_trial_counts(counts[counts > 0])
     engine = f"engine: {results.engine}"
     if results.simulated:
         engine += " (times of a network, not of a machine)"
     parts = [*words, delta or format_delta(results.finished), f"{trials} each", engine]
     return " · ".join(filter(None, parts))
+
+
+def panel_size(lines: int) -> Size:
+    """Return the size of a panel that has room for the labels of so many lines."""
+    return PANEL[0], max(PANEL[1], 1.5 + 0.16 * lines)
 
 
 def make_figure(

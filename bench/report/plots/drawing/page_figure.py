@@ -8,6 +8,8 @@ from typing import Any, NamedTuple
 import matplotlib as mpl
 from matplotlib.axes import Axes
 
+from bench.report.data.measures import FRACTIONS
+from bench.report.data.statistic import MEAN
 from bench.report.plots.drawing.layout import (
     ALGORITHM_GID_PREFIX,
     Heading,
@@ -28,6 +30,7 @@ from bench.report.plots.drawing.panel import (
     list_extents,
     list_failure_handles,
     list_rows,
+    list_trials,
 )
 from bench.report.plots.drawing.style import distinct_styles
 from bench.report.table.by_axis import AxisTable, Curve, Panel
@@ -37,7 +40,6 @@ from bench.report.table.captions import (
     format_caption,
     format_title,
 )
-from bench.report.table.estimators import FRACTIONS, Statistic, estimate
 from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY
 
 # Two panels fill a page, and on a phone one still has letters of 10 px
@@ -112,9 +114,9 @@ def plot_table(
     )
     figure = _draw(heading, drawings, Look(distinct_styles(table.names), is_on_page=True))
     figure.notes = _explain_values(table)
-    for setup in dict.fromkeys(map(_name_setup, panels)):
-        own = table.keep(panel for panel in panels if _name_setup(panel) == setup)
-        figure.setup_notes[setup] = _explain_values(own)
+    for fault in dict.fromkeys(map(_name_fault, panels)):
+        own = table.keep(panel for panel in panels if _name_fault(panel) == fault)
+        figure.notes_by_fault[fault] = _explain_values(own)
     figure.key = keys
     figure.compares = any(map(_has_several_values, panels))
     figure.coincides = all(map(_mostly_coincides, drawings))
@@ -125,8 +127,8 @@ def _explain_values(table: AxisTable) -> list[str]:
     return [*describe_timeouts(table), *describe_caveats(table)]
 
 
-def _name_setup(panel: Panel) -> str:
-    return panel.sections[0].setup.name
+def _name_fault(panel: Panel) -> str:
+    return panel.sections[0].conditions.name
 
 
 def _prepare(table: AxisTable, panel: Panel, label: Label, guides: ListGuides | None) -> Drawing:
@@ -134,7 +136,7 @@ def _prepare(table: AxisTable, panel: Panel, label: Label, guides: ListGuides | 
     behind = list(_list_older(table, panel))
     if guides:
         behind += guides(panel)
-    elif table.statistic is Statistic.MEAN:
+    elif table.statistic == MEAN:
         behind += _list_theorems(panel)
     return Drawing(panel, behind, _list_ends(panel, behind, label))
 
@@ -152,7 +154,7 @@ def _has_theorems(drawings: Iterable[Drawing]) -> bool:
 
 
 def _has_several_values(panel: Panel) -> bool:
-    return sum(len(point.sample) or 1 for point in panel.points) > 1
+    return sum(len(list_trials(panel, point)) or 1 for point in panel.points) > 1
 
 
 def _mostly_coincides(drawing: Drawing) -> bool:
@@ -183,9 +185,9 @@ def _list_shared_extents(drawings: Iterable[Drawing]) -> dict[str, list[float]]:
 def _draw(heading: Heading, drawings: Sequence[Drawing], look: Look) -> ReportFigure:
     extents = _list_shared_extents(drawings)
     size, margins, titles = _measure(drawings)
-    setups = [_name_setup(drawing.panel) for drawing in drawings]
+    faults = [_name_fault(drawing.panel) for drawing in drawings]
     with mpl.rc_context(enlarge_fonts()):
-        figure, boxes = make_panel_figure(*heading, setups, size, 2, margins)
+        figure, boxes = make_panel_figure(*heading, faults, size, 2, margins)
         for axes, (panel, guides, ends), title in zip(boxes, drawings, titles, strict=True):
             draw_panel(axes, panel, look, extents[panel.measure.name])
             _draw_guides(axes, panel, guides, look)
@@ -207,8 +209,7 @@ def _split_by_topology(table: AxisTable, panel: Panel) -> list[Panel]:
     topologies = table.results.trials.groupby("algorithm")["topology"].first()
     groups = defaultdict[str, list[Curve]](list)
     for curve in panel.curves:
-        algorithm, _, _ = curve.points[0].key
-        groups[topologies[algorithm]].append(curve)
+        groups[topologies[curve.points[0].key.algorithm]].append(curve)
     # The rarest topologies share a panel, as long as they fit
     rarest = sorted(groups, key=lambda topology: len(groups[topology]))
     while sum(len(groups[topology]) for topology in rarest) > MAX_LINES:
@@ -272,10 +273,10 @@ def _list_older(table: AxisTable, panel: Panel) -> Iterator[Guide]:
     """Yield the values of the baseline run, if there is one."""
     if table.results.before is None or not panel.is_measured:
         return
-    older = estimate(table.results.before, panel.measure, table.statistic)
+    older = table.results.before.tabulate(panel.measure, table.statistic)["value"].to_dict()
     for curve in panel.curves:
         points = [point for point in curve.points if point.key in older and point.x is not None]
-        values = [older[point.key][0] * panel.measure.scale for point in points]
+        values = [older[point.key] * panel.measure.scale for point in points]
         yield Guide(curve.name, [point.x for point in points], values, OLDER_RUN)
 
 

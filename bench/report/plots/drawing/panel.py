@@ -10,6 +10,8 @@ from matplotlib.axes import Axes
 from matplotlib.lines import Line2D
 from matplotlib.transforms import ScaledTranslation
 
+from bench.report.data.grouping import Values
+from bench.report.data.measures import ELECTED, FRACTIONS, SUCCEEDED
 from bench.report.plots.drawing.layout import ALGORITHM_GID_PREFIX, POINTS, add_tooltips
 from bench.report.plots.drawing.scales import (
     MARGIN,
@@ -24,7 +26,6 @@ from bench.report.plots.drawing.scales import (
 from bench.report.plots.drawing.style import Style, line_weight
 from bench.report.table.by_axis import Curve, Panel, Point
 from bench.report.table.captions import label_measure
-from bench.report.table.estimators import ELECTED, FRACTIONS, SUCCEEDED
 from bench.trace.figure_style_and_save import GREY
 
 SEE_THROUGH = (0, (3, 3))  # a line that lies on another one
@@ -99,7 +100,13 @@ def list_extents(panel: Panel) -> Iterator[float]:
         # An interval that reaches nearly 0 would squeeze a log scale
         yield max(low, value / 10)
     for point in panel.points:
-        yield from (panel.measure.scale * value for value in point.sample)
+        yield from list_trials(panel, point)
+
+
+def list_trials(panel: Panel, point: Point) -> Values:
+    """Return the value of each trial of a point in the measure's unit, if the panel shows them."""
+    sample = point.cell.sample
+    return panel.measure.scale * sample.values if sample and panel.shows_trials else np.empty(0)
 
 
 def is_crossed(point: Point) -> bool:
@@ -257,8 +264,8 @@ def _draw_dots(axes: Axes, panel: Panel, look: Look) -> list[float]:
         ink = _ink(curve, style, axes.transData)
         face = axes.get_facecolor() if _is_hollow(point) else style.colour
         dot: Any = {"marker": style.marker, "markerfacecolor": face, "linestyle": "none"}
-        if point.sample:
-            draw_trials(axes, cell.measure.scale * np.array(point.sample), row, 0.7, ink)
+        if panel.shows_trials:
+            draw_trials(axes, list_trials(panel, point), row, 0.7, ink)
             # The median stands out from the dots, and its number clear of them
             ink["color"] = "black"
             edge = axes.get_yaxis_transform()

@@ -59,8 +59,7 @@ def _find_curves(table: AxisTable, word: str) -> list[str]:
     variants = find_variants(table.results, word)
     found = []
     for curve in (curve for panel in table.panels for curve in panel.curves):
-        variant, _, _ = curve.points[0].key
-        if word in (curve.name, curve.label) or variant in variants:
+        if word in (curve.name, curve.label) or curve.points[0].key.algorithm in variants:
             found.append(curve.name)
     return list(dict.fromkeys(found))
 

@@ -4,6 +4,7 @@ import math
 import re
 import textwrap
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
 import pandas as pd
@@ -12,8 +13,10 @@ from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 
-from bench.report.data.aggregates import read_estimates
-from bench.report.data.results import Results, trials_at_largest_n
+from bench.report.data.cell_table import tabulate_cells
+from bench.report.data.figure_subsets import trials_at_largest_n
+from bench.report.data.measures import measure_column
+from bench.report.data.results import Results
 from bench.report.plots.drawing.layout import (
     add_tooltips,
     describe_conditions,
@@ -24,6 +27,8 @@ from bench.report.plots.drawing.panel import draw_trials
 from bench.report.plots.drawing.style import algorithm_handles, algorithm_style
 from bench.trace.figure_style_and_save import GREY
 from bench.trial.format_names_and_units import format_value
+
+MIXED_DETECTION = "detected as labelled"
 
 
 def plot_strips(
@@ -51,7 +56,7 @@ def plot_strips(
     subtitle = describe_conditions(
         results,
         words,
-        results.noticed,
+        describe_detection(results),
         format_sizes(results),
         "marker: median",
     )
@@ -75,6 +80,21 @@ def plot_strips(
     return figure
 
 
+def describe_detection(results: Results) -> str:
+    """Describe how the nodes detect a fault."""
+    heartbeats = {results.conditions(fault).beats for fault in results.faults}
+    if heartbeats == {True}:
+        return "detected by heartbeats"
+    return "reported at once by a perfect detector" if heartbeats == {False} else MIXED_DETECTION
+
+
+def label_fault(results: Results, fault: str) -> str:
+    """Return the label of a fault, without the failure detector if all faults have the same."""
+    conditions = results.conditions(fault)
+    is_mixed = describe_detection(results) == MIXED_DETECTION
+    return (conditions if is_mixed else replace(conditions, beats=False)).label
+
+
 def format_sizes(results: Results) -> str:
     """Format the largest common sizes, which the panels show."""
     sizes = sorted(trials_at_largest_n(results)["n"].unique())
@@ -92,7 +112,7 @@ def _list_rows(results: Results, column: str | None) -> dict[str, pd.DataFrame]:
     for fault in results.ran:
         trials = rows[rows["fault"] == fault]
         if column is None or (trials[column] > 0).any():
-            label = results.label(fault)
+            label = label_fault(results, fault)
             if several_sizes:
                 label += f", n = {trials['n'].iloc[0]}"
             found[label] = trials
@@ -134,8 +154,8 @@ def draw_lane(
     colour, marker, _ = algorithm_style(name)
     y = lane.middle
     draw_trials(axis, sample, y, 0.7 * lane.height, {"color": colour})
-    (estimate,) = read_estimates(trials, ["algorithm"], column).values()
-    axis.hlines(y, 1e3 * estimate.low, 1e3 * estimate.high, color="black", linewidth=0.9)
+    cell = tabulate_cells(trials, measure_column(column), keys=["algorithm"]).iloc[0]
+    axis.hlines(y, 1e3 * cell["low"], 1e3 * cell["high"], color="black", linewidth=0.9)
     median = sample.median()
     axis.plot(
         median,

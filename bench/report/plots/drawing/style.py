@@ -24,8 +24,8 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 
 from algorithms import ALGORITHMS
+from bench.report.data.measures import Measure
 from bench.report.data.results import Results
-from bench.report.table.measures import Measure
 from bench.report.table.outcomes import Outcome
 from bench.trace.figure_style_and_save import FIGURE_STYLE
 from bench.trial.resolve import is_users_code

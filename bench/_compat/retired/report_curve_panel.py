@@ -10,17 +10,10 @@ from matplotlib.axes import Axes
 from bench.report.data.results import Results
 from bench.report.plots.drawing.layout import (
     ALGORITHM_GID_PREFIX,
-    PANEL,
-    Size,
     add_tooltips,
 )
 from bench.report.plots.drawing.style import algorithm_style, line_weight
 from bench.trial.format_names_and_units import format_value
-
-
-def panel_size(lines: int) -> Size:
-    """Return the size of a panel that has room for the labels of so many lines."""
-    return PANEL[0], max(PANEL[1], 1.5 + 0.16 * lines)
 
 
 def error_lengths(

@@ -1,0 +1,90 @@
+"""Give the trials of a run a column for each condition, once, when it is loaded.
+
+A row stores its conditions (see `OPTION_COLUMNS`). An older one gets them from the grid that its
+number belongs to.
+"""
+
+import numpy as np
+import pandas as pd
+
+from bench.engines.base.interface import PageSection, Settings
+from bench.report.data.grouping import has_heartbeats, mark_delayed, mark_measured, read_schedule
+from bench.runs.storage.manifest import Manifest
+from bench.trial.ids_initiators_seed import SPREAD
+from bench.trial.row import OPTION_COLUMNS
+
+# The column of each condition besides the algorithm, its parameters, n and the fault
+CONDITIONS = {
+    **{name: name for name in ("engine", "topology", "dead")},
+    **OPTION_COLUMNS,
+    "initiators": "initiated_by",
+    "cores": "cores",
+}
+DEFAULTS = Settings(algorithms=(), nodes=())
+# The values that a name leaves out
+USUAL_CONDITIONS = {name: ("", str(getattr(DEFAULTS, name))) for name in CONDITIONS}
+USUAL_CONDITIONS["engine"] = ("processes", "systems")
+
+
+def add_conditions(trials: pd.DataFrame, manifest: Manifest) -> None:
+    """Fill in the options of the rows that lack them, and add `initiated_by`."""
+    is_older = trials["option_ids"] == ""
+    if is_older.any():
+        for column, values in _infer_options(trials, manifest).items():
+            trials[column] = trials[column].mask(is_older, values)
+
+    initiators = trials["option_initiators"]
+    is_alone = (trials["starts"] == "one") | (initiators == SPREAD)
+    # Every node has a timer, and so notices a fault
+    is_detected = has_heartbeats(trials) & (trials["faults_planned"] > 0)
+    trials["initiated_by"] = initiators.mask(is_alone, "one").mask(is_detected, "all")
+
+
+def _infer_options(trials: pd.DataFrame, manifest: Manifest) -> pd.DataFrame:
+    """Return the options of the grid that each trial's number belongs to."""
+    schedule = read_schedule(manifest)
+    begins = [block.numbers.start for block in schedule.blocks] or [0]
+    grids = [block.grid for block in schedule.blocks] or [schedule.settings]
+    # A run that was extended past its last trial wrapped around to the first
+    numbers = trials["trial"] % max(1, schedule.total)
+    blocks = np.searchsorted(begins, numbers, side="right") - 1
+
+    found = pd.DataFrame(index=trials.index)
+    for name, column in OPTION_COLUMNS.items():
+        found[column] = np.array([str(getattr(grid, name)) for grid in grids], dtype=object)[blocks]
+    latencies = found["option_latency"].mask(mark_delayed(trials), trials["link_delay"])
+    return found.assign(option_latency=latencies)
+
+
+def read_conditions(trials: pd.DataFrame) -> pd.DataFrame:
+    """Return the conditions of each trial by their names. Of the detector, that is its timing."""
+    found = trials[[*CONDITIONS.values()]].set_axis([*CONDITIONS], axis="columns")
+    timings = {text: text.partition(":")[2] for text in found["detector"].unique()}
+    return found.assign(detector=found["detector"].map(timings))
+
+
+def choose_sections(trials: pd.DataFrame, is_delayed: "pd.Series[bool]") -> "pd.Series[str]":
+    """Return the section of the page of each trial: as its grid names it, or else the default.
+
+    `is_delayed` marks the trials with the link delay of the run.
+    """
+    is_measured = mark_measured(trials)
+    sections = pd.Series(PageSection.MAIN.value, trials.index)
+    if is_measured.any():
+        sections[trials["wall_s"].isna()] = PageSection.SIMULATION.value
+    if is_delayed.any():
+        sections[is_measured & ~is_delayed] = PageSection.BARE_PIPES.value
+    main = trials[(sections == PageSection.MAIN) & ~trials["real"]]
+    sections[main.index[_mark_side_variants(main)]] = PageSection.TABLES.value
+
+    is_named = trials["section"] != ""
+    if not is_measured.any():  # as on Windows; a simulation then stands beside nothing
+        is_named &= trials["section"] != PageSection.SIMULATION
+    return sections.mask(is_named, trials["section"])
+
+
+def _mark_side_variants(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the variants that ran under fewer faults than their algorithm with its defaults."""
+    faults = trials.groupby(["algorithm", "parameters"])["fault"].transform("nunique")
+    usual = faults.where(trials["parameters"] == "").groupby(trials["algorithm"]).transform("max")
+    return faults < usual

@@ -1,0 +1,282 @@
+"""Define what a report measures. A new entry in `MEASURES` appears in every output."""
+
+import math
+import re
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from difflib import get_close_matches
+from enum import Enum
+from typing import Any
+
+import pandas as pd
+
+from bench._support.stats import rate_per_hour, wilson_interval
+from bench.errors import BadInputError
+from bench.report.data.classification import Outcome, mark_outcome
+from bench.report.data.conditions import Stage
+from bench.report.data.statistic import Estimate, Sample, Statistic
+from bench.trial.format_names_and_units import format_count, format_ms, format_value
+from bench.trial.row import COLUMNS
+
+Compute = Callable[[pd.DataFrame], Any]  # returns a value for each of some trials
+
+
+class Caveat(Enum):
+    """Why a cell is not ranked although its trials succeeded."""
+
+    PERIODIC = "elects by periodic messages, which do not count"
+    DETECTION = "detects faults differently ({detector})"
+    NO_MAJORITY = "no majority alive"
+    CPU_BOUND = "CPU-bound, since all nodes share the cores"
+
+
+@dataclass(frozen=True, eq=False)
+class Measure:
+    """A quantity of each trial. A cell holds a statistic of it."""
+
+    name: str
+    column: str  # of `Results.trials`, or an expression for their `eval`; a time is in seconds
+    unit: str  # `ms` for a time, and otherwise what is counted
+    note: str  # what it is, in a sentence
+    stages: tuple[Stage, ...] = ()  # under which the scorecard shows and ranks it
+    caveats: tuple[Caveat, ...] = ()  # that matter for it
+    # What `Cell.extra` means, in a sentence and in a table
+    explanation: str = ""
+    aside: str = ""
+    counts_failures: bool = False  # whether a trial that failed has it, too; it may be infinite
+    compute: Compute | None = None  # if it is no column
+    is_foreign: bool = False  # whether a user has made it, so that it may be a time in any unit
+
+    @property
+    def key(self) -> str:
+        """Return the name by which a user asks for it."""
+        return "_".join(re.findall(r"\w+", self.name.lower()))
+
+    @property
+    def is_time(self) -> bool:
+        return self.unit == "ms"
+
+    @property
+    def scale(self) -> float:
+        """Return the factor from a value to its unit."""
+        return 1e3 if self.is_time else 1.0
+
+    @property
+    def head(self) -> str:
+        """Return the heading of its column."""
+        return f"{self.name}, ms" if self.is_time else self.name
+
+    def evaluate(self, trials: pd.DataFrame) -> "pd.Series[float]":
+        """Return its value in each trial that counts for it, and NaN in the others."""
+        values: Any = trials.get(self.column)
+        if self.compute:
+            values = self.compute(trials)
+        elif values is None:
+            values = trials.eval(self.column)
+        numbers: pd.Series[float] = values.astype(float)
+        if self.counts_failures:
+            return numbers.mask(trials["invalid"])
+        return numbers.where(trials["finished"] & (numbers.abs() < math.inf))
+
+    def estimate(self, sample: Sample, statistic: Statistic) -> Estimate:
+        """Return what stands for its values in a cell, with the 95% interval."""
+        return statistic.estimate(sample)
+
+    def format(self, value: float) -> str:
+        """Format a value without its unit."""
+        return format_ms(value) if self.is_time else format_count(value)
+
+    def format_quantity(self, value: float) -> str:
+        """Format a value with its unit, as in `1 hop` or `21.6 ms`."""
+        text = self.format(value)
+        is_singular = text == "1" and self.unit in ("hops", "messages")
+        return f"{text} {self.unit.removesuffix('s') if is_singular else self.unit}"
+
+
+class Continuous(Measure):
+    """A measure that is no count, and so is written with three significant digits."""
+
+    def format(self, value: float) -> str:
+        return format_value(self.scale * value)
+
+
+class Fraction(Measure):
+    """The percentage of trials for which something holds, whatever statistic is asked for."""
+
+    def estimate(self, sample: Sample, statistic: Statistic) -> Estimate:
+        count, trials = int(sample.values.sum()), len(sample.values)
+        low, high = wilson_interval(count, trials)
+        return 100 * count / trials, 100 * low, 100 * high
+
+
+class Rate(Continuous):
+    """How often something happens in an hour of observation, whatever statistic is asked for."""
+
+    def estimate(self, sample: Sample, statistic: Statistic) -> Estimate:
+        return rate_per_hour(sample.values.tolist(), sample.read("observed_s").tolist())
+
+
+# -- the measures of every output ----------------------------------------------------------------
+
+OWN_TIMEOUT = "of which {} ms are its own timeout"
+MESSAGES = Measure(
+    name="Messages",
+    column="messages",
+    unit="messages",
+    note="All messages of an election and its announcement, also those to dead nodes; after "
+    "several crashes, of all elections. Heartbeats do not count, and what the failure detector "
+    "sends about its suspicions is given beside them.",
+    stages=(Stage.FIRST_ELECTION, Stage.LEADER_CRASH),
+    caveats=(Caveat.PERIODIC,),
+    explanation="plus {} of the failure detector",
+    aside="+ {} detector",
+)
+FAILOVER = Measure(
+    name="Failover",
+    column="failover_time_s",
+    unit="ms",
+    note="From the fault until a successor leads, including detection; after several crashes, "
+    "the sum.",
+    stages=(Stage.LEADER_CRASH,),
+    caveats=(Caveat.DETECTION, Caveat.CPU_BOUND),
+    explanation=OWN_TIMEOUT,
+    aside="{} own timeout",
+)
+LATENCY = Measure(
+    name="Latency",
+    column="latency_s",
+    unit="ms",
+    note="From the start or the first suspicion until the last live node agrees on the leader. A "
+    "node with its own heartbeats first waits for a leader, which is detection.",
+    stages=(Stage.FIRST_ELECTION,),
+    caveats=(Caveat.PERIODIC, Caveat.CPU_BOUND),
+    explanation=OWN_TIMEOUT,
+    aside="{} own timeout",
+)
+HOPS = Measure(
+    name="Hops",
+    column="message_delays",
+    unit="hops",
+    note="The message delays until all nodes agree, when the same election is simulated on links "
+    "that are all equally fast. On a network, multiply them by its one-way delay.",
+    stages=(Stage.FIRST_ELECTION,),
+    caveats=(Caveat.PERIODIC,),
+    explanation="plus its own timeout",
+    aside="+ timeout",
+)
+DOWNTIME = Measure(
+    name="Downtime",
+    column="downtime_s",
+    unit="ms",
+    note="All the time, since the fault or the start, without a leader that a quorum follows. A "
+    "trial that ends without one counts as longer than all others.",
+    stages=(Stage.FIRST_ELECTION, Stage.LEADER_CRASH),
+    caveats=(Caveat.DETECTION, Caveat.CPU_BOUND),
+    explanation=OWN_TIMEOUT,
+    aside="{} own timeout",
+    counts_failures=True,
+)
+DETECTION = Measure(
+    name="Detection",
+    column="detect_s",
+    unit="ms",
+    note="From the fault until the first node suspects the leader.",
+)
+LEADERLESS = Measure(
+    name="Leaderless",
+    column="leaderless_s",
+    unit="ms",
+    note="The time in which no running node leads. An isolated leader counts as leading, and a "
+    "paused one does not.",
+)
+# In the order of the columns
+MEASURES = [MESSAGES, FAILOVER, LATENCY, HOPS, DOWNTIME, DETECTION, LEADERLESS]
+
+OUTAGE = Measure(
+    name="Writes fail",
+    column="outage_s",
+    unit="ms",
+    note="The longest time without a successful client write.",
+)
+REQUESTS = Measure(
+    name="Requests/s, idle",
+    column="idle_requests_s",
+    unit="requests/s",
+    note="What all replicas send to their backend while nothing fails.",
+)
+# Real systems count no messages, but have clients and backends
+SYSTEM_MEASURES = [FAILOVER, LEADERLESS, OUTAGE, REQUESTS]
+
+
+# -- further measures of plots and exports -------------------------------------------------------
+
+ELECTED = Fraction(
+    "Elected", "elected", "%", "The valid trials that ended with one leader.", counts_failures=True
+)
+SPLIT_BRAIN = Fraction(
+    name="Split brain",
+    column="split",
+    unit="%",
+    note="The valid trials with that outcome.",
+    counts_failures=True,
+    compute=lambda trials: mark_outcome(trials, Outcome.SPLIT_BRAIN),
+)
+SUCCEEDED = Fraction(
+    name="Succeeded",
+    column="succeeded",
+    unit="%",
+    note="The valid trials with a stable leader and no split brain.",
+    counts_failures=True,
+    compute=lambda trials: ~mark_outcome(trials, *(it for it in Outcome if it.is_failure)),
+)
+FRACTIONS = (ELECTED, SPLIT_BRAIN, SUCCEEDED)
+SPURIOUS = Rate(
+    name="Spurious elections",
+    column="spurious_elections",
+    unit="per hour",
+    note="Elections while the leader was alive.",
+    counts_failures=True,  # a trial that ends during an election has no leader, but says most
+    compute=lambda trials: trials["spurious_elections"].where(trials["observed_s"] > 0),
+)
+POOLED = (*FRACTIONS, SPURIOUS)  # these belong to a whole cell, and have no distribution
+TIME = Measure("Time", "", "ms", "The latency of a first election, or else the failover time.")
+# What a report plots: the same, but after a fault the downtime, if the run has it
+SHOWN_TIME = replace(TIME, note="The latency of a first election, or else the downtime.")
+BYTES = Measure("Bytes", "bytes", "bytes", "payload of an election")
+MESSAGE_SIZE = Measure("Message size", "bytes / messages", "bytes", "mean size of a message")
+IDLE_MESSAGES = Continuous("Idle messages", "idle_messages_s", "per second", "heartbeats when idle")
+IDLE_BYTES = Continuous("Idle bytes", "idle_bytes_s", "per second", "payload of these heartbeats")
+CPU_TIME = Measure("CPU time", "cpu_s / n", "ms", "CPU time of a node")
+MEMORY = Continuous("Memory", "uss_kb / 1024", "MiB", "memory of a node (USS)")
+BUSIEST = Measure("Busiest node", "max_sent_by_node", "messages", "sent by the busiest node")
+SWITCHES = Measure("Switches", "ctx_switches / n", "switches", "context switches of a node")
+COSTS = [BYTES, MESSAGE_SIZE, IDLE_MESSAGES, IDLE_BYTES, CPU_TIME, MEMORY, BUSIEST, SWITCHES]
+
+
+def find_measure(trials: pd.DataFrame, name: str) -> Measure:
+    """Return a measure by its key or column, or make one of any numeric column of the trials.
+
+    Raises:
+        BadInputError: if there is none.
+    """
+    known = {it.key: it for it in (*MEASURES, TIME, *POOLED, *COSTS, *SYSTEM_MEASURES)}
+    columns = trials.select_dtypes(["number", "bool", "boolean"]).columns
+    for key, measure in known.items():
+        # A user's column comes before our name for another one
+        if name == measure.column or (
+            name.lower() in (key, measure.column) and name not in columns
+        ):
+            return measure
+    if name in columns:
+        return measure_column(name)
+    hint = f"choose from {', '.join(known)}, or a numeric column of trials.csv"
+    if near := get_close_matches(name, [*known, *map(str, columns)], 1, cutoff=0.75):
+        hint = f"did you mean {near[0]!r}?"
+    raise BadInputError(f"no measure {name!r}; {hint}")
+
+
+def measure_column(column: str) -> Measure:
+    """Make a measure of a column of the trials. One whose name ends in `_s` has seconds."""
+    words = " ".join(column.removesuffix("_s").split("_"))
+    unit = "ms" if column.endswith("_s") else words
+    return Continuous(words.capitalize(), column, unit, "", is_foreign=column not in COLUMNS)
