@@ -5,6 +5,7 @@
 
 import random
 import shlex
+import warnings
 from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from contextlib import closing, contextmanager
 from itertools import islice
@@ -18,8 +19,9 @@ from matplotlib.figure import Figure
 
 from bench._support.text_files import expand_home
 from bench.commands.pytest_benchmark_helper import benchmark_trials
-from bench.errors import BadInputError
+from bench.errors import BadInputError, ElectionBenchWarning
 from bench.report.data.load import load_results
+from bench.report.data.measures import Compute
 from bench.report.data.results import Results
 from bench.report.html_report import list_figures
 from bench.report.notebook_html import format_notebook_html
@@ -28,11 +30,12 @@ from bench.report.plots.drawing.plain_figure import (
     choose_size,
     fill_axes,
     fill_figure,
+    prepare_plot,
     recolour,
 )
-from bench.report.plots.drawing.style import distinct_styles, obeying_rc_params
+from bench.report.plots.drawing.style import obeying_rc_params
+from bench.report.table.captions import describe_shortfalls
 from bench.report.table.query import Question, make_frame, query
-from bench.report.table.questions import drop_single_values
 from bench.runs.parse_options import OPTIONS
 from bench.runs.plan.time_budget import parse_time_budget
 from bench.runs.settings import choose_settings
@@ -219,7 +222,7 @@ def draw(results: Results, name: str, *, figsize: tuple[float, float] | None = N
 
 def table(
     results: Results,
-    measure: str | None = None,
+    measure: str | Compute | None = None,
     x: str | None = None,
     *,
     statistic: str = "median",
@@ -232,15 +235,17 @@ def table(
     `theorem`, the valid `trials`, how many of them `elected` one leader, their `outcome`, the
     `caveat` that keeps the value from being ranked, and the median time with two leaders,
     `two_leaders_ms`. A downtime is infinite if it falls on a trial that ended without a leader.
-    `attrs["caption"]` describes the frame in words.
+    `attrs["caption"]` describes the frame in words. A percentile adds the column `statistic`; with
+    too few trials its value or its interval is NaN, and the `caveat` says how many it needs.
 
     Parameters:
         results: a run.
-        measure: such as `messages`, `latency`, `downtime`, `elected`, or a numeric column of the
-            trials; by default that of the report's first plot.
+        measure: such as `messages`, `latency`, `downtime`, `elected`, a numeric column of
+            `results.trials`, also one that you added, or a function of that frame, as
+            `DataFrame.assign` takes it. By default that of the report's first plot.
         x: an option that the run varies, such as `n`, `loss`, `timeout` or `algorithm`; by default
             that of the report's first plot.
-        statistic: `median` or `mean`.
+        statistic: `median`, `mean`, or a percentile such as `p95` or `p99.9`.
         where: the values to keep of any option, such as `n=16` or `algorithm=["ring", "raft"]`.
             An algorithm may have any name that `run` takes, or be a class.
 
@@ -253,10 +258,11 @@ def table(
 
 def plot(  # noqa: PLR0913 (those of `table`, and where and how to draw)
     results: Results,
-    measure: str | None = None,
+    measure: str | Compute | None = None,
     x: str | None = None,
     *,
     statistic: str = "median",
+    kind: str = "line",
     ax: Axes | None = None,
     palette: Sequence[Any] | Mapping[Any, Any] | None = None,
     **where: object,
@@ -268,6 +274,8 @@ def plot(  # noqa: PLR0913 (those of `table`, and where and how to draw)
 
     Parameters:
         results, measure, x, statistic, where: as in `table`.
+        kind: `line`, or `cdf` for the distribution of each cell: the fraction of its trials against
+            the measure. Each value of `x` then has a curve, and a percentile is a dotted line.
         ax: the axes to draw into; a further axis of the run then gives line styles. They keep the
             scales, limits and labels that you have set. By default a new pyplot figure, in which a
             further axis gives panels.
@@ -276,10 +284,12 @@ def plot(  # noqa: PLR0913 (those of `table`, and where and how to draw)
     Raises:
         BadInputError: as `table` does, or if more than four panels would share `ax`.
     """
-    question = Question(measure, x, statistic, _format_selection(where))
-    found = drop_single_values(query(results, question))
+    question = Question(measure, x, statistic, _format_selection(where), kind)
     with obeying_rc_params():
-        styles = distinct_styles(found.names)
+        found, styles = prepare_plot(query(results, question), kind)
+    if any(point.cell.lacks_trials for panel in found.panels for point in panel.points):
+        for shortfall in islice(describe_shortfalls(found), 1):
+            warnings.warn(shortfall, ElectionBenchWarning, 2)
     if palette is not None:
         styles = recolour(styles, found, _read_palette(palette), question.algorithms)
     if ax is not None:

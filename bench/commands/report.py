@@ -46,7 +46,15 @@ from bench.errors import BadInputError
     metavar="AXIS=VALUE",
     help="Export only these trials, such as n=16. May be repeated.",
 )
+@one_option(
+    "--statistic",
+    metavar="NAME",
+    help="Export the median, the mean, or a percentile such as p99.  [default: median]",
+)
 @click.option("--mean", is_flag=True, help="Export means instead of medians, beside the theorems.")
+@one_option(
+    "--kind", metavar="KIND", help="Plot a line, or the distribution: cdf.  [default: line]"
+)
 @one_option(
     "--size", metavar="WxH", help="Export a plot without a heading, such as 3.3x2.4 inches."
 )
@@ -107,16 +115,22 @@ def _refuse_given(options: dict[str, Any], reason: str) -> None:
 def _export(runs: list[Path], files: str, choice: dict[str, Any]) -> None:
     """Write the chosen measure into each file, and print its caption."""
     from bench._support.text_files import escape_controls, expand_home
-    from bench.report.export import check_export, export, parse_size, parse_where
-    from bench.report.table.query import Question
+    from bench.report.export import PLOT_SUFFIXES, check_export, export, parse_size, parse_where
+    from bench.report.table.query import CDF, LINE, Question
 
     paths = [Path(expand_home(file)) for file in files.split(",")]
     for path in paths:
         check_export(path)
     size = parse_size(choice["size"]) if choice["size"] else None
     where = {} if choice["where"] is None else parse_where(choice["where"])
-    statistic = "mean" if choice["mean"] else "median"
-    question = Question(choice["measure"], choice["by"], statistic, where)
+    usual = "mean" if choice["mean"] else "median"
+    statistic = usual if choice["statistic"] is None else choice["statistic"]
+    if choice["mean"] and statistic != usual:
+        raise BadInputError(f"--mean: it contradicts --statistic {statistic}; leave one out")
+    kind = LINE if choice["kind"] is None else choice["kind"]
+    if kind == CDF and not any(path.suffix in PLOT_SUFFIXES for path in paths):
+        raise BadInputError("--kind: it is for a plot; add for example --export plot.pdf")
+    question = Question(choice["measure"], choice["by"], statistic, where, kind)
     click.echo(escape_controls(export(runs, question, paths, size)))
 
 

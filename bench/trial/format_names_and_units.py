@@ -176,7 +176,7 @@ def format_value(value: float) -> str:
         return "∞"
     decimals = 0
     if value:
-        rounded = float(f"{value:.3g}")  # 9.999 becomes 10.0
+        rounded = float(f"{abs(value):.3g}")  # 9.999 becomes 10.0
         decimals = 2 - math.floor(math.log10(rounded))
     return f"{value:,.{min(max(decimals, 0), 3)}f}"
 

@@ -40,6 +40,8 @@ def test_each_format_has_the_chosen_measure(folder):
     [
         "--by loss",
         *(f"--export a.csv {more}" for more in ("--export a.doc", "--size 3", "--where n", "--by x", "--paper")),
+        *(f"--export a.csv {more}" for more in ("--statistic p100", "--statistic p99 --mean", "--kind cdf")),
+        *("--kind cdf", "--export a.pdf --kind box"),
     ],
 )
 def test_bad_input_gets_one_line_and_writes_nothing(folder, words):

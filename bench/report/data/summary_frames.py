@@ -8,6 +8,7 @@ import pandas as pd
 from bench.report.data.aggregates import PHASES, tally_systems, tally_trials
 from bench.report.data.cell_table import tabulate_cells
 from bench.report.data.measures import (
+    DOWNTIME,
     FAILOVER,
     HOPS,
     LATENCY,
@@ -31,6 +32,7 @@ LAYOUT = {
     HOPS: INTERVAL,
     LATENCY: RANGE,
     FAILOVER: INTERVAL,
+    DOWNTIME: INTERVAL,
 }
 
 
@@ -48,7 +50,7 @@ def make_summary(trials: pd.DataFrame, keys: list[str] = SUMMARY_COLUMNS) -> pd.
         leaderless, overlap, timeouts, and `PHASES`: medians.
         messages, latency, failover_time: medians, with their 95% interval in `_low` and `_high`.
             The first two also have `_min` and `_max`, and latency has `_p95` and `_p99`.
-        message_delays: the median, with its interval.
+        message_delays, downtime: medians, with their intervals.
         cpu_bound, waits: whether that holds for most finished trials.
         fails: whether most trials elected no leader. Such a cell has no averages, and is shown
             as failing.

@@ -12,7 +12,12 @@ from matplotlib.lines import Line2D
 from bench.report.data.grouping import Values
 from bench.report.data.measures import DOWNTIME, MESSAGES
 from bench.report.data.results import Results
-from bench.report.plots.drawing.distribution import Distribution, draw_distributions, find_limits
+from bench.report.plots.drawing.distribution import (
+    Distribution,
+    draw_distributions,
+    find_limits,
+    set_fraction_axis,
+)
 from bench.report.plots.drawing.layout import ReportFigure, make_panel_figure
 from bench.report.plots.drawing.page_figure import (
     CAPTION,
@@ -80,6 +85,7 @@ def plot_downtime_by_share(results: Results) -> Figure:
         figure, boxes = make_panel_figure(*heading, titles, size, 2, margins)
         for axes, title, panel in zip(boxes, titles, panels, strict=True):
             draw_distributions(axes, panel, styles, limits)
+            set_fraction_axis(axes)
             axes.set(title=title, xlabel=label_measure(DOWNTIME), xlim=limits)
             axes.locator_params(axis="x", nbins=6, steps=[1, 2, 2.5, 5, 10])
             axes.xaxis.set_major_formatter("{x:,g}")

@@ -74,7 +74,8 @@ class Panel(NamedTuple):
     sections: list[Section]  # from which its cells come
     statistic: Statistic = MEDIAN
     is_measured: bool = True  # or else projected
-    shows_trials: bool = False  # whether a dot plot has a dot for each of them
+    shows_trials: bool = False  # whether it draws each of them, and not only the statistic
+    is_distribution: bool = False  # whether it does so in a curve for each cell, or else as dots
 
     @property
     def title(self) -> str:
@@ -101,8 +102,13 @@ class Panel(NamedTuple):
 
     @property
     def has_lines(self) -> bool:
-        """Return whether it is drawn as lines. Otherwise it is a dot plot."""
-        return self.x.is_numeric and len(self.x_values) > 1
+        """Return whether it has a line along its axis for each curve."""
+        return self.x.is_numeric and len(self.x_values) > 1 and not self.is_distribution
+
+    @property
+    def has_legend(self) -> bool:
+        """Return whether its curves need a legend. Otherwise it is a dot plot with named rows."""
+        return self.has_lines or self.is_distribution
 
     @property
     def has_values(self) -> bool:
@@ -142,6 +148,10 @@ class AxisTable(NamedTuple):
     def stem(self) -> str:
         """Return a name for its files. A stored run may give a parameter any name."""
         return "_".join([self.measure_key, "by", *re.findall("[A-Za-z0-9]+", self.x.name)])
+
+    @property
+    def is_distribution(self) -> bool:
+        return any(panel.is_distribution for panel in self.panels)
 
     def keep(self, panels: Iterable[Panel]) -> "AxisTable":
         return self._replace(panels=list(panels))

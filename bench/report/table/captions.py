@@ -3,21 +3,30 @@
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 
+from bench._support.plural import pluralize
 from bench.report.data.axes import Axis
 from bench.report.data.grouping import CellKey
 from bench.report.data.measures import (
     ELECTED,
     FRACTIONS,
-    SPURIOUS,
+    POOLED,
     SUCCEEDED,
     Caveat,
     Measure,
 )
+from bench.report.data.statistic import MEDIAN, Statistic
 from bench.report.table.by_axis import AxisTable, Point
 from bench.report.table.caveats import list_caveats
 from bench.report.table.conditions import describe_conditions
 from bench.report.table.outcomes import Ending
-from bench.trial.format_names_and_units import capitalize, format_ms, format_range, join_names
+from bench.trial.format_names_and_units import (
+    capitalize,
+    format_ms,
+    format_range,
+    format_trial_counts,
+    join_names,
+    name_some,
+)
 
 MAX_LISTED = 3  # values of an axis; of more, a caption gives the range
 
@@ -32,18 +41,24 @@ def name_measure(measure: Measure) -> str:
     return measure.name if is_abbreviation else measure.name.lower()
 
 
-def label_measure(measure: Measure) -> str:
-    """Return the name of a measure with its unit."""
+def label_measure(measure: Measure, statistic: Statistic = MEDIAN) -> str:
+    """Return the name of a measure with its unit, and the statistic if that is a percentile."""
     if measure in FRACTIONS:
         return f"{measure.name.lower()} (% of trials)"
     name = name_measure(measure)
-    return name if name == measure.unit else f"{name} ({measure.unit})"
+    unit = "" if name.lower() == measure.unit.lower() else f" ({measure.unit})"
+    return f"{name}, {statistic.name}{unit}" if statistic.percent else name + unit
 
 
 def format_title(table: AxisTable) -> str:
     """Return a title such as `Messages by cluster size`."""
     names = dict.fromkeys(name_measure(panel.measure) for panel in table.panels)
-    return f"{capitalize(join_names(names))} by {table.x.words}"
+    subject = join_names(names)
+    if table.is_distribution:
+        subject = f"distribution of {subject}"
+    elif table.statistic.percent:
+        subject = f"{table.statistic.words} of {subject}"
+    return f"{capitalize(subject)} by {table.x.words}"
 
 
 def format_whole_caption(table: AxisTable) -> str:
@@ -54,20 +69,39 @@ def format_whole_caption(table: AxisTable) -> str:
 
 def format_caption(table: AxisTable) -> str:
     """Return the conditions of a table, its failed trials, and what explains its values."""
-    notes = [*describe_failures(table), *describe_timeouts(table), *describe_caveats(table)]
+    notes = [*describe_shortfalls(table), *describe_failures(table)]
+    notes += [*describe_timeouts(table), *describe_caveats(table)]
     return " ".join([describe_trials(table), *notes])
 
 
 def describe_trials(table: AxisTable) -> str:
     """Say which statistic of how many trials a table has, and under which conditions."""
-    averaged = [panel for panel in table.panels if panel.measure not in (*FRACTIONS, SPURIOUS)]
-    statistic = f"{capitalize(table.statistic.words)}s" if averaged else "Cells"
+    averaged = [panel for panel in table.panels if panel.measure not in POOLED]
+    statistic = f"{capitalize(_name_statistic(table))}s" if averaged else "Cells"
     counts = [point.cell.trials for panel in averaged or table.panels for point in panel.points]
     sentences = [describe_conditions(table.results, table.sections, statistic, counts)]
     if followers := table.coordinates.list_followers(table.x):
         names = join_names(axis.words for axis in followers)
         sentences.append(f"Varied together with {table.x.words}: {names}.")
     return " ".join(sentences)
+
+
+def _name_statistic(table: AxisTable) -> str:
+    return "distribution" if table.is_distribution else table.statistic.words
+
+
+def describe_shortfalls(table: AxisTable) -> Iterator[str]:
+    """Say which curves have too few trials for a percentile, or for its interval."""
+    statistic = table.statistic
+    curves = [] if table.is_distribution else [it for own in table.panels for it in own.curves]
+    cells = [(curve.label, point.cell) for curve in curves for point in curve.points]
+    if short := [(label, cell.trials) for label, cell in cells if cell.lacks_trials]:
+        labels, counts = zip(*short, strict=True)
+        who = name_some([*dict.fromkeys(labels)])
+        have = f"{pluralize(len(counts), 'cell')} of {who} had only {format_trial_counts(counts)}"
+        yield f"A {statistic.words} needs {statistic.min_trials:,} trials, but {have}."
+    if any(cell.has_value and cell.shortfall for _, cell in cells):
+        yield f"A 95% interval needs {statistic.min_interval_trials:,} independent trials."
 
 
 def describe_timeouts(table: AxisTable) -> Iterator[str]:
@@ -98,10 +132,11 @@ def describe_failures(table: AxisTable) -> Iterator[str]:
         yield f"Trials with a stale leader: {stale}."
     if unstable := _list_failures(table, lambda ending: ending.livelocks):
         yield f"Trials with a livelock, in which no leader was stable: {unstable}."
-    for panel in table.panels:
-        if any(point.has_failures and not point.cell.quantity for point in panel.points):
-            yield f"Where most trials failed, there is no {table.statistic.words}."
-            return
+    points = [point for panel in table.panels for point in panel.points]
+    if any(point.has_failures and not point.cell.trials for point in points):
+        yield f"Where most trials failed, there is no {_name_statistic(table)}."
+    if table.is_distribution and failed:
+        yield "A curve stays below 100% by the trials that failed."
 
 
 def _list_failures(table: AxisTable, count: Callable[[Ending], int]) -> str:

@@ -95,6 +95,21 @@ class Cell(NamedTuple):
     is_best: bool = False
     # Of a time, the part in which the algorithm waited; beside messages, those of the detector
     extra: float = 0.0
+    statistic: Statistic = MEDIAN
+
+    @property
+    def lacks_trials(self) -> bool:
+        """Return whether some trials have the measure, but too few for a percentile."""
+        return 0 < self.trials < self.statistic.min_trials
+
+    @property
+    def shortfall(self) -> str:
+        """Say how many trials a percentile or its interval needs, or return an empty string."""
+        if self.lacks_trials:
+            return f"needs {self.statistic.min_trials:,} trials (has {self.trials:,})"
+        if self.statistic.percent and self.has_value and math.isnan(self.low):
+            return f"an interval needs {self.statistic.min_interval_trials:,} independent trials"
+        return ""
 
     @property
     def has_value(self) -> bool:
@@ -121,8 +136,10 @@ class Cell(NamedTuple):
 
     @property
     def remarks(self) -> list[str]:
-        """Return how its trials ended, unless all had one leader or its text says so."""
+        """Say whether it lacks trials, and how they ended if that is worth adding to its text."""
         details = [] if self.ending.is_uneventful else self.ending.details
+        if self.lacks_trials:
+            return [self.shortfall, *details]
         return details[1:] if self.is_leaderless else details
 
     @property
@@ -168,7 +185,9 @@ class Behaviour(NamedTuple):
         if self.ending.lacks_majority and measure in MEASURES:
             caveat = caveat or Caveat.NO_MAJORITY
         extra = self.extras.get(measure, 0.0) if statistic == MEDIAN else 0.0
-        return cell._replace(detection=self.detection, caveat=caveat, extra=extra)
+        return cell._replace(
+            detection=self.detection, caveat=caveat, extra=extra, statistic=statistic
+        )
 
 
 @once

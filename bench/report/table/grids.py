@@ -5,7 +5,7 @@ from enum import Enum, auto
 from typing import NamedTuple
 
 from bench.report.data.axes import Value
-from bench.report.data.measures import FRACTIONS, SPLIT_BRAIN, SPURIOUS, SUCCEEDED, Caveat
+from bench.report.data.measures import FRACTIONS, POOLED, SPLIT_BRAIN, SUCCEEDED, Caveat
 from bench.report.data.statistic import MEAN
 from bench.report.table.by_axis import AxisTable, Curve, Panel, Point
 from bench.report.table.captions import label_measure
@@ -62,8 +62,8 @@ class Grid(NamedTuple):
 
 def make_axis_grid(table: AxisTable, panel: Panel, has_intervals: bool = True) -> Grid:
     """Return a row for each curve of a panel, and a column for each value of its axis."""
-    is_mean = table.statistic == MEAN and panel.measure not in (*FRACTIONS, SPURIOUS)
-    name = label_measure(panel.measure)
+    is_mean = table.statistic == MEAN and panel.measure not in POOLED
+    name = label_measure(panel.measure, panel.statistic)
     name = capitalize(f"mean {name}" if is_mean else name)
 
     def make_entry(curve: Curve, x: Value | None) -> Entry:

@@ -1,6 +1,7 @@
 """Turn a user's choice of measure, axis and values into a table by axis, and that into a frame."""
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any, NamedTuple
 
 import pandas as pd
@@ -9,7 +10,15 @@ from bench.errors import BadInputError
 from bench.report.data.axes import Axis, Coordinates, find_axes
 from bench.report.data.figure_subsets import name_settings
 from bench.report.data.grouping import CELL_COLUMNS, CellKey
-from bench.report.data.measures import MESSAGES, SHOWN_TIME, TIME, Measure, find_measure
+from bench.report.data.measures import (
+    MESSAGES,
+    POOLED,
+    SHOWN_TIME,
+    TIME,
+    Measure,
+    find_measure,
+    measure_column,
+)
 from bench.report.data.results import Results
 from bench.report.data.statistic import parse_statistic
 from bench.report.table.by_axis import AxisTable, Panel, Point, tabulate
@@ -21,6 +30,10 @@ from bench.trial.algorithm_names import normalize_name, select_algorithms
 from bench.trial.faults.spec import read_fault
 from bench.trial.parameter_units import split_parameters
 
+LINE = "line"  # a statistic against an axis; dots if that is not numeric
+CDF = "cdf"  # for each value, the fraction of trials that have no more
+MAX_DISTRIBUTIONS = 8  # of a panel, unless a user chooses the axis
+OWN_COLUMN = "_measure"
 # Other names that users know from the options of `run`. Older runs have latency as a fault
 ALIASES = {
     "nodes": "n",
@@ -34,10 +47,11 @@ ALIASES = {
 class Question(NamedTuple):
     """What a user asks for. Without a measure or an axis, it is what the report opens with."""
 
-    measure: str | None
+    measure: Any  # a name, None, or what `DataFrame.assign` takes
     x: str | None
     statistic: str
     where: Mapping[str, Sequence[str]]  # the values to keep, by option
+    kind: str = LINE  # of a plot
 
     @property
     def algorithms(self) -> Sequence[str]:
@@ -68,29 +82,64 @@ def query(results: Results, question: Question) -> AxisTable:
     Raises:
         BadInputError: if the run has no such measure, option or value.
     """
-    measure, x, statistic, where = question
-    part = _choose_part(results, where)
+    statistic = parse_statistic(question.statistic)
+    if question.kind not in (LINE, CDF):
+        raise BadInputError(f"no kind of plot {question.kind!r}; choose {LINE} or {CDF}")
+    needs_values = question.kind == CDF or statistic.percent is not None
+    results, measure = _add_measure(results, question.measure)
+    if needs_values and measure in POOLED:
+        problem = f"{measure.key} is one number for all trials of a cell, and has no distribution"
+        raise BadInputError(f"{problem}; choose a measure such as downtime or messages")
+
+    part = _choose_part(results, question.where)
     asked = []
-    for word, texts in where.items():
+    for word, texts in question.where.items():
         asked.append(_find_option(part, word))
         part = _select(part, asked[-1], question.algorithms if asked[-1] == "algorithm" else texts)
-    coordinates = find_axes(part)
-    name = find_axes(part.main).main.name if x is None else _find_option(part, x)
-    if measure is None:
-        chosen = _choose_measure(part, coordinates, name)
-    else:
-        chosen = find_measure(part.trials, measure)
-    table = tabulate(part, [chosen], name, parse_statistic(statistic), asked)
+    x = _choose_axis(part, question.kind) if question.x is None else _find_option(part, question.x)
+    measure = measure or _choose_measure(part, x, needs_values)
+    table = tabulate(part, [measure], x, statistic, asked)
     panels = [panel for panel in table.panels if panel.x_values and _is_measured(panel)]
+    if needs_values:  # the time of an observation is a rate
+        panels = [panel for panel in panels if panel.measure not in POOLED]
     if not panels:
-        missing = measure or chosen.key
+        missing = question.measure if isinstance(question.measure, str) else measure.key
         raise BadInputError(f"no trial here has measured {missing!r}; try time or elected")
     return table.keep(panels)
 
 
+def _add_measure(results: Results, given: Any) -> tuple[Results, Measure | None]:
+    """Return the measure that a user means, and results that have its column.
+
+    They are a new object without cached cells, because the user may have edited the trials.
+    """
+    if given is None or isinstance(given, str):
+        return replace(results), None if given is None else find_measure(results.trials, given)
+    trials = results.trials.assign(**{OWN_COLUMN: given})
+    values = trials[OWN_COLUMN].infer_objects()
+    if pd.api.types.is_timedelta64_dtype(values) or not pd.api.types.is_numeric_dtype(values):
+        problem = f"a measure gives a number for each trial, but this one gives {values.dtype}"
+        raise BadInputError(f"{problem}; write for example lambda trials: trials.bytes / trials.n")
+    name = getattr(given, "__name__", "")
+    measure = measure_column(name if str(name).isidentifier() else "value")
+    return replace(results, trials=trials), replace(measure, column=OWN_COLUMN, is_foreign=True)
+
+
 def _is_measured(panel: Panel) -> bool:
-    """Return whether a panel has values, or lacks them only because its trials failed."""
-    return panel.has_values or all(point.has_failures for point in panel.points)
+    """Return whether some trials of a panel have its measure, or lack it because they failed."""
+    points = panel.points
+    return any(it.cell.trials for it in points) or all(it.has_failures for it in points)
+
+
+def _choose_axis(results: Results, kind: str) -> str:
+    """Return the main axis of a run. Too many distributions go into panels instead."""
+    coordinates = find_axes(results.main)
+    x = coordinates.main
+    # The variants of an algorithm share a panel in any case
+    if kind == LINE or x.is_parameter:
+        return x.name
+    curves = len(results.algorithms) * len(coordinates.list_values(x.name))
+    return x.name if x.is_numeric and curves <= MAX_DISTRIBUTIONS else "algorithm"
 
 
 def _choose_part(results: Results, where: Mapping[str, Sequence[str]]) -> Results:
@@ -104,10 +153,13 @@ def _choose_part(results: Results, where: Mapping[str, Sequence[str]]) -> Result
     return results.textbook
 
 
-def _choose_measure(results: Results, coordinates: Coordinates, x: str) -> Measure:
-    if coordinates.axes.get(x) in coordinates.sweeps:
-        for table in tabulate_sweep(results, coordinates.axes[x]):
-            measure = find_measure(results.trials, table.measure_key)
+def _choose_measure(results: Results, x: str, needs_values: bool) -> Measure:
+    """Return the measure that a report opens with; with `needs_values`, one of each trial."""
+    coordinates = find_axes(results)
+    is_sweep = coordinates.axes.get(x) in coordinates.sweeps
+    for table in tabulate_sweep(results, coordinates.axes[x]) if is_sweep else ():
+        measure = find_measure(results.trials, table.measure_key)
+        if not (needs_values and measure in POOLED):
             return SHOWN_TIME if measure is TIME else measure
     is_about_time = results.trials["real"].any() or changes_only_time(list_sections(results))
     return SHOWN_TIME if is_about_time else MESSAGES
@@ -185,8 +237,10 @@ def _name_column(axis: Axis) -> str:
 def _list_fields(point: Point) -> dict[str, Any]:
     cell = point.cell
     scale = cell.measure.scale
+    caveat = cell.caveat.value.format(detector=cell.detection.words) if cell.caveat else ""
     return {
         "measure": cell.measure.key,
+        **({"statistic": cell.statistic.name} if cell.statistic.percent else {}),
         "value": scale * cell.value,
         "low": scale * cell.low,
         "high": scale * cell.high,
@@ -195,6 +249,6 @@ def _list_fields(point: Point) -> dict[str, Any]:
         "trials": cell.ending.trials,
         "elected": cell.ending.elected,
         "outcome": cell.ending.text,
-        "caveat": cell.caveat.value.format(detector=cell.detection.words) if cell.caveat else "",
+        "caveat": "; ".join(filter(None, [caveat, cell.shortfall])),
         "two_leaders_ms": 1e3 * cell.ending.overlap_s,
     }

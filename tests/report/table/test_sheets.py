@@ -1,7 +1,9 @@
 """Which cells are best, what is said of them, and under which conditions."""
 
 import re
+from itertools import product
 
+import numpy as np
 import pytest
 
 from algorithms import ALGORITHMS
@@ -13,6 +15,7 @@ from bench.report.data.measures import DOWNTIME, FAILOVER, HOPS, LATENCY, MESSAG
 from bench.report.html_report import build_report
 from bench.report.markdown_summary import list_markdown_parts
 from bench.report.table.ideas import IDEAS
+from bench.report.table.sections import list_sections
 from bench.report.table.sheets import default_sheet, list_sheets
 from bench.report.table.warnings import list_warnings
 from bench.report.terminal_summary import summary_table
@@ -62,6 +65,19 @@ def test_an_algorithm_that_loses_every_pair_of_trials_does_not_tie(tmp_path, see
         tmp_path, trials("bully", messages=LOW, seed=[1, 2, 3, 4, 5]), trials("ring", messages=NEAR, seed=seeds)
     )
     assert best(sheet.sections[0], MESSAGES) == bold
+
+
+@pytest.mark.costly
+def test_equal_algorithms_tie_although_the_trials_of_a_round_are_alike(tmp_path):
+    rng = np.random.default_rng(1)
+    rounds = np.repeat(range(6), 5)
+    rows = []
+    for n, name in product(range(3, 103), ("bully", "ring")):
+        noise = 0.3**0.5 * rng.normal(size=6)[rounds] + 0.7**0.5 * rng.normal(size=30)
+        rows += trials(name, n=n, elect_s=(10 + noise).tolist(), round=rounds.tolist(), seed=[*range(30)])
+    sections = list_sections(run_of(tmp_path / "run", rows))
+    # A test at 5% in each of 100 cells. Taking the single trials as independent, it found 15
+    assert sum(bool(best(section, LATENCY)) for section in sections) <= 8
 
 
 @pytest.mark.parametrize(("count", "is_exact"), [(8, True), (7, False), (4, False)])

@@ -24,6 +24,7 @@ from bench.report.plots.drawing.layout import (
 from bench.report.plots.drawing.panel import (
     CROSS,
     HOLLOW,
+    LEADERLESS,
     Look,
     draw_panel,
     is_crossed,
@@ -57,7 +58,7 @@ MAX_PANELS = 24
 CAPTION = "Whiskers are 95% intervals, and a dashed line lies on another or is constant."
 MARKS = {
     HOLLOW: "Hollow marker: some trials had two leaders, or none that all nodes follow.",
-    CROSS: f"×: {CROSS}.",
+    **{cross: f"×: {cross}." for cross in (CROSS, LEADERLESS)},
 }
 SAME = 0.03  # the relative difference below which two curves look like one
 OLDER_RUN = {"alpha": 0.3, "linewidth": 5, "marker": "o", "markersize": 9, "markeredgewidth": 0}

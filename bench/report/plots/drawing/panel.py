@@ -12,6 +12,8 @@ from matplotlib.transforms import ScaledTranslation
 
 from bench.report.data.grouping import Values
 from bench.report.data.measures import ELECTED, FRACTIONS, SUCCEEDED
+from bench.report.data.statistic import MEDIAN
+from bench.report.plots.drawing.distribution import draw_cells
 from bench.report.plots.drawing.layout import ALGORITHM_GID_PREFIX, POINTS, add_tooltips
 from bench.report.plots.drawing.scales import (
     MARGIN,
@@ -38,6 +40,7 @@ MAX_DOTS = 100  # trials in a row; more would only make the file larger
 GOLDEN_RATIO = (1 + 5**0.5) / 2
 HOLLOW = "some trials failed"
 CROSS = "most trials failed"
+LEADERLESS = "too many trials ended without a leader"
 
 
 class Look(NamedTuple):
@@ -54,6 +57,10 @@ def draw_panel(axes: Axes, panel: Panel, look: Look, further: Sequence[float] = 
 
     The scale also covers the `further` values, such as those of a neighbouring panel.
     """
+    extents = [*list_extents(panel), *further]
+    if panel.is_distribution:
+        draw_cells(axes, panel, look.styles, np.array(extents))
+        return
     option, measure = (axes.xaxis, axes.yaxis) if panel.has_lines else (axes.yaxis, axes.xaxis)
     # A guest scales only an axis that holds nothing yet, and that its owner has not set up
     free = [ruler for ruler in (option, measure) if not look.is_guest or is_unused(ruler)]
@@ -72,11 +79,10 @@ def draw_panel(axes: Axes, panel: Panel, look: Look, further: Sequence[float] = 
             axes.set_ylim(places[1], places[0])
             axes.grid(axis="y", visible=False)
         headroom = 0.3  # for the value beside the last dot
-    extents = [*list_extents(panel), *further]
     if measure in free:
         _scale_measure(axes, panel, extents, headroom)
     if not measure.get_label_text():
-        measure.set_label_text(label_measure(panel.measure))
+        measure.set_label_text(label_measure(panel.measure, panel.statistic))
     if panel.has_lines and not option.get_label_text():
         option.set_label_text(panel.x.label)
     if look.is_guest:
@@ -95,10 +101,10 @@ def _scale_measure(axes: Axes, panel: Panel, extents: Sequence[float], headroom:
 
 def list_extents(panel: Panel) -> Iterator[float]:
     """Yield the values that the scale of a panel must cover, in its unit."""
-    for value, low, high in map(_scale, panel.points):
+    for value, low, high in map(_scale, [] if panel.is_distribution else panel.points):
         yield from (value, high)
         # An interval that reaches nearly 0 would squeeze a log scale
-        yield max(low, value / 10)
+        yield max(low, value / 10) if value > 0 else low
     for point in panel.points:
         yield from list_trials(panel, point)
 
@@ -110,7 +116,7 @@ def list_trials(panel: Panel, point: Point) -> Values:
 
 
 def is_crossed(point: Point) -> bool:
-    """Return whether a point has no value because most of its trials failed."""
+    """Return whether a point has no value because too many of its trials failed."""
     ending = point.cell.ending
     return point.cell.is_leaderless or (
         not point.cell.has_value and 2 * ending.elected < ending.trials
@@ -133,13 +139,15 @@ def _scale(point: Point) -> tuple[float, float, float]:
 
 def list_failure_handles(panels: Sequence[Panel]) -> list[Line2D]:
     """Return the legend's entries for the marks of failed trials, as far as some occur."""
-    points = [point for panel in panels for point in panel.points]
+    points = [point for panel in panels if not panel.is_distribution for point in panel.points]
     mark: Any = {"color": GREY, "linestyle": "none", "markerfacecolor": "none"}
     handles = []
     if any(map(_is_hollow, points)):
         handles.append(Line2D([], [], marker="o", label=HOLLOW, **mark))
-    if any(map(is_crossed, points)):
-        handles.append(Line2D([], [], marker="x", label=CROSS, **mark))
+    if crossed := [point.cell for point in points if is_crossed(point)]:
+        # A few trials without a leader make a mean or a percentile infinite
+        are_few = any(cell.is_leaderless and cell.statistic != MEDIAN for cell in crossed)
+        handles.append(Line2D([], [], marker="x", label=LEADERLESS if are_few else CROSS, **mark))
     return handles
 
 
@@ -254,7 +262,7 @@ def _draw_dots(axes: Axes, panel: Panel, look: Look) -> list[float]:
         cell = point.cell
         if not cell.has_value:
             left = axes.get_yaxis_transform()
-            text = cell.text
+            text = f"{cell.text} {cell.shortfall}".strip()
             if is_crossed(point):
                 _draw_crosses(axes, [0.03], [row], _ink(curve, style, left))
                 text = cell.quantity or cell.ending.text

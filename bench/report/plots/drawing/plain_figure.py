@@ -10,19 +10,27 @@ import matplotlib as mpl
 from matplotlib.artist import Artist
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
+from matplotlib.font_manager import FontProperties
+from matplotlib.layout_engine import TightLayoutEngine
 from matplotlib.transforms import offset_copy
 
 from algorithms import ALGORITHMS
 from bench.errors import BadInputError, ElectionBenchWarning
+from bench.report.plots.drawing.distribution import split_cells
 from bench.report.plots.drawing.layout import POINTS, fit_legend, wrap_text
 from bench.report.plots.drawing.panel import Look, draw_panel, list_extents, list_failure_handles
-from bench.report.plots.drawing.style import MARKERS, Style
+from bench.report.plots.drawing.style import MARKERS, Style, distinct_styles
 from bench.report.table.by_axis import AxisTable, Panel
-from bench.report.table.query import find_variants
+from bench.report.table.query import CDF, find_variants
+from bench.report.table.questions import drop_single_values
 from bench.trial.algorithm_names import canonical_spelling
 
 OVERLAID_LINES = ("solid", "dashed", "dotted", "dashdot")  # one for each panel
 MAX_INSIDE = 4  # entries of a legend within the axes
+MAX_LEGEND_ROWS = 10  # of one that must stay there
+MAX_LEGEND = 0.45  # of the height of a figure
+LEGEND_ROW = 1.5  # font sizes
+MIN_FONT_SIZE = 5
 
 
 def recolour(
@@ -75,6 +83,14 @@ def _warn_of_unused(unused: Sequence[str], palette: Mapping[str, Any]) -> None:
         warnings.warn(f"{what}; name an algorithm or a label", ElectionBenchWarning, 4)
 
 
+def prepare_plot(table: AxisTable, kind: str) -> tuple[AxisTable, dict[str, Style]]:
+    """Return the panels that a kind of plot shows of a table, and the styles of their curves."""
+    if kind == CDF:
+        return split_cells(table, distinct_styles(table.names))
+    table = drop_single_values(table)
+    return table, distinct_styles(table.names)
+
+
 def _count_rows_and_columns(panels: int) -> tuple[int, int]:
     return math.ceil(panels / 2), min(panels, 2)
 
@@ -83,7 +99,7 @@ def choose_size(panels: Sequence[Panel]) -> tuple[float, float]:
     """Return the `figure.figsize`, enlarged for several panels and for long dot plots."""
     rows, columns = _count_rows_and_columns(len(panels))
     width, height = mpl.rcParams["figure.figsize"]
-    dots = max(0 if panel.has_lines else len(panel.points) for panel in panels)
+    dots = max(0 if panel.has_legend else len(panel.points) for panel in panels)
     needed = 1 + dots * 1.5 * mpl.rcParams["font.size"] / POINTS
     return width * columns, max(height, rows * max(0.75 * height, needed))
 
@@ -91,20 +107,28 @@ def choose_size(panels: Sequence[Panel]) -> tuple[float, float]:
 def fill_figure(figure: Figure, panels: Sequence[Panel], look: Look) -> list[Axes]:
     """Draw panels into an empty figure with constrained layout, and one legend below them."""
     rows, columns = _count_rows_and_columns(len(panels))
+    boxes = [figure.add_subplot(rows, columns, place + 1) for place in range(len(panels))]
+    if entries := fill_panels(boxes, panels, look):
+        labels = [str(entry.get_label()) for entry in entries]
+        fitting = _size_legend(labels, figure.get_figwidth(), figure.get_figheight())
+        figure.legend(handles=entries, loc="outside lower center", frameon=False, **fitting)
+    return figure.axes
+
+
+def fill_panels(boxes: Sequence[Axes], panels: Sequence[Panel], look: Look) -> list[Artist]:
+    """Draw each panel into axes of its own, and return the entries of their legend."""
+    _, columns = _count_rows_and_columns(len(panels))
     # A character is about 0.6 times as wide as the font is large, and the ticks take some room
-    room = int(figure.get_figwidth() * POINTS / columns / mpl.rcParams["font.size"] / 0.85)
+    inches = boxes[0].figure.bbox.width / boxes[0].figure.dpi
+    room = int(inches * POINTS / columns / mpl.rcParams["font.size"] / 0.85)
     handles = dict[object, Artist]()
-    for place, panel in enumerate(panels, 1):
-        axes = figure.add_subplot(rows, columns, place)
+    for axes, panel in zip(boxes, panels, strict=True):
         alike = [other for other in panels if other.measure == panel.measure]
         draw_panel(axes, panel, look, [value for other in alike for value in list_extents(other)])
         if len(panels) > 1:
             axes.set_title(wrap_text(panel.title, max(room, 10)))
         handles |= _find_lines(axes, panel)
-    if entries := [*handles.values(), *list_failure_handles(panels)]:
-        ncols = fit_legend([str(entry.get_label()) for entry in entries], figure.get_figwidth())
-        figure.legend(handles=entries, loc="outside lower center", ncols=ncols, frameon=False)
-    return figure.axes
+    return [*handles.values(), *list_failure_handles(panels)]
 
 
 def fill_axes(axes: Axes, table: AxisTable, styles: Mapping[str, Style]) -> None:
@@ -118,13 +142,13 @@ def fill_axes(axes: Axes, table: AxisTable, styles: Mapping[str, Style]) -> None
         panel, styles = _overlay(table, styles)
     before, labels = axes.get_legend_handles_labels()
     legend = axes.get_legend()
-    entries = [*zip(before, labels, strict=True)] if panel.has_lines else []
+    entries = [*zip(before, labels, strict=True)] if panel.has_legend else []
     if legend is not None:
         texts = [text.get_text() for text in legend.get_texts()]
         entries = [(it, text) for it, text in zip(legend.legend_handles, texts, strict=True) if it]
     draw_panel(axes, panel, Look(styles, is_guest=True))
     # The rows of a dot plot need no legend
-    drawn = axes.get_legend_handles_labels()[0] if panel.has_lines else []
+    drawn = axes.get_legend_handles_labels()[0] if panel.has_legend else []
     added = [it for it in drawn if it not in before]
     for mark in list_failure_handles([panel]):
         if mark.get_label() not in labels:
@@ -132,6 +156,7 @@ def fill_axes(axes: Axes, table: AxisTable, styles: Mapping[str, Style]) -> None
             added.append(axes.add_line(mark))
     if added:
         _add_legend(axes, [*entries, *((it, str(it.get_label())) for it in added)])
+    _keep_inside(axes)
 
 
 def _add_legend(axes: Axes, entries: Sequence[tuple[Artist, str]]) -> None:
@@ -140,12 +165,39 @@ def _add_legend(axes: Axes, entries: Sequence[tuple[Artist, str]]) -> None:
     figure = axes.get_figure(root=True)
     assert figure is not None
     if len(labels) <= MAX_INSIDE or len(figure.axes) > 1 or figure.get_layout_engine() is None:
-        axes.legend(handles, labels)
+        axes.legend(handles, labels, ncols=math.ceil(len(labels) / MAX_LEGEND_ROWS))
         return
     below = offset_copy(axes.transAxes, figure, y=-3 * mpl.rcParams["font.size"], units="points")
-    ncols = fit_legend(labels, axes.get_position().width * figure.get_figwidth())
+    width = axes.get_position().width * figure.get_figwidth()
     place: Any = {"loc": "upper center", "bbox_to_anchor": (0.5, 0), "bbox_transform": below}
-    axes.legend(handles, labels, ncols=ncols, frameon=False, **place)
+    axes.legend(
+        handles,
+        labels,
+        frameon=False,
+        **place,
+        **_size_legend(labels, width, figure.get_figheight()),
+    )
+
+
+def _size_legend(labels: Sequence[str], width: float, height: float) -> dict[str, Any]:
+    """Return the columns of a legend in a figure of so many inches, and a font that fits."""
+    size = FontProperties(size=mpl.rcParams["legend.fontsize"]).get_size()
+    while True:
+        ncols = fit_legend(labels, width, size)
+        inches = math.ceil(len(labels) / ncols) * LEGEND_ROW * size / POINTS
+        if inches <= MAX_LEGEND * height or size <= MIN_FONT_SIZE:
+            return {"ncols": ncols, "fontsize": size}
+        size -= 0.5
+
+
+def _keep_inside(axes: Axes) -> None:
+    """Widen the margins of a figure that has only these axes, if it would cut their labels."""
+    figure = axes.get_figure(root=True)
+    assert figure is not None
+    if figure.axes == [axes] and axes.get_subplotspec() and figure.get_layout_engine() is None:
+        box = axes.get_tightbbox()
+        if box and not all(figure.bbox.contains(*corner) for corner in box.corners()):
+            TightLayoutEngine().execute(figure)
 
 
 def _overlay(table: AxisTable, styles: Mapping[str, Style]) -> tuple[Panel, dict[str, Style]]:
@@ -171,5 +223,5 @@ def _overlay(table: AxisTable, styles: Mapping[str, Style]) -> tuple[Panel, dict
 
 def _find_lines(axes: Axes, panel: Panel) -> dict[object, Artist]:
     """Return the line of each curve by its label. The rows of a dot plot need no legend."""
-    labels = {curve.label for curve in panel.curves} if panel.has_lines else set()
-    return {line.get_label(): line for line in axes.lines if line.get_label() in labels}
+    lines, labels = axes.get_legend_handles_labels() if panel.has_legend else ((), ())
+    return dict(zip(labels, lines, strict=True))

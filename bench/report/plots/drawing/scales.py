@@ -73,7 +73,9 @@ def set_measure_scale(
     known = [value for value in values if math.isfinite(value)]
     positive = [value for value in known if value > 0] or [1.0]
     least, most = min(positive), max(positive)
-    if most / least <= max_linear_ratio:
+    if min(known, default=0) < 0:  # as a user's measure may be
+        _set_limits(axes, which, (min(known), max([0, *known])), headroom)
+    elif most / least <= max_linear_ratio:
         ruler.set_major_locator(MaxNLocator(5 if which == "y" else 4, steps=[1, 2, 5, 10]))
         axes.set(**{f"{which}lim": (0, most * (1 + headroom))})
     elif 0 in known:
