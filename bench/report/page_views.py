@@ -194,9 +194,11 @@ def paint(ending: Ending, is_violation: bool) -> str:
 
 def explain_gap(results: Results, algorithm: str, fault: str) -> str:
     """Say why a cell of the matrix has no trials: its fault does not apply, or it was not run."""
-    election = results.conditions(fault)
-    stored = election.delayed_fault or election.fault
-    cell = (results.engine, results.variant(algorithm).algorithm, stored, election.beats)
+    conditions = results.conditions(fault)
+    stored = conditions.delayed_fault or conditions.fault
+    engines = results.trials.loc[results.trials["fault"] == fault, "engine"]
+    engine = next(iter(engines), results.engine)
+    cell = (engine, results.variant(algorithm).algorithm, stored, conditions.beats)
     for it in results.metadata.not_applicable:
         if (it.engine, it.algorithm, it.fault, it.detector != Detector.PERFECT) == cell:
             return it.reason

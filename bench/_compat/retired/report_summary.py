@@ -1,6 +1,8 @@
 """Look up summaries, conditions and subsets of a run as `Results` used to offer them."""
 
 from collections.abc import Hashable, Iterable
+from operator import itemgetter
+from typing import TYPE_CHECKING, Any
 
 import pandas as pd
 
@@ -11,9 +13,13 @@ from bench.report.data.figure_subsets import find_largest_size
 from bench.report.data.grouping import pick
 from bench.report.data.measures import measure_column
 from bench.report.data.results import Results, once
+from bench.report.data.statistic import median_interval
 from bench.report.data.summary_frames import make_summary
 from bench.runs.storage.manifest import Manifest
 from bench.trial.format_names_and_units import join_names
+
+if TYPE_CHECKING:
+    from pandas.api.typing import SeriesGroupBy
 
 
 class CellTable:
@@ -94,3 +100,19 @@ def list_sizes(results: Results) -> list[int]:
 
 def join_labels(results: Results, algorithms: Iterable[Hashable], word: str = "and") -> str:
     return join_names([results.variant(str(name)).label for name in algorithms], word)
+
+
+def medians_with_intervals(
+    samples: "SeriesGroupBy[Any, Any]", name: str = "time", prefix: str = ""
+) -> pd.DataFrame:
+    """Return the median of each group in column `name`, with its confidence interval.
+
+    The interval is in the columns `low` and `high`, after `prefix`.
+    """
+    intervals = samples.agg(median_interval)
+    columns = {
+        name: samples.median(),
+        f"{prefix}low": intervals.map(itemgetter(0)),
+        f"{prefix}high": intervals.map(itemgetter(1)),
+    }
+    return pd.DataFrame(columns)

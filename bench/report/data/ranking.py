@@ -1,32 +1,10 @@
 """Decide from their intervals which medians tie for the first place."""
 
-from operator import itemgetter
-from typing import TYPE_CHECKING, Any
-
 import pandas as pd
 
-from bench.report.data.statistic import MIN_INTERVAL_TRIALS, median_interval
-
-if TYPE_CHECKING:
-    from pandas.api.typing import SeriesGroupBy
+from bench.report.data.statistic import MIN_INTERVAL_TRIALS
 
 TOO_FEW = f"Too few trials to rank (each needs {MIN_INTERVAL_TRIALS})"
-
-
-def medians_with_intervals(
-    samples: "SeriesGroupBy[Any, Any]", name: str = "time", prefix: str = ""
-) -> pd.DataFrame:
-    """Return the median of each group in column `name`, with its confidence interval.
-
-    The interval is in the columns `low` and `high`, after `prefix`.
-    """
-    intervals = samples.agg(median_interval)
-    columns = {
-        name: samples.median(),
-        f"{prefix}low": intervals.map(itemgetter(0)),
-        f"{prefix}high": intervals.map(itemgetter(1)),
-    }
-    return pd.DataFrame(columns)
 
 
 def is_slower(low: float, high: float) -> bool:

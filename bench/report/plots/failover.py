@@ -17,7 +17,7 @@ from bench.report.plots.timeline import Strip, plot_timelines
 from bench.report.table.by_axis import Panel, tabulate
 from bench.report.table.captions import describe_caveats, describe_timeouts, describe_trials
 from bench.runs.storage.reader import read_events, stored_events
-from bench.trial.format_names_and_units import ENGINE_LABELS
+from bench.trial.format_names_and_units import ENGINE_LABELS, join_names
 
 MAX_FAULTS = 2  # which stand side by side
 
@@ -126,7 +126,8 @@ def plot_leaders_by_time(results: Results) -> Figure:
             strip = Strip(results.variant(name).label, log, has_quorum)
             panels[f"{conditions.heading}, n = {n:,}"].append(strip)
     time = "downtime" if results.has_downtime else "failover time"
-    which = f"the stored trial nearest to the median {time}, {ENGINE_LABELS[results.engine]}"
+    engines = join_names(ENGINE_LABELS[engine] for engine in trials["engine"].unique())
+    which = f"the stored trial nearest to the median {time}, {engines}"
     figure = plot_timelines(panels, f"For each algorithm, {which}.")
     assert isinstance(figure, ReportFigure)
     figure.key, figure.notes = figure.notes, []

@@ -10,11 +10,12 @@ from typing import NamedTuple
 import pandas as pd
 
 import bench.services as services
+from bench.report.data.cell_table import tabulate_cells
 from bench.report.data.grouping import mark_faults
+from bench.report.data.measures import FAILOVER
 from bench.report.data.ranking import (
     TOO_FEW,
     has_too_few_trials,
-    medians_with_intervals,
     tied_for_best,
 )
 from bench.report.data.results import Results
@@ -361,5 +362,5 @@ def _rate_crashes(part: Results) -> pd.DataFrame:
     always_sound = sound.groupby(injected["algorithm"]).transform("all")
     injected = injected[always_sound]
     crashes = injected[mark_faults(injected, lambda fault: fault.is_leader_crash)]
-    times = crashes.groupby("algorithm")["failover_time_s"]
-    return medians_with_intervals(times).dropna(subset="time")
+    cells = tabulate_cells(crashes, FAILOVER, keys=["algorithm"])
+    return cells.rename(columns={"value": "time"}).sort_index()

@@ -76,7 +76,10 @@ def describe_conditions(
 def format_headline(results: Results, sections: Sequence[Section]) -> str:
     """Return a line such as `Leader election among 8 real processes, 20 ms per link`."""
     sizes = format_range([section.n for section in sections], format_count)
-    nodes = "simulated nodes" if results.simulated else "real processes"
+    is_simulated = results.trials["wall_s"].isna()
+    nodes = join_names(
+        ["simulated nodes" if it else "real processes" for it in is_simulated.unique()]
+    )
     links = list_conditions(results, sections).get("Links", "")
     # As in `link delay 20ms`
     links = re.sub(r"^link delay (.*?)( unless .*)?$", r"\1 per link", links)

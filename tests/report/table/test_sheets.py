@@ -76,7 +76,7 @@ def test_equal_algorithms_tie_although_the_trials_of_a_round_are_alike(tmp_path)
         noise = 0.3**0.5 * rng.normal(size=6)[rounds] + 0.7**0.5 * rng.normal(size=30)
         rows += trials(name, n=n, elect_s=(10 + noise).tolist(), round=rounds.tolist(), seed=[*range(30)])
     sections = list_sections(run_of(tmp_path / "run", rows))
-    # A test at 5% in each of 100 cells. Taking the single trials as independent, it found 15
+    # A test at 5% in each of 100 cells. Taking the single trials as independent, it found 12
     assert sum(bool(best(section, LATENCY)) for section in sections) <= 8
 
 
