@@ -242,7 +242,8 @@ def table(
         results: a run.
         measure: such as `messages`, `latency`, `downtime`, `elected`, a numeric column of
             `results.trials`, also one that you added, or a function of that frame, as
-            `DataFrame.assign` takes it. By default that of the report's first plot.
+            `DataFrame.assign` takes it. Truth values give a percentage of all valid trials.
+            By default that of the report's first plot.
         x: an option that the run varies, such as `n`, `loss`, `timeout` or `algorithm`; by default
             that of the report's first plot.
         statistic: `median`, `mean`, or a percentile such as `p95` or `p99.9`.
@@ -288,8 +289,7 @@ def plot(  # noqa: PLR0913 (those of `table`, and where and how to draw)
     with obeying_rc_params():
         found, styles = prepare_plot(query(results, question), kind)
     if any(point.cell.lacks_trials for panel in found.panels for point in panel.points):
-        for shortfall in islice(describe_shortfalls(found), 1):
-            warnings.warn(shortfall, ElectionBenchWarning, 2)
+        warnings.warn(next(describe_shortfalls(found)), ElectionBenchWarning, 2)
     if palette is not None:
         styles = recolour(styles, found, _read_palette(palette), question.algorithms)
     if ax is not None:

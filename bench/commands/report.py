@@ -129,7 +129,7 @@ def _export(runs: list[Path], files: str, choice: dict[str, Any]) -> None:
         raise BadInputError(f"--mean: it contradicts --statistic {statistic}; leave one out")
     kind = LINE if choice["kind"] is None else choice["kind"]
     if kind == CDF and not any(path.suffix in PLOT_SUFFIXES for path in paths):
-        raise BadInputError("--kind: it is for a plot; add for example --export plot.pdf")
+        raise BadInputError("--kind: cdf needs a plot; add --export with a .pdf, .svg or .png file")
     question = Question(choice["measure"], choice["by"], statistic, where, kind)
     click.echo(escape_controls(export(runs, question, paths, size)))
 

@@ -2,7 +2,6 @@
 
 import re
 from collections.abc import Iterable, Sequence
-from functools import partial
 from pathlib import Path
 
 import matplotlib as mpl
@@ -17,21 +16,25 @@ from bench.report.markdown_summary import format_grid
 from bench.report.plots.drawing.layout import PANEL, ReportFigure, Size, make_figure
 from bench.report.plots.drawing.page_figure import plot_table
 from bench.report.plots.drawing.panel import Look
-from bench.report.plots.drawing.plain_figure import fill_figure, fill_panels, prepare_plot
+from bench.report.plots.drawing.plain_figure import (
+    fill_figure,
+    fill_panels,
+    prepare_plot,
+    warn_if_crowded,
+)
 from bench.report.plots.drawing.style import (
-    Style,
     in_report_style,
     obeying_rc_params,
 )
 from bench.report.plots.latex import list_axis_tables
 from bench.report.plots.paper import COLUMN_STYLE
 from bench.report.table.by_axis import AxisTable
-from bench.report.table.captions import format_caption, format_title, format_whole_caption
+from bench.report.table.captions import format_caption, format_whole_caption
 from bench.report.table.grids import make_axis_grid
-from bench.report.table.query import Question, make_frame, query
+from bench.report.table.query import CDF, Question, make_frame, query
+from bench.report.table.questions import drop_single_values
 from bench.trace.figure_style_and_save import save_figure
 from bench.trial.faults.spec import read_fault
-from bench.trial.format_names_and_units import capitalize
 
 PLOT_SUFFIXES = (".pdf", ".svg", ".png")
 TABLE_SUFFIXES = (".csv", ".md", ".tex")
@@ -81,39 +84,41 @@ def export(
 ) -> str:
     """Answer a question in files that `check_export` has accepted, and return the caption."""
     table = query(load_results(*runs), question)
-    with obeying_rc_params():
-        shown, styles = prepare_plot(table, question.kind)
     for path in paths:
         if path.suffix in PLOT_SUFFIXES:
-            save_figure(_plot(shown, styles, size), path)
+            save_figure(_plot(table, question.kind, size), path)
         else:
             replace_file(path, _format_table(table, path).encode())
-    return format_whole_caption(shown if shown.is_distribution else table)
+    return format_whole_caption(table.as_distribution() if question.kind == CDF else table)
 
 
-def _plot(table: AxisTable, styles: dict[str, Style], size: Size | None) -> Figure:
+def _plot(table: AxisTable, kind: str, size: Size | None) -> Figure:
     """Plot as the report does; or with a `size` for a paper, which has its own caption."""
     with obeying_rc_params() as changed:
         if size is None:
             plot = (
-                partial(_plot_distributions, styles=styles) if table.is_distribution else plot_table
+                _plot_distributions
+                if kind == CDF
+                else lambda it: plot_table(drop_single_values(it))
             )
             return in_report_style(lambda _results: plot(table))(table.results)
         with mpl.rc_context(COLUMN_STYLE | changed):
+            shown, styles = prepare_plot(table, kind)
             figure = Figure(figsize=size, layout="constrained")
-            fill_figure(figure, table.panels, Look(styles, is_shifted=True))
+            fill_figure(figure, shown.panels, Look(styles, is_shifted=True))
             # Ticks get their fonts when they are first drawn
             figure.draw_without_rendering()
+            warn_if_crowded(figure)
             return figure
 
 
-def _plot_distributions(table: AxisTable, styles: dict[str, Style]) -> Figure:
-    """Plot a table of distributions under a heading and a legend."""
-    setup = f"{capitalize(table.panels[0].title)}. " if len(table.panels) == 1 else ""
-    caption = setup + format_caption(table)
-    figure, boxes = make_figure(format_title(table), caption, [], len(table.panels), PANEL)
+def _plot_distributions(table: AxisTable) -> Figure:
+    """Plot the distributions of a table under a heading and a legend."""
+    shown, styles = prepare_plot(table, CDF)
+    title, _, caption = format_whole_caption(table.as_distribution()).partition(". ")
+    figure, boxes = make_figure(title, caption, [], len(shown.panels), PANEL)
     assert isinstance(figure, ReportFigure)
-    lines = fill_panels(boxes, table.panels, Look(styles))
+    lines = fill_panels(boxes, shown.panels, Look(styles))
     figure.handles = {str(line.get_label()): line for line in lines}
     figure.rearrange()
     return figure

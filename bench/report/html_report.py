@@ -34,7 +34,7 @@ from bench.report.systems.failover_matrix import MAX_WATCHED, Matrix, list_matri
 from bench.report.systems.failover_race import BUTTONS
 from bench.report.systems.race_svg import format_race
 from bench.report.table.axis_summary import list_size_grids, summarise_sweep
-from bench.report.table.conditions import list_conditions
+from bench.report.table.condition_phrases import list_conditions
 from bench.report.table.findings import list_findings
 from bench.report.table.growth import GROWTH_NOTE
 from bench.report.table.sections import Section

@@ -21,7 +21,7 @@ from bench.report.systems.failover_matrix import Matrix
 from bench.report.systems.matrix_cells import MatrixCell
 from bench.report.table.baseline import Baseline
 from bench.report.table.cells import Cell
-from bench.report.table.conditions import Phrases, list_conditions
+from bench.report.table.condition_phrases import Phrases, list_conditions
 from bench.report.table.ideas import describe_idea
 from bench.report.table.outcomes import Ending, Outcome
 from bench.report.table.sections import Section

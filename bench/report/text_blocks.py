@@ -15,7 +15,7 @@ from bench.report.systems.advice import answer_service
 from bench.report.table.axis_summary import AxisSummary, list_size_grids, summarise_sweep
 from bench.report.table.captions import describe_trials
 from bench.report.table.cells import Cell
-from bench.report.table.conditions import format_headline
+from bench.report.table.condition_phrases import format_headline
 from bench.report.table.findings import Finding, list_findings
 from bench.report.table.grids import Entry, Grid, GridColumn, Tone
 from bench.report.table.growth import explain_growth

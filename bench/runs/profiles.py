@@ -80,6 +80,9 @@ def read_profile(name: str) -> dict[str, Any]:
     if not isinstance(also, list) or not all(isinstance(table, dict) for table in also):
         hint = "begin each further grid with a line [[also]]"
         raise BadInputError(f"--profile: {name!r}: also is not a list of tables; {hint}")
+    if any(BRIEF in table for table in also):
+        hint = "move it above the first [[also]]"
+        raise BadInputError(f"--profile: {name!r}: {BRIEF} holds for the whole run; {hint}")
     for table in (options, *also):
         for option, value in table.items():
             if isinstance(value, str):

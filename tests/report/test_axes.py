@@ -225,7 +225,7 @@ def test_ticks_do_not_run_together(tmp_path):
         ({"measure": "mesages"}, "did you mean 'messages'"),
         ({"x": "timeout"}, "vary in algorithm, loss"),
         ({"loss": 0.2}, "choose from 0%, 10%, 30%"),
-        ({"statistic": "mode"}, "median or mean"),
+        ({"statistic": "mode"}, "median, mean, or a percentile"),
         ({"measure": "failover"}, "no trial here has measured"),
     ],
 )

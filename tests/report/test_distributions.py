@@ -8,9 +8,9 @@ from matplotlib.figure import Figure
 from bench import api
 from bench.errors import BadInputError, ElectionBenchWarning
 from bench.report.export import _plot
-from bench.report.plots.drawing.plain_figure import prepare_plot
 from bench.report.table.query import Question, query
 from tests.helpers.commands import bench
+from tests.helpers.fake_runs import lossy, read
 from tests.helpers.written_runs import FAILED, SIMULATED, run_of, served, trials
 
 pytestmark = pytest.mark.costly
@@ -50,14 +50,14 @@ def test_a_function_or_a_column_of_the_user_is_a_measure(run):
     def twice_s(trials):
         return 2 * trials["downtime_s"]
 
-    def read(measure) -> list[float]:
+    def read_first(measure) -> list[float]:
         return api.table(run, measure, algorithm="raft")[["value", "unit"]].iloc[0].tolist()
 
-    assert read(lambda trials: trials.bytes / trials.n) == [98.5 / 8, "value"]
-    assert read(twice_s) == [pytest.approx(199), "ms"]
+    assert read_first(lambda trials: trials.bytes / trials.n) == [98.5 / 8, "value"]
+    assert read_first(twice_s) == [pytest.approx(199), "ms"]
     for offset in (0, -1000):  # after other calls, and again with other values
         run.trials["mine"] = run.trials["bytes"] + offset
-        assert read("mine") == [98.5 + offset, "mine"]
+        assert read_first("mine") == [98.5 + offset, "mine"]
     low, high = api.plot(run, "mine", ax=new_axes()).get_xlim()
     assert low < -901.5 < high
 
@@ -83,6 +83,40 @@ def test_a_curve_stays_below_one_by_the_trials_that_failed(run, measure, last):
     assert raft.get_xdata()[-2] == pytest.approx(last)
 
 
+def test_a_cell_in_which_most_trials_failed_has_a_curve_and_its_split_brain_counts(tmp_path):
+    failed = {"overlap_s": 0.004, "serves_at_end": False, **FAILED}
+    run = run_of(tmp_path / "run", trials(count=3, **served(0.1)), trials(count=7, **served(0.1) | failed))
+    for measure in ("downtime", "latency"):
+        axes = api.plot(run, measure, kind="cdf", ax=new_axes())
+        axes.figure.draw_without_rendering()
+        assert axes.lines[0].get_ydata()[-1] == 0.3
+    assert api.table(run, "overlap_s")["value"].item() == 4
+
+
+def test_truth_values_give_a_percentage_of_all_trials_and_numbers_say_what_they_omit(run):
+    (row,) = api.table(run, lambda trials: trials.downtime_s > 0.19, algorithm="raft").itertuples()
+    assert (row.value, row.unit, round(row.low, 1), round(row.high, 1)) == (5, "%", 2.7, 9.0)  # Wilson's
+    frame = api.table(run, lambda trials: trials.n / 0, algorithm="raft")
+    assert frame[["value", "caveat"]].iloc[0].tolist() == [np.inf, "of the 198 trials that did not fail"]
+    assert "The values leave out the trials that failed." in frame.attrs["caption"]
+
+
+def test_a_percentile_may_be_missing_for_the_algorithm_that_a_caveat_refers_to(tmp_path):
+    options = {"algorithms": "raft,bully", "nodes": 3, "faults": "leader-crash", "trials": 5, "engine": "simulate"}
+    run = api.run(**options, out=tmp_path / "run")
+    assert api.table(run, "downtime", statistic="p99")["value"].isna().all()
+
+
+def test_a_percentile_beside_the_median_has_a_label_of_its_own(tmp_path):
+    run = run_of(tmp_path / "run", trials(count=20, n=4), trials(count=20, n=8))
+    axes = api.plot(run, "latency", statistic="p90", ax=api.plot(run, "latency", ax=new_axes()))
+    assert axes.get_legend_handles_labels()[1] == ["Bully", "Bully, p90"]
+
+
+def test_without_a_measure_a_sweep_of_the_loss_takes_one_that_has_a_distribution(tmp_path):
+    assert api.plot(read(tmp_path / "run", lossy()), kind="cdf", ax=new_axes()).get_xlabel() == "latency (ms)"
+
+
 def test_the_axes_of_a_user_keep_their_scale_and_labels(run):
     axes = new_axes()
     axes.set(xscale="log", xlim=(0.5, 5000), ylabel="P(T ≤ t)")
@@ -95,7 +129,7 @@ def test_the_curves_of_a_sweep_differ_and_their_labels_stay_inside_the_figure(tm
     rows = [trials("raft", parameters=f"timeout={ms}ms", elect_s=[ms / 1e3, ms / 500]) for ms in TIMEOUTS]
     run = run_of(tmp_path / "run", *rows, trials("bully", 2))
     table = query(run, Question("latency", None, "median", {}, "cdf"))
-    figure = _plot(*prepare_plot(table, "cdf"), size)
+    figure = _plot(table, "cdf", size)
     figure.draw_without_rendering()
     lines = figure.axes[0].lines
     assert [line.get_label() for line in lines] == [*(f"Raft, timeout {ms:,} ms" for ms in TIMEOUTS), "Bully"]

@@ -20,6 +20,7 @@ def write_profile(tmp_path, text: str) -> str:
     ("text", "words"),
     [
         ('section = "appendix"', "choose main, sizes"),
+        ("[[also]]\nbrief = true", "move it above the first"),
         ('section = "simulation"', 'is for a grid with engine = "simulate"'),
         ('section = "bare-pipes"\nlatency = "5ms"', "is for a grid with processes and no latency"),
     ],

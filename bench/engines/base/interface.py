@@ -31,7 +31,7 @@ class PageSection(StrEnum):
     """Where the report shows the trials of a grid."""
 
     MAIN = "main"  # the scorecard, the failure matrix and the plots
-    SIZES = "sizes"  # the same; the plots by cluster size then show these grids, and no others
+    SIZES = "sizes"  # the same; the plots by cluster size then show only the faults of these grids
     TABLES = "tables"  # the scorecard and the failure matrix, but no plot
     SIMULATION = "simulation"  # beside real processes, in a section of its own, like the next
     BARE_PIPES = "bare-pipes"

@@ -2,7 +2,7 @@
 
 load, frames                    a trial is a row of a data frame
 condition_columns, conditions   its conditions, and their names
-measures, statistic             what is measured, and what stands for many trials
+measures, statistic             what is measured, and its median, mean or percentile
 cell_table                      a cell has the trials of equal conditions
 results                         all of that for one run, and for its sections
 """

@@ -24,10 +24,10 @@ def tabulate_cells(
     statistic: Statistic = MEDIAN,
     keys: list[str] = CELL_COLUMNS,
 ) -> pd.DataFrame:
-    """Return the `FIELDS` of each cell that has a measure, indexed by `keys`, as the cells ran."""
+    """Return the `FIELDS` of each cell that has a measure, by `keys`, in the order of the run."""
     values = measure.evaluate(trials).to_numpy()
     columns = cache(lambda name: trials[name].to_numpy())
-    is_correlated = measure.is_time or measure.is_foreign
+    is_correlated = measure.is_time or measure.is_user_defined
     firsts = []
     cells = []
     for rows in group_trials(trials, keys).values():

@@ -45,7 +45,9 @@ class Measure:
     aside: str = ""
     counts_failures: bool = False  # whether a trial that failed has it, too; it may be infinite
     compute: Compute | None = None  # if it is no column
-    is_foreign: bool = False  # whether a user has made it, so that it may be a time in any unit
+    is_user_defined: bool = (
+        False  # whether a user has made it, so that it may be a time in any unit
+    )
 
     @property
     def key(self) -> str:
@@ -55,6 +57,15 @@ class Measure:
     @property
     def is_time(self) -> bool:
         return self.unit == "ms"
+
+    @property
+    def is_fraction(self) -> bool:
+        return isinstance(self, Fraction)
+
+    @property
+    def is_pooled(self) -> bool:
+        """Return whether it is one number for a whole cell, and so has no distribution."""
+        return isinstance(self, Fraction | Rate)
 
     @property
     def scale(self) -> float:
@@ -76,7 +87,19 @@ class Measure:
         numbers: pd.Series[float] = values.astype(float)
         if self.counts_failures:
             return numbers.mask(trials["invalid"])
-        return numbers.where(trials["finished"] & (numbers.abs() < math.inf))
+        is_defined = self.is_user_defined | (numbers < math.inf)  # unlike the size of no message
+        return numbers.where(trials["finished"] & is_defined)
+
+    def count_failures(self) -> "Measure":
+        """Return it for a distribution, in which a trial that failed is beyond all others."""
+
+        def compute(trials: pd.DataFrame) -> "pd.Series[float]":
+            successes = self.evaluate(trials.assign(finished=trials["elected"]))
+            return successes.mask(~trials["elected"], math.inf)
+
+        return (
+            self if self.counts_failures else replace(self, counts_failures=True, compute=compute)
+        )
 
     def estimate(self, sample: Sample, statistic: Statistic) -> Estimate:
         """Return what stands for its values in a cell, with the 95% interval."""
@@ -229,7 +252,6 @@ SUCCEEDED = Fraction(
     counts_failures=True,
     compute=lambda trials: ~mark_outcome(trials, *(it for it in Outcome if it.is_failure)),
 )
-FRACTIONS = (ELECTED, SPLIT_BRAIN, SUCCEEDED)
 SPURIOUS = Rate(
     name="Spurious elections",
     column="spurious_elections",
@@ -238,7 +260,6 @@ SPURIOUS = Rate(
     counts_failures=True,  # a trial that ends during an election has no leader, but says most
     compute=lambda trials: trials["spurious_elections"].where(trials["observed_s"] > 0),
 )
-POOLED = (*FRACTIONS, SPURIOUS)  # these belong to a whole cell, and have no distribution
 TIME = Measure("Time", "", "ms", "The latency of a first election, or else the failover time.")
 # What a report plots: the same, but after a fault the downtime, if the run has it
 SHOWN_TIME = replace(TIME, note="The latency of a first election, or else the downtime.")
@@ -251,6 +272,11 @@ MEMORY = Continuous("Memory", "uss_kb / 1024", "MiB", "memory of a node (USS)")
 BUSIEST = Measure("Busiest node", "max_sent_by_node", "messages", "sent by the busiest node")
 SWITCHES = Measure("Switches", "ctx_switches / n", "switches", "context switches of a node")
 COSTS = [BYTES, MESSAGE_SIZE, IDLE_MESSAGES, IDLE_BYTES, CPU_TIME, MEMORY, BUSIEST, SWITCHES]
+# These describe what went wrong, so the trials that failed say most about them
+FAILURE_COLUMNS = (
+    *("overlap_s", "overlap_anywhere", "violations", "availability", "leader_changes", "churn"),
+    *("false_suspicions", "leaders", "stale_s", "stale_acts", "stale_accepted", "acked_lost"),
+)
 
 
 def find_measure(trials: pd.DataFrame, name: str) -> Measure:
@@ -259,8 +285,20 @@ def find_measure(trials: pd.DataFrame, name: str) -> Measure:
     Raises:
         BadInputError: if there is none.
     """
-    known = {it.key: it for it in (*MEASURES, TIME, *POOLED, *COSTS, *SYSTEM_MEASURES)}
-    columns = trials.select_dtypes(["number", "bool", "boolean"]).columns
+    known = {
+        it.key: it
+        for it in (
+            *MEASURES,
+            TIME,
+            ELECTED,
+            SPLIT_BRAIN,
+            SUCCEEDED,
+            SPURIOUS,
+            *COSTS,
+            *SYSTEM_MEASURES,
+        )
+    }
+    columns = trials.select_dtypes(["number", "bool", "boolean"], exclude="timedelta").columns
     for key, measure in known.items():
         # A user's column comes before our name for another one
         if name == measure.column or (
@@ -268,15 +306,24 @@ def find_measure(trials: pd.DataFrame, name: str) -> Measure:
         ):
             return measure
     if name in columns:
-        return measure_column(name)
+        return measure_values(name, trials[name])
     hint = f"choose from {', '.join(known)}, or a numeric column of trials.csv"
     if near := get_close_matches(name, [*known, *map(str, columns)], 1, cutoff=0.75):
         hint = f"did you mean {near[0]!r}?"
     raise BadInputError(f"no measure {name!r}; {hint}")
 
 
+def measure_values(name: str, values: "pd.Series[Any]") -> Measure:
+    """Make a measure of a column that a user asks for. One of truth values gives a percentage."""
+    measure = measure_column(name)
+    if pd.api.types.is_bool_dtype(values):
+        return Fraction(measure.name, name, "%", "", counts_failures=True)
+    return replace(measure, counts_failures=name in FAILURE_COLUMNS)
+
+
 def measure_column(column: str) -> Measure:
     """Make a measure of a column of the trials. One whose name ends in `_s` has seconds."""
-    words = " ".join(column.removesuffix("_s").split("_"))
-    unit = "ms" if column.endswith("_s") else words
-    return Continuous(words.capitalize(), column, unit, "", is_foreign=column not in COLUMNS)
+    is_time = column.endswith("_s") and not column.endswith(("_per_s", "service_writes_s"))
+    words = " ".join((column.removesuffix("_s") if is_time else column).split("_"))
+    unit = "ms" if is_time else words
+    return Continuous(words.capitalize(), column, unit, "", is_user_defined=column not in COLUMNS)

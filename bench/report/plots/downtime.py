@@ -31,7 +31,7 @@ from bench.report.plots.drawing.style import Style, distinct_styles, report_figu
 from bench.report.plots.failover import choose_faults
 from bench.report.table.by_axis import tabulate
 from bench.report.table.captions import label_measure
-from bench.report.table.conditions import describe_conditions
+from bench.report.table.condition_phrases import describe_conditions
 from bench.report.table.sections import list_sections
 from bench.trial.format_names_and_units import format_trial_counts
 

@@ -13,7 +13,7 @@ from bench.report.data.results import Results
 from bench.report.plots.drawing.layout import make_figure
 from bench.report.plots.drawing.style import SPLIT_BRAIN_SHADES, outcome_colour, report_figure
 from bench.report.table.caveats import list_caveats
-from bench.report.table.conditions import describe_conditions
+from bench.report.table.condition_phrases import describe_conditions
 from bench.report.table.outcomes import Outcome
 from bench.report.table.sections import Section, list_sections
 

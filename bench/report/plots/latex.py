@@ -17,7 +17,7 @@ from bench.report.narrative.hosts_network import describe_network
 from bench.report.table.by_axis import AxisTable
 from bench.report.table.captions import format_caption, name_measure
 from bench.report.table.caveats import list_caveats
-from bench.report.table.conditions import describe_conditions
+from bench.report.table.condition_phrases import describe_conditions
 from bench.report.table.grids import Entry, Grid, Tone, make_axis_grid
 from bench.report.table.outcomes import Ending
 from bench.report.table.sections import Section

@@ -6,7 +6,7 @@ The page, the terminal, Markdown, LaTeX, the notebook and the main plots only re
     cells       a row of the table of cells, and whether it can be compared
     sections    the cells of equal conditions and size, and which are best
     caveats     why some are not ranked
-    conditions  under which they ran
+    condition_phrases   under which conditions they ran
     sheets      all of that for one size
     findings    what was seen of uniqueness, fault tolerance and termination, at any size
 

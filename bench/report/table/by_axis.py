@@ -25,7 +25,7 @@ from bench.report.data.measures import (
     Measure,
 )
 from bench.report.data.results import Results
-from bench.report.data.statistic import MEDIAN, Statistic
+from bench.report.data.statistic import MEAN, MEDIAN, Statistic
 from bench.report.data.theory_bounds import predict_cells
 from bench.report.table.cells import Cell, list_cells
 from bench.report.table.effects import differ
@@ -155,6 +155,22 @@ class AxisTable(NamedTuple):
 
     def keep(self, panels: Iterable[Panel]) -> "AxisTable":
         return self._replace(panels=list(panels))
+
+    def as_distribution(self) -> "AxisTable":
+        """Return the table for a CDF, whose cells also have the trials that failed."""
+        measures = {panel.measure: panel.measure.count_failures() for panel in self.panels}
+
+        def complete(point: Point) -> Point:
+            if point.cell.caveat is Caveat.PERIODIC:
+                return point
+            cell = list_cells(self.results, measures[point.cell.measure], MEAN)[point.key]
+            return point._replace(cell=cell._replace(caveat=point.cell.caveat))
+
+        panels = []
+        for panel in self.panels:
+            curves = [it._replace(points=[*map(complete, it.points)]) for it in panel.curves]
+            panels.append(panel._replace(curves=curves, shows_trials=True, is_distribution=True))
+        return self.keep(panels)
 
 
 def tabulate(

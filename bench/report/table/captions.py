@@ -1,5 +1,6 @@
 """Say in words what a table by axis shows, and which of its trials failed."""
 
+import math
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 
@@ -8,8 +9,6 @@ from bench.report.data.axes import Axis
 from bench.report.data.grouping import CellKey
 from bench.report.data.measures import (
     ELECTED,
-    FRACTIONS,
-    POOLED,
     SUCCEEDED,
     Caveat,
     Measure,
@@ -17,7 +16,7 @@ from bench.report.data.measures import (
 from bench.report.data.statistic import MEDIAN, Statistic
 from bench.report.table.by_axis import AxisTable, Point
 from bench.report.table.caveats import list_caveats
-from bench.report.table.conditions import describe_conditions
+from bench.report.table.condition_phrases import describe_conditions
 from bench.report.table.outcomes import Ending
 from bench.trial.format_names_and_units import (
     capitalize,
@@ -43,7 +42,7 @@ def name_measure(measure: Measure) -> str:
 
 def label_measure(measure: Measure, statistic: Statistic = MEDIAN) -> str:
     """Return the name of a measure with its unit, and the statistic if that is a percentile."""
-    if measure in FRACTIONS:
+    if measure.is_fraction:
         return f"{measure.name.lower()} (% of trials)"
     name = name_measure(measure)
     unit = "" if name.lower() == measure.unit.lower() else f" ({measure.unit})"
@@ -76,7 +75,7 @@ def format_caption(table: AxisTable) -> str:
 
 def describe_trials(table: AxisTable) -> str:
     """Say which statistic of how many trials a table has, and under which conditions."""
-    averaged = [panel for panel in table.panels if panel.measure not in POOLED]
+    averaged = [panel for panel in table.panels if not panel.measure.is_pooled]
     statistic = f"{capitalize(_name_statistic(table))}s" if averaged else "Cells"
     counts = [point.cell.trials for panel in averaged or table.panels for point in panel.points]
     sentences = [describe_conditions(table.results, table.sections, statistic, counts)]
@@ -135,8 +134,11 @@ def describe_failures(table: AxisTable) -> Iterator[str]:
     points = [point for panel in table.panels for point in panel.points]
     if any(point.has_failures and not point.cell.trials for point in points):
         yield f"Where most trials failed, there is no {_name_statistic(table)}."
-    if table.is_distribution and failed:
-        yield "A curve stays below 100% by the trials that failed."
+    if table.is_distribution:
+        if any(point.cell.most == math.inf for point in points):
+            yield "A curve stays below 100% by the trials that failed."
+    elif any(point.cell.omits_failures for point in points):
+        yield "The values leave out the trials that failed."
 
 
 def _list_failures(table: AxisTable, count: Callable[[Ending], int]) -> str:

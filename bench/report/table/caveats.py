@@ -37,8 +37,9 @@ def list_caveats(
     if name_those(labelled, Caveat.NO_MAJORITY):
         yield "With no majority alive, each model decides what a quorum is, so nothing is ranked."
     for column in labelled:
-        if name_those([column], Caveat.DETECTION):
-            yield _describe_detection({name: it for name, it in column.items() if it.has_value})
+        timed = {name: cell for name, cell in column.items() if cell.has_value}
+        if {cell.caveat is Caveat.DETECTION for cell in timed.values()} == {True, False}:
+            yield _describe_detection(timed)
             return
 
 

@@ -103,6 +103,18 @@ class Cell(NamedTuple):
         return 0 < self.trials < self.statistic.min_trials
 
     @property
+    def omits_failures(self) -> bool:
+        """Return whether a reader may not expect that it leaves out some failed trials.
+
+        They are the tail of a percentile, and pandas would keep them for a user's measure.
+        """
+        is_unexpected = self.statistic.percent is not None or self.measure.is_user_defined
+        has_failures = self.ending.elected < self.ending.trials
+        return (
+            is_unexpected and has_failures and self.trials > 0 and not self.measure.counts_failures
+        )
+
+    @property
     def shortfall(self) -> str:
         """Say how many trials a percentile or its interval needs, or return an empty string."""
         if self.lacks_trials:
@@ -118,7 +130,7 @@ class Cell(NamedTuple):
     @property
     def is_leaderless(self) -> bool:
         """Return whether its statistic falls on a trial that ended without a leader."""
-        return math.isinf(self.value)
+        return math.isinf(self.value) and self.measure.counts_failures
 
     @property
     def text(self) -> str:
@@ -198,12 +210,12 @@ def list_cells(results: Results, measure: Measure, statistic: Statistic) -> dict
         return {key: cells[key] for key in results.cell_rows}
     table = results.tabulate(measure, statistic)
     rows = {key: row for key, *row in table.itertuples(name=None)}
-    behaviours = _observe(results).items()
+    behaviours = _list_behaviours(results).items()
     return {key: it.make_cell(measure, statistic, rows.get(key, ())) for key, it in behaviours}
 
 
 @once
-def _observe(results: Results) -> dict[CellKey, Behaviour]:
+def _list_behaviours(results: Results) -> dict[CellKey, Behaviour]:
     trials = results.trials
     cells = [trials[key] for key in CELL_COLUMNS]
     periodic = set(trials.loc[sends_periodically(trials), "algorithm"])

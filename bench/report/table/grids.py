@@ -5,7 +5,7 @@ from enum import Enum, auto
 from typing import NamedTuple
 
 from bench.report.data.axes import Value
-from bench.report.data.measures import FRACTIONS, POOLED, SPLIT_BRAIN, SUCCEEDED, Caveat
+from bench.report.data.measures import SPLIT_BRAIN, SUCCEEDED, Caveat
 from bench.report.data.statistic import MEAN
 from bench.report.table.by_axis import AxisTable, Curve, Panel, Point
 from bench.report.table.captions import label_measure
@@ -62,7 +62,7 @@ class Grid(NamedTuple):
 
 def make_axis_grid(table: AxisTable, panel: Panel, has_intervals: bool = True) -> Grid:
     """Return a row for each curve of a panel, and a column for each value of its axis."""
-    is_mean = table.statistic == MEAN and panel.measure not in POOLED
+    is_mean = table.statistic == MEAN and not panel.measure.is_pooled
     name = label_measure(panel.measure, panel.statistic)
     name = capitalize(f"mean {name}" if is_mean else name)
 
@@ -94,7 +94,7 @@ def _format_point(point: Point, has_interval: bool, has_theorem: bool) -> Entry:
     if cell.measure in (SUCCEEDED, SPLIT_BRAIN):
         return _format_fraction(cell, has_interval)
     notes = cell.remarks
-    if cell.measure in FRACTIONS:  # it counts the trials that failed
+    if cell.measure.is_fraction:  # it counts the trials that failed
         notes = notes[-1:] if ending.duration else []
     if ending.lacks_majority:
         notes.append(Caveat.NO_MAJORITY.value)

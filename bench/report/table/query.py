@@ -12,12 +12,11 @@ from bench.report.data.figure_subsets import name_settings
 from bench.report.data.grouping import CELL_COLUMNS, CellKey
 from bench.report.data.measures import (
     MESSAGES,
-    POOLED,
     SHOWN_TIME,
     TIME,
     Measure,
     find_measure,
-    measure_column,
+    measure_values,
 )
 from bench.report.data.results import Results
 from bench.report.data.statistic import parse_statistic
@@ -87,7 +86,7 @@ def query(results: Results, question: Question) -> AxisTable:
         raise BadInputError(f"no kind of plot {question.kind!r}; choose {LINE} or {CDF}")
     needs_values = question.kind == CDF or statistic.percent is not None
     results, measure = _add_measure(results, question.measure)
-    if needs_values and measure in POOLED:
+    if needs_values and measure and measure.is_pooled:
         problem = f"{measure.key} is one number for all trials of a cell, and has no distribution"
         raise BadInputError(f"{problem}; choose a measure such as downtime or messages")
 
@@ -101,7 +100,7 @@ def query(results: Results, question: Question) -> AxisTable:
     table = tabulate(part, [measure], x, statistic, asked)
     panels = [panel for panel in table.panels if panel.x_values and _is_measured(panel)]
     if needs_values:  # the time of an observation is a rate
-        panels = [panel for panel in panels if panel.measure not in POOLED]
+        panels = [panel for panel in panels if not panel.measure.is_pooled]
     if not panels:
         missing = question.measure if isinstance(question.measure, str) else measure.key
         raise BadInputError(f"no trial here has measured {missing!r}; try time or elected")
@@ -113,16 +112,22 @@ def _add_measure(results: Results, given: Any) -> tuple[Results, Measure | None]
 
     They are a new object without cached cells, because the user may have edited the trials.
     """
+    if not isinstance(results, Results):
+        raise BadInputError(f"give the results of run or read, not a {type(results).__name__}")
     if given is None or isinstance(given, str):
         return replace(results), None if given is None else find_measure(results.trials, given)
-    trials = results.trials.assign(**{OWN_COLUMN: given})
-    values = trials[OWN_COLUMN].infer_objects()
-    if pd.api.types.is_timedelta64_dtype(values) or not pd.api.types.is_numeric_dtype(values):
+    if isinstance(given, list | tuple | set):
+        raise BadInputError(f"give one measure, not a {type(given).__name__}")
+    values = results.trials.assign(**{OWN_COLUMN: given})[OWN_COLUMN].convert_dtypes()
+    if not pd.api.types.is_numeric_dtype(values):
         problem = f"a measure gives a number for each trial, but this one gives {values.dtype}"
         raise BadInputError(f"{problem}; write for example lambda trials: trials.bytes / trials.n")
     name = getattr(given, "__name__", "")
-    measure = measure_column(name if str(name).isidentifier() else "value")
-    return replace(results, trials=trials), replace(measure, column=OWN_COLUMN, is_foreign=True)
+    measure = measure_values(name if str(name).isidentifier() else "value", values)
+    trials = results.trials.assign(**{OWN_COLUMN: values.astype(float)})
+    return replace(results, trials=trials), replace(
+        measure, column=OWN_COLUMN, is_user_defined=True
+    )
 
 
 def _is_measured(panel: Panel) -> bool:
@@ -159,7 +164,7 @@ def _choose_measure(results: Results, x: str, needs_values: bool) -> Measure:
     is_sweep = coordinates.axes.get(x) in coordinates.sweeps
     for table in tabulate_sweep(results, coordinates.axes[x]) if is_sweep else ():
         measure = find_measure(results.trials, table.measure_key)
-        if not (needs_values and measure in POOLED):
+        if not (needs_values and measure.is_pooled):
             return SHOWN_TIME if measure is TIME else measure
     is_about_time = results.trials["real"].any() or changes_only_time(list_sections(results))
     return SHOWN_TIME if is_about_time else MESSAGES
@@ -175,6 +180,8 @@ def _find_option(results: Results, word: str) -> str:
     for name in (word, spellings.get(word), ALIASES.get(word), f"param.{parameter}", parameter):
         if name in options:
             return name
+    if word == "by":
+        raise BadInputError("no axis 'by'; in Python, --by is x")
     axes = ", ".join(find_axes(results).axes) or "no option"
     raise BadInputError(f"no axis {word!r}; these trials vary in {axes}")
 
@@ -238,6 +245,7 @@ def _list_fields(point: Point) -> dict[str, Any]:
     cell = point.cell
     scale = cell.measure.scale
     caveat = cell.caveat.value.format(detector=cell.detection.words) if cell.caveat else ""
+    omission = f"of the {cell.trials:,} trials that did not fail" if cell.omits_failures else ""
     return {
         "measure": cell.measure.key,
         **({"statistic": cell.statistic.name} if cell.statistic.percent else {}),
@@ -249,6 +257,6 @@ def _list_fields(point: Point) -> dict[str, Any]:
         "trials": cell.ending.trials,
         "elected": cell.ending.elected,
         "outcome": cell.ending.text,
-        "caveat": "; ".join(filter(None, [caveat, cell.shortfall])),
+        "caveat": "; ".join(filter(None, [caveat, omission, cell.shortfall])),
         "two_leaders_ms": 1e3 * cell.ending.overlap_s,
     }

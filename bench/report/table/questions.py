@@ -6,7 +6,6 @@ from bench.report.data.axes import Axis, find_axes
 from bench.report.data.figure_subsets import name_settings, select_leases
 from bench.report.data.measures import (
     ELECTED,
-    FRACTIONS,
     MESSAGES,
     SHOWN_TIME,
     SPLIT_BRAIN,
@@ -65,7 +64,9 @@ def tabulate_sweep(results: Results, x: Axis, time: Measure = SHOWN_TIME) -> lis
     elected = [panel for panel in panels if panel.measure is ELECTED]
     split = [panel for panel in panels if panel.measure is SPLIT_BRAIN]
     messages = [panel for panel in panels if panel.measure is MESSAGES]
-    times = [panel for panel in panels if panel.measure not in (*FRACTIONS, MESSAGES)]
+    times = [
+        panel for panel in panels if not (panel.measure.is_fraction or panel.measure is MESSAGES)
+    ]
     # A sweep of a probability asks what an algorithm survives, even if that is everything
     has_failures = any(point.cell.value < 100 for panel in elected for point in panel.points)
     if x.unit != "%" and not has_failures:

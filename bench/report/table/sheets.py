@@ -7,7 +7,7 @@ from bench.report.data.conditions import Conditions, Stage
 from bench.report.data.measures import DOWNTIME, FAILOVER, MESSAGES, Measure
 from bench.report.data.results import Results, once
 from bench.report.table.caveats import list_caveats
-from bench.report.table.conditions import describe_conditions, format_headline
+from bench.report.table.condition_phrases import describe_conditions, format_headline
 from bench.report.table.growth import describe_growth
 from bench.report.table.outcomes import MEANINGS, WORST_FIRST, Outcome
 from bench.report.table.sections import Section, list_sections, order_algorithms

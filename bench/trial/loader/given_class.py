@@ -88,8 +88,8 @@ def find_patched(kind: type) -> list[str]:
             continue
         for name, value in vars(base).items():
             declared = vars(base).get("parameters", {}).get(name)
-            is_foreign = isinstance(value, FunctionType) and is_users_function(value)
-            if is_foreign or (declared and value != declared.parse(declared.default)):
+            is_user_defined = isinstance(value, FunctionType) and is_users_function(value)
+            if is_user_defined or (declared and value != declared.parse(declared.default)):
                 labels.append(f"{base.__name__}.{name}")
     return labels
 

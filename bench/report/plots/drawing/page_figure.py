@@ -8,7 +8,6 @@ from typing import Any, NamedTuple
 import matplotlib as mpl
 from matplotlib.axes import Axes
 
-from bench.report.data.measures import FRACTIONS
 from bench.report.data.statistic import MEAN
 from bench.report.plots.drawing.layout import (
     ALGORITHM_GID_PREFIX,
@@ -93,7 +92,7 @@ def label_with_value(panel: Panel, curve: Curve) -> str:
     if is_crossed(last):
         return f"{curve.label} fails"
     cells = [point.cell for point in curve.points if point.cell.has_value] or [last.cell]
-    unit = "%" if panel.measure in FRACTIONS else ""
+    unit = "%" if panel.measure.is_fraction else ""
     return f"{curve.label} {cells[-1].text}{unit}"
 
 

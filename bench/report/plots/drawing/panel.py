@@ -11,9 +11,9 @@ from matplotlib.lines import Line2D
 from matplotlib.transforms import ScaledTranslation
 
 from bench.report.data.grouping import Values
-from bench.report.data.measures import ELECTED, FRACTIONS, SUCCEEDED
+from bench.report.data.measures import ELECTED, SUCCEEDED
 from bench.report.data.statistic import MEDIAN
-from bench.report.plots.drawing.distribution import draw_cells
+from bench.report.plots.drawing.cell_distributions import draw_cells
 from bench.report.plots.drawing.layout import ALGORITHM_GID_PREFIX, POINTS, add_tooltips
 from bench.report.plots.drawing.scales import (
     MARGIN,
@@ -71,6 +71,9 @@ def draw_panel(axes: Axes, panel: Panel, look: Look, further: Sequence[float] = 
         else:
             add_option_ticks(axes, places)
         _draw_lines(axes, panel, look)
+        if not panel.has_values and (short := [it for it in panel.points if it.cell.lacks_trials]):
+            text = f"{panel.statistic.name} {short[0].cell.shortfall}"
+            axes.text(0.5, 0.5, text, transform=axes.transAxes, ha="center", color=GREY)
         headroom = 0.16 if any(map(is_crossed, panel.points)) else MARGIN
     else:
         rows = _draw_dots(axes, panel, look)
@@ -92,7 +95,7 @@ def draw_panel(axes: Axes, panel: Panel, look: Look, further: Sequence[float] = 
 
 def _scale_measure(axes: Axes, panel: Panel, extents: Sequence[float], headroom: float) -> None:
     which = "y" if panel.has_lines else "x"
-    if panel.measure in FRACTIONS:
+    if panel.measure.is_fraction:
         set_percent_scale(axes, which, headroom)
     else:
         ratio = LOG_BESIDE_LINEAR if axes.get_xscale() == "linear" else LOG_BESIDE_LOG
@@ -158,7 +161,7 @@ def _draw_lines(axes: Axes, panel: Panel, look: Look) -> None:
     count = len(panel.curves)
     step = min(mpl.rcParams["lines.markersize"] / 2, MAX_SHIFT / count) / POINTS
     # Fractions mostly coincide, at 0 and 100%
-    is_shifted = look.is_shifted or panel.measure in FRACTIONS
+    is_shifted = look.is_shifted or panel.measure.is_fraction
     for place, curve in enumerate(panel.curves):
         style = look.styles[curve.name]
         if look.is_on_page:

@@ -16,7 +16,7 @@ from matplotlib.transforms import offset_copy
 
 from algorithms import ALGORITHMS
 from bench.errors import BadInputError, ElectionBenchWarning
-from bench.report.plots.drawing.distribution import split_cells
+from bench.report.plots.drawing.cell_distributions import split_cells
 from bench.report.plots.drawing.layout import POINTS, fit_legend, wrap_text
 from bench.report.plots.drawing.panel import Look, draw_panel, list_extents, list_failure_handles
 from bench.report.plots.drawing.style import MARKERS, Style, distinct_styles
@@ -31,6 +31,8 @@ MAX_LEGEND_ROWS = 10  # of one that must stay there
 MAX_LEGEND = 0.45  # of the height of a figure
 LEGEND_ROW = 1.5  # font sizes
 MIN_FONT_SIZE = 5
+MAX_COVERED = 0.25  # of the axes, by a legend within them
+MIN_PANEL_HEIGHT = 0.6  # inches
 
 
 def recolour(
@@ -86,7 +88,7 @@ def _warn_of_unused(unused: Sequence[str], palette: Mapping[str, Any]) -> None:
 def prepare_plot(table: AxisTable, kind: str) -> tuple[AxisTable, dict[str, Style]]:
     """Return the panels that a kind of plot shows of a table, and the styles of their curves."""
     if kind == CDF:
-        return split_cells(table, distinct_styles(table.names))
+        return split_cells(table.as_distribution(), distinct_styles(table.names))
     table = drop_single_values(table)
     return table, distinct_styles(table.names)
 
@@ -141,6 +143,12 @@ def fill_axes(axes: Axes, table: AxisTable, styles: Mapping[str, Style]) -> None
     if others:
         panel, styles = _overlay(table, styles)
     before, labels = axes.get_legend_handles_labels()
+    if (
+        panel.statistic.percent
+        and panel.has_lines
+        and any(it.label in labels for it in panel.curves)
+    ):
+        panel, styles = _mark_percentile(panel, styles)
     legend = axes.get_legend()
     entries = [*zip(before, labels, strict=True)] if panel.has_legend else []
     if legend is not None:
@@ -159,13 +167,30 @@ def fill_axes(axes: Axes, table: AxisTable, styles: Mapping[str, Style]) -> None
     _keep_inside(axes)
 
 
+def _mark_percentile(panel: Panel, styles: Mapping[str, Style]) -> tuple[Panel, dict[str, Style]]:
+    """Set the lines of a percentile apart from earlier ones of the same algorithms."""
+    curves = [it._replace(label=f"{it.label}, {panel.statistic.name}") for it in panel.curves]
+    dotted = {name: style._replace(line="dotted") for name, style in styles.items()}
+    return panel._replace(curves=curves), dotted
+
+
+def warn_if_crowded(figure: Figure) -> None:
+    """Warn if the labels of a figure that was laid out leave little room for the data."""
+    heights = [axes.get_position().height * figure.get_figheight() for axes in figure.axes]
+    if min(heights) < MIN_PANEL_HEIGHT:
+        advice = "select fewer panels or curves with --where, or choose a larger --size"
+        warnings.warn(f"the plot has little room for its data; {advice}", ElectionBenchWarning, 2)
+
+
 def _add_legend(axes: Axes, entries: Sequence[tuple[Artist, str]]) -> None:
     """Add a legend. A long one would hide data, so it goes below if that takes nobody's room."""
     handles, labels = zip(*entries, strict=True)
     figure = axes.get_figure(root=True)
     assert figure is not None
-    if len(labels) <= MAX_INSIDE or len(figure.axes) > 1 or figure.get_layout_engine() is None:
-        axes.legend(handles, labels, ncols=math.ceil(len(labels) / MAX_LEGEND_ROWS))
+    inside = axes.legend(handles, labels, ncols=math.ceil(len(labels) / MAX_LEGEND_ROWS))
+    covered = math.prod(inside.get_window_extent().size) / math.prod(axes.bbox.size)
+    is_long = len(labels) > MAX_INSIDE and (figure.get_layout_engine() or covered > MAX_COVERED)
+    if not is_long or len(figure.axes) > 1:
         return
     below = offset_copy(axes.transAxes, figure, y=-3 * mpl.rcParams["font.size"], units="points")
     width = axes.get_position().width * figure.get_figwidth()

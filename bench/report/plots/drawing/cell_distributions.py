@@ -1,0 +1,96 @@
+"""Draw a panel of a table as a CDF, with a curve for each cell."""
+
+from collections.abc import Mapping
+from typing import Any
+
+import numpy as np
+from matplotlib.axes import Axes
+
+from bench.report.data.grouping import Values
+from bench.report.plots.drawing.distribution import (
+    Distribution,
+    find_limits,
+    list_steps,
+    set_fraction_axis,
+)
+from bench.report.plots.drawing.scales import MARGIN, autoscale, is_unused, set_measure_scale
+from bench.report.plots.drawing.style import COLOURS, MARKERS, Style
+from bench.report.table.by_axis import AxisTable, Curve, Panel, Point
+from bench.report.table.captions import label_measure
+from bench.trace.figure_style_and_save import GREY
+
+LOG_RATIO = 30  # of the largest to the smallest value, from which the axis is logarithmic
+DASHES = ("solid", "dashed", "dotted", "dashdot", (0, (5, 1, 1, 1, 1, 1)), (0, (8, 2)))
+
+
+def split_cells(
+    table: AxisTable, styles: Mapping[str, Style]
+) -> tuple[AxisTable, dict[str, Style]]:
+    """Return a table with a curve for each cell that has values, and the styles of these curves.
+
+    Of the algorithms and the values of the axis, the more numerous get the colours.
+    """
+
+    def is_swept(curve: Curve) -> bool:
+        return table.x.name != "algorithm" and not curve.is_level
+
+    curves = [curve for panel in table.panels for curve in panel.curves]
+    names = [*dict.fromkeys(curve.name for curve in curves if is_swept(curve))]
+    values = [*dict.fromkeys(value for panel in table.panels for value in panel.x_values)]
+    taken = {styles[curve.name].colour for curve in curves if not is_swept(curve)}
+    colours = [colour for colour in COLOURS if colour not in taken] or COLOURS
+    own_styles = {}
+
+    def split(curve: Curve, point: Point) -> Curve:
+        label = curve.label
+        style = styles[curve.name]._replace(line="solid")
+        if is_swept(curve) and point.x is not None:
+            value = table.x.describe(point.x)
+            label = f"{label}, {value}" if len(table.names) > 1 else value
+            place = values.index(point.x)
+            if len(values) > len(names):
+                style = Style(colours[place % len(colours)], MARKERS[place % len(MARKERS)], "")
+                place = names.index(curve.name)
+            style = style._replace(line=DASHES[place % len(DASHES)])
+        own_styles[label] = style
+        return Curve(label, label, [point])
+
+    panels = []
+    for panel in table.panels:
+        own = [split(it, point) for it in panel.curves for point in it.points if point.cell.sample]
+        panels.append(panel._replace(curves=own))
+    return table.keep(panels), own_styles
+
+
+def draw_cells(axes: Axes, panel: Panel, styles: Mapping[str, Style], extents: Values) -> None:
+    """Draw the curves that `split_cells` has made, on an axis that covers the `extents`."""
+    finite = extents[np.isfinite(extents)]
+    limits = find_limits([Distribution("", "", finite)])
+    is_free = is_unused(axes.xaxis)  # a user's axes keep what the user has set
+    if is_free and len(finite) and 0 < LOG_RATIO * finite.min() < finite.max():
+        set_measure_scale(axes, "x", finite, LOG_RATIO, MARGIN)
+        limits = axes.get_xlim()
+    elif is_free:
+        axes.set_xlim(limits)
+        axes.locator_params(axis="x", nbins=5, steps=[1, 2, 2.5, 5, 10])
+        axes.xaxis.set_major_formatter("{x:,g}")
+    if is_unused(axes.yaxis):
+        set_fraction_axis(axes)
+
+    for place, curve in enumerate(panel.curves, 1):
+        sample = curve.points[0].cell.sample
+        assert sample is not None
+        x, y = list_steps(panel.measure.scale * sample.values, limits)
+        colour, marker, line = styles[curve.name]
+        # Markers at different heights keep equal curves visible.
+        height = y[-1] * place / (len(panel.curves) + 1)
+        step = max(1, int(np.searchsorted(y, height)))
+        x, y = np.insert(x, step, x[step]), np.insert(y, step, height)
+        ink: Any = {"color": colour, "linestyle": line, "marker": marker, "markevery": [step]}
+        axes.step(x, y, where="post", label=curve.label, **ink)
+    autoscale(axes.xaxis, finite, is_free)
+    axes.set_xlabel(axes.get_xlabel() or label_measure(panel.measure))
+    if percent := panel.statistic.percent:
+        axes.axhline(percent / 100, color=GREY, linewidth=0.7, linestyle="dotted", zorder=1)
+        where: Any = {"transform": axes.get_yaxis_transform(), "va": "top", "size": "small"}
+        axes.text(0.01, percent / 100 - 0.01, f"{percent:g}%", color=GREY, **where)
