@@ -46,6 +46,10 @@ def test_a_percentile_has_its_interval_or_says_how_many_trials_it_needs(run):
     assert "most trials failed" not in axes.get_legend_handles_labels()[1], "only 2 of 200 did"
 
 
+def test_the_summary_has_the_median_downtime_of_all_trials(run):
+    assert run.summary["downtime"].tolist() == pytest.approx([0.1005, 0.0205])
+
+
 def test_a_function_or_a_column_of_the_user_is_a_measure(run):
     def twice_s(trials):
         return 2 * trials["downtime_s"]

@@ -286,7 +286,7 @@ def test_every_output_gives_a_real_system_the_outcome_of_an_algorithm(tmp_path, 
 def test_the_manual_says_of_each_stored_cell_what_its_report_says():
     stored = manual.load_trials().query("run == 'systems'").groupby(["algorithm", "parameters", "n", "fault"])
     for cell in list_system_cells(load_results(manual.STORED / "systems")):
-        rows = stored.get_group(cell.key)
+        rows = stored.get_group(cell.key[:4])
         overlaps = manual.format_overlaps(rows)
         if cell.ending.duration:
             assert overlaps.startswith(f"{cell.ending.affected} of {cell.ending.trials},"), cell.key

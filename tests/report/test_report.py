@@ -68,9 +68,9 @@ from tests.helpers.fake_runs import HALVES, PAUSE, grid, make_trial, noticed, re
 STEMS = [
     shown.stem
     for shown in FIGURES
-    if shown.part in ("main", "headline", "undelayed") and shown.needs != "message_delays"
+    if shown.part in ("main", "by_size", "undelayed") and shown.needs != "message_delays"
 ]
-FAULT_STEMS = [shown.stem for shown in FIGURES if shown.part == "disturbed"]
+FAULT_STEMS = [shown.stem for shown in FIGURES if shown.part == "patterns"]
 
 
 @pytest.fixture

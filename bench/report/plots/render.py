@@ -129,7 +129,6 @@ def _select_part(results: Results, part: str) -> Results:
     book = results.textbook
     plotted = book.plotted
     selectors: dict[str, Callable[[], Results]] = {
-        "systems": lambda: results.systems,
         "leases": lambda: select_leases(results),
         "swept": lambda: select_sweep(results),
         "by_size": lambda: select_by_size(plotted),
@@ -150,7 +149,12 @@ def _select_part(results: Results, part: str) -> Results:
         "simulated_patterns": lambda: select_failure_patterns(book.simulation),
         "simulated_loss": lambda: select_simulated_loss(book),
     }
-    return selectors[part]()
+    if part in selectors:
+        return selectors[part]()
+    # Or else it is an attribute, such as `systems`
+    home = {"systems": results, "simulation": book}.get(part.partition(".")[0], plotted)
+    subset: Results = attrgetter(part)(home)
+    return subset
 
 
 def _select_other_simulated(book: Results) -> Results:

@@ -89,6 +89,7 @@ def test_the_summary_of_a_cell(tmp_path) -> None:
         "failover_time": 42,
         "failover_time_low": 14,
         "failover_time_high": 70,
+        **dict.fromkeys(["downtime", "downtime_low", "downtime_high"]),  # these rows lack it
     }
 
 

@@ -83,7 +83,7 @@ def test_own_heartbeats_are_ranked_with_the_detector_and_keep_their_timeout(tmp_
     election = {"algorithms": ["ring", own], "faults": "leader-crash", "nodes": 4, "trials": 1}
     (sheet,) = list_sheets(api.run(engine="simulate", **election, **timing, out=tmp_path / "run").textbook)
     cells = sheet.sections[0].columns[FAILOVER].values()
-    assert [(cell.detector, cell.caveat is Caveat.DETECTION) for cell in cells] == [
+    assert [(cell.detection.words, cell.caveat is Caveat.DETECTION) for cell in cells] == [
         ("heartbeats every 50 ms, timeout 250 ms, probe=all", False),
         ("own heartbeats every 50 ms, timeout 250 to 500 ms", False),
     ]

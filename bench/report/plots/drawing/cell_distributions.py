@@ -48,10 +48,11 @@ def split_cells(
             value = table.x.describe(point.x)
             label = f"{label}, {value}" if len(table.names) > 1 else value
             place = values.index(point.x)
+            colour, other = style.colour, place  # `other` is what the colour does not show
             if len(values) > len(names):
-                style = Style(colours[place % len(colours)], MARKERS[place % len(MARKERS)], "")
-                place = names.index(curve.name)
-            style = style._replace(line=DASHES[place % len(DASHES)])
+                colour, other = colours[place % len(colours)], names.index(curve.name)
+            marker = MARKERS[(other if len(names) > 1 else place) % len(MARKERS)]
+            style = Style(colour, marker, DASHES[other % len(DASHES)])
         own_styles[label] = style
         return Curve(label, label, [point])
 

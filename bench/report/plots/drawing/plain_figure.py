@@ -248,5 +248,5 @@ def _overlay(table: AxisTable, styles: Mapping[str, Style]) -> tuple[Panel, dict
 
 def _find_lines(axes: Axes, panel: Panel) -> dict[object, Artist]:
     """Return the line of each curve by its label. The rows of a dot plot need no legend."""
-    lines, labels = axes.get_legend_handles_labels() if panel.has_legend else ((), ())
-    return dict(zip(labels, lines, strict=True))
+    labels = {curve.label for curve in panel.curves} if panel.has_legend else set()
+    return {line.get_label(): line for line in axes.lines if line.get_label() in labels}
