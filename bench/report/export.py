@@ -22,10 +22,7 @@ from bench.report.plots.drawing.plain_figure import (
     prepare_plot,
     warn_if_crowded,
 )
-from bench.report.plots.drawing.style import (
-    in_report_style,
-    obeying_rc_params,
-)
+from bench.report.plots.drawing.style import in_report_style, obeying_rc_params
 from bench.report.plots.latex import list_axis_tables
 from bench.report.plots.paper import COLUMN_STYLE
 from bench.report.table.by_axis import AxisTable
@@ -96,12 +93,7 @@ def _plot(table: AxisTable, kind: str, size: Size | None) -> Figure:
     """Plot as the report does; or with a `size` for a paper, which has its own caption."""
     with obeying_rc_params() as changed:
         if size is None:
-            plot = (
-                _plot_distributions
-                if kind == CDF
-                else lambda it: plot_table(drop_single_values(it))
-            )
-            return in_report_style(lambda _results: plot(table))(table.results)
+            return in_report_style(lambda _results: _plot_with_heading(table, kind))(table.results)
         with mpl.rc_context(COLUMN_STYLE | changed):
             shown, styles = prepare_plot(table, kind)
             figure = Figure(figsize=size, layout="constrained")
@@ -112,8 +104,9 @@ def _plot(table: AxisTable, kind: str, size: Size | None) -> Figure:
             return figure
 
 
-def _plot_distributions(table: AxisTable) -> Figure:
-    """Plot the distributions of a table under a heading and a legend."""
+def _plot_with_heading(table: AxisTable, kind: str) -> Figure:
+    if kind != CDF:
+        return plot_table(drop_single_values(table))
     shown, styles = prepare_plot(table, CDF)
     title, _, caption = format_whole_caption(table.as_distribution()).partition(". ")
     figure, boxes = make_figure(title, caption, [], len(shown.panels), PANEL)

@@ -212,9 +212,8 @@ def make_settings(options: Mapping[str, Any], profile: str, chosen: bool = True)
     shared, _, _ = tables[0]
     limited = []
     for parsed, limits, section in tables:
-        limited += [
-            (name_section(it, section), limits) for it in make_grids(parsed, profile, chosen)
-        ]
+        for grid in make_grids(parsed, profile, chosen):
+            limited.append((name_section(grid, section), limits))
     grids = [part for grid, limits in limited for part in limit_trials(grid, limits)]
     if not grids:
         # This raises the error that says what the faults apply to

@@ -171,7 +171,8 @@ def understand(monkeypatch, tmp_path):
             needs += ["-a", "bully,ring"]  # others need all nodes
         if (command, words[0].partition("=")[0]) == ("report", "--out"):
             needs += ["there"]
-        if command == "report" and words[0].startswith(("--measure", "--by", "--where", "--size")):
+        exported = ("--measure", "--by", "--where", "--size", "--statistic", "--kind")
+        if command == "report" and words[0].startswith(exported):
             needs += ["--export", "x.svg"]
         if words[0].startswith("--plot"):
             needs += ["--history", "HEAD"]

@@ -21,9 +21,7 @@ from bench.runs.storage.manifest import Manifest
 from bench.trial.failure_detector import Detector
 from bench.trial.fault_log import LoggedFault, read_fault_log
 from bench.trial.faults.spec import FaultSpec, read_fault
-from bench.trial.format_names_and_units import (
-    algorithm_label,
-)
+from bench.trial.format_names_and_units import algorithm_label
 from bench.trial.network.topology import names_graph
 from bench.trial.parameter_units import join_parameters, normalize_parameters, split_parameters
 from bench.trial.resolve import find_variant, select_variant

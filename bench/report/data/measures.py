@@ -45,9 +45,7 @@ class Measure:
     aside: str = ""
     counts_failures: bool = False  # whether a trial that failed has it, too; it may be infinite
     compute: Compute | None = None  # if it is no column
-    is_user_defined: bool = (
-        False  # whether a user has made it, so that it may be a time in any unit
-    )
+    is_user_defined: bool = False  # then it may be a time in any unit
 
     @property
     def key(self) -> str:
@@ -92,14 +90,14 @@ class Measure:
 
     def count_failures(self) -> "Measure":
         """Return it for a distribution, in which a trial that failed is beyond all others."""
+        if self.counts_failures:
+            return self
 
         def compute(trials: pd.DataFrame) -> "pd.Series[float]":
             successes = self.evaluate(trials.assign(finished=trials["elected"]))
             return successes.mask(~trials["elected"], math.inf)
 
-        return (
-            self if self.counts_failures else replace(self, counts_failures=True, compute=compute)
-        )
+        return replace(self, counts_failures=True, compute=compute)
 
     def estimate(self, sample: Sample, statistic: Statistic) -> Estimate:
         """Return what stands for its values in a cell, with the 95% interval."""
@@ -285,25 +283,13 @@ def find_measure(trials: pd.DataFrame, name: str) -> Measure:
     Raises:
         BadInputError: if there is none.
     """
-    known = {
-        it.key: it
-        for it in (
-            *MEASURES,
-            TIME,
-            ELECTED,
-            SPLIT_BRAIN,
-            SUCCEEDED,
-            SPURIOUS,
-            *COSTS,
-            *SYSTEM_MEASURES,
-        )
-    }
+    pooled = (ELECTED, SPLIT_BRAIN, SUCCEEDED, SPURIOUS)
+    known = {it.key: it for it in (*MEASURES, TIME, *pooled, *COSTS, *SYSTEM_MEASURES)}
     columns = trials.select_dtypes(["number", "bool", "boolean"], exclude="timedelta").columns
     for key, measure in known.items():
+        is_named = name.lower() in (key, measure.column)
         # A user's column comes before our name for another one
-        if name == measure.column or (
-            name.lower() in (key, measure.column) and name not in columns
-        ):
+        if name == measure.column or (is_named and name not in columns):
             return measure
     if name in columns:
         return measure_values(name, trials[name])

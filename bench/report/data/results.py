@@ -42,9 +42,7 @@ from bench.report.data.summary_frames import make_summary, make_system_summary
 from bench.runs.projection.projections import Projections
 from bench.runs.storage.manifest import Manifest
 from bench.trial.faults.spec import read_fault
-from bench.trial.format_names_and_units import (
-    disambiguating_files,
-)
+from bench.trial.format_names_and_units import disambiguating_files
 from bench.trial.labels import is_one_shot, name_services
 from bench.trial.row import NEW_RULES_SCHEMA
 
@@ -188,10 +186,10 @@ class Results:
                 remarks.append(BARE_PIPES)
             return replace(own, remarks=tuple(remarks))
 
-        found.sort(
-            key=lambda it: (it.stage, faults.index(it.fault), it.initiators != "one", it.name)
-        )
-        return list(map(remark, found))
+        def order(own: Conditions) -> tuple[int, int, bool, str]:
+            return own.stage, faults.index(own.fault), own.initiators != "one", own.name
+
+        return [remark(it) for it in sorted(found, key=order)]
 
     # -- what ran --------------------------------------------------------------------------------
 

@@ -9,12 +9,7 @@ from dataclasses import replace
 import pandas as pd
 
 from bench.report.data.detection import has_pulse, list_detectors
-from bench.report.data.grouping import (
-    is_graph,
-    map_faults,
-    mark_faults,
-    mark_measured,
-)
+from bench.report.data.grouping import is_graph, map_faults, mark_faults, mark_measured
 from bench.report.data.results import Results
 
 

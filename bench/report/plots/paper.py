@@ -23,12 +23,7 @@ from bench.report.data.measures import FAILOVER, LATENCY, MESSAGES, TIME
 from bench.report.data.results import Results
 from bench.report.plots.drawing.panel import Look
 from bench.report.plots.drawing.plain_figure import fill_figure
-from bench.report.plots.drawing.style import (
-    LINE_STYLES,
-    MARKERS,
-    Style,
-    distinct_styles,
-)
+from bench.report.plots.drawing.style import LINE_STYLES, MARKERS, Style, distinct_styles
 from bench.report.plots.latex import (
     PREAMBLE,
     caption_figure,

@@ -13,11 +13,7 @@ import bench.services as services
 from bench.report.data.cell_table import tabulate_cells
 from bench.report.data.grouping import mark_faults
 from bench.report.data.measures import FAILOVER
-from bench.report.data.ranking import (
-    TOO_FEW,
-    has_too_few_trials,
-    tied_for_best,
-)
+from bench.report.data.ranking import TOO_FEW, has_too_few_trials, tied_for_best
 from bench.report.data.results import Results
 from bench.report.systems.claims import FastestFailover, NotRecommended
 from bench.report.systems.failover_race import Racer, list_racers
@@ -28,19 +24,11 @@ from bench.report.systems.fault_columns import (
     divide_columns,
     list_chart_columns,
 )
-from bench.report.systems.matrix_cells import (
-    UNKNOWN,
-    MatrixCell,
-    make_matrix_cell,
-)
+from bench.report.systems.matrix_cells import UNKNOWN, MatrixCell, make_matrix_cell
 from bench.report.systems.recipe_rating import choose_recipe, rate_recipes
 from bench.report.table.system_cells import SystemCell, list_system_cells
 from bench.trial.faults.spec import FaultSpec
-from bench.trial.format_names_and_units import (
-    format_fault_name,
-    format_time,
-    join_names,
-)
+from bench.trial.format_names_and_units import format_fault_name, format_time, join_names
 
 Spots = dict[tuple[str, str], MatrixCell]  # by system and kind of fault
 

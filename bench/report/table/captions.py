@@ -7,12 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from bench._support.plural import pluralize
 from bench.report.data.axes import Axis
 from bench.report.data.grouping import CellKey
-from bench.report.data.measures import (
-    ELECTED,
-    SUCCEEDED,
-    Caveat,
-    Measure,
-)
+from bench.report.data.measures import ELECTED, SUCCEEDED, Caveat, Measure
 from bench.report.data.statistic import MEDIAN, Statistic
 from bench.report.table.by_axis import AxisTable, Point
 from bench.report.table.caveats import list_caveats

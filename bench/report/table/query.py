@@ -124,10 +124,9 @@ def _add_measure(results: Results, given: Any) -> tuple[Results, Measure | None]
         raise BadInputError(f"{problem}; write for example lambda trials: trials.bytes / trials.n")
     name = getattr(given, "__name__", "")
     measure = measure_values(name if str(name).isidentifier() else "value", values)
+    measure = replace(measure, column=OWN_COLUMN, is_user_defined=True)
     trials = results.trials.assign(**{OWN_COLUMN: values.astype(float)})
-    return replace(results, trials=trials), replace(
-        measure, column=OWN_COLUMN, is_user_defined=True
-    )
+    return replace(results, trials=trials), measure
 
 
 def _is_measured(panel: Panel) -> bool:

@@ -52,9 +52,8 @@ class Sheet(NamedTuple):
             own = section.conditions
             return not section.is_comparable, not own.has_random_ids, own.initiators != "all"
 
-        by_stage = (
-            [it for it in self.scorecard if it.conditions.stage is stage] for stage in Stage
-        )
+        scored = self.scorecard
+        by_stage = ([it for it in scored if it.conditions.stage is stage] for stage in Stage)
         return [min(sections, key=order) for sections in by_stage if sections]
 
     @property
