@@ -11,7 +11,7 @@ from bench.engines.base.interface import Job, Settings
 from bench.engines.base.node_state_history import replay_states
 from bench.errors import BadInputError
 from bench.runs.engine_registry import get_engine
-from bench.runs.plan.trial_numbering import Schedule
+from bench.runs.plan.trial_numbering import Schedule, add_conditions
 from bench.runs.plan.value_sweep import expand_options
 from bench.runs.run_warnings import explain_horizon
 from bench.runs.settings import make_settings, settings_of
@@ -45,6 +45,7 @@ def rerun_trial(folder: Path, trial: int, named: str) -> tuple[Row, Scenario]:
     job = Job(folder.name, shown=frozenset())
     with get_engine(grid.engine).open([only], planned.manifest) as session:
         ((row, _, _),) = session.run(job, planned.pick([trial]))
+    add_conditions(row, grid)
     return row, scenario
 
 

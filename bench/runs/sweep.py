@@ -12,11 +12,11 @@ from bench.runs.engine_registry import check_distributable, get_engine
 from bench.runs.plan.median_trials import MedianTrials
 from bench.runs.plan.shuffled_rounds import ROUNDS, round_of, shuffle
 from bench.runs.plan.time_budget import TimeBudget
-from bench.runs.plan.trial_numbering import Schedule
+from bench.runs.plan.trial_numbering import Schedule, add_conditions
 from bench.runs.projection.deployments import plan_projections, remove_projections
 from bench.runs.start_or_resume import record_environment, stable_host_name, start_run
 from bench.runs.storage.writer import Run
-from bench.trial.row import GRID_COLUMNS, Row, Trial
+from bench.trial.row import Row, Trial
 
 if TYPE_CHECKING:
     from bench.engines.base.run_on_dask import Cluster
@@ -101,22 +101,15 @@ def run_batch(run: Run, batch: EngineBatch, missing: Schedule) -> Iterator[tuple
     for row, kinds, log in batch.session.run(job, missing):
         if row.host == here:
             row.host = home
-        if isinstance(row, Trial):
-            add_conditions(row, missing.grid_of(row.trial))
-            if batch.in_rounds:
-                row.round = round_of(missing, row.trial)
+        add_conditions(row, missing.grid_of(row.trial))
+        if batch.in_rounds and isinstance(row, Trial):
+            row.round = round_of(missing, row.trial)
         batch.medians.note(row, log)
         is_stored = row.trial in batch.traced or row.is_evidence
         run.append(row, kinds, log if is_stored else None)
         planned = missing.make(row.trial)
         warn_of_changed_values(planned.scenario, row)
         yield planned, row
-
-
-def add_conditions(row: Trial, grid: Settings) -> None:
-    """Copy the options of a trial's grid into its row."""
-    for option, column in GRID_COLUMNS.items():
-        setattr(row, column, str(getattr(grid, option)))
 
 
 def store_median_trials(run: Run, batches: Iterable[EngineBatch]) -> None:

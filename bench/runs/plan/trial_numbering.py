@@ -17,8 +17,16 @@ from bench.runs.engine_registry import get_engine
 from bench.runs.storage.manifest import Excluded
 from bench.trial.network.latency import use_measurements
 from bench.trial.network.measurements import read_stored
+from bench.trial.row import GRID_COLUMNS, Row, Trial
 
 MAX_TRIALS = 5_000_000
+
+
+def add_conditions(row: Row, grid: Settings) -> None:
+    """Copy the options of a trial's grid into its row. A real system takes none of them."""
+    if isinstance(row, Trial):
+        for option, column in GRID_COLUMNS.items():
+            setattr(row, column, str(getattr(grid, option)))
 
 
 class Block(NamedTuple):

@@ -3,10 +3,10 @@
 import inspect
 from importlib import import_module
 from pathlib import Path
+from statistics import fmean
 from typing import Any
 
 import pytest
-from pandas.api.typing import SeriesGroupBy
 
 from tests import ROOT
 from tests.helpers.sampling import slow_except
@@ -224,7 +224,7 @@ def test_a_wrong_claim_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
     plant(monkeypatch, "bench.report.data.load:classify_trials", 'anywhere"] > 0', 'anywhere"] > 1')
     assert "it was tested" in [finding.reason for finding in examine(two)]
     monkeypatch.undo()
-    monkeypatch.setattr(SeriesGroupBy, "median", SeriesGroupBy.mean)
+    monkeypatch.setattr("bench.report.data.statistic.median", fmean)
     assert "the median is another one" in [finding.reason for finding in examine(Run((Group(),)))]
 
 
