@@ -329,7 +329,7 @@ class Results:
         settings = _differing_settings(trials)
         labels = self.metadata.labels
         namesakes = disambiguating_files(list(names.unique()), labels)
-        files = names.map(namesakes)
+        files = names.map(namesakes).astype("str")
         both = (files != "") & (settings != "")
         apart = files.mask(both, files + ", ") + settings
         parts = pd.DataFrame({"algorithm": names, "settings": apart})

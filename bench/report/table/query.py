@@ -118,7 +118,8 @@ def _add_measure(results: Results, given: Any) -> tuple[Results, Measure | None]
         return replace(results), None if given is None else find_measure(results.trials, given)
     if isinstance(given, list | tuple | set):
         raise BadInputError(f"give one measure, not a {type(given).__name__}")
-    values = results.trials.assign(**{OWN_COLUMN: given})[OWN_COLUMN].convert_dtypes()
+    values = results.trials.assign(**{OWN_COLUMN: given})[OWN_COLUMN]
+    values = values.convert_dtypes(convert_integer=False)  # such as truth values beside None
     if not pd.api.types.is_numeric_dtype(values):
         problem = f"a measure gives a number for each trial, but this one gives {values.dtype}"
         raise BadInputError(f"{problem}; write for example lambda trials: trials.bytes / trials.n")
