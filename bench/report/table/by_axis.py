@@ -163,6 +163,7 @@ class AxisTable(NamedTuple):
         def complete(point: Point) -> Point:
             if point.cell.caveat is Caveat.PERIODIC:
                 return point
+            # Only the sample is drawn. Unlike a median, a mean brings no note on timeouts
             cell = list_cells(self.results, measures[point.cell.measure], MEAN)[point.key]
             return point._replace(cell=cell._replace(caveat=point.cell.caveat))
 

@@ -41,18 +41,22 @@ def split_cells(
     colours = [colour for colour in COLOURS if colour not in taken] or COLOURS
     own_styles = {}
 
+    def choose_style(algorithm: int, value: int, own_colour: str) -> Style:
+        """Return the style of a curve by its positions among the algorithms and the values."""
+        colour, dashes = own_colour, value
+        if len(values) > len(names):
+            colour, dashes = colours[value % len(colours)], algorithm
+        # The marker repeats the dashes, which a short legend hides, or else the colour
+        marker = dashes if len(names) > 1 else value
+        return Style(colour, MARKERS[marker % len(MARKERS)], DASHES[dashes % len(DASHES)])
+
     def split(curve: Curve, point: Point) -> Curve:
         label = curve.label
         style = styles[curve.name]._replace(line="solid")
         if is_swept(curve) and point.x is not None:
             value = table.x.describe(point.x)
             label = f"{label}, {value}" if len(table.names) > 1 else value
-            place = values.index(point.x)
-            colour, other = style.colour, place  # `other` is what the colour does not show
-            if len(values) > len(names):
-                colour, other = colours[place % len(colours)], names.index(curve.name)
-            marker = MARKERS[(other if len(names) > 1 else place) % len(MARKERS)]
-            style = Style(colour, marker, DASHES[other % len(DASHES)])
+            style = choose_style(names.index(curve.name), values.index(point.x), style.colour)
         own_styles[label] = style
         return Curve(label, label, [point])
 
