@@ -119,7 +119,8 @@ def _add_measure(results: Results, given: Any) -> tuple[Results, Measure | None]
     if isinstance(given, list | tuple | set):
         raise BadInputError(f"give one measure, not a {type(given).__name__}")
     values = results.trials.assign(**{OWN_COLUMN: given})[OWN_COLUMN]
-    values = values.convert_dtypes(convert_integer=False)  # such as truth values beside None
+    if values.dtype == object:  # such as truth values beside None
+        values = values.convert_dtypes()
     if not pd.api.types.is_numeric_dtype(values):
         problem = f"a measure gives a number for each trial, but this one gives {values.dtype}"
         raise BadInputError(f"{problem}; write for example lambda trials: trials.bytes / trials.n")
