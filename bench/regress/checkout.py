@@ -12,6 +12,7 @@ from typing import Any, NamedTuple, TypeVar, cast
 
 from bench._support import import_path
 from bench._support.git import call_git, find_repository, git_text
+from bench._support.git_lfs import WITHOUT_LFS_FILTER, fill_lfs_pointer, find_lfs_store
 from bench._support.host.fork import die_with_parent
 from bench._support.host.fresh_interpreter import Connection, SpawnedProcess
 from bench.errors import ElectionBenchError
@@ -24,6 +25,7 @@ from bench.trial.scenario import find_algorithm, is_program
 Result = TypeVar("Result")
 LOAD_TIMEOUT = 120.0  # seconds; an old version may never return from its import
 SUBMODULE_MODE = "160000"
+FILE_MODE = "100"  # begins the mode of a regular file
 
 
 class CannotRunError(ElectionBenchError):
@@ -72,11 +74,13 @@ class Checkout:
         (self.tree / ".git").mkdir(parents=True)  # marks the top for the search of modules
         self.opened = set[Path]()  # the files that the last run read, relative to the tree
         self.submodules = list[Path]()  # the directories of those that the last commit had
+        self.lfs_pointers = dict[Path, str]()  # files without their content, each with the reason
 
     def run(self, revision: str, location: Location, work: Callable[[str], Result]) -> Result:
         """Call `work` with the name of a commit's algorithm, or raise CannotRunError."""
         try:
             self.remove_submodules()
+            self.lfs_pointers.clear()
             self.write_tree(self.tracked.top, revision, self.tree)
         except OSError as error:
             raise CannotRunError(f"git cannot check it out: {error}") from None
@@ -113,14 +117,17 @@ class Checkout:
             repository,
             *("-c", "core.splitIndex=false", "-c", "core.fsmonitor=false"),
             *("-c", "core.sparseCheckout=false", "-c", f"core.hooksPath={os.devnull}"),
+            *WITHOUT_LFS_FILTER,
             f"--work-tree={folder}",
             *("read-tree", "--reset", "-u", "--no-recurse-submodules", revision),
             GIT_INDEX_FILE=str(self.index_of(folder)),
-            GIT_LFS_SKIP_SMUDGE="1",
         )
+        store = find_lfs_store(repository)
         for entry in git_text(repository, "ls-tree", "-rz", revision).split("\0"):
             details, _, path = entry.partition("\t")
             is_submodule = details.startswith(SUBMODULE_MODE)
+            if details.startswith(FILE_MODE) and (reason := fill_lfs_pointer(folder / path, store)):
+                self.lfs_pointers[(folder / path).relative_to(self.tree)] = reason
             if is_submodule and (clone := find_submodule(repository, revision, path)):
                 self.submodules.append(folder / path)
                 (folder / path).mkdir(parents=True, exist_ok=True)
@@ -153,10 +160,19 @@ class Checkout:
         try:
             self.load(name)
             pipe.send(None)
-            pipe.send((work(name), self.opened))
+            result = work(name)
+            pipe.send(self.find_lfs_error() or (result, self.opened))
         except Exception as error:
             is_explained = isinstance(error, ElectionBenchError | ValueError)
-            pipe.send(CannotRunError(str(error) if is_explained else name_error(error)))
+            reason = str(error) if is_explained else name_error(error)
+            pipe.send(self.find_lfs_error() or CannotRunError(reason))
+
+    def find_lfs_error(self) -> CannotRunError | None:
+        """Return an error if the algorithm has read a pointer of Git LFS in place of a file."""
+        for file, reason in self.lfs_pointers.items():
+            if file in self.opened:
+                return CannotRunError(f"{file.as_posix()} is in Git LFS, and {reason}")
+        return None
 
     def enter(self) -> None:
         """Let imports and relative paths lead here, and no longer into the working tree."""

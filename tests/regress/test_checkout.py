@@ -1,6 +1,7 @@
 """An earlier commit runs with its own files, under its own names, and the repository stays as it is."""
 
 import sys
+from hashlib import sha256
 from pathlib import Path
 
 import pytest
@@ -92,3 +93,16 @@ def test_renames_are_followed_but_not_copies(tmp_path: Path) -> None:
     now = Location("untracked.py", "C")
     assert list(map(follow_back(tmp_path, now, revisions).get, revisions)) == [None, *places]
     assert follow_back(tmp_path, now, revisions[1:2])[revisions[1]] == places[0]
+
+
+@pytest.mark.costly
+def test_a_file_in_git_lfs_has_its_content_or_is_named(tmp_path: Path) -> None:
+    oid = sha256(b"3").hexdigest()
+    pointer = f"version https://git-lfs.github.com/spec/v1\noid sha256:{oid}\nsize 1\n"
+    reading = "from pathlib import Path\ndef copies(): return int(Path(__file__).with_name('copies.txt').read_text())"
+    unread = pointer.replace(oid, "0" * 64)
+    first = commit(tmp_path, "first", {"call.py": CALLER.format(reading), "copies.txt": pointer, "a.bin": unread})
+    with pytest.raises(CannotRunError, match=r"^copies\.txt is in Git LFS, .*git lfs fetch"):
+        count_at(tmp_path / "call.py", first)
+    write_files(tmp_path, {f".git/lfs/objects/{oid[:2]}/{oid[2:4]}/{oid}": "3"})
+    assert count_at(tmp_path / "call.py", first) == 6
