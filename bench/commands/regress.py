@@ -5,6 +5,7 @@ from typing import Any
 
 import click
 
+from bench._support.host.limited_prints import limit_prints
 from bench._support.progress_clock import progress_by_clock
 from bench.commands.click_option_types import json_option, list_option, one_option
 from bench.errors import BadInputError
@@ -49,6 +50,7 @@ from bench.errors import BadInputError
     "-x", "--exitfirst", "exit_first", is_flag=True, help="Stop at the first case that fails."
 )
 @progress_by_clock()
+@limit_prints()
 def regress(history: str | None = None, plot: str | None = None, **given: Any) -> None:
     """Fail if an algorithm sends more messages than its baseline, budget or claims allow.
 

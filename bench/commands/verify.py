@@ -6,6 +6,7 @@ from typing import Any, TextIO
 
 import click
 
+from bench._support.host.limited_prints import end_print_limit, limit_prints
 from bench._support.progress_clock import progress_by_clock
 from bench.commands.click_option_types import (
     json_option,
@@ -70,6 +71,7 @@ budget_option = partial(one_option, default="0")
     help="Engine for --conformance: simulate or processes.  [default: simulate]",
 )
 @progress_by_clock()
+@limit_prints()
 def verify(name: str | None, engine: str | None, as_json: TextIO | None, **given: Any) -> None:
     """Model-check that an algorithm never has two leaders, and ends every execution with one.
 
@@ -78,6 +80,8 @@ def verify(name: str | None, engine: str | None, as_json: TextIO | None, **given
 
     Example: election-bench verify -a chang_roberts -n 4 --crashes 1
     """
+    if given["replay"] is not None:
+        end_print_limit()  # one execution is short, and prints are how a user debugs it
     if name is not None:
         from bench.trial.loader.infer_class_name import add_class_name
         from bench.verify.conformance.main import run_conformance

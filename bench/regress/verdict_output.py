@@ -5,6 +5,7 @@ from typing import TextIO
 
 import click
 
+from bench._support.host.limited_prints import end_print_limit
 from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
 from bench._support.text_files import escape_controls
 from bench._support.verdict import Decision, Verdict
@@ -21,6 +22,7 @@ def note_missing_parity(verdict: Verdict) -> Verdict:
 
 def conclude(verdict: Verdict, as_json: TextIO | None, **details: object) -> int:
     """Print a verdict, write it with its `details` to `as_json`, and return the exit code."""
+    end_print_limit()
     if as_json is not None:
         print(json.dumps({**verdict.as_json(), **details}), file=as_json, flush=True)
     click.echo(escape_controls(verdict.format_line()).replace("\n", " "))

@@ -5,6 +5,7 @@ all threads, it cannot be used inside a `Pool`, and a child that is interrupted 
 prints a traceback.
 """
 
+import io
 import os
 import signal
 import subprocess
@@ -17,6 +18,7 @@ from typing import Any
 
 import bench._support.import_path as standard
 from bench._support.host.children import reset_sigchld
+from bench._support.host.limited_prints import output_of_children
 from bench._support.host.platforms import IS_LINUX
 from bench.errors import REPEATABLE
 
@@ -66,9 +68,15 @@ class SpawnedProcess:
     def __init__(self, work: Callable[..., None], *given: Any) -> None:
         self.pipe, there = Pipe()
         command = [sys.executable, "-P", "-c", BOOTSTRAP_CODE, str(there.fileno())]
+        output = output_of_children()
         with there, passing(there.fileno()) as options:
             self.process = subprocess.Popen(
-                command, stdin=subprocess.PIPE, env=os.environ | REPEATABLE, **options
+                command,
+                stdin=subprocess.PIPE,
+                stdout=output,
+                stderr=output,
+                env=os.environ | REPEATABLE,
+                **options,
             )
         self.pid = self.process.pid
         try:
@@ -104,6 +112,10 @@ def begin(handle: int) -> None:
         Thread(target=exit_at_end_of, args=[os.dup(0)], daemon=True).start()
     with open(os.devnull) as nothing:
         os.dup2(nothing.fileno(), 0)
+    # An algorithm's prints leave as whole lines: a kill loses none, and two workers garble none
+    for stream in (sys.stdout, sys.stderr):
+        if isinstance(stream, io.TextIOWrapper):
+            stream.reconfigure(line_buffering=True, write_through=False)
     reset_sigchld()
     for name in TERMINAL_SIGNALS:
         signal.signal(name, signal.SIG_IGN)

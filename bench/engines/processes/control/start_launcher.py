@@ -22,8 +22,10 @@ def launch(
     """
     # The launcher itself runs this file before it can find `bench`
     from bench._support.host.children import start_child
+    from bench._support.host.limited_prints import output_of_children
     from bench.errors import REPEATABLE
 
+    output = output_of_children() or 2
     ours, theirs = socketpair()
     with theirs:
         theirs.set_inheritable(True)
@@ -32,7 +34,8 @@ def launch(
             os.environ | REPEATABLE,
             file_actions=[
                 (os.POSIX_SPAWN_OPEN, 0, os.devnull, os.O_RDONLY, 0),
-                (os.POSIX_SPAWN_DUP2, 2, 1),
+                (os.POSIX_SPAWN_DUP2, output, 1),
+                (os.POSIX_SPAWN_DUP2, 1, 2),
             ],
             setsigmask=[signal.SIGINT],  # Ctrl-C in the terminal: the parent decides
             **options,

@@ -1,0 +1,36 @@
+"""Run the gate in this process, on an edited copy of the manual's ring algorithm and a few cases."""
+
+from pathlib import Path
+
+from bench.regress import gate, main, renamed_messages, worst_cases
+from bench.regress.sampled.cases import parse_case_name
+from bench.trial import resolve
+from tests import ROOT
+
+LCR = (ROOT / "bench/docs/programs/lcr.py").read_text()
+BASELINE = Path("baseline.json")
+
+
+class SmallGate:
+    """The gate with only the sampled `cases`, such as `under none n=5`, and worst cases of `worst_sizes`."""
+
+    def __init__(self, folder, monkeypatch, capsys, cases, worst_sizes=()):
+        self.capsys = capsys
+        monkeypatch.chdir(folder)
+        monkeypatch.setattr(gate, "list_cases", lambda name: [parse_case_name(name, f" {it}") for it in cases])
+        monkeypatch.setattr(gate, "check_cases", lambda name: ())
+        monkeypatch.setattr(worst_cases, "WORST_SIZES", worst_sizes)
+        for module in (gate, renamed_messages):
+            monkeypatch.setattr(module, "map_parallel", map)
+
+    def __call__(self, *replacements, source=LCR, update=False, because=None, exit_first=False):
+        """Gate the source with pairs of old and new text, and return the exit code and the output."""
+        for old, new in zip(replacements[::2], replacements[1::2], strict=True):
+            assert old in source, old
+            source = source.replace(old, new)
+        Path("mine.py").write_text(source)
+        resolve.refresh()
+        code = main.run_and_judge(
+            "mine.py", str(BASELINE), update, None, None, None, False, exit_first, because=because
+        )
+        return code, self.capsys.readouterr().out
