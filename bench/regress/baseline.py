@@ -1,10 +1,12 @@
 """Read and write the baseline file, which holds the counts that the gate compares with.
 
-The file has one line per case, so that branches merge easily.
+The file has one line per case, so that branches merge easily. It begins with a short table for the
+reviewer of a change, which the gate does not compare.
 """
 
 import re
-from collections.abc import Mapping
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Annotated
 
@@ -33,11 +35,12 @@ class Identity(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_f
 
 
 # An exact message count, the means of a sampled case, a worst case, the identity of an algorithm,
-# or the reason why its counts rose
+# the reason why its counts rose, or a line of the table
 Entry = int | CountSample | WorstFound | Identity | str
 ExactCount = Annotated[int, msgspec.Meta(ge=0)]
 REASON_SUFFIX = " rose because"  # ends the key of an entry that holds a reason
 IDENTITY_SUFFIX = " is"
+TABLE_MARK = " | "  # between the label and the election, in the key of a line of the table
 
 # A case name: an algorithm, its non-default parameters, and the first word of the description
 CASE_NAME = re.compile(
@@ -107,8 +110,14 @@ def has_old_rules(entries: Mapping[str, Entry], label: str) -> bool:
     return not isinstance(identity, Identity) or identity.schema < NEW_RULES_SCHEMA
 
 
+def is_table_line(key: str) -> bool:
+    return TABLE_MARK in key
+
+
 def algorithm_label(case: str) -> str:
     """Return the label of the algorithm that a case name belongs to."""
+    if is_table_line(case):
+        return case.rpartition(TABLE_MARK)[0]
     for suffix in (REASON_SUFFIX, IDENTITY_SUFFIX):
         if case.endswith(suffix):
             return case.removesuffix(suffix)
@@ -148,7 +157,7 @@ def decode_entry(case: str, data: msgspec.Raw | str) -> Entry:
     label = algorithm_label(case)
     name = case.removeprefix(label)
     try:
-        if case.endswith(REASON_SUFFIX):
+        if case.endswith(REASON_SUFFIX) or is_table_line(case):
             return msgspec.json.decode(data, type=str)
         if case.endswith(IDENTITY_SUFFIX):
             return msgspec.json.decode(data, type=Identity)
@@ -233,17 +242,30 @@ def entry_size(entry: Entry) -> float:
 
 
 def write_baseline(path: Path, entries: Mapping[str, Entry]) -> None:
-    """Write a baseline file with one line per entry.
+    """Write a baseline file with one line per entry: the table first, and then the cases.
 
     If a case disappears, a backup of the former file is kept beside it.
     """
-    lines = list[str]()
-    for case, entry in sorted(entries.items()):
-        key = msgspec.json.encode(case).decode()
-        lines.append(f" {key}: {msgspec.json.encode(entry).decode()}")
-    text = "{\n" + ",\n".join(lines) + "\n}\n"
+    tables = defaultdict[str, list[str]](list)  # by label
+    for key in filter(is_table_line, entries):
+        tables[algorithm_label(key)].append(key)
+    cases = sorted(key for key in entries if not is_table_line(key))
+    blocks = [*(tables[label] for label in sorted(tables)), cases]
+    # Git merges changes to two algorithms only if an unchanged line is between them
+    text = "{\n" + ",\n\n".join(format_block(keys, entries) for keys in blocks) + "\n}\n"
     path.parent.mkdir(exist_ok=True)
     # Follow a symbolic link instead of replacing it
     place = path.resolve()
     former = read_baseline(place).entries if place.exists() else {}
-    replace_file(place, text.encode(), keep=bool(former.keys() - entries.keys()))
+    replace_file(place, text.encode(), keep=bool(list_dropped(former, entries)))
+
+
+def format_block(keys: Sequence[str], entries: Mapping[str, Entry]) -> str:
+    """Format some entries as lines of a JSON object."""
+    encode = msgspec.json.encode
+    return ",\n".join(f" {encode(key).decode()}: {encode(entries[key]).decode()}" for key in keys)
+
+
+def list_dropped(former: Mapping[str, Entry], entries: Mapping[str, Entry]) -> list[str]:
+    """List the keys that only the former entries have, without the lines of the table."""
+    return [key for key in former if key not in entries and not is_table_line(key)]

@@ -2,17 +2,15 @@
 
 import os
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from itertools import product
 from pathlib import Path, PurePath
 from typing import NamedTuple
 
-from msgspec.structs import replace
-
 from algorithms import ALGORITHMS
-from bench.regress.baseline import Baseline, Entry, Identity, algorithm_label
-from bench.regress.sampled.mean_comparison import CountSample
+from bench.regress.baseline import Baseline, Identity
+from bench.regress.renamed_messages import rename_entries, renamed_messages
 from bench.trial.labels import pair, unique_labels
 from bench.trial.loader.infer_class_name import split_name
 from bench.trial.loader.origin import find_origin, is_path, read_content
@@ -59,7 +57,7 @@ def match_algorithms(stored: Baseline, path: Path, names: Sequence[str], update:
         kinds = renamed_messages(stored, former, name)
         if len(kinds) > 1:
             pairs = ", ".join(f"{new} with {old}" for old, new in kinds.items())
-            matcher.notes.append(f"renamed messages are compared in their order: {pairs}")
+            matcher.notes.append(f"renamed messages are compared by how they are sent: {pairs}")
         stored = rename_entries(stored, former, labels[name], kinds)
     return Matched(stored, {name: labels[name] for name in names}, matcher.notes)
 
@@ -175,44 +173,3 @@ def defines(file: Path, class_name: str) -> bool:
     return bool(
         re.search(rf"^\s*(class {name}\b|from .* import .*\b{name}\b|{name} =)", source, re.M)
     )
-
-
-# -- renaming ------------------------------------------------------------------------------------
-
-
-def renamed_messages(stored: Baseline, label: str, algorithm: str) -> dict[str, str]:
-    """Map former message types to their new names, if as many have come as have gone."""
-    node_class = find_algorithm(algorithm)
-    before = stored.identity_of(label).messages
-    now = [kind.__name__ for kind in node_class.messages]
-    gone = [name for name in before if name not in now]
-    new = [name for name in now if name not in before]
-    return dict(zip(gone, new, strict=True)) if len(gone) == len(new) else {}
-
-
-def rename_entries(stored: Baseline, former: str, label: str, kinds: Mapping[str, str]) -> Baseline:
-    """Return a baseline in which one algorithm has another label, and other message types."""
-    if former == label and not kinds:
-        return stored
-    entries = dict[str, Entry]()
-    for case, entry in stored.entries.items():
-        if algorithm_label(case) != former:
-            entries[case] = entry
-            continue
-        name = case.removeprefix(former)
-        for old, new in kinds.items():
-            name = name.replace(f"crash-at:{old},", f"crash-at:{new},")
-        entries[label + name] = (
-            rename_counts(entry, kinds) if isinstance(entry, CountSample) else entry
-        )
-    conflicted = [label if other == former else other for other in stored.conflicted]
-    return Baseline(entries, conflicted)
-
-
-def rename_counts(sample: CountSample, kinds: Mapping[str, str]) -> CountSample:
-    """Rename the message types in counts such as `Ok` and `Ok after Election`."""
-    counts = {}
-    for count, mean in sample.counts.items():
-        parts = [kinds.get(part, part) for part in count.split(" after ")]
-        counts[" after ".join(parts)] = mean
-    return replace(sample, counts=counts)

@@ -15,11 +15,14 @@ from bench.regress.baseline import (
     Baseline,
     Entry,
     algorithm_label,
+    list_dropped,
     write_baseline,
 )
 from bench.regress.baseline_identity import identify
+from bench.regress.election_table import summarize_entries
 from bench.regress.exact_cases import CaseResult
 from bench.regress.gate import baseline_samples
+from bench.regress.sampled.mean_comparison import format_fraction
 from bench.regress.sampled.unreached_lines import list_unreached
 
 
@@ -50,12 +53,16 @@ def update_baseline(
     counts = collect_entries(results)
     entries = retained_entries(stored, labels) | counts
     entries |= {label + IDENTITY_SUFFIX: identify(name, path) for name, label in labels.items()}
+    for name, label in labels.items():
+        entries |= summarize_entries(name, label, counts)
     if because:
         entries |= {labels[result.algorithm] + REASON_SUFFIX: because for result in worse}
     is_new = not path.exists()
     write_baseline(path, entries)
-    for gap in list_gaps(labels, entries, results):
-        click.echo(escape_controls(f"not gated: {gap}").replace("\n", " "))
+    notes = [f"gated with failed elections: {it}" for it in list_failures(labels, results)]
+    notes += [f"not gated: {gap}" for gap in list_gaps(labels, entries, results)]
+    for note in notes:
+        click.echo(escape_controls(note).replace("\n", " "))
     if is_new:
         return Verdict(Decision.PASS, f"{path}: written, {pluralize(len(counts), 'case')}")
     return Verdict(Decision.PASS, f"{path}: rewritten, {describe_update(stored, entries, counts)}")
@@ -66,7 +73,7 @@ def describe_update(stored: Baseline, entries: Mapping[str, Entry], cases: Colle
     changes = {
         "changed": sum(stored.entries.get(case, entries[case]) != entries[case] for case in cases),
         "added": sum(case not in stored.entries for case in cases),
-        "dropped": len(stored.entries.keys() - entries.keys()),
+        "dropped": len(list_dropped(stored.entries, entries)),
     }
     parts = [f"{count:,} {change}" for change, count in changes.items() if count]
     return f"{pluralize(len(cases), 'case')}: {', '.join(parts) or 'none changed'}"
@@ -82,6 +89,18 @@ def accept_growth(results: Sequence[CaseResult], because: str | None) -> None:
 def find_worse(results: Iterable[CaseResult]) -> list[CaseResult]:
     """Return the cases that send more than in the baseline."""
     return [result for result in results if result.has_grown]
+
+
+def list_failures(labels: Mapping[str, str], results: Sequence[CaseResult]) -> Iterator[str]:
+    """Describe the stored cases in which some elections end without one leader."""
+    for name, label in labels.items():
+        cases = list[str]()
+        for result in results:
+            if result.algorithm == name and result.entry and result.entry.failed:
+                case = result.name.removeprefix(label).strip()
+                cases.append(f"{case} ({format_fraction(result.entry.failed)})")
+        if cases:
+            yield f"{label} {'; '.join(cases)}"
 
 
 def list_gaps(

@@ -25,6 +25,8 @@ FITTED_SIZES = 4  # the largest ones, at which lower-order terms matter least
 # A series ends once a trial sends more. An external program takes ten times as long per message
 MAX_SERIES_MESSAGES = 10_000
 MAX_PROGRAM_SERIES_MESSAGES = 1_000
+# Twice the nodes multiply n² by this. A count further above the limit needs no second trial
+SINGLE_TRIAL_FACTOR = 4
 MAX_TRIAL_EVENTS = 500_000
 # The count divided by its class may grow like n to this power. From 32 to 256 nodes, a factor of
 # log n looks like n^0.23, and a term such as the -8 of 3n - 8 like n^0.04
@@ -145,6 +147,8 @@ def measure_series(algorithm: str, series: Series) -> Totals:
             execution = CheckedSimulator().run(make_series_scenario(algorithm, series, n, rep))
             totals[n].append(count_by_kind(execution).total())
             if execution.stop not in (StopReason.QUIESCENT, StopReason.SETTLED):
+                return totals
+            if totals[n][-1] > SINGLE_TRIAL_FACTOR * most:
                 return totals
         if max(totals[n]) > most:
             break

@@ -1,6 +1,6 @@
-"""Tabulate the messages of each algorithm's main elections, before and now, with their formulas."""
+"""Tabulate each algorithm's main elections, before and now: their messages, or what got worse."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from rich.table import Column, Table
@@ -9,13 +9,14 @@ from algorithms.model import Periodic
 from bench._support.formula_finder import MIN_REGULAR_NODES, find_class, find_formula
 from bench._support.text_files import escape_controls
 from bench._support.text_tables import make_table
-from bench.regress.baseline import algorithm_label
-from bench.regress.exact_cases import CaseResult
+from bench.regress.baseline import TABLE_MARK, Entry, algorithm_label, count_entry
+from bench.regress.exact_cases import CaseResult, Measure, WorstFound
 from bench.regress.exact_checks import COUNTED_PERIODS, HEARTBEATS_CASE
 from bench.regress.oracle.theorem_check import sends_only_heartbeats
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.grid import SERIES_SIZES
-from bench.regress.sampled.mean_comparison import CountSample, sum_means
+from bench.regress.sampled.mean_comparison import CountSample, Mean, format_fraction, sum_means
+from bench.regress.sampled.payload import PAYLOAD
 from bench.regress.worst_cases import WORST_FOUND
 from bench.trial.scenario import find_algorithm
 
@@ -35,11 +36,16 @@ class Row(NamedTuple):
 
     algorithm: str
     election: str
-    nodes: str
+    case: CaseResult  # whose counts are shown
+    measure: Measure
     before: str
     now: str
-    formula_before: str
-    formula_now: str
+    formula_before: str = ""
+    formula_now: str = ""
+
+    @property
+    def nodes(self) -> str:
+        return str(self.case.n)
 
 
 def tabulate_elections(results: Sequence[CaseResult], algorithms: Iterable[str]) -> Table | None:
@@ -47,7 +53,7 @@ def tabulate_elections(results: Sequence[CaseResult], algorithms: Iterable[str])
     rows = list[Row]()
     for name in algorithms:
         own = list(list_rows(name, results))
-        if all(row.before == row.now for row in own):
+        if not any(row.case.has_grown for row in own):
             own += list_worst_rise(name, results)  # or the table would hide why the gate fails
         rows += own
     if not rows:
@@ -57,14 +63,40 @@ def tabulate_elections(results: Sequence[CaseResult], algorithms: Iterable[str])
     has_new_formula = any(row.formula_before != row.formula_now for row in changed)
     columns = {"algorithm": Column("algorithm")} if len({it.algorithm for it in rows}) > 1 else {}
     columns |= {"election": Column("election"), "nodes": Column("nodes", justify="right")}
+    has_only_messages = all(row.measure == Measure.MESSAGES for row in rows)
+    if not has_only_messages:
+        columns["measure"] = Column("measure")
     if has_baseline:
-        columns["before"] = Column("messages before", justify="right")
+        heading = "messages before" if has_only_messages else "before"
+        columns["before"] = Column(heading, justify="right")
     columns["now"] = Column("now" if has_baseline else "messages", justify="right")
     if has_new_formula:
         columns["formula_before"] = Column("fitted formula before")
     columns["formula_now"] = Column("now" if has_new_formula else "fitted formula")
     cells = [[getattr(row, field) or "—" for field in columns] for row in rows]
     return make_table(list(columns.values()), cells)
+
+
+def summarize_entries(algorithm: str, label: str, entries: Mapping[str, Entry]) -> dict[str, str]:
+    """Return the lines of an algorithm in the table with which a baseline begins."""
+    cases = list[CaseResult]()
+    for name, entry in entries.items():
+        if isinstance(entry, int | CountSample | WorstFound) and algorithm_label(name) == label:
+            sample = entry if isinstance(entry, CountSample) else None
+            cases.append(CaseResult(name, count_entry(entry), algorithm=algorithm, sample=sample))
+    return {
+        label + TABLE_MARK + row.election: format_line(row) for row in list_rows(algorithm, cases)
+    }
+
+
+def format_line(row: Row) -> str:
+    """Format a row as in `168 messages, 336 payload bytes, 32 nodes`."""
+    parts = [row.now if row.now == format_mean(NO_LEADER) else f"{row.now} messages"]
+    if sample := row.case.sample:
+        parts.append(f"{format_measure(sample, Measure.PAYLOAD)} payload bytes")
+        if sample.failed:
+            parts.append(f"{format_measure(sample, Measure.FAILED)} failed")
+    return ", ".join([*parts, f"{row.nodes} nodes"])
 
 
 def list_rows(algorithm: str, results: Sequence[CaseResult]) -> Iterator[Row]:
@@ -94,7 +126,7 @@ def make_row(algorithm: str, election: str, cases: Sequence[CaseResult]) -> Row 
     usual = [it for it in cases if it.n in now and MIN_REGULAR_NODES <= it.n <= max(SERIES_SIZES)]
     if not usual:
         return None
-    shown = max(usual, key=lambda case: case.n)
+    shown = max(usual, key=lambda case: (case.n, count_both(case)[1] or 0))
     node_class = find_algorithm(algorithm)
     is_mean = shown.sample is not None
     if is_mean and sends_only_heartbeats(node_class):
@@ -102,9 +134,34 @@ def make_row(algorithm: str, election: str, cases: Sequence[CaseResult]) -> Row 
     # A class would mislead for a few maxima, for a small grid, whose links grow faster than n, and
     # for the few small sizes that run with heartbeats
     has_class = is_mean and not node_class.model.is_on_graph and node_class.model.pulse is None
-    counts = format_mean(before.get(shown.n)), format_mean(now[shown.n])
-    formulas = fit(before, has_class), fit(now, has_class)
-    return Row(escape_controls(algorithm), election, str(shown.n), *counts, *formulas)
+    row = make_case_row(shown, election)
+    if row.measure != Measure.MESSAGES:
+        return row
+    # The count of a stopped election is only a lower bound
+    is_complete = not any(case.is_stopped for case in cases)
+    formula = fit(now, has_class) if is_complete else ""
+    return row._replace(formula_before=fit(before, has_class), formula_now=formula)
+
+
+def make_case_row(case: CaseResult, election: str) -> Row:
+    """Return the row of one case, with the measure that has got worse, or else its messages."""
+    if case.measure == Measure.MESSAGES:
+        before, now = map(format_mean, count_both(case))
+    else:
+        before = format_measure(case.sample_before, case.measure)
+        now = format_measure(case.entry or case.sample, case.measure)
+    if case.is_stopped:
+        now = f"stopped at {now}"
+    return Row(escape_controls(case.algorithm), election, case, case.measure, before, now)
+
+
+def format_measure(sample: CountSample | None, measure: Measure) -> str:
+    """Format the failed elections or the payload of a sample; an empty string without one."""
+    if sample is None:
+        return ""
+    if measure == Measure.FAILED:
+        return format_fraction(sample.failed)
+    return format_mean(sample.counts.get(PAYLOAD, Mean()).mean)
 
 
 def list_worst_rise(algorithm: str, results: Sequence[CaseResult]) -> list[Row]:
@@ -113,16 +170,16 @@ def list_worst_rise(algorithm: str, results: Sequence[CaseResult]) -> list[Row]:
     counted = [(it, *count_both(it)) for it in worse]
     if not counted:
         return []
-    result, before, now = max(counted, key=lambda it: (it[2] or 0) - (it[1] or 0))
-    case = name_without_size(result).strip()
-    counts = format_mean(before), format_mean(now)
-    return [Row(escape_controls(algorithm), escape_controls(case), str(result.n), *counts, "", "")]
+    result, _, _ = max(counted, key=lambda it: (it[2] or 0) - (it[1] or 0))
+    return [make_case_row(result, escape_controls(name_without_size(result).strip()))]
 
 
 def count_both(result: CaseResult) -> tuple[float | None, float | None]:
     """Return the messages of a case in the baseline, and now."""
     if result.sample is not None:
-        return count_election(result, result.sample_before), count_election(result, result.sample)
+        now = count_election(result, result.entry or result.sample)
+        before = count_election(result, result.sample_before)
+        return before, result.messages if result.is_stopped else now
     periods = COUNTED_PERIODS if f"{HEARTBEATS_CASE} n=" in result.name else 1
     before, now = (None if it is None else it / periods for it in (result.before, result.messages))
     return before, now
@@ -132,7 +189,7 @@ def count_election(result: CaseResult, sample: CountSample | None) -> float | No
     """Return the mean messages without heartbeats; if there are no others, those of the window."""
     if sample is None:
         return None
-    if "failed" in sample.counts and sample.counts["failed"].mean > 1 / 2:
+    if sample.failed > 1 / 2:
         return NO_LEADER
     node_class = find_algorithm(result.algorithm)
     if not sends_only_heartbeats(node_class):

@@ -28,6 +28,7 @@ from bench.regress.sampled.mean_comparison import (
     format_percent_change,
     is_message_type,
 )
+from bench.regress.sampled.payload import PAYLOAD
 from bench.trial.execution_record import Execution, classify
 from bench.trial.faults.parser import Fault
 from bench.trial.network.topology import graphs_of
@@ -92,8 +93,24 @@ class Status(StrEnum):
     UNCHANGED = auto()
     NEW = auto()  # the baseline lacks it
     GONE = auto()  # only the baseline has it
-    LEFT_OUT = "left out"  # `--update` does not store it, because it elects no leader
+    LEFT_OUT = "left out"  # `--update` does not store it, because too many elections fail
     WITHIN_LIMITS = "within limits"  # no baseline holds it: only claims or a budget are checked
+
+
+class Measure(StrEnum):
+    """What the gate compares. If several rise, the first explains the others."""
+
+    FAILED = "failed elections"
+    MESSAGES = "messages"
+    PAYLOAD = "payload bytes"
+
+
+def find_measure(worse: Sequence[MeanChange]) -> Measure:
+    """Return the measure that explains why these means have risen."""
+    kinds = {change.kind for change in worse}
+    if "failed" in kinds:
+        return Measure.FAILED
+    return Measure.PAYLOAD if kinds == {PAYLOAD} else Measure.MESSAGES
 
 
 class WorstFound(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -133,6 +150,8 @@ class CaseResult(msgspec.Struct):
     sample_before: CountSample | None = None
     entry: CountSample | None = None
     left_out: str | None = None
+    measure: Measure = Measure.MESSAGES  # that has risen, if the case is worse
+    is_stopped: bool = False  # at a limit, so that it sends more than `messages`
 
     @property
     def n(self) -> int:
@@ -176,6 +195,9 @@ class CaseResult(msgspec.Struct):
     @property
     def changes(self) -> list[str]:
         """Describe how its counts rose above the baseline's, or else how they fell."""
+        if self.is_stopped:
+            before = self.mean_before if self.varies else self.before
+            return [f"stopped after {self.messages:,} messages, {before:,} in the baseline"]
         if self.before is None or not self.rise:
             return self.worse or self.better
         share = format_percent_change(self.before, self.before + self.rise)

@@ -13,9 +13,21 @@ from bench._support.host.worker_pool import map_in_order
 from bench._support.progress_clock import count_progress
 from bench.regress.baseline import Entry, algorithm_label, has_old_rules
 from bench.regress.complexity_limits import Budget, check_scaling
-from bench.regress.exact_cases import CaseResult, WorstFound, increase_over_baseline
+from bench.regress.exact_cases import (
+    CaseResult,
+    Measure,
+    WorstFound,
+    find_measure,
+    increase_over_baseline,
+)
 from bench.regress.exact_checks import check_cases
 from bench.regress.sampled.cases import SampledCase, crashes_at_unknown_message, parse_case_name
+from bench.regress.sampled.first_look import (
+    FirstLook,
+    add_message_limits,
+    find_tabulated,
+    is_long_enough,
+)
 from bench.regress.sampled.grid import list_cases
 from bench.regress.sampled.mean_comparison import (
     INITIAL_Z_THRESHOLD,
@@ -30,7 +42,7 @@ from bench.regress.sampled.mean_comparison import (
     widen_threshold,
     z_threshold,
 )
-from bench.regress.sampled.new_samples import CHECKED_TRIALS, LeftOut, sample_new_case
+from bench.regress.sampled.new_samples import LeftOut, sample_new_case
 from bench.regress.worst_cases import WorstCaseJob, check_worst_cases
 from bench.trial.scenario import Scenario, check_ids, find_algorithm, parse_parameters
 
@@ -47,7 +59,8 @@ def run_gate(
 
     `labels` maps each algorithm to its label in the baseline, whose entries are `known`. With
     `search`, everything is measured that a new baseline needs: the worst cases are searched again,
-    and the sampled cases that the baseline lacks are added.
+    the sampled cases that the baseline lacks are added, and no trial is stopped at a multiple of
+    its baseline.
     """
     passed = list[tuple[Scenario, CaseResult]]()
     for result, scenario in simulate_cases(labels, known, budget, search):
@@ -72,7 +85,9 @@ def simulate_cases(
 ) -> Iterator[tuple[CaseResult, Scenario | None]]:
     """Yield each simulated result, with its scenario if real processes must run it too."""
     samples = baseline_samples(labels, known)
-    looks = [(case, range(before.first_trials)) for case, before in samples.items()]
+    if not search:
+        samples = add_message_limits(samples)
+    looks = [FirstLook(case, before) for case, before in samples.items()]
     worst = [
         WorstCaseJob(name, stored_worst_cases(label, known), search)
         for name, label in labels.items()
@@ -96,7 +111,7 @@ def map_parallel(work: Callable[[Any], Any], items: Sequence[Any]) -> Iterator[A
 
 
 def run_job(
-    job: str | WorstCaseJob | tuple[SampledCase, range], budget: Budget | None = None
+    job: str | WorstCaseJob | FirstLook | tuple[SampledCase, range], budget: Budget | None = None
 ) -> Any:
     """Check the exact or the worst cases of an algorithm, or run some trials of a sampled case."""
     if isinstance(job, str):
@@ -104,7 +119,7 @@ def run_job(
         return [*check_cases(job), *scaling]
     if isinstance(job, WorstCaseJob):
         return [(result, None) for result in check_worst_cases(job, budget)]
-    return simulate_trials(job)
+    return job.run() if isinstance(job, FirstLook) else simulate_trials(job)
 
 
 # -- cases that a theorem fixes ------------------------------------------------------------------
@@ -155,7 +170,7 @@ class PartialSample(NamedTuple):
 def baseline_samples(
     labels: Mapping[str, str], known: Mapping[str, Entry]
 ) -> dict[SampledCase, CountSample]:
-    """Return the baseline's sampled cases of these algorithms.
+    """Return the baseline's sampled cases of these algorithms, the smallest first.
 
     Cases whose parameters, message types or ids no longer exist are left out, and reported as gone.
     """
@@ -176,7 +191,7 @@ def baseline_samples(
                 check_ids(name, situation.draw_ids(seed=0))
                 if not crashes_at_unknown_message(situation):
                     samples[situation] = entry
-    return samples
+    return {case: samples[case] for case in sorted(samples, key=lambda case: case.n)}
 
 
 def compare_sampled_cases(
@@ -189,6 +204,7 @@ def compare_sampled_cases(
     The first trials suffice if they reproduce the baseline's checksum, or are far worse.
     """
     again = dict[SampledCase, PartialSample]()
+    tabulated = find_tabulated(samples)
     for (situation, before), look in zip(samples.items(), looks, strict=True):
         now = make_sample(look)
         if now.same == before.same:
@@ -196,8 +212,9 @@ def compare_sampled_cases(
         result = compare_sampled_case(
             labels[situation.algorithm], situation, before, now, INITIAL_Z_THRESHOLD
         )
-        has_enough = before.first_trials >= max(CHECKED_TRIALS)
-        if now is before or (result.worse and has_enough):
+        # The table sets two means side by side, which should be those of the same trials
+        needs_mean = situation in tabulated and not now.unfinished
+        if now is before or (result.worse and is_long_enough(now) and not needs_mean):
             yield result
         else:
             again[situation] = PartialSample(look, before.trials)
@@ -224,9 +241,11 @@ def compare_sampled_case(
     decisive = select_decisive(changes, widen_threshold(limit, before.trials + now.trials))
     worse = [change for change in decisive if change.rise > 0]
     worse.sort(key=lambda change: change.kind != "failed")
+    measure = find_measure(worse)
+    is_stopped = measure == Measure.FAILED and now.fails_only_at_limit
     return CaseResult(
         label + situation.name,
-        count_messages(now),
+        now.stopped_after if is_stopped else count_messages(now),
         proven=False,
         algorithm=situation.algorithm,
         when=str(situation),
@@ -237,13 +256,16 @@ def compare_sampled_case(
         mean_before=count_messages(before),
         sample=now if now is before else replace(now, window=situation.window),
         sample_before=before,
+        measure=Measure.MESSAGES if is_stopped else measure,
+        is_stopped=is_stopped,
     )
 
 
 def must_always_elect(case: SampledCase, before: CountSample) -> bool:
-    """Return whether a failed election in this case is a bug, and not bad luck."""
+    """Return whether a failed election in this case is a new bug, and not bad luck."""
     is_explicit = find_algorithm(case.algorithm).model.election == "explicit"
-    return bool(before.checked) and is_explicit and case.is_within_model
+    has_never_failed = bool(before.checked) and not before.failed
+    return has_never_failed and is_explicit and case.is_within_model
 
 
 def complete_samples(
@@ -277,13 +299,24 @@ def renew_samples(
                 result.entry = stored[case]
             else:
                 outdated.append(case)
-    for case, sample in zip(outdated, map_parallel(sample_new_case, outdated), strict=True):
+    # An older baseline has run other trials, and may hold cases in which every election fails
+    current = [case for case in stored if not (case.old_rules or case.has_fixed_ids)]
+    gated = {(case.algorithm, case.name) for case in current}
+    jobs = [(case, (case.algorithm, case.name) in gated) for case in outdated]
+    for (case, is_gated), sample in zip(jobs, map_parallel(measure_case, jobs), strict=True):
         result = results[labels[case.algorithm] + case.name]
         if isinstance(sample, LeftOut):
             result.left_out = sample.reason
+            if is_gated and not result.worse:
+                result.worse = [f"it can no longer be measured: {sample.reason}"]
+                result.measure = Measure.FAILED
             continue
         result.entry = sample
         if result.sample is None:
             result.sample = sample
             result.messages = count_messages(sample)
     return list(results.values())
+
+
+def measure_case(job: tuple[SampledCase, bool]) -> CountSample | LeftOut:
+    return sample_new_case(*job)

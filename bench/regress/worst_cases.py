@@ -11,7 +11,13 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from algorithms.model import Bounds
-from bench.engines.extremes.search import OTHER_SEEDS, Election, ExtremeSearch, count_messages
+from bench.engines.extremes.search import (
+    OTHER_SEEDS,
+    Election,
+    ExtremeSearch,
+    count_messages,
+    max_useful_messages,
+)
 from bench.regress.complexity_limits import (
     SCALING_SIZES,
     Budget,
@@ -25,6 +31,7 @@ from bench.regress.exact_cases import CaseResult, WorstFound, make_case_scenario
 from bench.regress.exact_checks import compare_with_bounds
 from bench.regress.oracle.checked_simulation import replay_command
 from bench.regress.oracle.theorem_check import claims_of, measure_graph, sends_only_heartbeats
+from bench.regress.sampled.mean_comparison import choose_message_limit
 from bench.trial.scenario import Scenario, find_algorithm, is_program
 
 WORST_FOUND = " worst found"  # begins the name of each case
@@ -41,7 +48,8 @@ class WorstCaseJob(NamedTuple):
 
     algorithm: str
     stored: Mapping[str, WorstFound]  # in the baseline, by the name of the case
-    search: bool  # whether to search even where the baseline has a case
+    # Whether to search even where the baseline has a case, however many more messages it sends
+    search: bool
 
 
 def check_worst_cases(job: WorstCaseJob, budget: Budget | None = None) -> Iterator[CaseResult]:
@@ -52,6 +60,7 @@ def check_worst_cases(job: WorstCaseJob, budget: Budget | None = None) -> Iterat
     sizes = PROGRAM_WORST_SIZES if is_program(job.algorithm) else WORST_SIZES
     for initiators in list_initiators(job.algorithm):
         worst = WorstBySize()
+        is_complete = True
         for n in node_class.model.possible_sizes(sizes):
             result = check_worst_case(job, initiators, n)
             yield result
@@ -59,7 +68,9 @@ def check_worst_cases(job: WorstCaseJob, budget: Budget | None = None) -> Iterat
                 return
             assert result.worst is not None
             worst[n] = result.worst
-        yield from check_limits(job.algorithm, initiators, worst, budget)
+            is_complete = is_complete and not result.is_stopped
+        if is_complete:
+            yield from check_limits(job.algorithm, initiators, worst, budget)
 
 
 def list_initiators(algorithm: str) -> tuple[str, ...]:
@@ -99,11 +110,13 @@ def check_worst_case(job: WorstCaseJob, initiators: str, n: int) -> CaseResult:
     search = make_search(job.algorithm, initiators, n)
     result = CaseResult(name, None, proven=False, algorithm=job.algorithm)
     if stored is not None and search.permits(stored.election):
+        if not job.search:
+            search.limit = min(search.limit, choose_message_limit(stored.messages))
         search.score(stored.election)
         search.try_patterns()
         result.before = stored.messages
         result.messages = count_beyond_chance(search, stored.messages)
-    if result.before is None or job.search:
+    if (result.before is None or job.search) and not search.is_stopped:
         # A new search, as one that went on from the baseline would find more in unchanged code
         again = make_search(job.algorithm, initiators, n)
         again.run()
@@ -113,7 +126,10 @@ def check_worst_case(job: WorstCaseJob, initiators: str, n: int) -> CaseResult:
 
     scenario = search.found.apply_to(search.scenario)
     result.worst = WorstFound(search.messages, search.found)
-    result.wrong = list(find_violations(scenario))
+    # Below the limit that ends every search, nobody knows if the election would have ended
+    result.is_stopped = search.is_stopped and search.limit < max_useful_messages(n)
+    if not result.is_stopped:
+        result.wrong = list(find_violations(scenario))
     result.when = f"an election of {n} nodes with {describe_election(search.found)}"
     if result.wrong:
         result.rerun = replay_command(scenario, "simulate")
@@ -125,8 +141,8 @@ def count_beyond_chance(search: ExtremeSearch, before: int) -> int:
 
     A harmless change, such as sending in another order, draws other link delays.
     """
-    if search.messages == before:
-        return before
+    if search.messages == before or search.is_stopped:
+        return search.messages
     others = [replace(search.found, seed=seed, latency="") for seed in OTHER_SEEDS]
     counts = {count_messages(other.apply_to(search.scenario)).messages for other in others}
     is_certain = counts == {search.messages} or min(search.messages, *counts) > before

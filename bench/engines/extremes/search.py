@@ -71,15 +71,21 @@ class Count(NamedTuple):
     is_elected: bool
     work: int
     error: str | None = None  # that the algorithm raised
+    is_stopped: bool = False  # at the limit on messages
 
 
 class _MessageLimitError(ElectionBenchError):
     """More messages were delivered than any election needs."""
 
 
-def count_messages(scenario: Scenario) -> Count:
-    """Simulate an election, and stop it if it sends far more than any algorithm needs."""
-    limit = 20_000 + 200 * scenario.n**2
+def max_useful_messages(n: int) -> int:
+    """Return a number of messages far above what any algorithm needs for n nodes."""
+    return 20_000 + 200 * n**2
+
+
+def count_messages(scenario: Scenario, limit: int | None = None) -> Count:
+    """Simulate an election, and stop it after `limit` messages, or `max_useful_messages`."""
+    limit = limit or max_useful_messages(scenario.n)
     delivered = 0
 
     def observe(*_: object) -> None:
@@ -93,7 +99,7 @@ def count_messages(scenario: Scenario) -> Count:
     except BadInputError:
         raise
     except _MessageLimitError:
-        return Count(delivered, is_elected=False, work=delivered)
+        return Count(delivered, is_elected=False, work=delivered, is_stopped=True)
     except Exception as error:
         return Count(delivered, is_elected=False, work=limit, error=name_error(error))
     sent = [number for kind, number in execution.sent.items() if classify(kind) != "detector"]
@@ -116,6 +122,8 @@ class ExtremeSearch:
     Attributes:
         found: the most extreme election so far. Of equal ones it is the first, and so the simplest.
         messages: its count.
+        limit: the messages after which an election is stopped.
+        is_stopped: whether the worst election has reached that limit, which ends the search.
     """
 
     def __init__(
@@ -137,6 +145,8 @@ class ExtremeSearch:
         self.plain = Election(ascending(scenario.n), scenario.initiators, scenario.latency)
         self.found = self.plain
         self.messages = 0
+        self.limit = max_useful_messages(scenario.n)
+        self.is_stopped = False
 
     def run(self) -> Election:
         """Search, and return the most extreme election found."""
@@ -168,7 +178,7 @@ class ExtremeSearch:
     def try_all(self, elections: Iterable[Election]) -> None:
         """Simulate elections until the work is used up."""
         for election in elections:
-            if self.work_left <= 0 and len(self.scores) >= MIN_ELECTIONS:
+            if self.is_stopped or (self.work_left <= 0 and len(self.scores) >= MIN_ELECTIONS):
                 return
             self.score(election)
 
@@ -176,7 +186,9 @@ class ExtremeSearch:
         """Return how extreme an election is, and keep it if it sets a record."""
         if election in self.scores:
             return self.scores[election]
-        count = count_messages(election.apply_to(self.scenario))
+        if self.is_stopped:
+            return -math.inf
+        count = count_messages(election.apply_to(self.scenario), self.limit)
         self.work_left -= count.work
         score: float = count.messages
         if self.fewest:
@@ -185,6 +197,7 @@ class ExtremeSearch:
         if not self.scores or score > self.scores[self.found]:
             self.found = election
             self.messages = count.messages
+            self.is_stopped = count.is_stopped and not self.fewest
         self.scores[election] = score
         return score
 

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from bench._support.progress_clock import count_progress
 from bench.regress.baseline import IDENTITY_SUFFIX, Baseline
-from bench.regress.baseline_identity import identify, rename_entries, renamed_messages
+from bench.regress.baseline_identity import identify
 from bench.regress.baseline_update import collect_entries
 from bench.regress.checkout import CannotRunError, Checkout
 from bench.regress.complexity_limits import parse_budget
@@ -19,6 +19,7 @@ from bench.regress.follow_renames import Location, list_differences
 from bench.regress.gate import simulate_cases
 from bench.regress.history.commits import Commit
 from bench.regress.main import find_missing_cases
+from bench.regress.renamed_messages import rename_entries, renamed_messages
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.grid import FAULT_NODES
 from bench.regress.sampled.mean_comparison import simulate_trials

@@ -152,10 +152,15 @@ class CheckedSimulation(Simulation):
         self.monitor = HistoryMonitor(scenario, self.node_class)
         self.execution.monitor = self.monitor
 
+    @property
+    def is_stopped(self) -> bool:
+        """Return whether the trial has used up its budget."""
+        return self.left < 0
+
     def count_event(self, *_: object) -> None:
         """Charge one event to the budget."""
         self.left -= 1
-        if self.left < 0:
+        if self.is_stopped:
             raise RunawayError
 
     def run(self) -> Execution:

@@ -109,6 +109,7 @@ class SampledCase(msgspec.Struct, frozen=True):
     has_fixed_ids: bool = False
     # For how long the algorithm's own heartbeats are counted (s); None for the whole trial
     window: float | None = None
+    max_messages: int | None = None  # after which a trial is stopped
 
     @property
     def name(self) -> str:

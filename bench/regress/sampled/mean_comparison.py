@@ -28,9 +28,16 @@ SLOW_TRIALS = 50  # the maximum for an external program
 DETECTABLE_GROWTH = 0.05  # relative growth of a mean that the trials should detect
 POWER_Z_SCORE = 2.3  # standard errors beyond the threshold, for a power of 99%
 MAX_ENDLESS_TRIALS = 3  # after this many non-terminating trials, sampling stops
+# An election is stopped at this multiple of its baseline, plus a margin. The margin is cheap to
+# simulate, and lets the table show that 2n has become n² up to 32 nodes
+STOP_FACTOR = 10
+STOP_MARGIN = 5_000  # messages
 MIN_EFFECT_ON_TOTAL = 0.5  # the fraction of a change by cause that the total must show
 ROUNDING = 1e-3  # means that differ by less are equal, because the baseline is rounded
 Counts = dict[str, int]  # the compared counts of one trial, from `observe_trial`
+# Among the counts of a trial that did not terminate: after how many messages a limit stopped it, or
+# 0 if it raised an exception or reached the horizon
+UNFINISHED = "unfinished"
 
 
 NonNegative = Annotated[float, msgspec.Meta(ge=0, le=1e15)]
@@ -54,6 +61,27 @@ class CountSample(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknow
     # How many those are; 0 in an older baseline, whose cases have `has_fixed_ids`
     checked: Annotated[int, msgspec.Meta(ge=0, le=INITIAL_TRIALS)] = 0
     window: Annotated[float, msgspec.Meta(gt=0, le=1e6)] | None = None  # of the `SampledCase`
+    # Trials that did not terminate. They count as failed, but a limit has decided their messages
+    unfinished: Annotated[int, msgspec.Meta(ge=0)] = 0
+    stopped_after: Annotated[int, msgspec.Meta(ge=0)] = 0  # messages, if all of those hit a limit
+
+    def __post_init__(self) -> None:
+        if self.unfinished > self.trials:
+            raise ValueError("more trials are `unfinished` than there are `trials`")
+
+    @property
+    def failed(self) -> float:
+        """Return the fraction of trials without exactly one leader."""
+        return self.counts.get("failed", Mean()).mean
+
+    @property
+    def fails_only_at_limit(self) -> bool:
+        """Return whether trials have failed, and all of them because a limit stopped them."""
+        return bool(self.stopped_after) and self.unfinished == round(self.failed * self.trials)
+
+    def trials_of(self, kind: str) -> int:
+        """Return over how many trials a mean was taken."""
+        return self.trials if kind == "failed" else self.trials - self.unfinished
 
     @property
     def first_trials(self) -> int:
@@ -80,7 +108,8 @@ class MeanChange(msgspec.Struct, frozen=True):
 
     def __str__(self) -> str:
         if self.kind == "failed":
-            return f"{self.now:.0%} of elections end without one leader, {self.before:.0%} before"
+            now, before = format_fraction(self.now), format_fraction(self.before)
+            return f"{now} of elections end without one leader, {before} before"
         share = format_percent_change(self.before, self.now)
         return f"{format_count(self.before)} -> {format_count(self.now)} {self.kind}{share}"
 
@@ -93,6 +122,11 @@ def is_message_type(kind: str) -> bool:
 def format_count(count: float | None) -> str:
     """Format a count, or a mean with at most two decimals."""
     return "—" if count is None else f"{round(count, 2):.15g}"
+
+
+def format_fraction(fraction: float) -> str:
+    """Format a fraction as a percentage, which is `0%` only for none."""
+    return f"{fraction:.1%}" if 0 < fraction < 0.01 else f"{fraction:.0%}"
 
 
 def format_percent_change(before: float, now: float) -> str:
@@ -108,7 +142,16 @@ def format_percent_change(before: float, now: float) -> str:
 
 def make_simulation(case: SampledCase, rep: int) -> CauseCountingSimulation:
     """Prepare one trial of a sampled case."""
-    return CauseCountingSimulation(case.scenario(rep), case.window, not case.has_fixed_ids)
+    draws_order = not case.has_fixed_ids
+    return CauseCountingSimulation(case.scenario(rep), case.window, draws_order, case.max_messages)
+
+
+def count_trial(simulation: CauseCountingSimulation) -> Counts:
+    """Run a trial and return its counts, with `UNFINISHED` if it did not terminate."""
+    counts, has_ended = simulation.observe()
+    if not has_ended:
+        counts[UNFINISHED] = simulation.causes.total() if simulation.is_stopped else 0
+    return counts
 
 
 def simulate_trials(part: tuple[SampledCase, range]) -> list[Counts]:
@@ -117,9 +160,9 @@ def simulate_trials(part: tuple[SampledCase, range]) -> list[Counts]:
     seen = list[Counts]()
     stuck = 0
     for rep in reps:
-        counts, has_ended = make_simulation(situation, rep).observe()
+        counts = count_trial(make_simulation(situation, rep))
         seen.append(counts)
-        if not has_ended:
+        if UNFINISHED in counts:
             stuck += 1
         if stuck == MAX_ENDLESS_TRIALS:
             break
@@ -129,12 +172,29 @@ def simulate_trials(part: tuple[SampledCase, range]) -> list[Counts]:
 def make_sample(first: list[Counts], *others: list[Counts]) -> CountSample:
     """Summarize trials as a baseline entry; `first` holds those of the checksum."""
     trials = list(chain(first, *others))
-    counts = dict[str, Mean]()
-    for kind in sorted(set(chain(*trials))):
-        numbers = [seen.get(kind, 0) for seen in trials]
-        counts[kind] = Mean(round(fmean(numbers), 4), round(pstdev(numbers), 4))
-    look = [sorted(seen.items()) for seen in first[:INITIAL_TRIALS]]
-    return CountSample(len(trials), counts, same=crc32(repr(look).encode()))
+    # One endless trial would add so much variance that no test could find a change
+    finished = [seen for seen in trials if UNFINISHED not in seen]
+    stops = [seen[UNFINISHED] for seen in trials if UNFINISHED in seen]
+    counts = {kind: average(kind, finished) for kind in set(chain(*finished))}
+    counts["failed"] = average("failed", trials)
+    return CountSample(
+        len(trials),
+        dict(sorted(counts.items())),
+        same=compute_checksum(first[:INITIAL_TRIALS]),
+        unfinished=len(stops),
+        stopped_after=min(stops, default=0),
+    )
+
+
+def average(kind: str, trials: Sequence[Counts]) -> Mean:
+    numbers = [seen.get(kind, 0) for seen in trials]
+    return Mean(round(fmean(numbers), 4), round(pstdev(numbers), 4))
+
+
+def compute_checksum(trials: Sequence[Counts]) -> int:
+    """Return the checksum of some trials, which must stay that of older baselines."""
+    items = [sorted(item for item in seen.items() if item[0] != UNFINISHED) for seen in trials]
+    return crc32(repr(items).encode())
 
 
 def count_messages(sample: CountSample) -> int:
@@ -146,6 +206,11 @@ def sum_means(sample: CountSample, without: Collection[str] = ()) -> float:
     """Return the mean number of messages per trial, without those of some types."""
     kinds = [kind for kind in sample.counts if is_message_type(kind) and kind not in without]
     return round(sum(sample.counts[kind].mean for kind in kinds), 2)
+
+
+def sum_spreads(sample: CountSample) -> float:
+    """Return an upper bound on the standard deviation of the messages of one trial."""
+    return sum(mean.spread for kind, mean in sample.counts.items() if is_message_type(kind))
 
 
 def count_needed_trials(look: CountSample, slow: bool) -> int:
@@ -168,6 +233,11 @@ def count_needed_trials(look: CountSample, slow: bool) -> int:
     return round(min(needed, SLOW_TRIALS if slow else most))
 
 
+def choose_message_limit(usual: float) -> int:
+    """Return after how many messages to stop an election that should send the `usual` number."""
+    return round(STOP_FACTOR * usual) + STOP_MARGIN
+
+
 # -- comparing two samples -----------------------------------------------------------------------
 
 
@@ -177,13 +247,14 @@ def compare_means(before: CountSample, now: CountSample) -> list[MeanChange]:
     for kind in before.counts | now.counts:
         old = before.counts.get(kind, Mean())
         new = now.counts.get(kind, Mean())
-        if abs(new.mean - old.mean) <= ROUNDING:
+        sizes = before.trials_of(kind), now.trials_of(kind)
+        if abs(new.mean - old.mean) <= ROUNDING or not all(sizes):
             continue
         # A few trials may happen to have the same count, which would look exact
         widest = max(old.spread, new.spread)
         variance = sum(
-            (widest if sample.trials <= INITIAL_TRIALS else mean.spread) ** 2 / sample.trials
-            for sample, mean in ((before, old), (now, new))
+            (widest if trials <= INITIAL_TRIALS else mean.spread) ** 2 / trials
+            for trials, mean in zip(sizes, (old, new), strict=True)
         )
         changes.append(MeanChange(kind, old.mean, new.mean, math.sqrt(variance)))
     return changes

@@ -33,11 +33,17 @@ class CauseCountingSimulation(CheckedSimulation):
             a node changes its leader. So neither a timeout nor the wait for the end of the trial
             changes their number. Without a window, all of them count.
         draws_order: whether the seed, and not the code, orders the sends of one event.
+        max_messages: after how many counted messages the trial is stopped.
     """
 
     def __init__(
-        self, scenario: Scenario, window: float | None = None, draws_order: bool = False
+        self,
+        scenario: Scenario,
+        window: float | None = None,
+        draws_order: bool = False,
+        max_messages: int | None = None,
     ) -> None:
+        self.max_messages = max_messages
         self.causes = Counter[tuple[str, str]]()  # by message type and event
         self.uncounted = Counter[str]()  # heartbeats outside the window, and their `PAYLOAD`
         self.window = None if window is None else round(window * 1e9)
@@ -95,6 +101,8 @@ class CauseCountingSimulation(CheckedSimulation):
             else:
                 self.uncounted[kind.__name__] += 1
                 self.uncounted[PAYLOAD] += len(encode_payload(effect.msg))
+        if self.max_messages and node.effects and self.causes.total() > self.max_messages:
+            self.left = 0  # the next event ends the trial
 
     def recover(self, position: Position) -> None:
         super().recover(position)

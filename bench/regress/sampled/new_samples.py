@@ -4,21 +4,24 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from bench.regress.oracle.checked_simulation import DECLARE_IDS
+from bench.regress.oracle.checked_simulation import DECLARE_IDS, RUNAWAY_EVENTS
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.mean_comparison import (
     INITIAL_TRIALS,
+    MAX_ENDLESS_TRIALS,
+    UNFINISHED,
     Counts,
     CountSample,
     count_messages,
     count_needed_trials,
+    count_trial,
     make_sample,
     make_simulation,
 )
-from bench.trial.execution_record import Execution, StopReason
+from bench.trial.execution_record import StopReason
 from bench.trial.failure_detector import Detector
 from bench.trial.row import was_disconnected
-from bench.trial.scenario import Scenario, is_program
+from bench.trial.scenario import find_algorithm, is_program
 
 # Work is counted in simulated messages, so that every machine runs the same trials
 NODE_WORK = 15  # to make a node
@@ -27,6 +30,10 @@ PROGRAM_SLOWDOWN = 10
 SAMPLE_WORK = 30_000  # for the trials of one case; about half a second
 CHECKED_WORK = 1_500  # for those of them that the gate repeats every time
 CHECKED_TRIALS = (2, 10)  # minimum and maximum
+# Under a fault that the model excludes, a case is gated only if at most this fraction fails.
+# Otherwise a redundant message would mask the fault, and removing it would be a regression
+MAX_FAILED_OUTSIDE_MODEL = 0.1
+OUTSIDE_MODEL = "its model excludes such faults, and it does not survive them"
 
 
 class LeftOut(NamedTuple):
@@ -35,49 +42,50 @@ class LeftOut(NamedTuple):
     reason: str
 
 
-def sample_new_case(case: SampledCase) -> CountSample | LeftOut:
-    """Run the trials of a case. Each must elect a leader, unless the election is implicit."""
-    sample = measure_case(case)
-    if isinstance(sample, LeftOut) and not case.is_within_model:
-        return LeftOut("its model excludes such faults, and it does not survive them")
-    return sample
+def sample_new_case(case: SampledCase, is_gated: bool = False) -> CountSample | LeftOut:
+    """Measure a case, with its fraction of failed elections, unless too many of them fail.
 
-
-def measure_case(case: SampledCase) -> CountSample | LeftOut:
-    """Run a few trials, and more if their counts vary."""
+    A case that `is_gated` already is kept as long as any election succeeds.
+    """
+    is_wanted = is_gated or case.is_within_model
     first = run_elections(case, range(INITIAL_TRIALS))
-    if isinstance(first, LeftOut):
-        return first
     look = make_sample(first)
+    if look.failed == 1:
+        return LeftOut(explain_failure(case) if is_wanted else OUTSIDE_MODEL)
+    if not is_wanted and fails_often(case, look):
+        return LeftOut(OUTSIDE_MODEL)
+
     work = estimate_work(case, look)
     needed = min(count_needed_trials(look, is_program(case.algorithm)), SAMPLE_WORK // work)
     rest = run_elections(case, range(INITIAL_TRIALS, needed))
-    if isinstance(rest, LeftOut):
-        return rest
     least, most = CHECKED_TRIALS
     checked = max(least, min(most, CHECKED_WORK // work))
     sample = make_sample(first[:checked], first[checked:], rest)
-    if sample.counts["failed"].mean == 1:
-        return LeftOut("no election ends with one leader")
     return replace(sample, checked=checked, window=case.window)
 
 
-def run_elections(case: SampledCase, reps: range) -> list[Counts] | LeftOut:
-    """Return the counts of some trials, or why one of them failed."""
+def run_elections(case: SampledCase, reps: range) -> list[Counts]:
+    """Return the counts of some trials, or only of the first few if none of those terminates."""
     trials = list[Counts]()
     for rep in reps:
-        simulation = make_simulation(case, rep)
-        counts, has_ended = simulation.observe()
-        must_elect = simulation.node_class.model.election == "explicit"
-        if not has_ended or (counts["failed"] and must_elect):
-            return LeftOut(explain_failure(case, simulation.execution, simulation.scenario))
-        trials.append(counts)
+        trials.append(count_trial(make_simulation(case, rep)))
+        if len(trials) == MAX_ENDLESS_TRIALS and all(UNFINISHED in counts for counts in trials):
+            break
     return trials
 
 
-def explain_failure(case: SampledCase, execution: Execution, scenario: Scenario) -> str:
-    """Say why a trial has elected no leader."""
-    reason = "an election ends without one leader"
+def fails_often(case: SampledCase, look: CountSample) -> bool:
+    """Return whether too many trials fail. An implicit election may, as long as it terminates."""
+    is_implicit = find_algorithm(case.algorithm).model.election == "implicit"
+    failed = look.unfinished / look.trials if is_implicit else look.failed
+    return failed > MAX_FAILED_OUTSIDE_MODEL
+
+
+def explain_failure(case: SampledCase) -> str:
+    """Say why no trial elects a leader, from the first one."""
+    simulation = make_simulation(case, 0)
+    execution, scenario = simulation.run(), simulation.scenario
+    reason = "no election ends with one leader"
     if execution.stop == StopReason.ERROR:
         reason = f"the algorithm raises {execution.error}"
     elif was_disconnected(execution, scenario):
@@ -93,6 +101,7 @@ def explain_failure(case: SampledCase, execution: Execution, scenario: Scenario)
 def estimate_work(case: SampledCase, look: CountSample) -> int:
     """Estimate how long a trial takes, in simulated messages."""
     work = count_messages(look) + NODE_WORK * case.n
+    work += RUNAWAY_EVENTS * look.unfinished // look.trials
     if case.detector != Detector.PERFECT:
         work += DETECTOR_WORK * case.n**2
     return work * PROGRAM_SLOWDOWN if is_program(case.algorithm) else work

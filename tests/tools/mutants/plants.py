@@ -25,7 +25,7 @@ from bench.regress.baseline import algorithm_label, read_baseline
 from bench.regress.exact_checks import check_cases
 from bench.regress.gate import baseline_samples, compare_case, compare_sampled_cases
 from bench.regress.output import describe_case
-from bench.regress.sampled.mean_comparison import simulate_trials
+from bench.regress.sampled.first_look import FirstLook, add_message_limits
 from bench.regress.worst_cases import WorstCaseJob, check_worst_cases
 from tests import ROOT
 
@@ -208,8 +208,9 @@ def judge(plant):
         for result, _ in check_cases(name):
             if (compared := compare_case(result, name, plant.algorithm, known)).fails:
                 return describe_case(compared)
-        samples = baseline_samples(labels := {name: plant.algorithm}, known)
-        looks = (simulate_trials((situation, range(before.first_trials))) for situation, before in samples.items())
+        labels = {name: plant.algorithm}
+        samples = add_message_limits(baseline_samples(labels, known))
+        looks = (FirstLook(case, before).run() for case, before in samples.items())
         for result in compare_sampled_cases(labels, samples, looks):
             if result.fails:
                 return describe_case(result)
