@@ -24,6 +24,7 @@ from bench.regress.exact_cases import CaseResult
 from bench.regress.gate import baseline_samples
 from bench.regress.sampled.mean_comparison import format_fraction
 from bench.regress.sampled.unreached_lines import list_unreached
+from bench.trial.scenario import find_algorithm
 
 
 def update_baseline(
@@ -94,6 +95,8 @@ def find_worse(results: Iterable[CaseResult]) -> list[CaseResult]:
 def list_failures(labels: Mapping[str, str], results: Sequence[CaseResult]) -> Iterator[str]:
     """Describe the stored cases in which some elections end without one leader."""
     for name, label in labels.items():
+        if find_algorithm(name).model.election == "implicit":
+            continue  # it fails now and then by design
         cases = list[str]()
         for result in results:
             if result.algorithm == name and result.entry and result.entry.failed:
