@@ -58,6 +58,13 @@ def tabulate_elections(results: Sequence[CaseResult], algorithms: Iterable[str])
         rows += own
     if not rows:
         return None
+    columns = choose_columns(rows)
+    cells = [[getattr(row, field) or "—" for field in columns] for row in rows]
+    return make_table(list(columns.values()), cells)
+
+
+def choose_columns(rows: Sequence[Row]) -> dict[str, Column]:
+    """Return the columns that say something about these rows, by their field of `Row`."""
     has_baseline = any(row.before for row in rows)
     changed = [row for row in rows if row.before not in ("", row.now)]
     has_new_formula = any(row.formula_before != row.formula_now for row in changed)
@@ -73,8 +80,7 @@ def tabulate_elections(results: Sequence[CaseResult], algorithms: Iterable[str])
     if has_new_formula:
         columns["formula_before"] = Column("fitted formula before")
     columns["formula_now"] = Column("now" if has_new_formula else "fitted formula")
-    cells = [[getattr(row, field) or "—" for field in columns] for row in rows]
-    return make_table(list(columns.values()), cells)
+    return columns
 
 
 def summarize_entries(algorithm: str, label: str, entries: Mapping[str, Entry]) -> dict[str, str]:
@@ -84,9 +90,8 @@ def summarize_entries(algorithm: str, label: str, entries: Mapping[str, Entry]) 
         if isinstance(entry, int | CountSample | WorstFound) and algorithm_label(name) == label:
             sample = entry if isinstance(entry, CountSample) else None
             cases.append(CaseResult(name, count_entry(entry), algorithm=algorithm, sample=sample))
-    return {
-        label + TABLE_MARK + row.election: format_line(row) for row in list_rows(algorithm, cases)
-    }
+    rows = list_rows(algorithm, cases)
+    return {label + TABLE_MARK + row.election: format_line(row) for row in rows}
 
 
 def format_line(row: Row) -> str:

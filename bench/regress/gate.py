@@ -31,6 +31,7 @@ from bench.regress.sampled.first_look import (
 from bench.regress.sampled.grid import list_cases
 from bench.regress.sampled.mean_comparison import (
     INITIAL_Z_THRESHOLD,
+    MAX_ENDLESS_TRIALS,
     Counts,
     CountSample,
     compare_means,
@@ -236,7 +237,7 @@ def compare_sampled_case(
     A mean has changed if it moved by more than `limit` standard errors.
     """
     changes = compare_means(before, now)
-    if must_always_elect(situation, before):
+    if are_failures_new(situation, before, now):
         changes = [mark_certain_failures(change, now.trials) for change in changes]
     decisive = select_decisive(changes, widen_threshold(limit, before.trials + now.trials))
     worse = [change for change in decisive if change.rise > 0]
@@ -261,11 +262,13 @@ def compare_sampled_case(
     )
 
 
-def must_always_elect(case: SampledCase, before: CountSample) -> bool:
-    """Return whether a failed election in this case is a new bug, and not bad luck."""
+def are_failures_new(case: SampledCase, before: CountSample, now: CountSample) -> bool:
+    """Return whether failed elections in this case show a new bug, and not bad luck."""
     is_explicit = find_algorithm(case.algorithm).model.election == "explicit"
-    has_never_failed = bool(before.checked) and not before.failed
-    return has_never_failed and is_explicit and case.is_within_model
+    if not (before.checked and is_explicit and case.is_within_model):
+        return False
+    has_begun_to_hang = not before.unfinished and now.unfinished >= MAX_ENDLESS_TRIALS
+    return not before.failed or has_begun_to_hang
 
 
 def complete_samples(
@@ -304,19 +307,23 @@ def renew_samples(
     gated = {(case.algorithm, case.name) for case in current}
     jobs = [(case, (case.algorithm, case.name) in gated) for case in outdated]
     for (case, is_gated), sample in zip(jobs, map_parallel(measure_case, jobs), strict=True):
-        result = results[labels[case.algorithm] + case.name]
-        if isinstance(sample, LeftOut):
-            result.left_out = sample.reason
-            if is_gated and not result.worse:
-                result.worse = [f"it can no longer be measured: {sample.reason}"]
-                result.measure = Measure.FAILED
-            continue
-        result.entry = sample
-        if result.sample is None:
-            result.sample = sample
-            result.messages = count_messages(sample)
+        add_entry(results[labels[case.algorithm] + case.name], sample, is_gated)
     return list(results.values())
 
 
 def measure_case(job: tuple[SampledCase, bool]) -> CountSample | LeftOut:
     return sample_new_case(*job)
+
+
+def add_entry(result: CaseResult, sample: CountSample | LeftOut, was_gated: bool) -> None:
+    """Give a result its entry in the new baseline. A case that loses its entry is worse."""
+    if isinstance(sample, LeftOut):
+        result.left_out = sample.reason
+        if was_gated and not result.worse:
+            result.worse = [f"it can no longer be measured: {sample.reason}"]
+            result.measure = Measure.FAILED
+        return
+    result.entry = sample
+    if result.sample is None:
+        result.sample = sample
+        result.messages = count_messages(sample)

@@ -57,6 +57,14 @@ def test_outside_the_model_a_case_is_gated_if_it_rarely_fails_or_was_gated():
     assert sample_new_case(frequent, is_gated=True).failed > 0.1
 
 
+@pytest.mark.parametrize(("failure", "status"), [({}, "unchanged"), ({UNFINISHED: 9000}, "worse")])
+def test_endless_elections_are_worse_where_others_failed_before(failure, status):
+    elected, failed = [{"Ask": 9, "failed": 0}], [{"Ask": 9, "failed": 1}]
+    before = replace(make_sample(elected * 98, failed * 2), checked=10)
+    now = make_sample(elected * 95, failed * 2, [failed[0] | failure] * 3)
+    assert gate.compare_sampled_case("ring", SampledCase("ring", 6, "none"), before, now, 5).status == status
+
+
 def test_an_endless_trial_does_not_hide_a_rise():
     def sample(asks):
         trials = [{"Ask": asks + number % 3, "failed": 0} for number in range(97)]
