@@ -9,11 +9,10 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from itertools import accumulate, islice
-from math import atan, ceil, comb, cos, erfc, exp, inf, lgamma, log, pi, sqrt
+from math import atan, ceil, comb, cos, exp, inf, lgamma, log, pi, sqrt
 from typing import NamedTuple
 
 EULER_GAMMA = 0.5772156649015329  # the Euler-Mascheroni constant
-MAX_EXACT_SAMPLE = 8  # up to this sample size, the Mann-Whitney p-value is exact
 
 
 class FittedLine(NamedTuple):
@@ -109,34 +108,6 @@ def fisher_exact(first: int, m: int, second: int, n: int) -> float:
     return sum(ways for ways in possible if ways <= seen) / comb(m + n, both)
 
 
-class MannWhitneyResult(NamedTuple):
-    """The result of a Mann-Whitney U test."""
-
-    u: float  # pairs in which the first sample's value is higher; ties count half
-    p: float
-
-
-def mann_whitney_u(first: Sequence[float], second: Sequence[float]) -> MannWhitneyResult:
-    """Run a two-sided Mann-Whitney U test on two samples.
-
-    The p-value is exact if one sample is small and there are no ties. Otherwise it uses the normal
-    approximation with continuity and tie corrections.
-    """
-    m = len(first)
-    n = len(second)
-    ranks, ties = midranks([*first, *second])
-    higher = sum(ranks[:m]) - m * (m + 1) / 2
-    most = max(higher, m * n - higher)
-    if min(m, n) <= MAX_EXACT_SAMPLE and not ties:
-        return MannWhitneyResult(higher, min(1.0, 2 * exact_u_tail(int(most), m, n)))
-    size = m + n
-    spread = sqrt(m * n / 12 * (size + 1 - ties / (size * (size - 1))))
-    if not spread:  # all values are the same
-        return MannWhitneyResult(higher, 1.0)
-    distance = (most - m * n / 2 - 0.5) / spread
-    return MannWhitneyResult(higher, min(1.0, erfc(distance / sqrt(2))))
-
-
 def midranks(values: Sequence[float]) -> tuple[list[float], int]:
     """Return the 1-based rank of each value, and the sum of t³ - t over groups of t ties.
 
@@ -146,19 +117,6 @@ def midranks(values: Sequence[float]) -> tuple[list[float], int]:
     ranks = [(bisect_left(ordered, it) + 1 + bisect_right(ordered, it)) / 2 for it in values]
     ties = sum(size**3 - size for size in Counter(values).values())
     return ranks, ties
-
-
-def exact_u_tail(least: int, m: int, n: int) -> float:
-    """Return P(U >= least) under the null hypothesis, for samples of `m` and `n` values."""
-    # The number of orderings for each value of U: the coefficients of a Gaussian binomial
-    ways = [1] + [0] * (m * n)
-    for i in range(1, min(m, n) + 1):
-        gap = max(m, n) + i
-        for pairs in range(m * n, gap - 1, -1):
-            ways[pairs] -= ways[pairs - gap]
-        for pairs in range(i, m * n + 1):
-            ways[pairs] += ways[pairs - i]
-    return sum(ways[least:]) / comb(m + n, m)
 
 
 def harmonic(n: float) -> float:

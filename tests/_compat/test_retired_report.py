@@ -1,7 +1,9 @@
 """What earlier reports said can still be computed from a run, under the names that it had."""
 
 import election_bench
+import numpy as np
 import pytest
+from bench.exact import compare_ranks, share_of_orders
 from bench.report.answer import find_answers
 from bench.report.findings import find_fastest, find_fewest_messages, find_longest_overlap, find_noticing
 from bench.report.narrative.textbook_claims import judge_claims
@@ -9,6 +11,7 @@ from bench.report.notices import list_panels
 from bench.report.overlaps import find_overlaps
 from bench.report.paper import write_algorithms
 from bench.report.ranking import rank
+from bench.report.significance import judge_samples
 from bench.report.tables import list_algorithms
 
 from bench.report import findings, links, views
@@ -117,3 +120,10 @@ def test_the_subsets_that_guessed_a_section_are_still_there(tmp_path) -> None:
     expected = [[0, 1, 2, 3], [0, 1, 3], [0, 1, 2], [0, 2, 3], [1], [0, 2, 3]]
     assert [[*part.trials["trial"]] for part in parts] == expected
     assert (book.election("none").plain, book.cells.at("none").loc["bully", "messages"]) == (True, 64)
+
+
+def test_the_retired_rank_tests():
+    """Two values can fall among three others in ten ways."""
+    assert plain(judge_samples(np.array([2, 4, 6]), np.array([7, 8]))) == ((0.2, 0.2), True)
+    found = compare_ranks([3, 7], [2, 4, 6])
+    assert plain((found.higher, found.p, share_of_orders(4, 2, 3))) == (4, 0.8, 0.4)

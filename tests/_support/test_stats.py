@@ -3,7 +3,6 @@
 import math
 import random
 
-import numpy as np
 import pytest
 import scipy  # whose modules are loaded when a test needs them
 
@@ -16,16 +15,6 @@ CHANCE = random.Random(7)
 def draw(size: int, values: float) -> list[float]:
     """A sample; few different `values` make ties."""
     return [round(CHANCE.random() * values) for _ in range(size)]
-
-
-@pytest.mark.parametrize("values", [5, 1e9])
-def test_ranks(values: float) -> None:
-    for _ in range(60):
-        first, second = draw(CHANCE.randint(1, 30), values), draw(CHANCE.randint(1, 30), values)
-        theirs = scipy.stats.mannwhitneyu(first, second)
-        ours = exact.mann_whitney_u(first, second)
-        assert ours.u == theirs.statistic
-        assert ours.p == pytest.approx(1.0 if np.isnan(theirs.pvalue) else theirs.pvalue, rel=1e-9)
 
 
 def test_shares_and_signs() -> None:

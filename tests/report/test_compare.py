@@ -120,6 +120,12 @@ def test_runs_of_which_no_count_can_be_compared_do_not_pass(tmp_path: Path) -> N
     assert said.stdout.splitlines()[-1].startswith("INCONCLUSIVE: no message count")
     assert compare(tmp_path / "1", tmp_path / "1").exit_code == 0
 
+    advised = said.stdout.split()[-2:]
+    assert advised[0] == "--trials"
+    for seed in "12":
+        bench("run", *few[:4], *few[6:], *advised, "-s", seed, "-o", str(tmp_path / f"more{seed}"))
+    assert compare(tmp_path / "more1", tmp_path / "more2").exit_code == 0
+
 
 def test_a_run_that_was_interrupted_does_not_pass(first: Path, second: Path) -> None:
     lines = (second / "trials.csv").read_text().splitlines(keepends=True)
@@ -133,6 +139,38 @@ def test_a_run_that_was_interrupted_does_not_pass(first: Path, second: Path) -> 
             f"NOT COMPARED: second was interrupted after 11 trials; election-bench run --resume --out {second}"
             in said.stdout
         )
+
+
+@pytest.mark.essential
+@pytest.mark.parametrize("lost", ["the file", "half of it", "one row"])
+def test_counts_that_kinds_csv_has_lost_are_not_zero(first: Path, second: Path, lost: str) -> None:
+    path = second / "kinds.csv"
+    header, *rows = path.read_text().splitlines(keepends=True)
+    path.write_text(header + "".join(rows[1:] if lost == "one row" else rows[: len(rows) // 2]))
+    if lost == "the file":
+        path.unlink()
+    comparison = compare_runs(second, first)
+    assert {it.verdict for it in comparison.changes} == {"same"}
+    assert any(note.startswith("kinds.csv of second lacks counts of ") for note in comparison.notes)
+    change(second, "trials.csv", add("messages", 1, trial="0"))
+    assert compare(first, second).exit_code == 1
+
+
+@pytest.mark.essential
+def test_a_finished_run_that_has_lost_trials_is_refused_as_by_report(first: Path, second: Path) -> None:
+    lines = (second / "trials.csv").read_text().splitlines(keepends=True)
+    (second / "trials.csv").write_text("".join(lines[:12]))
+    refusal = str(CliRunner().invoke(cli, ["report", str(second)]).exception)
+    assert "has only 11 of 64 trials" in refusal
+    assert [str(compare(*pair).exception) for pair in ((first, second), (second, first))] == [refusal] * 2
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("seed", ["1", "2"])
+def test_two_runs_of_the_quick_profile_pass(tmp_path: Path, seed: str) -> None:
+    for name, own in (("one", "1"), ("two", seed)):
+        bench("run", "--profile", "quick", "-e", "simulate", "-s", own, "--no-report", "-o", str(tmp_path / name))
+    assert compare(tmp_path / "one", tmp_path / "two").stdout.splitlines()[-1].startswith("PASS")
 
 
 def part(run: Results, start: int, size: int) -> Results:

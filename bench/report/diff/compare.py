@@ -7,6 +7,8 @@ There are three kinds of comparison:
   test tells growth from noise.
 - `samples`: each measure of the report's table is compared cell by cell, as two samples.
 - `failures`: so are the fractions of trials that failed, by the table's outcomes.
+
+For the first two, `evidence` also tests all cells of an algorithm together.
 """
 
 from dataclasses import replace
@@ -15,6 +17,7 @@ from pathlib import Path
 from bench._support.plural import pluralize
 from bench.errors import BadInputError
 from bench.report.data.load import load_results
+from bench.report.data.measures import LATENCY
 from bench.report.data.results import Results
 from bench.report.diff.changed_rules import select_affected
 from bench.report.diff.comparison import (
@@ -29,15 +32,16 @@ from bench.report.diff.omissions import (
     describe_changed_rules,
     describe_inconclusive,
     describe_invalid,
+    describe_lacking_kinds,
     describe_other_parameters,
     describe_uncounted,
     describe_unpaired,
     find_ambiguous,
     find_copy,
-    find_counted,
     find_interrupted,
     find_unpaired,
     find_untimed,
+    suggest_trials,
 )
 from bench.report.diff.paired_cells import (
     align_runs,
@@ -49,8 +53,8 @@ from bench.report.diff.samples import add_rate, compare_measures, keep_shared_me
 
 
 def compare_runs(first: Path, second: Path) -> Comparison:
-    """Compare two runs; raise BadInputError if one is not a run, or they share no cell."""
-    return compare_results(load_results(first), load_results(second))
+    """Compare two runs; raise BadInputError if one is not a whole run, or they share no cell."""
+    return compare_results(load_results(first, complete=True), load_results(second, complete=True))
 
 
 def compare_results(before: Results, after: Results) -> Comparison:
@@ -74,15 +78,17 @@ def compare_results(before: Results, after: Results) -> Comparison:
             notes.append(f"{pluralize(alone, 'cell')} in {name} only")
     notes += note_conditions(before, after, aliases)
 
-    changes, exact = compare_counts(before, after)
+    affected = shared & find_cells(select_affected(before, after))
+    changes, exact = compare_counts(before, after, unpooled=affected)
     changes += compare_safety(before, after)
     untimed = 0
     if before.engine == after.engine:
-        changes += compare_measures(before, after, exact)
+        changes += compare_measures(before, after, exact, unpooled=affected)
         missed = find_untimed(before, changes) | find_untimed(after, changes)
         if untimed := len(shared & missed):
             what = f"a time could not be compared in {untimed} of {len(shared)} cells"
-            notes.append(f"{what}: they have too few finished trials")
+            advice = suggest_trials(before, after, shared & missed, LATENCY.column)
+            notes.append(f"{what}: they have too few finished trials; {advice}")
     else:
         engines = f"{before.engine} and {after.engine}"
         notes.append(f"{engines}: only exact counts and properties are compared")
@@ -91,13 +97,13 @@ def compare_results(before: Results, after: Results) -> Comparison:
         newly = [it for it in after.metadata.skipped if it not in before.metadata.skipped]
         gaps += [f"{names[1]} skipped trials: {reason}" for reason in newly]
     unpaired = len(find_unpaired(before, after))
-    affected = shared & find_cells(select_affected(before, after))
     edited = list_edited(before, after, aliases)
     omissions = [
         *describe_changed_rules(changes, affected, edited),
         *describe_invalid(before, after, shared),
         *describe_inconclusive([it for it in changes if it.cell not in affected], elections),
-        *describe_uncounted(before, shared, exact | find_counted(changes)),
+        *describe_uncounted(before, after, changes, exact, affected),
+        *describe_lacking_kinds(before, after),
         *describe_unpaired(before, after, unpaired),
     ]
     for text, is_gap in omissions:

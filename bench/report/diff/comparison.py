@@ -32,7 +32,7 @@ class Difference(StrEnum):
     """How a value of the second run differs from that of the first."""
 
     WORSE = auto()  # only this and the next fail a comparison
-    UNCLEAR = auto()  # all trials fail and none did before, but too few to rule out chance
+    UNCLEAR = auto()  # it seems worse or slower, but has too few trials to rule out chance
     BETTER = auto()
     SLOWER = auto()
     FASTER = auto()
@@ -56,6 +56,7 @@ class ComparedValue:
     pairs: tuple[int, int] = (0, 0)  # of exact counts: trials that differ, and trials compared
     trials: tuple[int, int] = (0, 0)  # of failures: the trials that count in both runs
     seen_in: int | None = None  # of failures: a trial of the second run that fails
+    pooled: int = 0  # the number of cells, if only their pooled test gives the verdict
 
 
 class OutcomeChange(NamedTuple):

@@ -1,17 +1,20 @@
 """Say what a comparison could not decide, and whether that keeps it from passing."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from typing import NamedTuple
 
 from bench._support.plural import pluralize
+from bench.report.data.classification import FAILURES
 from bench.report.data.conditions import NamedConditions
 from bench.report.data.grouping import CellKey
-from bench.report.data.measures import DOWNTIME, FAILOVER
+from bench.report.data.measures import DOWNTIME, FAILOVER, MESSAGES
 from bench.report.data.results import Results
 from bench.report.diff.comparison import COMPARED, GATED, TIME_COLUMNS, ComparedValue, Difference
+from bench.report.diff.exact_counts import find_lacking_kinds
 from bench.report.diff.paired_cells import describe_election, find_cells, list_unpaired
 from bench.report.diff.paired_trials import pair_trials
+from bench.report.diff.samples import count_needed_trials, pair_samples
 from bench.runs.storage.rerun_commands import format_resume
 
 
@@ -29,7 +32,8 @@ def describe_changed_rules(
     if not affected:
         return
     what = f"the suite itself has changed {pluralize(len(affected), 'cell')} between these runs"
-    worse = {it.cell for it in changes if it.verdict in (Difference.WORSE, Difference.UNCLEAR)}
+    gated = [it for it in changes if it.what not in TIME_COLUMNS]
+    worse = {it.cell for it in gated if it.verdict in (Difference.WORSE, Difference.UNCLEAR)}
     if names := ", ".join(sorted(edited & {cell.algorithm for cell in affected})):
         is_gap = any(cell.algorithm in edited for cell in worse & affected)
         yield Omission(f"{what}, and {names} has changed too; record the older run again", is_gap)
@@ -48,8 +52,9 @@ def describe_invalid(before: Results, after: Results, shared: set[CellKey]) -> I
 def describe_inconclusive(
     changes: list[ComparedValue], elections: NamedConditions
 ) -> Iterator[Omission]:
-    """Describe what seems worse, but has too few trials to show it."""
+    """Describe the failure rates that seem worse, but have too few trials to show it."""
     unclear = [change for change in changes if change.verdict == Difference.UNCLEAR]
+    unclear = [change for change in unclear if change.what in FAILURES]
     if not unclear:
         return
     first = max(unclear, key=lambda change: change.after / change.trials[1])
@@ -64,13 +69,61 @@ def describe_inconclusive(
 
 
 def describe_uncounted(
-    before: Results, shared: set[CellKey], compared: set[CellKey]
+    before: Results,
+    after: Results,
+    changes: list[ComparedValue],
+    exact: set[CellKey],
+    excused: set[CellKey],
 ) -> Iterator[Omission]:
-    counted = shared & find_cells(before.trials.dropna(subset="messages"))
-    if uncounted := counted - compared:
-        what = f"no message count could be compared in {len(uncounted)} of {len(counted)} cells"
-        text = f"{what}: they have too few trials, or other seeds"
-        yield Omission(text, is_gap=uncounted == counted)
+    """Describe the cells in which more messages could have gone unnoticed.
+
+    A theorem settles the `exact` ones, and more messages in the `excused` ones fail nothing.
+    """
+    counted = find_cells(before.trials.dropna(subset="messages")) & find_cells(after.trials)
+    decided = {(it.cell, it.what) for it in changes if it.verdict is not Difference.UNCLEAR}
+    decided |= {(cell, MESSAGES.column) for cell in exact}
+    sampled = set[CellKey]()
+    lacking = set[CellKey]()
+    for column in GATED:
+        for samples in pair_samples(before, after, column):
+            sampled.add(samples.cell)
+            if not samples.is_equal and (samples.cell, column) not in decided:
+                lacking.add(samples.cell)
+
+    def describe(cells: set[CellKey]) -> str:
+        return f"no message count could be compared in {len(cells)} of {len(counted)} cells"
+
+    if lacking := lacking - excused:
+        yield Omission(f"{describe(lacking)}: {_advise(before, after, lacking)}", is_gap=True)
+    if unfinished := counted - sampled:
+        text = f"{describe(unfinished)}: most of their trials did not finish in one run or both"
+        # A cell that had no count before hides no growth
+        lost = (unfinished - excused) & find_cells(before.finished)
+        yield Omission(text, is_gap=bool(lost) or not sampled)
+
+
+def _advise(before: Results, after: Results, cells: set[CellKey]) -> str:
+    """Say what would let the messages of some cells be compared."""
+    if before.engine != after.engine:
+        return "they depend on the schedule; repeat one run on the engine of the other"
+    return f"they have too few trials; {suggest_trials(before, after, cells, MESSAGES.column)}"
+
+
+def suggest_trials(before: Results, after: Results, cells: set[CellKey], column: str) -> str:
+    """Say with how many trials a measure of some cells can be compared."""
+    needed = count_needed_trials(before, after, column)
+    for run in (before, after):
+        # A cell that has an average has finished at least half of its trials
+        if cells & find_cells(run.trials[~run.trials["finished"]]):
+            return f"repeat both runs with --trials {2 * needed}"
+    return f"repeat both runs with --trials {needed}"
+
+
+def describe_lacking_kinds(*runs: Results) -> Iterator[Omission]:
+    for run in runs:
+        if lacking := len(find_lacking_kinds(run)):
+            what = f"kinds.csv of {run.folder.name} lacks counts of {pluralize(lacking, 'trial')}"
+            yield Omission(f"{what}, so their cells are compared by total messages", is_gap=False)
 
 
 def describe_unpaired(before: Results, after: Results, cells: int) -> Iterator[Omission]:
@@ -99,13 +152,9 @@ def _lost_seeds(before: Results, after: Results) -> bool:
     return must_share and not before.trials["seed"].isin(after.trials["seed"]).any()
 
 
-def find_counted(changes: Iterable[ComparedValue]) -> set[CellKey]:
-    """Return the cells whose message counts were compared, in pairs or as samples."""
-    return {it.cell for it in changes if it.pairs[1] or it.what in GATED}
-
-
 def find_untimed(results: Results, changes: list[ComparedValue]) -> set[CellKey]:
-    """Return the cells that have a time above 0 which is not among the `changes`."""
+    """Return the cells that have a time above 0 which is not decided among the `changes`."""
+    changes = [change for change in changes if change.verdict is not Difference.UNCLEAR]
     cells = set[CellKey]()
     for column in TIME_COLUMNS:
         timed = find_cells(results.trials[COMPARED[column].evaluate(results.trials) > 0])

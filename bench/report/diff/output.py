@@ -58,7 +58,7 @@ BAD = {
     Difference.UNCLEAR: "Perhaps worse",
     Difference.WORSE: "Worse",
 }
-TEST = "samples are compared by the Mann–Whitney U test with Holm's correction"
+TEST = "samples are compared by the Mann–Whitney U test and the sign test, with Holm's correction"
 # The lines of the summary
 EXACT = "exact counts by message type"
 SAFETY = "safety and liveness"
@@ -146,7 +146,7 @@ def judge_comparison(comparison: Comparison) -> Verdict:
     verdicts = Counter(change.verdict for change in comparison.shown)
     worst = _find_worst(comparison)
     if worst is not None and worst.verdict == Difference.WORSE:
-        reason = f"{_name_value(comparison, worst)}: {_format_growth(worst)}"
+        reason = f"{_name_value(comparison, worst)}: {_format_growth(worst)}{_format_pool(worst)}"
         if verdicts[Difference.WORSE] > 1:
             reason += f" ({verdicts[Difference.WORSE]} regressions in all)"
         return Verdict(Decision.FAIL, reason)
@@ -176,7 +176,8 @@ def make_json(comparison: Comparison) -> dict[str, Any]:
         measure = MEASURE_LABELS.get(change.what, change.what).removesuffix(", ms")
         numbers = ("before", "after", "ratio", "low", "high", "p")
         found = {name: float(getattr(change, name)) for name in numbers}
-        values.append({**cell, "measure": measure, **found, "change": change.verdict})
+        judged = {"change": change.verdict, "pooled": change.pooled}
+        values.append({**cell, "measure": measure, **found, **judged})
     outcomes = []
     for place, before, after in comparison.outcomes:
         cell = place._asdict() | {"n": int(place.n)}
@@ -218,6 +219,7 @@ def _label(comparison: Comparison, algorithm: str, parameters: str) -> str:
 def _list_fields(change: ComparedValue, comparison: Comparison) -> tuple[str, ...]:
     """Return the cells of a change's table row, under `CHANGE_HEADINGS`."""
     cell = change.cell
+    verdict = change.verdict.upper() if change.verdict == Difference.WORSE else change.verdict
     write = _format_time if change.what in TIME_COLUMNS else format_count
     return (
         _label(comparison, cell.algorithm, cell.parameters),
@@ -227,7 +229,7 @@ def _list_fields(change: ComparedValue, comparison: Comparison) -> tuple[str, ..
         write(change.before),
         write(change.after),
         _format_ratio(change),
-        change.verdict.upper() if change.verdict == Difference.WORSE else change.verdict,
+        verdict + _format_pool(change),
     )
 
 
@@ -246,7 +248,14 @@ def _format_ratio(change: ComparedValue) -> str:
     if np.isnan(change.ratio):
         return ""
     interval = f"({change.low:.2f} to {change.high:.2f})"
+    if np.isnan(change.p):
+        return f"{change.ratio:.2f} {interval}"
     return f"{change.ratio:.2f} {interval}, p = {change.p:.2g}"
+
+
+def _format_pool(change: ComparedValue) -> str:
+    """Format the remark for a verdict that rests on several cells; an empty string for others."""
+    return f" (pooled over {change.pooled} cells)" if change.pooled else ""
 
 
 def format_markdown(comparison: Comparison) -> str:
@@ -299,7 +308,10 @@ def _find_worst(comparison: Comparison) -> ComparedValue | None:
 
     def weigh(change: ComparedValue) -> tuple[int, bool, float]:
         growth = change.after / change.before if change.before else np.inf
-        return list(BAD).index(change.verdict), change.what in FAILURES, growth
+        rank = list(BAD).index(change.verdict)
+        if change.what in TIME_COLUMNS and change.verdict is Difference.UNCLEAR:
+            rank = -1  # it matters less than a time that is known to be slower
+        return rank, change.what in FAILURES, growth
 
     bad = [change for change in comparison.shown if change.verdict in BAD]
     return max(bad, key=weigh, default=None)
@@ -403,6 +415,6 @@ def _draw_ratio(axis: Axes, change: ComparedValue, y: float, colour: str) -> Non
     marker = MARKERS[change.what]
     if np.isnan(change.ratio):
         axis.text(1, y, f" {change.verdict}; no ratio", fontsize=7, va="center")
-    fill = "white" if change.verdict == Difference.SAME else colour
+    fill = "white" if change.verdict in (Difference.SAME, Difference.UNCLEAR) else colour
     axis.plot([change.low, change.high], [y, y], color=colour, linewidth=1)
     axis.plot([change.ratio], [y], marker=marker, color=colour, markersize=4, markerfacecolor=fill)

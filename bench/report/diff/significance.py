@@ -3,15 +3,17 @@
 Each test returns a `Significance`, and `holm_correction` corrects for multiple comparisons.
 """
 
-from collections.abc import Sequence
-from math import comb
+from bisect import bisect_right
+from collections.abc import Iterable, Sequence
+from math import floor, log2
 from statistics import NormalDist
 from typing import NamedTuple
 
 import numpy as np
 
-from bench._support.stats import fisher_exact, mann_whitney_u, sign_test
+from bench._support.stats import fisher_exact, sign_test
 from bench.report.data.grouping import Values
+from bench.report.diff.rank_sum import Stratum, compute_least_p, compute_p
 
 # How often chance may call anything a change between two equal runs: counts, times, failures each
 ALPHA = 0.01
@@ -22,6 +24,13 @@ class Significance(NamedTuple):
 
     least: float  # the lowest p-value that the test can have with so many trials
     p: float  # its p-value
+
+
+class Trend(NamedTuple):
+    """The result of a test, and to which side the second run tends."""
+
+    significance: Significance
+    direction: int  # 1 if its values are higher, -1 if they are lower, and else 0
 
 
 class Ratio(NamedTuple):
@@ -38,6 +47,15 @@ def paired_sign_test(more: int, differ: int) -> Significance:
     return Significance(least, sign_test(more, differ))
 
 
+def sign_trend(growth: Sequence[float]) -> Trend:
+    """Run the sign test on the growth in each pair. Equal pairs count as able to have grown."""
+    more = sum(1 for it in growth if it > 0)
+    fewer = sum(1 for it in growth if it < 0)
+    least = paired_sign_test(len(growth), len(growth)).least
+    p = paired_sign_test(more, more + fewer).p
+    return Trend(Significance(least, p), int(np.sign(more - fewer)))
+
+
 def fisher_test(old: int, m: int, new: int, n: int) -> Significance:
     """Run Fisher's exact test on `old` of `m` trials against `new` of `n`."""
     both = old + new
@@ -51,15 +69,19 @@ def fisher_test(old: int, m: int, new: int, n: int) -> Significance:
     return Significance(least, find_p(old))
 
 
-def rank_test(old: Values, new: Values) -> tuple[Significance, bool]:
-    """Run the Mann-Whitney U test, and also return whether `new` has the higher values."""
-    found = mann_whitney_u(new.tolist(), old.tolist())
-    m = len(old)
-    n = len(new)
-    # At the extreme, every value of one sample is above all of the other
-    least = 2 / comb(m + n, m)
-    half_of_pairs = m * n / 2
-    return Significance(least, found.p), found.u > half_of_pairs
+def stratified_rank_test(samples: Iterable[tuple[Values, Values]]) -> Trend:
+    """Run the Mann-Whitney U test on independent pairs of an old and a new sample, as one test."""
+    strata = [Stratum.rank(old, new) for old, new in samples]
+    excess = sum(it.excess for it in strata)
+    return Trend(Significance(compute_least_p(strata), compute_p(strata)), int(np.sign(excess)))
+
+
+def count_enough_trials(tests: int) -> int:
+    """Return with how many trials each of so many tests can be significant after the correction.
+
+    That is what the sign test needs; the rank test needs fewer.
+    """
+    return floor(log2(2 * tests / ALPHA)) + 1
 
 
 def holm_correction(tests: Sequence[tuple[float, float]], measures: int) -> list[float]:
@@ -71,8 +93,9 @@ def holm_correction(tests: Sequence[tuple[float, float]], measures: int) -> list
     """
     reach = 0.0  # the highest `least` of a test that can tell two runs apart
     lowest = sorted(least * measures for least, _ in tests)
-    for place, least in enumerate(lowest, 1):
-        if least * place < ALPHA:
+    for least in lowest:
+        # Tests with equal limits are all in the family, or none is
+        if least * bisect_right(lowest, least) < ALPHA:
             reach = least
     testable = []
     for place, (least, p) in enumerate(tests):

@@ -57,6 +57,7 @@ def test_every_time_is_compared_or_named(tmp_path) -> None:
         ("one was 0", "latency_s"): (1, 100, "slower", 100),
         ("all were 0", "latency_s"): (0, 1, "slower", None),
         ("all are 0", "latency_s"): (1, 0, "faster", None),
+        ("too few", "latency_s"): (1.1, 101, "unclear", 91.818),
         ("leaderless", "leaderless_s"): (1, 3, "slower", 3),
     }
     # Two kinds of time share the level, and five latencies were tested
@@ -66,9 +67,18 @@ def test_every_time_is_compared_or_named(tmp_path) -> None:
     assert leaderless.low < leaderless.ratio < leaderless.high
     assert (comparison.untimed, comparison.fails, comparison.gaps) == (2, False, [])
     assert comparison.notes == [
-        "a time could not be compared in 2 of 9 cells: they have too few finished trials",
-        "no message count could be compared in 1 of 9 cells: they have too few trials, or other seeds",
+        "a time could not be compared in 2 of 9 cells: they have too few finished trials; "
+        "repeat both runs with --trials 16",
     ]
+
+
+def test_a_few_slow_rounds_are_not_many_slow_trials(tmp_path) -> None:
+    def in_rounds(*factors):
+        return {"elect_s": [it for factor in factors for it in times(factor)], "round": sorted([*range(6)] * 8)}
+
+    steady = in_rounds(1, 1, 1, 1, 1, 1)
+    cells = {"four rounds": (steady, in_rounds(2, 2, 2, 2, 1, 1)), "all": (steady, in_rounds(2, 2, 2, 2, 2, 2))}
+    assert judge_latencies(*two_runs(tmp_path, cells)) == {"four rounds": "same", "all": "slower"}
 
 
 def judge_latencies(before, after) -> dict[str, str]:
@@ -159,8 +169,11 @@ def with_kinds(run, **counts: list[int]):
 
 def test_any_growth_of_a_count_that_a_theorem_fixes_is_worse(tmp_path) -> None:
     run = run_of(tmp_path / "run", trials(seed=[1, 2, 3, 4]))
-    before = with_kinds(run, Same=[5] * 4, Mixed=[5] * 4, Fewer=[5] * 4, Gone=[1], Unsent=[0] * 4, Beat=[1] * 4)
-    after = with_kinds(run, Same=[5] * 4, Mixed=[6, 1, 1, 5], Fewer=[5, 5, 5, 3], New=[2], Unsent=[0] * 4, Beat=[9] * 4)
+    before = with_kinds(
+        run, Same=[5] * 4, Mixed=[5] * 4, Fewer=[5] * 4, Gone=[1, 0, 0, 0], Unsent=[0] * 4, Beat=[1] * 4
+    )
+    others = {"New": [2, 0, 0, 0], "Unsent": [0] * 4, "Beat": [9] * 4}
+    after = with_kinds(run, Same=[5] * 4, Mixed=[6, 1, 1, 5], Fewer=[5, 5, 5, 3], **others)
     changes, exact = compare_counts(before, after)
     assert {it.what: (it.before, it.after, it.verdict, it.pairs) for it in changes} == {
         "Same": (5, 5, "same", (0, 4)),
@@ -256,7 +269,24 @@ def test_what_keeps_a_comparison_from_passing(tmp_path) -> None:
         "a run has no valid trial in 1 of 3 cells",
         "failed elections: 0 of 2 trials before and 3 of 3 after in a, n = 8, first election (2 such cells); "
         "so few trials cannot show whether that is noise, so run more with --trials",
-        "no message count could be compared in 3 of 3 cells: they have too few trials, or other seeds",
+        "no message count could be compared in 3 of 3 cells: most of their trials did not finish in one run or both",
+    ]
+
+
+@pytest.mark.essential
+def test_a_cell_that_has_lost_its_count_does_not_pass(tmp_path) -> None:
+    before, after = two_runs(tmp_path, {"a": ({"count": 5}, {"count": 5}), "b": (failing(0, 5), failing(3, 5))})
+    (gap,) = compare_results(before, after).gaps
+    assert gap.startswith("no message count could be compared in 1 of 2 cells: most of their trials did not finish")
+    assert not compare_results(after, before).fails
+
+
+@pytest.mark.essential
+def test_counts_of_two_engines_pass_only_if_they_are_equal(tmp_path) -> None:
+    cells = {"a": ({"count": 8}, SIMULATED | {"count": 8}), "b": ({"count": 8}, SIMULATED | {"messages": [128] * 8})}
+    assert compare_results(*two_runs(tmp_path, cells)).gaps == [
+        "no message count could be compared in 1 of 2 cells: "
+        "they depend on the schedule; repeat one run on the engine of the other"
     ]
 
 
@@ -314,7 +344,6 @@ def test_the_notes_name_all_else_that_differs(tmp_path) -> None:
         "delta is 25.0 ms instead of 50.0 ms at n = 16: "
         "times of nodes that wait for it count as other ones only beyond that",
         "processes, systems and cluster, processes, systems: only exact counts and properties are compared",
-        "no message count could be compared in 1 of 4 cells: they have too few trials, or other seeds",
     ]
     assert (comparison.before, comparison.after, comparison.gaps) == ("old", "new", [])
     assert (comparison.folders, [*comparison.elections]) == ((before.folder, after.folder), ["none", "leader-crash"])

@@ -73,7 +73,7 @@ def test_markdown_has_every_change_and_a_line_for_each_measure() -> None:
             "- latency, ms: 2 compared, 1 slower, 2.00 times as long (geometric mean)",
             "- leaderless time, ms: 1 compared, 1 slower",
             "- safety and liveness: 2 compared, 1 worse, 1 unclear",
-            "- samples are compared by the Mann–Whitney U test with Holm's correction: p < 0.01",
+            "- samples are compared by the Mann–Whitney U test and the sign test, with Holm's correction: p < 0.01",
             "- a note",
             "- NOT COMPARED: a gap",
             "",
@@ -95,6 +95,11 @@ def test_no_test_is_named_if_none_was_needed() -> None:
             compared(SLOWER, untimed=3),
             "PASS: no regression in 1 compared values; 1 slower, which does not fail; "
             "too few trials for the times of 3 cells",
+        ),
+        (
+            compared(replace(SAMPLED, pooled=3)),
+            "FAIL: messages of Ring, 4 nodes, leader-crash, dead 0: 15 instead of 10, 1.50 times as much "
+            "(pooled over 3 cells)",
         ),
         (compared(SLOWER, UNCLEAR, gaps=["one", "two"]), "INCONCLUSIVE: one"),
         (
@@ -159,7 +164,8 @@ def test_json() -> None:
     cell = {"algorithm": "bully", "parameters": "", "n": 8, "fault": "none", "dead": ""}
     slower = {"before": 0.001, "after": 0.008, "ratio": 8, "low": 7, "high": 9, "p": 0.00123, "change": "slower"}
     same = {"before": 7, "after": 7, "ratio": None, "low": None, "high": None, "p": None, "change": "same"}
-    assert plain(make_json(compared(SLOWER, SAME, notes=["a note"], gaps=["a gap"]))) == {
+    slower["pooled"], same["pooled"] = 3, 0
+    assert plain(make_json(compared(replace(SLOWER, pooled=3), SAME, notes=["a note"], gaps=["a gap"]))) == {
         "verdict": "INCONCLUSIVE",
         "reason": "a gap",
         "before": "old",

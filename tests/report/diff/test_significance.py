@@ -1,11 +1,19 @@
 """The tests and intervals of a comparison, on samples that are small enough to count."""
 
 import math
+from itertools import combinations, product
 
 import numpy as np
 import pytest
+import scipy  # whose modules are loaded when a test needs them
 
-from bench.report.diff.significance import fisher_test, hodges_lehmann, holm_correction, paired_sign_test, rank_test
+from bench.report.diff.significance import (
+    fisher_test,
+    hodges_lehmann,
+    holm_correction,
+    paired_sign_test,
+    stratified_rank_test,
+)
 from tests.helpers.written_runs import plain
 
 pytestmark = pytest.mark.quick
@@ -34,12 +42,45 @@ def test_fishers_test(counts, least, p) -> None:
 
 
 @pytest.mark.parametrize(
-    ("new", "p", "has_grown"),
-    [([7, 8], 2 / 10, True), ([0, 1], 2 / 10, False), ([3, 7], 8 / 10, True), ([3, 5], 1, False)],
+    ("new", "p", "direction"),
+    [([7, 8], 2 / 10, 1), ([0, 1], 2 / 10, -1), ([3, 7], 8 / 10, 1), ([3, 5], 1, 0)],
 )
-def test_the_rank_test(new, p, has_grown) -> None:
+def test_the_rank_test(new, p, direction) -> None:
     """Two values can fall among three others in ten ways."""
-    assert plain(rank_test(np.array([2, 4, 6]), np.array(new))) == ((2 / 10, p), has_grown)
+    assert plain(stratified_rank_test([(np.array([2, 4, 6]), np.array(new))])) == ((2 / 10, p), direction)
+
+
+def test_the_rank_test_of_strata_with_ties_counts_all_assignments() -> None:
+    rng = np.random.default_rng(1)
+
+    def list_sums(old, new):
+        """The rank sum of the new values comes first."""
+        ranks = scipy.stats.rankdata([*new, *old])
+        return [sum(chosen) for chosen in combinations(ranks, len(new))]
+
+    for _ in range(20):
+        strata = [tuple(rng.integers(4, size=rng.integers(1, 5)) for _ in "ab") for _ in range(2)]
+        sums = np.array([sum(both) for both in product(*(list_sums(*it) for it in strata))])
+        (_, p), direction = stratified_rank_test(strata)
+        tail = np.mean(direction * sums >= direction * sums[0])
+        assert p == pytest.approx(min(1, 2 * tail))
+
+
+@pytest.mark.parametrize("values", [5, 10**9])
+def test_the_rank_test_of_large_samples_is_that_of_scipy(values) -> None:
+    rng = np.random.default_rng(1)
+    for _ in range(20):
+        old, new = (rng.integers(values, size=rng.integers(21, 40)) for _ in "ab")
+        found = stratified_rank_test([(old, new)]).significance
+        assert found.p == pytest.approx(scipy.stats.mannwhitneyu(old, new).pvalue)
+
+
+@pytest.mark.parametrize(("m", "n", "strata"), [(1, 1, 9), (5, 5, 1), (9, 9, 1), (1, 500, 1), (30, 30, 1), (5, 5, 20)])
+def test_the_rank_test_reaches_the_least_p_that_it_claims(m, n, strata) -> None:
+    distinct = stratified_rank_test([(np.arange(m), m + np.arange(n))] * strata).significance
+    tied = stratified_rank_test([(np.zeros(m), np.ones(n))] * strata).significance
+    assert (distinct.p, tied.least) == pytest.approx((distinct.least, distinct.least), abs=0, rel=1e-9)
+    assert tied.p <= tied.least * (1 + 1e-9)
 
 
 @pytest.mark.parametrize(
@@ -52,6 +93,7 @@ def test_the_rank_test(new, p, has_grown) -> None:
         ([(0.006, 0.006)], 2, [math.nan]),
         ([(0.01, 0.01)], 1, [math.nan]),
         ([(0.004, 0.004), (0.006, 0.006)], 1, [0.004, math.nan]),  # as one of two it could not reach 0.01
+        ([(0.006, 0.006)] * 2, 1, [math.nan] * 2),  # nor could either of these
         ([], 1, []),
     ],
 )
