@@ -151,8 +151,9 @@ def compare(
     """Show what changed from RUN_A to RUN_B: message counts, safety and liveness, and times.
 
     The last line is PASS (exit code 0), FAIL (1) if a message count grew or more trials violated a
-    property, or INCONCLUSIVE (1) if a run was interrupted or has too few trials. Slower times are
-    reported, but do not fail the comparison.
+    property, or INCONCLUSIVE (1) if a run was interrupted or has too few trials to show more
+    messages; it then says how many would do. Slower times are reported, but do not fail the
+    comparison.
 
     Example: election-bench compare results/before results/after --markdown
     """

@@ -41,7 +41,6 @@ from bench.report.diff.omissions import (
     find_interrupted,
     find_unpaired,
     find_untimed,
-    suggest_trials,
 )
 from bench.report.diff.paired_cells import (
     align_runs,
@@ -49,7 +48,12 @@ from bench.report.diff.paired_cells import (
     find_cells,
     pair_algorithms,
 )
-from bench.report.diff.samples import add_rate, compare_measures, keep_shared_measures
+from bench.report.diff.samples import (
+    add_rate,
+    compare_measures,
+    count_needed_trials,
+    keep_shared_measures,
+)
 
 
 def compare_runs(first: Path, second: Path) -> Comparison:
@@ -87,8 +91,8 @@ def compare_results(before: Results, after: Results) -> Comparison:
         missed = find_untimed(before, changes) | find_untimed(after, changes)
         if untimed := len(shared & missed):
             what = f"a time could not be compared in {untimed} of {len(shared)} cells"
-            advice = suggest_trials(before, after, shared & missed, LATENCY.column)
-            notes.append(f"{what}: they have too few finished trials; {advice}")
+            needed = count_needed_trials(before, after, LATENCY.column)
+            notes.append(f"{what}: they have too few finished trials; {needed} would do")
     else:
         engines = f"{before.engine} and {after.engine}"
         notes.append(f"{engines}: only exact counts and properties are compared")

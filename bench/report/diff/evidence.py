@@ -20,7 +20,7 @@ from bench.report.diff.significance import (
     stratified_rank_test,
 )
 
-# A value for each trial of a cell. Trials with equal keys in cells of one size are correlated
+# A value for each trial of a cell. In cells of one size, trials with equal keys are correlated
 ByTrial = dict[Hashable, float]
 
 
@@ -64,33 +64,44 @@ def weigh_evidence(cells: Sequence[Evidence], measures: int) -> list[Finding]:
 
     The tests of cells and of pools are corrected as one family.
     """
-    groups = defaultdict[Hashable, list[int]](list)
-    for place, cell in enumerate(cells):
-        groups[cell.pool, bool(cell.growth)].append(place)
-    pools = [places for places in groups.values() if len(places) > 1]
-
-    # Each test with the places of its cells; those of single cells come first
-    tests = [([place], test) for place, cell in enumerate(cells) for test in cell.tests]
-    tests += [(places, _test_pool([cells[it] for it in places])) for places in pools]
-    corrected = holm_correction([test.significance for _, test in tests], measures)
+    own = [(place, test) for place, cell in enumerate(cells) for test in cell.tests]
+    pools = _list_pools(cells)
+    pooled = [_test_pool([cells[it] for it in places]) for places in pools]
+    family = [test for _, test in own] + pooled
+    corrected = holm_correction([test.significance for test in family], measures)
 
     findings = [Finding(nan)] * len(cells)
-    for (places, test), p in zip(tests, corrected, strict=True):
+    for (place, test), p in zip(own, corrected[: len(own)], strict=True):
+        findings[place] = _choose(findings[place], _conclude(test, p))
+    for places, test, p in zip(pools, pooled, corrected[len(own) :], strict=True):
         if isnan(p):
             continue
-        direction = test.direction if p < ALPHA else 0
+        found = _conclude(test, p)._replace(pooled=len(places))
         # If single cells show the change, the others of their pool may only be noise
-        is_explained = any(findings[it].direction == direction for it in places)
+        is_news = found.direction and found.direction not in {
+            findings[it].direction for it in places
+        }
         for place in places:
-            if len(places) == 1:
-                found = Finding(p, direction)
-            elif direction and not is_explained and cells[place].direction == direction:
-                found = Finding(p, direction, pooled=len(places))
-            else:
-                found = Finding(1.0)
-            if isnan(findings[place].p) or found.p < findings[place].p:
-                findings[place] = found
+            takes_part = is_news and cells[place].direction == found.direction
+            findings[place] = _choose(findings[place], found if takes_part else Finding(1.0))
     return findings
+
+
+def _conclude(test: Trend, corrected_p: float) -> Finding:
+    return Finding(corrected_p, test.direction if corrected_p < ALPHA else 0)
+
+
+def _choose(first: Finding, second: Finding) -> Finding:
+    """Return the more significant of two findings."""
+    return second if isnan(first.p) or second.p < first.p else first
+
+
+def _list_pools(cells: Sequence[Evidence]) -> list[list[int]]:
+    """Return the places of the cells that are tested together: with pairs, or without."""
+    pools = defaultdict[Hashable, list[int]](list)
+    for place, cell in enumerate(cells):
+        pools[cell.pool, bool(cell.growth)].append(place)
+    return [places for places in pools.values() if len(places) > 1]
 
 
 def _test_pool(cells: Sequence[Evidence]) -> Trend:
@@ -99,14 +110,15 @@ def _test_pool(cells: Sequence[Evidence]) -> Trend:
 
 def _pool_pairs(cells: Sequence[Evidence]) -> Trend:
     """Run the sign test on the seeds, each of which goes with the majority of its pairs."""
-    signs = [((it.n, key), np.sign(growth)) for it in cells for key, growth in it.growth.items()]
-    # If not one pair dissents or is equal, few seeds are no excuse
-    if len({sign for _, sign in signs}) == 1 and signs[0][1]:
-        return sign_trend([sign for _, sign in signs])
+    signs = []
     votes = defaultdict[Hashable, float](float)
-    for seed, sign in signs:
-        votes[seed] += sign
-    return sign_trend(list(votes.values()))
+    for cell in cells:
+        for seed, growth in cell.growth.items():
+            signs.append(np.sign(growth))
+            votes[cell.n, seed] += signs[-1]
+    # A change in every single pair counts, however few seeds there are
+    is_unanimous = set(signs) in ({1}, {-1})
+    return sign_trend(signs if is_unanimous else list(votes.values()))
 
 
 def _pool_samples(cells: Sequence[Evidence]) -> Trend:

@@ -58,14 +58,17 @@ def describe_inconclusive(
     if not unclear:
         return
     first = max(unclear, key=lambda change: change.after / change.trials[1])
-    cell = first.cell
     old, new = first.trials
-    where = f"{cell.algorithm}, n = {cell.n}, {describe_election(elections, cell)}"
+    where = _name_cell(elections, first.cell)
     counts = f"{first.before:g} of {old} trials before and {first.after:g} of {new} after"
     more = f" ({len(unclear)} such cells)" if len(unclear) > 1 else ""
     few = "so few trials cannot show whether that is noise"
     text = f"{first.what}: {counts} in {where}{more}; {few}, so run more with --trials"
     yield Omission(text, is_gap=True)
+
+
+def _name_cell(elections: NamedConditions, cell: CellKey) -> str:
+    return f"{cell.algorithm}, n = {cell.n}, {describe_election(elections, cell)}"
 
 
 def describe_uncounted(
@@ -91,7 +94,10 @@ def describe_uncounted(
                 lacking.add(samples.cell)
 
     def describe(cells: set[CellKey]) -> str:
-        return f"no message count could be compared in {len(cells)} of {len(counted)} cells"
+        what = f"no message count could be compared in {len(cells)} of {len(counted)} cells"
+        if cells == counted:
+            return what
+        return f"{what} (such as {_name_cell(dict(before.elections), min(cells))})"
 
     if lacking := lacking - excused:
         yield Omission(f"{describe(lacking)}: {_advise(before, after, lacking)}", is_gap=True)
@@ -106,17 +112,10 @@ def _advise(before: Results, after: Results, cells: set[CellKey]) -> str:
     """Say what would let the messages of some cells be compared."""
     if before.engine != after.engine:
         return "they depend on the schedule; repeat one run on the engine of the other"
-    return f"they have too few trials; {suggest_trials(before, after, cells, MESSAGES.column)}"
-
-
-def suggest_trials(before: Results, after: Results, cells: set[CellKey], column: str) -> str:
-    """Say with how many trials a measure of some cells can be compared."""
-    needed = count_needed_trials(before, after, column)
-    for run in (before, after):
-        # A cell that has an average has finished at least half of its trials
-        if cells & find_cells(run.trials[~run.trials["finished"]]):
-            return f"repeat both runs with --trials {2 * needed}"
-    return f"repeat both runs with --trials {needed}"
+    needed = count_needed_trials(before, after, MESSAGES.column)
+    if any(cells & find_cells(run.trials[~run.trials["finished"]]) for run in (before, after)):
+        needed *= 2  # a cell that has a count has finished at least half of its trials
+    return f"they have too few trials; repeat both runs with --trials {needed}"
 
 
 def describe_lacking_kinds(*runs: Results) -> Iterator[Omission]:

@@ -31,8 +31,11 @@ from bench.report.diff.significance import (
 # How many times as long real processes must take to count as slower, by what else the machine did
 MARGIN_IF_QUIET = 1.1
 MARGIN_IF_BUSY = 2.0
-# By how much a cell must have grown to be suspect, if it has too few trials for a test to tell
-SUSPECT_RATIO = 1.25
+# A cell with too few trials for a test is suspect if the whole interval of its ratio is above the
+# first, or if every pair grew and their sum by the second. In 28 pairs of equal runs of the profile
+# `quick` on real processes, such a sum reached 1.36
+SUSPECT_INTERVAL = 1.25
+SUSPECT_SUM = 1.5
 # A value of 0 or infinity enters a ratio as one of these, so only such a ratio exceeds `MAX_RATIO`
 NEARLY_ZERO = 1e-30
 NEARLY_INFINITE = 1e30
@@ -245,14 +248,14 @@ def _is_suspect(samples: CellSamples, ratio: Ratio, longest: float) -> bool:
 
     A pooled test cannot clear such a cell, because the unchanged cells outvote it.
     """
-    limit = SUSPECT_RATIO * longest
-    if ratio.low > limit:
+    if ratio.low > SUSPECT_INTERVAL * longest:
         return True
     if set(samples.growth.values()) != {1}:
         return False
     old, new = _clip(np.array(list(samples.pairs.values()))).sum(axis=0)
     # Unchanged code repeats a simulation exactly, so there no growth is noise
-    return bool(new > old * (longest if samples.is_simulated else limit))
+    noise = 1.0 if samples.is_simulated else SUSPECT_SUM
+    return bool(new > old * noise * longest)
 
 
 def slowdown_margin(before: Results, after: Results) -> float:

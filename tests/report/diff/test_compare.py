@@ -67,8 +67,7 @@ def test_every_time_is_compared_or_named(tmp_path) -> None:
     assert leaderless.low < leaderless.ratio < leaderless.high
     assert (comparison.untimed, comparison.fails, comparison.gaps) == (2, False, [])
     assert comparison.notes == [
-        "a time could not be compared in 2 of 9 cells: they have too few finished trials; "
-        "repeat both runs with --trials 16",
+        "a time could not be compared in 2 of 9 cells: they have too few finished trials; 16 would do",
     ]
 
 
@@ -277,7 +276,7 @@ def test_what_keeps_a_comparison_from_passing(tmp_path) -> None:
 def test_a_cell_that_has_lost_its_count_does_not_pass(tmp_path) -> None:
     before, after = two_runs(tmp_path, {"a": ({"count": 5}, {"count": 5}), "b": (failing(0, 5), failing(3, 5))})
     (gap,) = compare_results(before, after).gaps
-    assert gap.startswith("no message count could be compared in 1 of 2 cells: most of their trials did not finish")
+    assert "in 1 of 2 cells (such as b, n = 8, first election): most of their trials did not finish" in gap
     assert not compare_results(after, before).fails
 
 
@@ -285,7 +284,7 @@ def test_a_cell_that_has_lost_its_count_does_not_pass(tmp_path) -> None:
 def test_counts_of_two_engines_pass_only_if_they_are_equal(tmp_path) -> None:
     cells = {"a": ({"count": 8}, SIMULATED | {"count": 8}), "b": ({"count": 8}, SIMULATED | {"messages": [128] * 8})}
     assert compare_results(*two_runs(tmp_path, cells)).gaps == [
-        "no message count could be compared in 1 of 2 cells: "
+        "no message count could be compared in 1 of 2 cells (such as b, n = 8, first election): "
         "they depend on the schedule; repeat one run on the engine of the other"
     ]
 

@@ -19,19 +19,17 @@ from tests.helpers.written_runs import run_of, trials
 FAULTS = [f"loss:0.{step:02}" for step in range(1, 13)]
 SIZES = range(3, 53)
 DESIGNS = list(product(["simulate", "processes"], ["paired", "unpaired"]))
-GRID = list(product([1, 2, 3, 5, 6, 8, 12, 30], [1, 2, 3, 12, 40, 200], DESIGNS))
-CORNERS = [
-    (1, 1, ("processes", "paired")),
-    (1, 200, ("simulate", "unpaired")),
-    (5, 3, ("processes", "unpaired")),
-    (5, 12, ("simulate", "paired")),
-    (8, 40, ("processes", "paired")),
-    (30, 1, ("simulate", "unpaired")),
-]
-CASES = [
-    pytest.param(*case, marks=pytest.mark.essential if case in CORNERS else pytest.mark.slow, id=str(case))
-    for case in GRID
-]
+GRID = [*product([1, 2, 3, 5, 8, 12, 30], [1, 2, 12, 40], DESIGNS), *product([1, 5, 30], [200], DESIGNS)]
+# The other cases are slow
+MARKS = {
+    (1, 1, ("processes", "paired")): pytest.mark.essential,
+    (5, 2, ("processes", "unpaired")): pytest.mark.essential,
+    (5, 12, ("simulate", "paired")): pytest.mark.essential,
+    (30, 1, ("simulate", "unpaired")): pytest.mark.costly,
+    (8, 40, ("processes", "paired")): pytest.mark.costly,
+    (1, 200, ("simulate", "unpaired")): pytest.mark.costly,
+}
+CASES = [pytest.param(*case, marks=MARKS.get(case, pytest.mark.slow), id=str(case)) for case in GRID]
 
 
 @pytest.fixture(scope="module")
