@@ -78,9 +78,8 @@ def weigh_evidence(cells: Sequence[Evidence], measures: int) -> list[Finding]:
             continue
         found = _conclude(test, p)._replace(pooled=len(places))
         # If single cells show the change, the others of their pool may only be noise
-        is_news = found.direction and found.direction not in {
-            findings[it].direction for it in places
-        }
+        shown = {findings[place].direction for place in places}
+        is_news = found.direction not in {0, *shown}
         for place in places:
             takes_part = is_news and cells[place].direction == found.direction
             findings[place] = _choose(findings[place], found if takes_part else Finding(1.0))

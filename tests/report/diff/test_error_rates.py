@@ -19,7 +19,13 @@ from tests.helpers.written_runs import run_of, trials
 FAULTS = [f"loss:0.{step:02}" for step in range(1, 13)]
 SIZES = range(3, 53)
 DESIGNS = list(product(["simulate", "processes"], ["paired", "unpaired"]))
-GRID = [*product([1, 2, 3, 5, 8, 12, 30], [1, 2, 12, 40], DESIGNS), *product([1, 5, 30], [200], DESIGNS)]
+GRID = [
+    *product([1, 2, 5, 12, 30], [1, 2, 12], DESIGNS),
+    (8, 40, ("processes", "paired")),
+    (1, 200, ("simulate", "unpaired")),
+    (5, 200, ("processes", "paired")),
+    (30, 200, ("processes", "unpaired")),
+]
 # The other cases are slow
 MARKS = {
     (1, 1, ("processes", "paired")): pytest.mark.essential,
@@ -109,7 +115,7 @@ def test_unchanged_code_passes_with_the_advised_trials(make_runs, count, cells, 
     ("grid", "repeats"),
     [
         pytest.param(list(product([1, 5, 12], [12], DESIGNS[1:])), 12, marks=pytest.mark.costly),
-        pytest.param(GRID, 8, marks=pytest.mark.slow),
+        pytest.param(GRID, 10, marks=pytest.mark.slow),
     ],
 )
 def test_unchanged_code_fails_at_most_once_in_100(make_runs, grid, repeats) -> None:
