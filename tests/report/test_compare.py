@@ -146,7 +146,7 @@ def test_a_run_that_was_interrupted_does_not_pass(first: Path, second: Path) -> 
 def test_counts_that_kinds_csv_has_lost_are_not_zero(first: Path, second: Path, lost: str) -> None:
     path = second / "kinds.csv"
     header, *rows = path.read_text().splitlines(keepends=True)
-    path.write_text(header + "".join(rows[1:] if lost == "one row" else rows[: len(rows) // 2]))
+    path.write_text(header + "".join(rows[1:] if lost == "one row" else rows[len(rows) // 2 :]))
     if lost == "the file":
         path.unlink()
     comparison = compare_runs(second, first)
