@@ -15,8 +15,8 @@ integers. A `StateSpace` holds these parts, each of which uses only those above 
 
 These events can happen:
 
-- A node starts, or does not start by itself. All that start do so before any message is delivered,
-  as behind the barrier of the other engines.
+- A node starts, or does not start by itself. At least one starts, and all that start do so before
+  any message is delivered, as behind the barrier of the other engines.
 - An in-flight message is delivered; on FIFO channels, only the oldest on each link.
 - A node is notified of a crash, and acts on it if the policy for initiators says so.
 - A timer fires; `Rules` says when it may.
@@ -81,6 +81,7 @@ from bench.verify.explorer.model.states import (
     LOSSES,
     NO_LINK,
     START_EVENT,
+    STARTED,
     Delivery,
     Draws,
     InFlight,
@@ -123,6 +124,8 @@ class StateSpace:
         self.any_initiators = anyone and self.model.start == "any"
         if rules.has_heartbeats and rules.crashes:
             self.any_initiators = False  # no node is notified of a crash, so each must start itself
+        # Whether some node starts in every execution
+        self.needs_start = True
         # If no draw is a choice, an event is one move, and its handler runs only if that is taken
         self.is_lazy = not (rules.must_end or self.transitions.reduce)
         # The moves in which nodes crash between two events, by position
@@ -153,7 +156,7 @@ class StateSpace:
                 inbox = (*inbox[:-1], from_world)
             node_states.append(self.network.number_node_state(position, local, inbox))
         live = len(scenario.live)
-        return (*node_states, live, 0, 0, 0, 0, 0, 0)
+        return (*node_states, 0, live, 0, 0, 0, 0, 0, 0)
 
     def find_first_epoch(self) -> int:
         """Return the latest epoch that a node can enter when it starts."""
@@ -245,21 +248,18 @@ class StateSpace:
         starts = self.choose(node_state, START_EVENT, link)
         if may_crash:
             starts = self.with_crashes(state, starts)
-        if self.may_idle(state, position):
+        if self.must_start(state, position):
+            return [move for move in starts if move.event == START_EVENT]
+        if self.any_initiators:
             starts.append(Move(position, START_EVENT, link, idle=True))
         return starts
 
-    def may_idle(self, state: SystemState, position: Position) -> bool:
-        """Return whether a node may stay idle because another one starts."""
-        if not self.any_initiators:
+    def must_start(self, state: SystemState, position: Position) -> bool:
+        """Return whether no node has started, and this is the last one that can."""
+        if state[STARTED] or not self.needs_start:
             return False
-        for other, node_state in enumerate(self.network.list_node_states(state)):
-            initial = self.network.local_of(self.initial, other)
-            has_started = other != position and node_state.local != initial
-            will_start = other > position and node_state.starts
-            if has_started or will_start:
-                return True
-        return False
+        later = self.network.list_node_states(state)[position + 1 :]
+        return not any(node_state.starts for node_state in later)
 
     def has_no_faults_left(self, state: SystemState) -> bool:
         """Return whether no recovery, loss, duplication or early timer can happen any more."""

@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 
 from algorithms.model import Id, Position
-from bench.verify.explorer.model.states import DEAD, DECIDED, Move, SystemState, Winner
+from bench.verify.explorer.model.states import DEAD, DECIDED, STARTED, Move, SystemState, Winner
 from bench.verify.explorer.model.transitions import Transitions
 
 
@@ -69,8 +69,11 @@ class Properties:
     def agreement_violation(self, state: SystemState) -> str | None:
         """Describe how a terminal state violates agreement; None if it does not.
 
-        All live nodes must agree on one of them. If heartbeats are left out, no state is terminal.
+        All live nodes must agree on one of them, once a node has started. If heartbeats are left
+        out, no state is terminal.
         """
+        if not state[STARTED]:
+            return None
         if self.rules.has_heartbeats and self.rules.late:
             return None
         leaders = dict[Position, Id | None]()

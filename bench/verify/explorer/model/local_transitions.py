@@ -69,7 +69,6 @@ class Mark(Enum):
     """What distinguishes local states in which the node's attributes are equal."""
 
     DRAWS_IN_INIT = auto()  # its constructor draws random numbers
-    STARTED = auto()  # it need not start again
     SILENT = auto()  # it set `leader` without calling `elect`
 
 
@@ -265,10 +264,7 @@ class LocalTransitions:
         if node.epoch != epoch:
             found.leadership = None
             found.leader = None
-        response = self.take_effects(found)
-        if event.what == EventKind.START and response.local == local_input.number:
-            response.local = self.register(node, found.down, found.leadership, Mark.STARTED)
-        return response
+        return self.take_effects(found)
 
     def restore_node(self, local_input: LocalInput) -> EffectCollector:
         """Return a copy of the node in its local state, or a new one if it was down."""

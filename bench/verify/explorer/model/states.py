@@ -19,10 +19,11 @@ MAX_STEPS = 3_000  # steps after which an execution counts as infinite
 # Messages on one link after which it also counts as infinite, before it fills the memory
 MAX_ON_LINK = 100
 
-# A global state: the number of each node's `NodeState`, then seven more numbers, which these
+# A global state: the number of each node's `NodeState`, then eight more numbers, which these
 # indices count from the end. It is a plain tuple, because a named one made the search take a
 # quarter longer
 SystemState = tuple[int, ...]
+STARTED = -8  # 1 if a node has started, even if it has crashed since
 LIVE = -7  # how many nodes are alive
 EARLY = -6  # how many timers fired early
 DUPLICATES = -5  # how many messages arrived and will arrive again

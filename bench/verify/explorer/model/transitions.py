@@ -18,6 +18,7 @@ from bench.verify.explorer.model.states import (
     LOSSES,
     RECOVERIES,
     START_EVENT,
+    STARTED,
     TO_STORAGE,
     Change,
     Inbox,
@@ -88,6 +89,8 @@ class Transitions:
 
     def apply_rare(self, after: list[int], move: Move, change: Change) -> None:
         """Apply the uncommon parts of a move, before its messages are sent."""
+        if move.event == START_EVENT:
+            after[STARTED] = 1
         if move.again:
             after[DUPLICATES] += 1
         if move.early:
@@ -117,7 +120,8 @@ class Transitions:
         change = node_state.changes.get(move)
         if change is None:
             change = self.compute_change(node_state, move)
-            is_unusual = move.lost or move.idle or move.again or move.early or move.recovers
+            is_start = move.event == START_EVENT
+            is_unusual = is_start or move.lost or move.again or move.early or move.recovers
             change.is_rare = is_unusual or bool(change.wins or change.response.error)
             node_state.changes[move] = change
         return change
