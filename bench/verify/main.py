@@ -33,26 +33,22 @@ from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.explorer.growing_attributes import describe_growth
 from bench.verify.explorer.model.local_transitions import FAILURE_HANDLERS
 from bench.verify.explorer.model.states import MAX_ON_LINK
+from bench.verify.explorer.progress import format_heading
 from bench.verify.explorer.search import SearchResult
-from bench.verify.model_check import (
-    MAX_MEMORY,
-    NEVER_ELECTS,
-    SearchSummary,
-    Violation,
-    format_heading,
-    model_check,
-)
+from bench.verify.model_check import MAX_MEMORY, NEVER_ELECTS, SearchSummary, model_check
 from bench.verify.model_variations import Variation
 from bench.verify.options import VerifyOptions, choose_arrangements, command_for, make_system
 from bench.verify.replay_walk_shrink import Walk, find_by_random_walks, follow_schedule
 from bench.verify.rerun import CANNOT_RERUN, list_crash_free
 from bench.verify.simulation_checks import FailedElection
 from bench.verify.small_graphs import list_graphs, searches_every_graph
+from bench.verify.violation import Violation
 
 LINE_WIDTH = 80  # of the output; commands to copy are never folded
 INDENT = "      "  # of all lines about a system but the first
 WORST_FIRST = (Decision.FAIL, Decision.INCONCLUSIVE, Decision.PASS)
 ONLY_SAMPLED = "only sampled"  # in a PASS, before what the search did not exhaust
+EXHAUSTIVE = "exhaustive up to term"  # in a PASS, before the last term that was searched
 Write = Callable[[str], None]
 
 
@@ -63,6 +59,7 @@ class SizeResult(NamedTuple):
     reason: str
     replay: str | None = None  # the command that reproduces a violation
     rerun: str | None = None  # what goes wrong when the suite reruns it after a crash
+    last_term: int | None = None  # up to which a PASS is exhaustive, if a term bounded the search
 
 
 def run_verify(
@@ -79,7 +76,7 @@ def run_verify(
         found = examine_size(options, algorithm, n, write)
         findings[f"{algorithm} n={n}"] = found
         verdict = Verdict(found.outcome, found.reason).as_json()
-        details = {"replay": found.replay, "rerun": found.rerun}
+        details = {"replay": found.replay, "rerun": found.rerun, "last_term": found.last_term}
         systems.append({"algorithm": algorithm, "n": n, **verdict, **details})
     return conclude(note_failed_reruns(summarize(findings), findings), as_json, systems=systems)
 
@@ -102,6 +99,9 @@ def summarize(findings: Mapping[str, SizeResult]) -> Verdict:
         return Verdict(outcome, reason)
     if outcome == Decision.PASS:
         systems = f"{len(findings)} systems, each with the faults listed for it"
+        for term in sorted({found.last_term for found in findings.values() if found.last_term}):
+            bounded = [name for name, found in findings.items() if found.last_term == term]
+            systems += f"; {EXHAUSTIVE} {term}: {', '.join(bounded)}"
         if sampled := [name for name, found in findings.items() if ONLY_SAMPLED in found.reason]:
             systems += f"; in part {ONLY_SAMPLED}: {', '.join(sampled)}"
         return Verdict(outcome, f"no violation within the model in {systems}")
@@ -174,7 +174,8 @@ def search_arrangements(
     gap = gap or report_unreached(options, system, result.reached, write)
     if gap:
         return SizeResult(Decision.INCONCLUSIVE, gap)
-    return SizeResult(Decision.PASS, describe_pass(result, describe_inputs(options, system)))
+    reason = describe_pass(result, describe_inputs(options, system))
+    return SizeResult(Decision.PASS, reason, last_term=result.last_term)
 
 
 def blame_large_ids(violation: Violation, finding: SizeResult) -> SizeResult:
@@ -240,6 +241,10 @@ def describe_pass(summary: SearchSummary, inputs: str = "") -> str:
     reason = f"no violation in all {states:,} states of {summary.system.n} nodes{inputs}"
     if summary.further:
         reason += ", nor with further faults, added one kind at a time"
+    if summary.last_term is not None:
+        reason += f"; {EXHAUSTIVE} {summary.last_term}"
+        if summary.walked_term > summary.last_term:
+            reason += f", random walks up to term {summary.walked_term}"
     if summary.sampled:
         reason += f"; {ONLY_SAMPLED}: {', '.join(summary.sampled)}"
     return reason

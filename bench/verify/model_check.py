@@ -1,28 +1,24 @@
 """Model-check one algorithm at one size: every arrangement of ids, and the model's variations.
 
-`verify` prints the outcome, and the conformance suite fails on it, so both find the same
-violations.
+Random walks come first. `verify` prints the outcome, and the conformance suite fails on it, so both
+find the same violations.
 """
 
 from collections.abc import Sequence
 from functools import cache
-from typing import NamedTuple
 
 import msgspec
 from psutil import Process
 
 from algorithms.model import Id
-from bench._support.progress_clock import note_progress
-from bench.engines.simulate.nontermination import diagnose_nontermination
-from bench.trace.narration import name_by_ids
-from bench.trial.execution_record import EventKind
-from bench.trial.network.topology import LINKS
 from bench.trial.scenario import find_algorithm
 from bench.verify.describe_search_limits import SAMPLE_WALKS
 from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.explorer.growing_attributes import describe_growth
 from bench.verify.explorer.model.states import MAX_STEPS
-from bench.verify.explorer.search import NONTERMINATION, SearchResult, explore
+from bench.verify.explorer.progress import format_heading
+from bench.verify.explorer.search import SearchResult, explore
+from bench.verify.first_walks import walk_first
 from bench.verify.model_variations import (
     Variation,
     find_draw_dependence,
@@ -34,10 +30,11 @@ from bench.verify.model_variations import (
     list_variations,
     sample_ids,
 )
-from bench.verify.options import VerifyOptions, command_for, make_system
-from bench.verify.replay_walk_shrink import Walk, find_by_random_walks, follow_schedule, shrink
+from bench.verify.options import VerifyOptions, make_system
+from bench.verify.replay_walk_shrink import find_by_random_walks
 from bench.verify.simulation_checks import FailedElection, find_failed_election
 from bench.verify.small_graphs import list_graphs
+from bench.verify.violation import Violation, replay_violation
 
 MAX_MEMORY = 4e9  # bytes of this process, after which a search is given up
 # A search with so many states is given up if a simulated election fails. If terms rise forever, it
@@ -49,43 +46,6 @@ GROWING_WALK_STEPS = 100  # where no state recurs, each step runs a handler and 
 NEVER_ELECTS = "no execution elects a leader"
 
 
-class Violation(NamedTuple):
-    """An execution that violates a property, and the variation under which it was found."""
-
-    variation: Variation
-    system: StateSpace
-    walk: Walk
-
-    @property
-    def what(self) -> str:
-        """Describe the violation, with nodes named by their ids."""
-        assert self.walk.violation is not None
-        return name_by_ids(self.walk.violation, self.system.ids)
-
-    @property
-    def is_within_model(self) -> bool:
-        """Return whether the algorithm's model allows the execution."""
-        return not self.variation.options.late or self.system.model.timing != "synchronous"
-
-    @property
-    def needs_large_ids(self) -> bool:
-        """Return whether the search chose these ids, beyond 1 to n and without a declared range."""
-        is_chosen = self.variation.options.ids == "all" and self.system.model.max_id is None
-        return is_chosen and max(self.system.ids) > self.system.n
-
-    @property
-    def is_in_rerun(self) -> bool:
-        """Return whether the execution has a crash that the suite handles for the algorithm."""
-        events = [event.what for step in self.walk.steps for event in step.events]
-        is_rerun = self.system.model.failures == "none" and EventKind.CRASH in events
-        return is_rerun and self.is_within_model
-
-    @property
-    def again(self) -> str:
-        """Return the command that replays the execution."""
-        return command_for(self.variation.options, self.system.scenario, self.walk.schedule)
-
-
 class SearchSummary(msgspec.Struct):
     """The searches of one algorithm and size, none of which found a violation."""
 
@@ -95,11 +55,28 @@ class SearchSummary(msgspec.Struct):
     further: list[Variation] = []  # what else was searched
     sampled: list[str] = []  # what no search could exhaust, and got random walks instead
     missing: list[str] = []  # why that is not all that the model allows
+    walked_term: int = 0  # the highest term of the random walks before the searches
+    # By fault budgets, the last term that was exhausted, if executions went on beyond it
+    last_terms: dict[tuple[int, ...], int] = {}
+
+    def note_last_term(self, system: StateSpace) -> None:
+        """Record the term at which a complete search stopped, if it did."""
+        if system.transitions.epochs_truncated:
+            rules = system.rules
+            faults = rules.crashes, rules.recoveries, rules.losses, rules.duplicates
+            known = self.last_terms.get(faults, 0)
+            self.last_terms[faults] = max(known, system.transitions.last_epoch)
+
+    @property
+    def last_term(self) -> int | None:
+        """Return the term up to which all faults were exhausted, or None if none bounded them."""
+        return min(self.last_terms.values(), default=None)
 
     def add(self, other: "SearchSummary") -> None:
         """Add the searches of another graph. A variation counts as searched if it was on both."""
         self.results += other.results
         self.reached |= other.reached
+        self.last_terms = other.last_terms | self.last_terms
         self.further = [it for it in self.further if it.words not in other.sampled]
         self.sampled += [it for it in other.sampled if it not in self.sampled]
         self.missing += [it for it in other.missing if it not in self.missing]
@@ -123,11 +100,13 @@ def model_check(
     algorithm: str,
     arrangements: Sequence[tuple[Id, ...]],
 ) -> ModelCheckResult:
-    """Search each graph that the model and the options allow, until one has a violation."""
+    """Take random walks, and then search each graph, until there is a violation."""
+    graphs = list_graphs(find_algorithm(algorithm).model, len(arrangements[0]), options.topology)
+    walked = walk_first(options, algorithm, graphs, arrangements)
+    if isinstance(walked, Violation):
+        return walked
     summaries = list[SearchSummary]()
-    for graph in list_graphs(
-        find_algorithm(algorithm).model, len(arrangements[0]), options.topology
-    ):
+    for graph in graphs:
         result = check_graph(
             msgspec.structs.replace(options, topology=graph), algorithm, arrangements
         )
@@ -137,6 +116,7 @@ def model_check(
     first, *others = summaries
     for other in others:
         first.add(other)
+    first.walked_term = walked
     return first
 
 
@@ -159,6 +139,7 @@ def check_graph(
         summary.results.append((format_heading(system), found))
         summary.reached |= system.nodes.reached
         if found.is_complete:
+            summary.note_last_term(system)
             asymmetric = list_asymmetric_ids(options, system)
             pending += [other for other in asymmetric if other not in pending]
 
@@ -170,14 +151,13 @@ def check_graph(
 
 def search_or_simulate(options: VerifyOptions, system: StateSpace) -> SearchResult | FailedElection:
     """Search one system, unless that takes long and a simulated election fails."""
-    monitor = ProgressMonitor(format_heading(system))
     simulate = cache(lambda: find_failed_election(options, system))
 
     def find_failure(states: int) -> FailedElection | None:
         is_due = states >= STATES_BEFORE_SIMULATION and system.n <= MAX_SIMULATED_NODES
         return simulate() if is_due else None
 
-    system.may_continue = lambda states: monitor(states) and not find_failure(states)
+    system.may_continue = lambda states: has_memory_left() and not find_failure(states)
     found = explore(system, options.limit)
     if found.violation:
         return found
@@ -186,22 +166,9 @@ def search_or_simulate(options: VerifyOptions, system: StateSpace) -> SearchResu
 
 
 def search_one(options: VerifyOptions, system: StateSpace) -> SearchResult:
-    """Search one system, and note the progress."""
-    system.may_continue = ProgressMonitor(format_heading(system))
+    """Search one system, as far as the memory allows."""
+    system.may_continue = lambda _: has_memory_left()
     return explore(system, options.limit)
-
-
-def replay_violation(variation: Variation, system: StateSpace, found: SearchResult) -> Violation:
-    """Replay the counterexample of a search, to record its events."""
-    walk = follow_schedule(system, found.counterexample, forever=True)
-    if walk.violation and walk.violation.startswith(NONTERMINATION):
-        walk = shrink(system, walk)
-    walk.violation = walk.violation or found.violation
-    if found.violation == NONTERMINATION:
-        why = diagnose_nontermination(system.scenario)
-        if why:
-            walk.violation = f"{walk.violation}; {why}"
-    return Violation(variation, system, walk)
 
 
 def search_variations(options: VerifyOptions, summary: SearchSummary) -> ModelCheckResult:
@@ -216,6 +183,7 @@ def search_variations(options: VerifyOptions, summary: SearchSummary) -> ModelCh
             return replay_violation(variation, other, found)
         if found.is_complete:
             summary.further.append(variation)
+            summary.note_last_term(other)
             continue
         samples.append(variation)
         if found.growing:
@@ -275,20 +243,6 @@ def sample_variations(
     return None
 
 
-def format_heading(system: StateSpace) -> str:
-    """Format what was examined: the algorithm, the size and the ids."""
-    scenario = system.scenario
-    links = f"  links {scenario.topology}" if LINKS.fullmatch(scenario.topology) else ""
-    return f"{scenario.algorithm}  n={system.n}{links}  ids {','.join(map(str, system.ids))}"
-
-
-class ProgressMonitor:
-    """Notes the progress of a search, and ends it before it fills the memory."""
-
-    def __init__(self, heading: str) -> None:
-        self.heading = heading
-        note_progress(heading)
-
-    def __call__(self, states: int) -> bool:
-        note_progress(f"{self.heading}: {states:,} states so far")
-        return Process().memory_info().rss < MAX_MEMORY
+def has_memory_left() -> bool:
+    """Return whether a search may continue without filling the memory."""
+    return Process().memory_info().rss < MAX_MEMORY

@@ -38,6 +38,8 @@ SIMILAR_IDS = (5040, 10080, 15120, 20160, 25200, 30240)
 ID_RANGES = (30, 300, 10**6)  # of sampled ids: scores tie more often among small ones
 NO_FAULTS = dict.fromkeys(("crashes", "recoveries", "losses", "duplicates", "early_timers"), 0)
 CRASH_SEARCH_LIMIT = 20_000  # states of a variation with the default crash, which nobody asked for
+WALK_EPOCHS = 3  # terms of the walks before a search, unless the user bounds them
+WALK_EARLY_TIMERS = 3  # in those of them that keep the heartbeats
 VALUES = 8  # how many values around each that was tried are compared with it
 
 
@@ -129,6 +131,43 @@ def has_own_recovery(system: StateSpace) -> bool:
         # Its handlers cannot be seen, so this is a guess from the kind of algorithm
         return model.timing == "partially synchronous" and model.safety != "eventual"
     return model.failures != "none" and handles_recovery(system.node_class)
+
+
+def list_mixed_faults(options: VerifyOptions, system: StateSpace) -> list[VerifyOptions]:
+    """List options with all the faults at once that the variations add one at a time."""
+    model = system.model
+    mixed = msgspec.structs.replace(options)
+    if model.channels == "lossy":
+        mixed.losses = options.losses or 1
+        mixed.duplicates = options.duplicates or 1
+    may_recover = has_own_recovery(system) and allows_recovery(system.node_class)
+    if options.crashes and model.spares(system.n) and may_recover:
+        mixed.recoveries = options.recoveries or 1
+    if model.timing != "partially synchronous" or model.safety == "eventual":
+        return [mixed]
+
+    if not options.epochs or options.has_default_epochs:
+        mixed.epochs = WALK_EPOCHS
+    late = msgspec.structs.replace(mixed, late=True, early_timers=0)
+    if options.late or not system.rules.has_heartbeats:
+        return [late]
+    # With timers at any time heartbeats are left out, and with a number of early ones they stay
+    mixed.early_timers = options.early_timers or WALK_EARLY_TIMERS
+    return [late, mixed]
+
+
+def describe_further_faults(options: VerifyOptions, asked: VerifyOptions) -> str:
+    """Describe the faults of `options` beyond those `asked` for; an empty string if none is."""
+    elections = pluralize(options.epochs, "election")
+    is_later = options.late and (options.epochs > asked.epochs or not asked.late)
+    further = {
+        f"timers at any time in {elections}": is_later,
+        "early timers": options.early_timers > asked.early_timers,
+        "a lost message": options.losses > asked.losses,
+        "a duplicated message": options.duplicates > asked.duplicates,
+        "a crash and a recovery": options.recoveries > asked.recoveries,
+    }
+    return ", ".join(words for words, is_further in further.items() if is_further)
 
 
 def list_samples(options: VerifyOptions, system: StateSpace) -> Iterator[Variation]:

@@ -46,6 +46,7 @@ class VerifyOptions(Scope, kw_only=True):
     seed: int = 1
     parameters: dict[str, dict[str, str]] = {}
     topology: str = EVERY_GRAPH  # or as in `run`
+    has_default_epochs: bool = False  # whether the user left `epochs` open, so walks may go further
     limit: int = SEARCH_LIMIT  # states after which a search is given up
     walks: int = 0  # how many random walks to take instead of a search; 0 means search
     schedule: str | None = None  # steps to replay instead
@@ -91,6 +92,7 @@ def parse_verify_options(given: Mapping[str, Any]) -> VerifyOptions:
         parameters=parameters,
         late=is_late,
         epochs=epochs,
+        has_default_epochs=not given["epochs"],
         topology=topology,
         limit=limit,
         walks=walks,

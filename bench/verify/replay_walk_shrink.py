@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Sequence
 
 import msgspec
 
-from bench._support.progress_clock import count_progress
+from bench._support.progress_clock import note_progress
 from bench.trial.events import Event
 from bench.trial.execution_record import EventKind
 from bench.verify.explorer.enumerate_moves import StateSpace
@@ -22,6 +22,7 @@ from bench.verify.explorer.model.states import (
     SystemState,
     is_terminal,
 )
+from bench.verify.explorer.progress import format_heading
 from bench.verify.explorer.search import NONTERMINATION, UNDECIDED, UNSTABLE, diverges
 
 # How often a random walk takes a fault if one is enabled; walks take turns. With five nodes, about
@@ -30,6 +31,9 @@ FAULT_PROBABILITIES = (0.05, 0.3)
 # For how many steps per node a walk avoids the moves that would end it by leaving the last epoch.
 # Otherwise the second timeout of any candidate ends it: after 9 steps on average, with five nodes
 STEPS_WITHIN_EPOCHS = 20
+MAX_SHRINK_STEPS = 30_000  # steps that are replayed to shorten one counterexample
+# Gets a state and the number of steps so far, and returns the next move, or None to stop
+Chooser = Callable[[SystemState, int], Move | None]
 
 
 class WalkStep(msgspec.Struct):
@@ -140,6 +144,23 @@ def find_move(moves: Sequence[Move], labels: Sequence[str], wanted: str) -> Move
     return None
 
 
+def relabel(step: WalkStep, enabled: Iterable[WalkStep]) -> str:
+    """Return the label that a step of another execution has among the `enabled` ones.
+
+    A label names a message by its place on the link, which changes if other steps are left out.
+    """
+    for other in enabled:
+        is_same_message = other.events[0].text == step.events[0].text
+        if is_same_message and without_place(other.label) == without_place(step.label):
+            return other.label
+    return step.label
+
+
+def without_place(label: str) -> str:
+    """Return the label of a step without the place of its message on the link."""
+    return re.sub(r":\d+", "", label)
+
+
 def read_draws(label: str) -> Draws:
     """Return the random draws in the label of a step."""
     found = re.search(r"=([\d,]+)(/\d+)?$", label)
@@ -195,13 +216,12 @@ def record_step(system: StateSpace, state: SystemState, move: Move) -> WalkStep:
 
 def take_steps(
     system: StateSpace,
-    choose: Callable[[SystemState, int], Move | None],
+    choose: Chooser,
     forever: bool = False,
 ) -> Walk:
     """Take steps until none is chosen, or a property is violated.
 
-    `choose` gets the state and the number of steps so far. There is no reduction, which would leave
-    steps out. With `forever`, liveness is checked too.
+    There is no reduction, which would leave steps out. With `forever`, liveness is checked too.
     """
     system.transitions.stop_reducing()
     system.network.keep_order()
@@ -260,14 +280,15 @@ def liveness_violation(
 
 def follow_schedule(
     system: StateSpace,
-    steps: Iterable[str | Move],
+    steps: Iterable[str | Move | WalkStep],
     lenient: bool = False,
     forever: bool = False,
+    max_steps: int = MAX_STEPS,
 ) -> Walk:
-    """Replay a schedule: text, or moves that a search of this system found.
+    """Replay a schedule: text, moves that a search of this system found, or steps of a walk.
 
     A step that is not possible is a `ValueError`. If `lenient`, such steps are skipped instead, and
-    the execution goes on at the end until nothing more happens, unless it is to go on `forever`.
+    the execution goes on at the end for up to `max_steps` in all, unless it is to go on `forever`.
     """
     left = iter(steps)
 
@@ -276,14 +297,17 @@ def follow_schedule(
             if isinstance(step, Move):
                 return step
             moves = system.moves(state)
-            labels = [begin_step(system, state, move).label for move in moves]
-            found = find_move(moves, labels, step)
+            enabled = [begin_step(system, state, move) for move in moves]
+            labels = [it.label for it in enabled]
+            wanted = step if isinstance(step, str) else relabel(step, enabled)
+            found = find_move(moves, labels, wanted)
             if found:
                 return found
             if not lenient:
                 possible = ", ".join(labels) or "nothing"
-                raise ValueError(f"step {taken + 1} cannot be {step!r}; possible there: {possible}")
-        if not lenient or forever or taken >= MAX_STEPS:
+                why = f"step {taken + 1} cannot be {wanted!r}"
+                raise ValueError(f"{why}; possible there: {possible}")
+        if not lenient or forever or taken >= max_steps:
             return None
         return next((move for move in system.moves(state) if not move.is_fault), None)
 
@@ -300,6 +324,15 @@ def random_walk(
 
     With fewer than `MAX_STEPS` steps, liveness is not checked.
     """
+    choose = choose_randomly(system, rng, fault_probability, max_steps)
+    with system.randomness.sampling(rng):
+        return take_steps(system, choose, forever=max_steps == MAX_STEPS)
+
+
+def choose_randomly(
+    system: StateSpace, rng: random.Random, fault_probability: float, max_steps: int
+) -> Chooser:
+    """Return a function that chooses each step of one walk at random."""
 
     def choose(state: SystemState, taken: int) -> Move | None:
         if taken == max_steps:
@@ -317,8 +350,7 @@ def random_walk(
             return choose_within_epochs(system, state, chosen, rng)
         return rng.choice(chosen)
 
-    with system.randomness.sampling(rng):
-        return take_steps(system, choose, forever=max_steps == MAX_STEPS)
+    return choose
 
 
 def choose_within_epochs(
@@ -345,27 +377,40 @@ def find_by_random_walks(
 
     Returns the number of that walk and its shrunk counterexample, or `walks` and None.
     """
-    for number in count_progress(range(walks), walks, "random walks"):
+    visited = 0
+    for number in range(walks):
+        doing = f"random walk {number + 1:,} of {walks:,}"
+        note_progress(f"{format_heading(system)}: {doing}, {visited:,} states so far")
         fault_probability = FAULT_PROBABILITIES[number % len(FAULT_PROBABILITIES)]
         rng = random.Random(f"{seed}/{number}")
         walk = random_walk(system, rng, fault_probability, max_steps)
         if walk.violation:
             return number, shrink(system, walk)
+        visited += len(walk.steps)
     return walks, None
 
 
 def shrink(system: StateSpace, walk: Walk) -> Walk:
     """Return a shorter counterexample, by delta debugging on the schedule.
 
-    Smaller and smaller pieces are left out. A liveness violation must remain one of the same kind.
+    Smaller and smaller pieces are left out, until `MAX_SHRINK_STEPS` are spent. A liveness
+    violation must remain one of the same kind.
     """
     assert walk.violation is not None
     forever = walk.violation.startswith((NONTERMINATION, UNDECIDED, UNSTABLE))
+    replayed = 0
 
-    def attempt(labels: list[str]) -> bool:
+    def attempt(steps: Sequence[str | WalkStep]) -> bool:
         """Adopt the execution with these steps if it is a shorter counterexample."""
-        nonlocal walk
-        shorter = follow_schedule(system, labels, lenient=True, forever=forever)
+        nonlocal walk, replayed
+        if replayed > MAX_SHRINK_STEPS:
+            return False
+        doing = "shortening a counterexample"
+        note_progress(f"{format_heading(system)}: {doing}, {replayed:,} states so far")
+        shorter = follow_schedule(
+            system, steps, lenient=True, forever=forever, max_steps=len(walk.steps)
+        )
+        replayed += len(shorter.steps)
         is_as_wrong = bool(shorter.violation)
         if forever:
             is_as_wrong = without_numbers(shorter.violation) == without_numbers(walk.violation)
@@ -377,7 +422,7 @@ def shrink(system: StateSpace, walk: Walk) -> Walk:
     for label in [step.label for step in walk.steps if step.label.endswith("!")]:
         # Without its own start, a node may take fewer steps
         idle = label.replace("!", "~")
-        attempt([idle if step.label == label else step.label for step in walk.steps])
+        attempt([idle if step.label == label else step for step in walk.steps])
     # What goes on forever may do so from the start, and then only the starts are left
     first = 0
     if forever:
@@ -386,8 +431,7 @@ def shrink(system: StateSpace, walk: Walk) -> Walk:
     while size:
         start = first
         while start < len(walk.steps):
-            labels = [step.label for step in walk.steps]
-            if not attempt(labels[:start] + labels[start + size :]):
+            if not attempt(walk.steps[:start] + walk.steps[start + size :]):
                 start += size
         size //= 2
     return walk

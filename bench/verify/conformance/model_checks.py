@@ -11,14 +11,13 @@ from bench.verify.model_check import (
     NEVER_ELECTS,
     ModelCheckResult,
     SearchSummary,
-    Violation,
     model_check,
-    replay_violation,
     sample_variations,
 )
 from bench.verify.model_variations import Variation, list_quorum_samples
 from bench.verify.options import SEARCH_LIMIT, VerifyOptions, choose_arrangements, make_system
 from bench.verify.rerun import list_crash_free
+from bench.verify.violation import Violation, replay_violation
 
 # State limit of a bounded search; a few systems have more, and some interleavings go unchecked
 MAX_STATES = 70_000

@@ -1,6 +1,7 @@
 """Find fair cycles in a state graph, which are the counterexamples to liveness."""
 
-from collections.abc import Callable, Collection, Container, Iterable, Iterator
+from collections import deque
+from collections.abc import Callable, Collection, Container, Iterable, Iterator, Sized
 from math import inf
 
 from algorithms.model import Position
@@ -158,23 +159,24 @@ def shortest_path(
     follow: Callable[[SystemState], Steps],
     ends: Callable[[SystemState, Move, SystemState], bool],
     limit: float = inf,
+    watch: Callable[[Sized], None] = lambda states: None,
 ) -> list[Step]:
     """Return a shortest path to a step for which `ends` holds, by breadth-first search.
 
-    The path is empty if the first `limit` states have no such step.
+    The path is empty if the first `limit` states have no such step. `watch` gets the collection of
+    the states that are met, before it grows.
     """
     predecessors: Predecessors = {start: None}
-    layer = [start]
-    while layer and len(predecessors) <= limit:
-        following = []
-        for state in layer:
-            for move, after in follow(state):
-                if ends(state, move, after):
-                    return [*trace_back(predecessors, state), (move, after)]
-                if after not in predecessors:
-                    predecessors[after] = state, move
-                    following.append(after)
-        layer = following
+    watch(predecessors)
+    queue = deque([start])
+    while queue and len(predecessors) <= limit:
+        state = queue.popleft()
+        for move, after in follow(state):
+            if ends(state, move, after):
+                return [*trace_back(predecessors, state), (move, after)]
+            if after not in predecessors:
+                predecessors[after] = state, move
+                queue.append(after)
     return []
 
 

@@ -1,7 +1,8 @@
-"""Search the state space for violations, and find a shortest counterexample."""
+"""Search the state space for violations, and shorten a counterexample."""
 
 import random
 from collections.abc import Callable, Collection, Iterable, Iterator
+from functools import partial
 from math import inf
 
 import msgspec
@@ -21,13 +22,15 @@ from bench.verify.explorer.growing_attributes import ENDLESS_VALUES, SUSPICIOUS_
 from bench.verify.explorer.model.states import (
     MAX_STEPS,
     START_EVENT,
+    Delivery,
     Move,
     SystemState,
     is_terminal,
 )
+from bench.verify.explorer.progress import note_states
 
 MAX_EARLY_TIMER_STATES = 30_000  # states with timers at any time, which take some 3 s
-MAX_BFS_STATES = 2_000_000  # states among which a shortest counterexample is looked for
+MAX_BFS_STATES = 10_000  # states among which a shortest counterexample is looked for
 # Where no state recurs, the search is one execution, and each step replays all before it
 MAX_HIDDEN_STATES = 300
 PROGRESS_STATES = 4096  # states between two calls of `may_continue`
@@ -52,7 +55,7 @@ class SearchResult(msgspec.Struct, kw_only=True):
     # Steps of the longest execution, or 0 if the graph has a cycle
     longest: int = 0
     violation: str | None = None  # the violated property
-    counterexample: Counterexample = ()  # a shortest execution that leads to it
+    counterexample: Counterexample = ()  # an execution that leads to it
     exhausted: bool = True  # every state was explored
     truncated: bool = False  # except those with more than `MAX_ON_LINK` messages on a link
     out_of_memory: bool = False  # `may_continue` ended the search early
@@ -75,7 +78,7 @@ class _Visit(msgspec.Struct):
 
 
 def explore(system: StateSpace, limit: int) -> SearchResult:
-    """Search a system for a violation, and for a shortest counterexample.
+    """Search a system for a violation, and for a shortest counterexample if that is cheap.
 
     The search gives up after `limit` states. A fair infinite execution is a violation. Algorithms
     with heartbeats must instead agree infinitely often, and eventually keep their leader.
@@ -104,9 +107,9 @@ def find_error(system: StateSpace, limit: int) -> SearchResult:
         # The violation may be spurious, or have a shorter counterexample
         system.transitions.stop_reducing()
         if found.violation != CYCLE:
-            shortest = find_shortest(system, limit)
-            if shortest:
-                found.counterexample = shortest
+            confirmed = find_shortest(system, limit) or undo_reduction(system, found.counterexample)
+            if confirmed:
+                found.counterexample = confirmed
                 return found
         found = search(system, limit)
     if found.violation not in (None, NONTERMINATION, UNDECIDED, UNSTABLE):
@@ -132,6 +135,7 @@ class _Search:
         self.found = SearchResult()
         # By state, the steps of the longest execution from it, or `ON_PATH`
         self.lengths = {system.initial: ON_PATH}
+        note_states(system, "searching", self.lengths)
         moves = system.moves(system.initial)
         self.path = [_Visit(system.initial, iter(moves))]
         self.path_moves: list[Move] = []  # the steps between the states of the path
@@ -273,6 +277,7 @@ def check_liveness(
     With heartbeats cycles are expected, but nodes have to agree, keep their leader, and send
     nothing but heartbeats in between.
     """
+    note_states(system, "checking liveness", states)
     violation = NONTERMINATION
     loops = [*find_fair_components(system, build_graph(system, states))]
     parts = index_by_state(loops)
@@ -369,15 +374,44 @@ def shortest_diverging_prefix(system: StateSpace, path: Counterexample) -> Count
     return path
 
 
+def is_violating(system: StateSpace, state: SystemState, move: Move, after: SystemState) -> bool:
+    """Return whether a step violates safety, or ends an execution without agreement."""
+    if system.properties.safety_violation(state, move, after):
+        return True
+    return is_terminal(system.moves(after)) and bool(system.properties.agreement_violation(after))
+
+
 def find_shortest(system: StateSpace, limit: int) -> Counterexample:
-    """Return a shortest counterexample, or an empty one if `limit` states hold none."""
-
-    def fails(state: SystemState, move: Move, after: SystemState) -> bool:
-        if system.properties.safety_violation(state, move, after):
-            return True
-        moves = system.moves(after)
-        return is_terminal(moves) and bool(system.properties.agreement_violation(after))
-
-    most = min(limit, MAX_BFS_STATES)
-    path = shortest_path(system.initial, system.steps, fails, most)
+    """Return a shortest counterexample, or an empty one if the first states hold none."""
+    most = min(limit, MAX_HIDDEN_STATES if system.never_recurs else MAX_BFS_STATES)
+    watch = partial(note_states, system, "shortening a counterexample")
+    path = shortest_path(system.initial, system.steps, partial(is_violating, system), most, watch)
     return tuple(move for move, _ in path)
+
+
+def undo_reduction(system: StateSpace, reduced: Counterexample) -> Counterexample:
+    """Return the counterexample of a reduced search as a real one, or an empty one if it is not.
+
+    That search dropped the messages of past elections. Here they arrive when they are in the way.
+    """
+
+    def is_outdated(move: Move) -> bool:
+        if move.is_fault:
+            return False
+        event = system.nodes.events.by_number[move.event]
+        return isinstance(event, Delivery) and event.msg is None
+
+    left = list(reversed(reduced))
+    taken = list[Move]()
+    state = system.initial
+    while True:
+        moves = system.moves(state)
+        is_enabled = bool(left) and left[-1] in moves
+        move = left.pop() if is_enabled else next(filter(is_outdated, moves), None)
+        if move is None:
+            return ()
+        after = system.transitions.step(state, move)
+        taken.append(move)
+        if is_violating(system, state, move, after):
+            return tuple(taken)
+        state = after

@@ -47,6 +47,7 @@ class Transitions:
         self.zones = Interner(clock_zones.Zone())
         self.decided = Interner(())  # the winners of all elections so far
         self.first_epoch = 1  # that is explored
+        self.epochs_truncated = False  # whether a step past the last explored epoch was pruned
         self.dropped = 0  # messages dropped by the last step; each stands for one step
 
         # Whether to leave out orders of events that commute. Exact timers do not commute
@@ -194,8 +195,12 @@ class Transitions:
         """Return whether this local state is past the last explored epoch."""
         if not self.rules.epochs or local <= DEAD:
             return False
-        last = self.first_epoch + self.rules.epochs - 1
-        return self.nodes.locals[local].epoch > last
+        return self.nodes.locals[local].epoch > self.last_epoch
+
+    @property
+    def last_epoch(self) -> int:
+        """Return the last explored epoch, if the rules bound them."""
+        return self.first_epoch + self.rules.epochs - 1
 
     def list_elected(self, outcome: Response, move: Move) -> list[Winner]:
         """Return the leaders that a node elected in a step, before any crash inside it."""
@@ -384,3 +389,5 @@ class Transitions:
         """Record why the search prunes a step."""
         if self.nodes.locals[change.local].exceeds_draws:
             self.nodes.randomness.draws_truncated = True
+        else:
+            self.epochs_truncated = True

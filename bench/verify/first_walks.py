@@ -1,0 +1,117 @@
+"""Take random walks before a search, and beyond its bounds.
+
+A search adds one kind of fault at a time, and can exhaust early timers only in the first term. The
+walks mix all faults over several terms. They also find many violations long before a search of a
+large system would. Their budget is in steps, so that the verdict does not depend on the machine.
+"""
+
+import random
+from collections.abc import Iterable, Sequence
+from itertools import chain, count, product
+
+import msgspec
+
+from algorithms.model import Id
+from bench.verify.explorer.enumerate_moves import StateSpace
+from bench.verify.explorer.model.states import Move, SystemState
+from bench.verify.explorer.progress import note_states
+from bench.verify.explorer.search import MAX_HIDDEN_STATES, NONTERMINATION
+from bench.verify.model_variations import Variation, list_mixed_faults
+from bench.verify.options import VerifyOptions, make_system
+from bench.verify.replay_walk_shrink import FAULT_PROBABILITIES, Walk, choose_randomly, take_steps
+from bench.verify.violation import Violation, simplify
+
+# Steps of all walks, by the number of nodes. Two nodes have few executions, and from three on the
+# time for a step grows with their number
+STEPS_OF_TWO_NODES = 4_000
+NODE_STEPS = 75_000  # steps times nodes
+STEPS_PER_LINK = 5  # of one walk, for each pair of nodes
+MAX_VISITS_PER_STATE = 3  # beyond that the walks mostly repeat themselves, as in a small system
+MAX_LOCAL_STATES = 4_000  # each of them runs handlers, which takes far longer than a step
+# Of a fault in each step; walks take turns. After an early crash few violations are possible
+PROBABILITIES = (0, *FAULT_PROBABILITIES)
+MAX_INPUTS = 4  # how many choices of a graph and an arrangement of ids share the steps
+
+
+def walk_first(
+    options: VerifyOptions,
+    algorithm: str,
+    graphs: Sequence[str],
+    arrangements: Sequence[tuple[Id, ...]],
+) -> Violation | int:
+    """Take random walks with all the faults that the model allows.
+
+    Returns a violation, or else the highest term that a node entered.
+    """
+    inputs = list(product(graphs, arrangements))
+    if len(inputs) > MAX_INPUTS:
+        inputs = random.Random(f"{options.seed}/inputs").sample(inputs, MAX_INPUTS)
+    tasks = list[tuple[VerifyOptions, VerifyOptions, tuple[Id, ...]]]()
+    for graph, ids in inputs:
+        asked = msgspec.structs.replace(options, topology=graph)
+        for mixed in list_mixed_faults(asked, make_system(asked, algorithm, ids)):
+            tasks.append((asked, mixed, ids))
+
+    n = len(arrangements[0])
+    steps = min(STEPS_OF_TWO_NODES if n <= 2 else NODE_STEPS // n, options.limit)
+    last_term = 0
+    for asked, mixed, ids in tasks:
+        system = make_system(mixed, algorithm, ids)
+        found = walk_system(mixed, system, steps // len(tasks), MAX_LOCAL_STATES // len(tasks))
+        if isinstance(found, Violation):
+            return simplify(found, asked)
+        last_term = max(last_term, found)
+    return last_term
+
+
+def walk_system(
+    options: VerifyOptions, system: StateSpace, max_steps: int, max_local_states: int
+) -> Violation | int:
+    """Take random walks through one system, until a budget is spent; return as `walk_first`."""
+    if system.never_recurs:
+        max_steps = min(max_steps, MAX_HIDDEN_STATES)
+    seen = set[SystemState]()
+    note_states(system, "random walks", seen)
+    steps = 0
+    visits = 0  # a walk that goes round a cycle of heartbeats visits its states once
+    last_term = 0
+    for number in count():
+        is_repeating = visits > MAX_VISITS_PER_STATE * len(seen)
+        if steps >= max_steps or is_repeating or len(system.nodes.locals) > max_local_states:
+            break
+        walk, states = take_walk(system, options.seed, number, max_steps - steps)
+        if walk.violation == NONTERMINATION:
+            break  # the search decides on liveness
+        if walk.violation:
+            return Violation(Variation("", options), system, walk)
+        steps += len(walk.steps)
+        visits += len(states)
+        seen |= states
+        last_term = max(last_term, find_last_term(system, states))
+    return last_term
+
+
+def take_walk(
+    system: StateSpace, seed: int, number: int, max_steps: int
+) -> tuple[Walk, set[SystemState]]:
+    """Take the walk with this number, and return it with its states.
+
+    Nodes draw only the values that a search tries, so that `play` can show a counterexample.
+    """
+    rng = random.Random(f"{seed}/{number}")
+    probability = PROBABILITIES[number % len(PROBABILITIES)]
+    length = min(max_steps, STEPS_PER_LINK * system.n**2)
+    choose = choose_randomly(system, rng, probability, length)
+    states = set[SystemState]()
+
+    def record_and_choose(state: SystemState, taken: int) -> Move | None:
+        states.add(state)
+        return choose(state, taken)
+
+    return take_steps(system, record_and_choose), states
+
+
+def find_last_term(system: StateSpace, states: Iterable[SystemState]) -> int:
+    """Return the highest term of a live node in these states."""
+    live = chain.from_iterable(map(system.network.list_live, states))
+    return max(system.nodes.locals[node_state.local].epoch for node_state in live)
