@@ -39,7 +39,7 @@ ID_RANGES = (30, 300, 10**6)  # of sampled ids: scores tie more often among smal
 NO_FAULTS = dict.fromkeys(("crashes", "recoveries", "losses", "duplicates", "early_timers"), 0)
 CRASH_SEARCH_LIMIT = 20_000  # states of a variation with the default crash, which nobody asked for
 WALK_EPOCHS = 3  # terms of the walks before a search, unless the user bounds them
-WALK_EARLY_TIMERS = 3  # in those of them that keep the heartbeats
+WALK_EARLY_TIMERS = 6  # in those of them that keep the heartbeats
 VALUES = 8  # how many values around each that was tried are compared with it
 
 

@@ -7,9 +7,9 @@ import pytest
 from tests.tools.known_bugs import CHECKS, list_classes, run_check
 
 FOUND_BY = {
-    "bully.py:DropsStaleMessages": "regress",
+    "bully.py:DropsStaleMessages": "verify regress",
     "bully.py:IgnoresLateCandidate": "regress",
-    "bully.py:RestartsAsLeader": "regress",
+    "bully.py:RestartsAsLeader": "verify regress",
     "lease.py:LeadsAfterLosingTheLease": "conformance regress",
     "lease.py:NeverCampaignsAgain": "conformance",
     "lease.py:StandbyLetsItsLeaseExpire": "",  # it raises no message count beyond chance

@@ -34,8 +34,8 @@ def test_zones_have_one_form(algorithm: str, crashes: int) -> None:
 @pytest.mark.parametrize(
     ("algorithm", "n", "options", "counts"),
     [
-        ("bully", 3, {"crashes": 1}, (3919, 13251, 14, 22)),
-        ("chang_roberts", 3, {"crashes": 1}, (375, 1_121, 6, 20)),
+        ("bully", 3, {"crashes": 1}, (3918, 13246, 14, 22)),
+        ("chang_roberts", 3, {"crashes": 1}, (372, 1_112, 6, 20)),
         ("raft", 3, {"crashes": 1, "recoveries": 1}, (1_353, 2_777, 0, 0)),
     ],
 )
