@@ -6,8 +6,9 @@ large system would. Their budget is in steps, so that the verdict does not depen
 """
 
 import random
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain, count, product
+from typing import NamedTuple
 
 import msgspec
 
@@ -21,16 +22,24 @@ from bench.verify.options import VerifyOptions, make_system
 from bench.verify.replay_walk_shrink import FAULT_PROBABILITIES, Walk, choose_randomly, take_steps
 from bench.verify.violation import Violation, simplify
 
-# Steps of all walks, by the number of nodes. Two nodes have few executions, and from three on the
-# time for a step grows with their number
-STEPS_OF_TWO_NODES = 4_000
-NODE_STEPS = 75_000  # steps times nodes
-STEPS_PER_LINK = 5  # of one walk, for each pair of nodes
+# Steps of all walks times the number of nodes, since the time for a step grows with that. Among
+# three nodes, about one walk in 20 finds a vote that is counted in a later term
+NODE_STEPS = 75_000
+STEPS_OF_TWO_NODES = 4_000  # their search takes a moment, and so should their walks
+STEPS_PER_PAIR = 5  # one walk has at most so many steps for each ordered pair of nodes
 MAX_VISITS_PER_STATE = 3  # beyond that the walks mostly repeat themselves, as in a small system
 MAX_LOCAL_STATES = 4_000  # each of them runs handlers, which takes far longer than a step
 # Of a fault in each step; walks take turns. After an early crash few violations are possible
 PROBABILITIES = (0, *FAULT_PROBABILITIES)
 MAX_INPUTS = 4  # how many choices of a graph and an arrangement of ids share the steps
+
+
+class WalkTask(NamedTuple):
+    """A system to walk through."""
+
+    asked: VerifyOptions  # the bounds of its search
+    mixed: VerifyOptions  # the wider bounds of the walks
+    ids: tuple[Id, ...]
 
 
 def walk_first(
@@ -43,15 +52,7 @@ def walk_first(
 
     Returns a violation, or else the highest term that a node entered.
     """
-    inputs = list(product(graphs, arrangements))
-    if len(inputs) > MAX_INPUTS:
-        inputs = random.Random(f"{options.seed}/inputs").sample(inputs, MAX_INPUTS)
-    tasks = list[tuple[VerifyOptions, VerifyOptions, tuple[Id, ...]]]()
-    for graph, ids in inputs:
-        asked = msgspec.structs.replace(options, topology=graph)
-        for mixed in list_mixed_faults(asked, make_system(asked, algorithm, ids)):
-            tasks.append((asked, mixed, ids))
-
+    tasks = list(list_tasks(options, algorithm, graphs, arrangements))
     n = len(arrangements[0])
     steps = min(STEPS_OF_TWO_NODES if n <= 2 else NODE_STEPS // n, options.limit)
     last_term = 0
@@ -62,6 +63,22 @@ def walk_first(
             return simplify(found, asked)
         last_term = max(last_term, found)
     return last_term
+
+
+def list_tasks(
+    options: VerifyOptions,
+    algorithm: str,
+    graphs: Sequence[str],
+    arrangements: Sequence[tuple[Id, ...]],
+) -> Iterator[WalkTask]:
+    """Yield the systems that share the steps."""
+    inputs = list(product(graphs, arrangements))
+    if len(inputs) > MAX_INPUTS:
+        inputs = random.Random(f"{options.seed}/inputs").sample(inputs, MAX_INPUTS)
+    for graph, ids in inputs:
+        asked = msgspec.structs.replace(options, topology=graph)
+        for mixed in list_mixed_faults(asked, make_system(asked, algorithm, ids)):
+            yield WalkTask(asked, mixed, ids)
 
 
 def walk_system(
@@ -100,7 +117,7 @@ def take_walk(
     """
     rng = random.Random(f"{seed}/{number}")
     probability = PROBABILITIES[number % len(PROBABILITIES)]
-    length = min(max_steps, STEPS_PER_LINK * system.n**2)
+    length = min(max_steps, STEPS_PER_PAIR * system.n**2)
     choose = choose_randomly(system, rng, probability, length)
     states = set[SystemState]()
 

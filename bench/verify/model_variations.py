@@ -143,7 +143,11 @@ def list_mixed_faults(options: VerifyOptions, system: StateSpace) -> list[Verify
     may_recover = has_own_recovery(system) and allows_recovery(system.node_class)
     if options.crashes and model.spares(system.n) and may_recover:
         mixed.recoveries = options.recoveries or 1
-    if model.timing != "partially synchronous" or model.safety == "eventual":
+    if model.timing != "partially synchronous":
+        return [mixed]
+    if model.safety == "eventual":
+        if system.rules.settles:
+            mixed.early_timers = options.early_timers or 1
         return [mixed]
 
     if not options.epochs or options.has_default_epochs:
