@@ -12,7 +12,8 @@ from bench.verify.explorer.model.random_choices import MAX_SEEDED_DRAWS
 
 NODE_HANDLERS = ("on_start", "on_timeout", "on_suspect", "on_trust", "on_recover")
 SAMPLE_WALKS = 100  # random walks that stand in for a search that would take too long
-COVERAGE_WALKS = 20  # random walks that look for a handler under another option
+# Random walks that look for a handler under another option; more if they end early
+COVERAGE_WALKS = 20
 COVERAGE_WALK_STEPS = 200  # in each of those
 
 # -- what was varied -----------------------------------------------------------------------------
@@ -192,19 +193,23 @@ def find_reaching_options(
     for flags, system in variations:
         if len(found) == len(missing):
             return found
-        for seed in range(COVERAGE_WALKS):
-            walk_for_coverage(system, random.Random(seed))
+        seed = 0
+        steps = 0
+        while steps < COVERAGE_WALKS * COVERAGE_WALK_STEPS and set(missing) - system.nodes.reached:
+            steps += walk_for_coverage(system, random.Random(seed))
+            seed += 1
         for name in missing:
             if name in system.nodes.reached:
                 found.setdefault(name, flags)
     return found
 
 
-def walk_for_coverage(system: StateSpace, rng: random.Random) -> None:
-    """Take random steps, so that the system records which handlers they reach."""
+def walk_for_coverage(system: StateSpace, rng: random.Random) -> int:
+    """Take random steps, so that the system records which handlers they reach; return how many."""
     state = system.initial
-    for _ in range(COVERAGE_WALK_STEPS):
+    for taken in range(COVERAGE_WALK_STEPS):
         moves = system.moves(state)
         if not moves:
-            return
+            return taken
         state = system.transitions.step(state, rng.choice(moves))
+    return COVERAGE_WALK_STEPS

@@ -203,3 +203,8 @@ def test_an_execution_without_a_start_replays_without_a_violation(schedule: str,
     assert examine(SLEEPS, 3, tmp_path, schedule=schedule).outcome == Decision.PASS
     game = Game(make(SLEEPS, schedule=schedule))
     assert not game.describe_position(game.follow(schedule.split())[-1]).wrong
+
+
+@pytest.mark.costly
+def test_a_handler_that_one_initiator_rarely_reaches_is_still_reached(tmp_path: Path) -> None:
+    assert examine("afek_gafni", 2, tmp_path, initiators="one").outcome == Decision.PASS
