@@ -8,6 +8,7 @@ large system would. Their budget is in steps, so that the verdict does not depen
 import random
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain, count, product
+from math import ceil
 from typing import NamedTuple
 
 import msgspec
@@ -73,9 +74,8 @@ def list_tasks(
 ) -> Iterator[WalkTask]:
     """Yield the systems that share the steps."""
     inputs = list(product(graphs, arrangements))
-    if len(inputs) > MAX_INPUTS:
-        inputs = random.Random(f"{options.seed}/inputs").sample(inputs, MAX_INPUTS)
-    for graph, ids in inputs:
+    stride = ceil(len(inputs) / MAX_INPUTS)
+    for graph, ids in inputs[::stride]:
         asked = msgspec.structs.replace(options, topology=graph)
         for mixed in list_mixed_faults(asked, make_system(asked, algorithm, ids)):
             yield WalkTask(asked, mixed, ids)

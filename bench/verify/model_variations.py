@@ -135,29 +135,33 @@ def has_own_recovery(system: StateSpace) -> bool:
 
 def list_mixed_faults(options: VerifyOptions, system: StateSpace) -> list[VerifyOptions]:
     """List options with all the faults at once that the variations add one at a time."""
-    model = system.model
     mixed = msgspec.structs.replace(options)
-    if model.channels == "lossy":
+    if system.model.channels == "lossy":
         mixed.losses = options.losses or 1
         mixed.duplicates = options.duplicates or 1
     may_recover = has_own_recovery(system) and allows_recovery(system.node_class)
-    if options.crashes and model.spares(system.n) and may_recover:
+    if options.crashes and system.model.spares(system.n) and may_recover:
         mixed.recoveries = options.recoveries or 1
-    if model.timing != "partially synchronous":
+    if system.model.timing != "partially synchronous":
         return [mixed]
-    if model.safety == "eventual":
-        if system.rules.settles:
-            mixed.early_timers = options.early_timers or 1
-        return [mixed]
+    return list_early_timings(mixed, system)
 
-    if not options.epochs or options.has_default_epochs:
-        mixed.epochs = WALK_EPOCHS
-    late = msgspec.structs.replace(mixed, late=True, early_timers=0)
+
+def list_early_timings(options: VerifyOptions, system: StateSpace) -> list[VerifyOptions]:
+    """List the options with each way in which timers may be early under partial synchrony."""
+    if system.model.safety == "eventual":
+        if not system.rules.settles:
+            return [options]
+        return [msgspec.structs.replace(options, early_timers=options.early_timers or 1)]
+
+    if options.has_default_epochs or not options.epochs:
+        options = msgspec.structs.replace(options, epochs=WALK_EPOCHS)
+    late = msgspec.structs.replace(options, late=True, early_timers=0)
     if options.late or not system.rules.has_heartbeats:
         return [late]
     # With timers at any time heartbeats are left out, and with a number of early ones they stay
-    mixed.early_timers = options.early_timers or WALK_EARLY_TIMERS
-    return [late, mixed]
+    early_timers = options.early_timers or WALK_EARLY_TIMERS
+    return [late, msgspec.structs.replace(options, early_timers=early_timers)]
 
 
 def describe_further_faults(options: VerifyOptions, asked: VerifyOptions) -> str:
