@@ -46,6 +46,7 @@ class VerifyOptions(Scope, kw_only=True):
     seed: int = 1
     parameters: dict[str, dict[str, str]] = {}
     topology: str = EVERY_GRAPH  # or as in `run`
+    has_default_epochs: bool = False  # whether the user left `epochs` open, so walks may go further
     limit: int = SEARCH_LIMIT  # states after which a search is given up
     walks: int = 0  # how many random walks to take instead of a search; 0 means search
     schedule: str | None = None  # steps to replay instead
@@ -91,6 +92,7 @@ def parse_verify_options(given: Mapping[str, Any]) -> VerifyOptions:
         parameters=parameters,
         late=is_late,
         epochs=epochs,
+        has_default_epochs=not given["epochs"],
         topology=topology,
         limit=limit,
         walks=walks,
@@ -233,9 +235,12 @@ def make_system(options: VerifyOptions, algorithm: str, ids: Sequence[Id]) -> St
     )
     try:
         check_ids(algorithm, ids)
-        return StateSpace(scenario, options, anyone)
+        system = StateSpace(scenario, options, anyone)
     except ValueError as error:
         raise BadInputError(f"--{name_option(error, 'topology')}: {error}") from None
+    # Earlier versions printed counterexamples in which no node starts, and those can be replayed
+    system.needs_start = options.schedule is None
+    return system
 
 
 def command_for(

@@ -18,6 +18,7 @@ from bench.verify.explorer.model.states import (
     LOSSES,
     RECOVERIES,
     START_EVENT,
+    STARTED,
     TO_STORAGE,
     Change,
     Inbox,
@@ -46,6 +47,7 @@ class Transitions:
         self.zones = Interner(clock_zones.Zone())
         self.decided = Interner(())  # the winners of all elections so far
         self.first_epoch = 1  # that is explored
+        self.epochs_truncated = False  # whether a step past the last explored epoch was pruned
         self.dropped = 0  # messages dropped by the last step; each stands for one step
 
         # Whether to leave out orders of events that commute. Exact timers do not commute
@@ -88,6 +90,8 @@ class Transitions:
 
     def apply_rare(self, after: list[int], move: Move, change: Change) -> None:
         """Apply the uncommon parts of a move, before its messages are sent."""
+        if move.event == START_EVENT:
+            after[STARTED] = 1
         if move.again:
             after[DUPLICATES] += 1
         if move.early:
@@ -117,7 +121,8 @@ class Transitions:
         change = node_state.changes.get(move)
         if change is None:
             change = self.compute_change(node_state, move)
-            is_unusual = move.lost or move.idle or move.again or move.early or move.recovers
+            is_start = move.event == START_EVENT
+            is_unusual = is_start or move.lost or move.again or move.early or move.recovers
             change.is_rare = is_unusual or bool(change.wins or change.response.error)
             node_state.changes[move] = change
         return change
@@ -190,8 +195,12 @@ class Transitions:
         """Return whether this local state is past the last explored epoch."""
         if not self.rules.epochs or local <= DEAD:
             return False
-        last = self.first_epoch + self.rules.epochs - 1
-        return self.nodes.locals[local].epoch > last
+        return self.nodes.locals[local].epoch > self.last_epoch
+
+    @property
+    def last_epoch(self) -> int:
+        """Return the last explored epoch, if the rules bound them."""
+        return self.first_epoch + self.rules.epochs - 1
 
     def list_elected(self, outcome: Response, move: Move) -> list[Winner]:
         """Return the leaders that a node elected in a step, before any crash inside it."""
@@ -380,3 +389,5 @@ class Transitions:
         """Record why the search prunes a step."""
         if self.nodes.locals[change.local].exceeds_draws:
             self.nodes.randomness.draws_truncated = True
+        else:
+            self.epochs_truncated = True
