@@ -196,7 +196,7 @@ def find_reaching_options(
         seed = 0
         steps = 0
         while steps < COVERAGE_WALKS * COVERAGE_WALK_STEPS and set(missing) - system.nodes.reached:
-            steps += walk_for_coverage(system, random.Random(seed))
+            steps += max(1, walk_for_coverage(system, random.Random(seed)))
             seed += 1
         for name in missing:
             if name in system.nodes.reached:
