@@ -28,6 +28,7 @@ from bench.verify.describe_search_limits import (
     describe_varied,
     find_reaching_options,
     find_unreached,
+    omits_early_timers,
 )
 from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.explorer.growing_attributes import describe_growth
@@ -49,6 +50,7 @@ INDENT = "      "  # of all lines about a system but the first
 WORST_FIRST = (Decision.FAIL, Decision.INCONCLUSIVE, Decision.PASS)
 ONLY_SAMPLED = "only sampled"  # in a PASS, before what the search did not exhaust
 EXHAUSTIVE = "exhaustive up to term"  # in a PASS, before the last term that was searched
+SAFETY_ONLY = "liveness was not checked"
 Write = Callable[[str], None]
 
 
@@ -241,6 +243,8 @@ def describe_pass(summary: SearchSummary, inputs: str = "") -> str:
     reason = f"no violation in all {states:,} states of {summary.system.n} nodes{inputs}"
     if summary.further:
         reason += ", nor with further faults, added one kind at a time"
+    if gap := describe_liveness_gap(summary.system):
+        reason += f"; {gap}"
     if summary.last_term is not None:
         reason += f"; {EXHAUSTIVE} {summary.last_term}"
         if summary.walked_term > summary.last_term:
@@ -248,6 +252,15 @@ def describe_pass(summary: SearchSummary, inputs: str = "") -> str:
     if summary.sampled:
         reason += f"; {ONLY_SAMPLED}: {', '.join(summary.sampled)}"
     return reason
+
+
+def describe_liveness_gap(system: StateSpace) -> str | None:
+    """Say where a search of an algorithm with heartbeats has checked only safety, if it has."""
+    if not system.rules.has_heartbeats:
+        return None
+    if not system.rules.settles:
+        return SAFETY_ONLY
+    return "liveness only without early timers" if omits_early_timers(system) else None
 
 
 def describe_search(
@@ -427,12 +440,22 @@ def walk_randomly(
         write(fold(f"{format_heading(system)}: {reason}"))
     else:
         report_coverage(options, "covered: a sample of", system, write)
-        return SizeResult(Decision.PASS, reason + describe_inputs(options, system))
+        return judge_walks(reason + describe_inputs(options, system), system)
     found = f"seed {seed}, execution {number}, shrunk to {pluralize(len(walk.steps), 'step')}"
     violation = Violation(Variation("", options), system, walk)
     if violation.is_in_rerun:
         return judge_without_crashes(options, violation, write)
     return report_counterexample(violation, write, f" ({found})")
+
+
+def judge_walks(reason: str, system: StateSpace) -> SizeResult:
+    """Return the result of walks that found no violation."""
+    if "elect" not in system.nodes.reached:
+        return SizeResult(Decision.INCONCLUSIVE, f"{reason}, but none of them elected a leader")
+    # With heartbeats no execution ends, and a walk finds no cycle
+    if system.rules.has_heartbeats:
+        reason += f"; {SAFETY_ONLY}"
+    return SizeResult(Decision.PASS, reason)
 
 
 def replay_schedule(

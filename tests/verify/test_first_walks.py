@@ -19,6 +19,7 @@ from bench.verify.main import SizeResult, examine_size, summarize
 from bench.verify.options import VerifyOptions, make_system
 from bench.verify.replay_walk_shrink import Walk, find_by_random_walks, follow_schedule, shrink
 from bench.verify.violation import Violation
+from tests import ROOT
 from tests.helpers.commands import bench
 
 BUGS = "tests.verify.late_bugs"
@@ -77,6 +78,22 @@ def test_the_counterexample_of_a_walk_is_short_and_can_be_played(seed: int) -> N
 def test_walks_keep_to_the_terms_that_the_user_gave(tmp_path: Path) -> None:
     found = verify(f"-a {OLD_GRANTS} --crashes 0 --epochs 1", tmp_path, code=0)
     assert found["reason"].endswith("; exhaustive up to term 1")
+
+
+@pytest.mark.costly
+def test_a_pass_says_where_it_has_not_checked_liveness(tmp_path: Path) -> None:
+    assert "liveness only without early timers" in examine("raft", 2, tmp_path).reason
+    assert "liveness was not checked" in examine("raft", 2, tmp_path, late=True, epochs=1).reason
+    assert "liveness was not checked" in examine("raft", 2, tmp_path, walks=1).reason
+    assert "liveness" not in examine("bully", 2, tmp_path).reason
+
+
+@pytest.mark.costly
+def test_walks_in_which_nobody_leads_do_not_pass(tmp_path: Path) -> None:
+    source = (ROOT / "bench/docs/programs/vote.py").read_text()
+    (tmp_path / "never.py").write_text(source.replace("2 * len(self.votes) > self.n", "len(self.votes) > self.n"))
+    found = examine(f"{tmp_path}/never.py:MajorityVote", 3, tmp_path, walks=2, late=True, epochs=2)
+    assert (found.outcome, found.reason.endswith("none of them elected a leader")) == (Decision.INCONCLUSIVE, True)
 
 
 @pytest.mark.costly
