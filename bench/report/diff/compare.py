@@ -39,6 +39,7 @@ from bench.report.diff.omissions import (
     find_ambiguous,
     find_copy,
     find_interrupted,
+    find_more_heartbeats,
     find_unpaired,
     find_untimed,
 )
@@ -130,8 +131,15 @@ def compare_results(before: Results, after: Results) -> Comparison:
         missing=missing,
         other_parameters=describe_other_parameters(cells_before, cells_after),
         unpaired=unpaired,
+        noisy_rises=sum(_is_noisy_rise(it) for it in changes if it.cell not in affected),
+        more_heartbeats=len(find_more_heartbeats(before, after) - affected),
         outcomes=list(compare_outcomes(before, after)),
     )
+
+
+def _is_noisy_rise(change: ComparedValue) -> bool:
+    is_paired_count = bool(change.pairs[1])
+    return is_paired_count and change.verdict is Difference.CHANGED and change.after > change.before
 
 
 def _excuse(change: ComparedValue, edited: set[str]) -> ComparedValue:

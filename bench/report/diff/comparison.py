@@ -87,6 +87,8 @@ class Comparison:
     outcomes: list[OutcomeChange] = field(default_factory=list)
     # The algorithms that are left out because their parameters differ, and how they do
     other_parameters: dict[str, str] = field(default_factory=dict)
+    more_heartbeats: int = 0  # cells that send clearly more of them beside their other messages
+    noisy_rises: int = 0  # counts of a message type that rose, by no more than chance explains
 
     @property
     def shown(self) -> list[ComparedValue]:

@@ -7,14 +7,14 @@ from typing import NamedTuple
 from bench._support.plural import pluralize
 from bench.report.data.classification import FAILURES
 from bench.report.data.conditions import NamedConditions
-from bench.report.data.grouping import CellKey
+from bench.report.data.grouping import CELL_COLUMNS, CellKey
 from bench.report.data.measures import DOWNTIME, FAILOVER, MESSAGES
 from bench.report.data.results import Results
 from bench.report.diff.comparison import COMPARED, GATED, TIME_COLUMNS, ComparedValue, Difference
 from bench.report.diff.exact_counts import find_lacking_kinds
 from bench.report.diff.paired_cells import describe_election, find_cells, list_unpaired
 from bench.report.diff.paired_trials import pair_trials
-from bench.report.diff.samples import count_needed_trials, pair_samples
+from bench.report.diff.samples import SUSPECT_SUM, count_needed_trials, pair_samples
 from bench.runs.storage.rerun_commands import format_resume
 
 
@@ -116,6 +116,25 @@ def _advise(before: Results, after: Results, cells: set[CellKey]) -> str:
     if any(cells & find_cells(run.trials[~run.trials["finished"]]) for run in (before, after)):
         needed *= 2  # a cell that has a count has finished at least half of its trials
     return f"they have too few trials; repeat both runs with --trials {needed}"
+
+
+def find_more_heartbeats(before: Results, after: Results) -> set[CellKey]:
+    """Return the cells in which every trial sends far more heartbeats than any did before.
+
+    Beside other messages they fail nothing, because their number also depends on how long a trial
+    waits for its end.
+    """
+    if before.engine != after.engine:
+        return set()
+    counts = []
+    for run in (before, after):
+        electing = run.finished[run.finished["messages"] > 0]
+        counts.append(
+            electing.groupby(CELL_COLUMNS)["detector_messages"].agg(["min", "max", "mean"])
+        )
+    old, new = counts[0].align(counts[1], join="inner", axis="index")
+    has_grown = (new["min"] > old["max"]) & (new["mean"] > SUSPECT_SUM * old["mean"])
+    return set(map(CellKey._make, old.index[has_grown]))
 
 
 def describe_lacking_kinds(*runs: Results) -> Iterator[Omission]:

@@ -1,6 +1,7 @@
 """Format a comparison of two runs as text, as a table and as a figure."""
 
 from collections import Counter
+from collections.abc import Iterator
 from itertools import cycle
 from statistics import geometric_mean
 from typing import Any
@@ -153,19 +154,29 @@ def judge_comparison(comparison: Comparison) -> Verdict:
     if comparison.gaps:
         return Verdict(Decision.INCONCLUSIVE, comparison.gaps[0])
     reason = f"no regression in {len(comparison.shown):,} compared values"
-    if verdicts[Difference.SLOWER]:
-        reason += f"; {verdicts[Difference.SLOWER]} slower, which does not fail"
+    return Verdict(Decision.PASS, "; ".join([reason, *_list_caveats(comparison)]))
+
+
+def _list_caveats(comparison: Comparison) -> Iterator[str]:
+    """Yield what a PASS does not rule out."""
+    if slower := sum(change.verdict is Difference.SLOWER for change in comparison.shown):
+        yield f"{slower} slower, which does not fail"
+    if comparison.more_heartbeats:
+        cells = pluralize(comparison.more_heartbeats, "cell")
+        yield f"far more heartbeats in {cells}, which does not fail"
+    if comparison.noisy_rises:
+        counts = pluralize(comparison.noisy_rises, "message count")
+        yield f"{counts} rose within noise, which more trials would test"
     if comparison.outcomes:
-        reason += f"; another outcome in {pluralize(len(comparison.outcomes), 'cell')}"
+        yield f"another outcome in {pluralize(len(comparison.outcomes), 'cell')}"
     if comparison.unpaired:
-        reason += f"; the trials of {pluralize(comparison.unpaired, 'cell')} are not paired"
+        yield f"the trials of {pluralize(comparison.unpaired, 'cell')} are not paired"
     if comparison.untimed:
-        reason += f"; too few trials for the times of {pluralize(comparison.untimed, 'cell')}"
+        yield f"too few trials for the times of {pluralize(comparison.untimed, 'cell')}"
     if comparison.missing:
-        reason += f"; {comparison.after} lacks {pluralize(comparison.missing, 'cell')}"
+        yield f"{comparison.after} lacks {pluralize(comparison.missing, 'cell')}"
     if names := [_name(comparison, name) for name in comparison.other_parameters]:
-        reason += f"; not compared, because the parameters differ: {join_names(names)}"
-    return Verdict(Decision.PASS, reason)
+        yield f"not compared, because the parameters differ: {join_names(names)}"
 
 
 def make_json(comparison: Comparison) -> dict[str, Any]:
@@ -244,7 +255,11 @@ def _format_ratio(change: ComparedValue) -> str:
         trials = f"in {differ} of {size} trials"
         if not change.before:
             return trials
-        return f"{change.after / change.before - 1:+.1%} {trials}"
+        percent = f"{change.after / change.before - 1:+.1%}"
+        # The trials of a noisy count differ in both directions
+        if change.verdict is Difference.CHANGED:
+            return f"{percent}; differs {trials}"
+        return f"{percent} {trials}"
     if np.isnan(change.ratio):
         return ""
     interval = f"({change.low:.2f} to {change.high:.2f})"
