@@ -111,7 +111,7 @@ def check_worst_case(job: WorstCaseJob, initiators: str, n: int) -> CaseResult:
     result = CaseResult(name, None, proven=False, algorithm=job.algorithm)
     if stored is not None and search.permits(stored.election):
         if not job.search:
-            search.limit = min(search.limit, choose_message_limit(stored.messages))
+            search.limit = min(search.limit, choose_message_limit(stored.messages, n))
         search.score(stored.election)
         search.try_patterns()
         result.before = stored.messages

@@ -7,7 +7,7 @@ import pytest
 from bench.regress import gate
 from bench.regress.baseline import read_baseline
 from bench.regress.sampled.first_look import add_message_limits
-from bench.regress.sampled.mean_comparison import STOP_FACTOR, STOP_MARGIN, UNFINISHED, simulate_trials
+from bench.regress.sampled.mean_comparison import MAX_STOP_MARGIN, STOP_FACTOR, UNFINISHED, simulate_trials
 from bench.regress.worst_cases import WorstCaseJob, check_worst_cases
 from bench.trial.scenario import find_algorithm
 from tests import ROOT
@@ -27,7 +27,7 @@ def test_a_storm_is_stopped_at_a_multiple_of_the_baseline(tmp_path, monkeypatch,
     assert code == 1
     stops = [int(it.replace(",", "")) for it in re.findall(r"stopped at ([\d,]+)", said)]
     assert len(stops) == 3
-    assert max(stops) <= STOP_FACTOR * 560 + STOP_MARGIN + 1
+    assert max(stops) <= STOP_FACTOR * 560 + MAX_STOP_MARGIN + 1
     assert "gone" not in said
 
     # All that the gate has simulated at that size, where one election alone would take 2³¹ messages

@@ -69,6 +69,6 @@ def add_message_limits(samples: Samples) -> dict[SampledCase, CountSample]:
             limited[case] = sample
             continue
         peers = [it for it in usual if it.algorithm == case.algorithm and it.n <= case.n]
-        limit = choose_message_limit(max(usual[peer] for peer in peers))
+        limit = choose_message_limit(max(usual[peer] for peer in peers), case.n)
         limited[replace(case, max_messages=limit)] = sample
     return limited

@@ -31,7 +31,8 @@ MAX_ENDLESS_TRIALS = 3  # after this many non-terminating trials, sampling stops
 # An election is stopped at this multiple of its baseline, plus a margin. The margin is cheap to
 # simulate, and lets the table show that 2n has become n² up to 32 nodes
 STOP_FACTOR = 10
-STOP_MARGIN = 5_000  # messages
+STOP_MARGIN_PER_PAIR = 5  # messages, times n²
+MAX_STOP_MARGIN = 5_000
 MIN_EFFECT_ON_TOTAL = 0.5  # the fraction of a change by cause that the total must show
 ROUNDING = 1e-3  # means that differ by less are equal, because the baseline is rounded
 Counts = dict[str, int]  # the compared counts of one trial, from `observe_trial`
@@ -233,9 +234,10 @@ def count_needed_trials(look: CountSample, slow: bool) -> int:
     return round(min(needed, SLOW_TRIALS if slow else most))
 
 
-def choose_message_limit(usual: float) -> int:
+def choose_message_limit(usual: float, n: int) -> int:
     """Return after how many messages to stop an election that should send the `usual` number."""
-    return round(STOP_FACTOR * usual) + STOP_MARGIN
+    margin = min(STOP_MARGIN_PER_PAIR * n**2, MAX_STOP_MARGIN)
+    return round(STOP_FACTOR * usual) + margin
 
 
 # -- comparing two samples -----------------------------------------------------------------------
