@@ -74,7 +74,8 @@ def test_a_regression_is_told_as_two_formulas(tmp_path):
     before = check(f"{tmp_path}/lcr.py:LCR")
     name = f"{tmp_path}/loud.py:LCR"
     (row,) = list_rows(name, [compare_case(result, name, "lcr", {}) for result in check(name, before)])
-    assert row[1:] == ("worst first election found", "11", "77", "154", "(n² + 3n)/2", "n² + 3n")
+    assert (row.election, row.nodes, row.before, row.now) == ("worst first election found", "11", "77", "154")
+    assert (row.formula_before, row.formula_now) == ("(n² + 3n)/2", "n² + 3n")
 
 
 def test_another_search_or_another_schedule_changes_nothing():
