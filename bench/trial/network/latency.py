@@ -17,7 +17,7 @@ from algorithms.model import Position
 from bench._support.text_files import read_text, read_toml
 from bench._support.toml_schema import convert_table
 from bench.errors import LoadError
-from bench.trial.network.measurements import Matrix, Measurement, Reading, RoundTrips
+from bench.trial.network.measurements import GivenGraph, Matrix, Measurement, Reading, RoundTrips
 
 Sampler = Callable[[], int]  # the delay of the next hop, in ns, at least 1
 LinkSampler = Callable[[Position, Position], int]  # the same, from one position to another
@@ -135,6 +135,12 @@ def get_measurement(text: str) -> Measurement | None:
         if not is_bundled(text):
             print(f"election-bench: read {text!r}: {reading.describe()}", file=sys.stderr)
     return _measurements.get(text)
+
+
+def get_given_graph(name: str) -> GivenGraph | None:
+    """Return the graph that was read or stored under this name, or None. It reads no file."""
+    stored = _measurements.get(name)
+    return stored if isinstance(stored, GivenGraph) else None
 
 
 def use_measurements(stored: Mapping[str, Measurement]) -> None:

@@ -1,4 +1,4 @@
-"""Define what a latency file holds, in the form in which a run stores it."""
+"""Define what a file of latencies or of a graph holds, in the form in which a run stores it."""
 
 import re
 from collections.abc import Mapping
@@ -9,12 +9,16 @@ from typing import Annotated, Any, NamedTuple
 
 from msgspec import Meta, Struct, convert
 
+from algorithms.model import Position
 from bench._support.plural import pluralize
 
 Probe = float | None  # a round trip in ms, or None if the probe was lost
 MIN_REPLIES = 10
 MAX_PROBES = 1_000_000
 MAX_TRIP_MS = 86_400e3
+# Of a graph that a user brings: every trial carries it to each of its nodes
+MAX_GRAPH_NODES = 2_000
+MAX_GRAPH_LINKS = 50_000
 
 
 def check_size(probes: float) -> None:
@@ -75,13 +79,24 @@ def _sort_delays(trips: RoundTrips) -> tuple[int, ...]:
     return tuple(sorted(max(1, round(trip * 5e5)) for trip in trips.in_order if trip is not None))
 
 
-Measurement = Matrix | RoundTrips
+class GivenGraph(Struct, frozen=True, tag=True):
+    """A connected, undirected graph that a user brings. Its nodes are in the order of positions."""
+
+    labels: tuple[str, ...]  # the name of each node
+    links: tuple[tuple[Position, Position], ...]  # no pair occurs twice
+    # The one-way delay of each link. If there are none, `--latency` applies
+    delays_ms: tuple[Annotated[float, Meta(ge=0, le=MAX_TRIP_MS)], ...] = ()
+    # The numbers that every node has, by name, such as `battery` or `lon`
+    attributes: dict[str, tuple[float, ...]] = {}
+
+
+Measurement = Matrix | RoundTrips | GivenGraph
 
 
 class Reading(NamedTuple):
     """What a file holds, and how it was understood."""
 
-    measurement: Measurement
+    measurement: Matrix | RoundTrips
     source: str  # where the round trips are, and their unit
     is_ordered: bool = False  # whether a probe without a line would show, by its number or time
 
