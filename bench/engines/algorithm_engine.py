@@ -17,11 +17,11 @@ from bench.engines.base.grid_scenario import make_grid_scenario
 from bench.engines.base.interface import Engine, Finished, Job, Planned, Session, Settings
 from bench.engines.base.options import (
     Options,
-    check_topology,
     group_parameters,
     pick_options,
     read_common,
 )
+from bench.engines.base.overlay import bound_path, has_delays, takes_paths
 from bench.engines.base.validate_grid import check_settings, exclusion_reason
 from bench.engines.extremes.searched_ids import make_searched_scenario
 from bench.engines.simulate.message_delays import count_message_delays
@@ -111,12 +111,12 @@ class AlgorithmEngine(Engine):
             **read_common(options, timed_plans, profile),
             **pick_options(options, ("dead", "delta", "topology", "initiators", "latency")),
             **pick_options(options, ("within_model", "even_phases", "independent_faults")),
+            routed="topology" in options,
             ids=ids,
             detector=detector,
             all_start=options.get("initiators") == "all" and ids in EXTREMES,
             parameters=parameters,
         )
-        check_topology(settings.topology, node_classes)
         check_parameters(settings)
         check_detectable(settings.detector, timed_plans, node_classes.values())
         self.check_sizes(settings.nodes)  # before creating anything that grows with n
@@ -145,10 +145,17 @@ class AlgorithmEngine(Engine):
         rep: int,
         manifest: Mapping[str, Any],
     ) -> Scenario:
+        grid = msgspec.structs.replace(grid, latency=grid.link_latency)
         delta = self.find_delta(grid, n, manifest)
+        has_paths = takes_paths(grid, algorithm)
+        if has_paths and self.takes_latency and not grid.latency:
+            # The default delay is that of a link, whatever δ a path needs
+            grid = msgspec.structs.replace(grid, latency=f"uniform:0ms:{delta * 1e3:g}ms")
         delays = [str(it.values[""]) for it in parse_joined(fault) if it.name == "delay"]
-        if grid.delta == "auto" and grid.latency not in ("", "0") and not self.takes_latency:
+        if grid.delta == "auto" and has_delays(grid) and not self.takes_latency:
             delta += choose_delta(grid.latency)
+        if grid.delta == "auto" and has_delays(grid) and has_paths:
+            delta = round(delta - choose_delta(grid.latency) + bound_path(grid, n, fault, rep), 9)
         if grid.delta == "auto" and delays and delays != [grid.latency]:
             # The default bound does not include these delays
             if self.takes_latency and not grid.latency:

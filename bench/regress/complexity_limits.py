@@ -16,7 +16,8 @@ from bench.regress.exact_cases import CaseResult, count_by_kind, make_case_scena
 from bench.regress.oracle.checked_simulation import CheckedSimulator
 from bench.regress.oracle.theorem_check import claims_of, measure_graph
 from bench.trial.execution_record import StopReason
-from bench.trial.network.topology import GRAPHS, graphs_of
+from bench.trial.network.graph_families import GRAPHS
+from bench.trial.network.topology import graphs_of
 from bench.trial.scenario import Scenario, find_algorithm, is_program
 
 SCALING_SIZES = (4, 8, 16, 32, 64, 128, 256)

@@ -24,7 +24,7 @@ from bench.trial.network.latency import (
     make_link_sampler,
     seconds,
 )
-from bench.trial.network.topology import GRAPHS, names_graph
+from bench.trial.network.topology import check_topology_name
 from bench.trial.resolve import Configurable
 
 
@@ -185,9 +185,7 @@ def _parse_plans(value: Any) -> tuple[Faults, ...]:
 
 
 def _parse_topology(value: Any) -> str:
-    if not names_graph(str(value)):
-        known = f"{', '.join(GRAPHS)}, or list the links, as in 0-1/1-2/0-2"
-        raise ValueError(f"no topology {str(value)!r}; choose from {known}")
+    check_topology_name(str(value))
     return str(value)
 
 

@@ -5,6 +5,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 from contextlib import suppress
 from difflib import get_close_matches
 from functools import partial
+from operator import itemgetter
 from typing import Any
 
 import msgspec
@@ -13,6 +14,7 @@ from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
 from bench._support.shell_commands import format_arguments, format_command
 from bench.engines.base.interface import Engine, PageSection, Settings
 from bench.engines.base.options import Options
+from bench.engines.base.overlay import bound_messages, has_delays, list_overlays
 from bench.engines.base.validate_grid import check_start
 from bench.errors import BadInputError, LoadError, reading
 from bench.runs.engine_registry import (
@@ -55,12 +57,12 @@ from bench.trial.faults.planner import applicable_kinds
 from bench.trial.faults.spec import read_fault
 from bench.trial.ids_initiators_seed import EXTREMES
 from bench.trial.network.latency import (
-    choose_delta,
     forget_measurements,
     measured_network,
     seconds,
     use_measurements,
 )
+from bench.trial.network.topology import count_nodes, shorten
 from bench.trial.resolve import is_users_code
 
 # The options that every engine supports
@@ -80,6 +82,7 @@ COMMON_OPTIONS = {
 # Each with an example for the error message
 REQUIRED_OPTIONS = {"algorithms": "bully,ring", "nodes": "4,8"}
 DEFAULT_PLANS = tuple(parse_faults("none,leader-crash"))
+OVERLAY_LATENCY = "5ms"  # of a link between real processes, if nothing else gives it a delay
 # A trial has room for one of each
 SINGLE_FAULTS = {"crash-at", "delay", "duplicate", "loss", "reorder", "slow", "write"}
 
@@ -109,7 +112,8 @@ def choose_settings(options: dict[str, Any], profile: str, spread: bool = False)
     """
     check_known(options, "run has been given")
     forget_measurements()
-    settings = fit_delta(apply_profile(options, profile), options, profile)
+    settings = fit_to_links(options, profile)
+    check_sizes_used(settings, options)
     if spread:
         # Report what can never work before what is merely not installed
         check_distributable(settings)
@@ -123,19 +127,48 @@ def choose_settings(options: dict[str, Any], profile: str, spread: bool = False)
     return settings
 
 
+def fit_to_links(options: dict[str, Any], profile: str) -> Settings:
+    """Return the settings of these options, with a link delay and a δ that suit their network."""
+    settings = apply_profile(options, profile)
+    undelayed = [grid for grid in settings.grids if list_overlays(grid) and not grid.link_latency]
+    is_bare = any(not get_engine(grid.engine).takes_latency for grid in undelayed)
+    if is_bare and not profile and options.keys().isdisjoint({"latency", "project"}):
+        # On bare pipes a path would be as fast as a link, and an overlay would ignore the graph
+        options = options | {"latency": OVERLAY_LATENCY}
+        settings = apply_profile(options, profile)
+        outcome = f"each link takes {OVERLAY_LATENCY}; --latency sets another delay"
+        print(f"election-bench: the graph has no delays, so {outcome}", file=sys.stderr)
+    return fit_delta(settings, options, profile)
+
+
+def check_sizes_used(settings: Settings, options: Mapping[str, Any]) -> None:
+    """Refuse a size that was asked for, if the graphs of the run have others."""
+    if "nodes" not in options or not settings.routed:
+        return
+    (expanded,) = expand_options({"nodes": options["nodes"]})
+    sizes = {n for grid in settings.grids for n in grid.nodes}
+    for n in parse_options(expanded)["nodes"]:
+        if n not in sizes:
+            problem = f"{shorten(settings.topology)} has {settings.nodes[0]:,} nodes, not {n:,}"
+            raise BadInputError(f"--nodes: {problem}; leave this option out")
+
+
 def fit_delta(settings: Settings, options: dict[str, Any], profile: str) -> Settings:
-    """Return the settings with a longer δ, if `--latency` makes a hop as slow as the profile's δ.
+    """Return the settings with a longer δ, if a message may take as long as the profile's δ.
 
     Otherwise timeouts would expire while an answer is under way. The profile's δ is added to the
-    slowest hop, since it also allows for the time that nodes need.
+    slowest message, since it also allows for the time that nodes need.
     """
-    fixed = [grid for grid in settings.grids if grid.delta != "auto"]
-    slow = [grid for grid in fixed if choose_delta(grid.latency) >= seconds(grid.delta)]
-    if not slow or not profile or "latency" not in options or "delta" in options:
+    if not profile or options.keys().isdisjoint({"latency", "topology"}) or "delta" in options:
         return settings
-    grid = max(slow, key=lambda it: choose_delta(it.latency))
-    delta = f"{1e3 * (choose_delta(grid.latency) + seconds(grid.delta)):.10g}ms"
-    problem = f"links of {grid.latency} are too slow for the profile's δ of {grid.delta}"
+    fixed = [(bound_messages(grid), grid) for grid in settings.grids if grid.delta != "auto"]
+    slow = [(bound, grid) for bound, grid in fixed if bound >= seconds(grid.delta)]
+    if not slow:
+        return settings
+    slowest, grid = max(slow, key=itemgetter(0))
+    delta = f"{1e3 * (slowest + seconds(grid.delta)):.10g}ms"
+    ways = f"paths of {shorten(grid.topology)}" if grid.routed else f"links of {grid.latency}"
+    problem = f"{ways} are too slow for the profile's δ of {grid.delta}"
     try:
         settings = apply_profile(options | {"delta": delta}, profile)
     except BadInputError:  # a parameter in real units is shorter than that δ allows
@@ -191,8 +224,8 @@ def join_grids(grids: Sequence[Settings], project: bool, brief: bool = False) ->
 
 
 def without_layout(settings: Settings) -> Settings:
-    """Return settings without the keys that arrange the report, and change no trial."""
-    grids = [msgspec.structs.replace(grid, section="") for grid in settings.grids]
+    """Return settings without the keys that arrange the report, or that a version decides."""
+    grids = [msgspec.structs.replace(grid, section="", routed=False) for grid in settings.grids]
     return join_grids(grids, settings.project)
 
 
@@ -231,7 +264,7 @@ def make_settings(options: Mapping[str, Any], profile: str, chosen: bool = True)
 def name_section(grid: Settings, section: str) -> Settings:
     """Return a grid with its section of the report, unless that would mislabel its trials."""
     is_simulated = get_engine(grid.engine).repeatable
-    is_bare = not is_simulated and grid.latency in ("", "0")
+    is_bare = not is_simulated and not has_delays(grid)
     needs = {
         PageSection.SIMULATION: (is_simulated, 'engine = "simulate"'),
         PageSection.BARE_PIPES: (is_bare, "processes and no latency"),
@@ -248,6 +281,8 @@ def make_grids(options: Options, profile: str, chosen: bool) -> list[Settings]:
 
     Algorithms that one engine cannot run together get separate grids.
     """
+    if size := count_nodes(options.get("topology", "")):
+        options = {**options, "nodes": (size,)}
     for option, example in REQUIRED_OPTIONS.items():
         if not options.get(option):
             raise BadInputError(f"--{option}: nothing is given; write for example {example}")
@@ -409,6 +444,8 @@ def options_of(settings: Settings) -> dict[str, Any]:
     """Return the options that `make_settings` turns into `settings`."""
     options: dict[str, Any] = msgspec.to_builtins(settings)
     del options["profile"], options["old_rules"]
+    if not options.pop("routed") and settings.topology == "grid":
+        del options["topology"]
     # The best and the worst ids bring their own initiators, unless the option is given
     if not options.pop("all_start") and settings.initiators == "all" and settings.ids in EXTREMES:
         del options["initiators"]
@@ -447,7 +484,7 @@ def check_resumed(settings: Settings, options: dict[str, Any], profile: str | No
             asked = apply_profile(options, profile or "")
             if without_layout(asked) == settings:
                 return
-            if without_layout(fit_delta(asked, options, profile or "")) == settings:
+            if without_layout(fit_to_links(options, profile or "")) == settings:
                 return
     differs = "it differs from the run to resume; leave it out, or start a new run"
     options = dict(options)

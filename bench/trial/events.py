@@ -269,11 +269,14 @@ def make_log(events: Iterable[Event], execution: Execution, row: Trial, scenario
     first = kept[0].time if kept else 0
     for event in kept:
         event.time -= first
+    # The states of the nodes are replayed from the log, and their links need the graph
+    graph = scenario.given_graph
+    measurements: Any = {scenario.topology: graph} if graph else msgspec.UNSET
     return Log(
         engine=row.engine,
         run=row.run,
         trial=row.trial,
-        scenario=msgspec.structs.replace(scenario, measurements=msgspec.UNSET),
+        scenario=msgspec.structs.replace(scenario, measurements=measurements),
         initiators=execution.initiators,
         began=execution.began - first,
         counted_from=execution.counted_from - first,

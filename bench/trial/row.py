@@ -22,7 +22,7 @@ from typing import Any
 
 import msgspec
 
-from algorithms.model import Id, Model, Node
+from algorithms.model import Id, Model, Node, Position
 from bench.trial.availability import measure_availability
 from bench.trial.execution_record import (
     COMPLETE,
@@ -38,6 +38,7 @@ from bench.trial.execution_record import (
 from bench.trial.fault_log import format_fault_log
 from bench.trial.faults.parser import Faults
 from bench.trial.faults.planner import is_covered
+from bench.trial.network.latency import read_matrix
 from bench.trial.parameter_units import join_parameters
 from bench.trial.scenario import Scenario, allows_recovery
 
@@ -192,6 +193,10 @@ class Trial(Row, kw_only=True):
     # window in which a leader counts the answers to them
     max_timeout_s: float | None = None
     quorum_window_s: float | None = None
+    overlay: str = ""  # the algorithm's own topology, if its messages take paths of `topology`
+    # Where the leader is, and its mean shortest path to the other live nodes
+    leader_position: int | None = None
+    leader_distance_s: float | None = None
     # The conditions that no other column has. The sweep stores the option NAME of the trial's grid
     # in `option_NAME`, and a report never pools trials that differ in it
     option_ids: str = ""
@@ -449,6 +454,23 @@ def measure_phases(
     return phases
 
 
+def measure_distance(
+    leader: Position | None, execution: Execution, scenario: Scenario
+) -> float | None:
+    """Return the mean one-way delay (s) from the leader to the other live nodes.
+
+    It is None unless the user gave a graph or a matrix, and on pipes without a delay.
+    """
+    is_bare = scenario.latency == "0" or (not scenario.latency and "wall_s" in execution.measured)
+    is_placed = scenario.routed or read_matrix(scenario.latency)
+    if leader is None or len(execution.live) < 2 or is_bare or not is_placed:
+        return None
+    others = [position for position in execution.live if position != leader]
+    if scenario.network:
+        return scenario.network.mean_distance(leader, others, scenario.delta)
+    return sum(scenario.mean_delay(leader, other) or 0 for other in others) / len(others)
+
+
 # The last four arguments say where the row belongs, and are columns of it
 def make_row(  # noqa: PLR0913
     execution: Execution,
@@ -475,13 +497,16 @@ def make_row(  # noqa: PLR0913
         monitor.intervals, execution.began, execution.end, monitor.pauses
     )
     heartbeats = scenario.heartbeats
+    is_on_graph = scenario.routed or model.topology == "any"
+    leader_position = scenario.position_of(outcome.leader)
     row = Trial(
         run=run,
         trial=trial,
         engine=engine,
         algorithm=scenario.algorithm,
         parameters=join_parameters(scenario.parameters),
-        topology=scenario.topology if model.topology == "any" else model.topology,
+        topology=scenario.topology if is_on_graph else model.topology,
+        overlay=model.topology if scenario.is_overlay else "",
         n=scenario.n,
         ids=_join(scenario.ids),
         initiators=_join(execution.initiators),
@@ -494,6 +519,8 @@ def make_row(  # noqa: PLR0913
         verdict=outcome.verdict,
         stop=str(execution.stop),
         leader=outcome.leader,
+        leader_position=leader_position,
+        leader_distance_s=measure_distance(leader_position, execution, scenario),
         term=outcome.term,
         violations=monitor.violations,
         faults_planned=execution.planned,

@@ -4,7 +4,8 @@ from functools import cache
 from itertools import combinations, permutations
 
 from algorithms.model import Model, Position
-from bench.trial.network.topology import GRAPHS, choose_graph, format_links
+from bench.trial.network.graph_families import GRAPHS
+from bench.trial.network.topology import choose_graph, format_links
 
 EVERY_GRAPH = "all"  # as the value of `--topology`
 DEFAULT_GRAPH = "grid"  # for a single execution, and for more nodes

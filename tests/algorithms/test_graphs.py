@@ -14,7 +14,9 @@ from bench.engines.simulate.run_trial import Simulate
 from bench.regress.oracle.theorem_check import check_trial
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import make_settings
-from bench.trial.network.topology import GRAPHS, Graph, get_graph, graphs_of
+from bench.trial.network.graph import Graph
+from bench.trial.network.graph_families import GRAPHS
+from bench.trial.network.topology import get_graph, graphs_of
 from bench.trial.row import make_row
 from bench.trial.scenario import Scenario
 

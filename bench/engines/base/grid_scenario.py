@@ -10,7 +10,7 @@ from bench.trial.failure_detector import Detector, parse_detector, parse_old_det
 from bench.trial.faults.parser import list_delays, parse_joined
 from bench.trial.faults.plan import Crash
 from bench.trial.ids_initiators_seed import EXTREMES, SPREAD, choose_by_rank, fault_seed
-from bench.trial.network.latency import collect_measurements, read_matrix, seconds
+from bench.trial.network.latency import collect_measurements, get_given_graph, read_matrix, seconds
 from bench.trial.parameter_units import durations
 from bench.trial.scenario import (
     Scenario,
@@ -48,18 +48,20 @@ def make_grid_scenario(  # noqa: PLR0913
     check_ids(algorithm, ids)
     if initiators == SPREAD:
         initiators = str(choose_by_rank(ids, settings.dead, even_phase(rep)))
-    if settings.independent_faults:
-        seed = fault_seed(seed, fault)
+    seed = choose_seed(settings, n, fault, rep)
     faults = parse_joined(fault)
-    latency = settings.latency
+    latency = settings.link_latency
     if read_matrix(latency) and latency in list_delays(faults):
         latency = "0"  # projections and older runs have the matrix among their faults, too
     parse = parse_old_detector if settings.old_rules else parse_detector
     measurements = collect_measurements([settings.latency, *list_delays(faults)])
+    if given := get_given_graph(settings.topology):
+        measurements[settings.topology] = given
     scenario = Scenario(
         algorithm=algorithm,
         parameters=settings.parameters.get(algorithm, {}),
         topology=settings.topology,
+        routed=settings.routed or msgspec.UNSET,
         ids=ids,
         initiators=initiators,
         dead=settings.dead,
@@ -84,6 +86,12 @@ def make_grid_scenario(  # noqa: PLR0913
     if scenario.plan.injections:
         horizon += scenario.plan.injections[-1].at
     return msgspec.structs.replace(scenario, horizon=horizon, quorum=quorum_at_risk(scenario))
+
+
+def choose_seed(settings: Settings, n: int, fault: str, rep: int) -> int:
+    """Return the seed of a trial, which all algorithms share."""
+    seed = trial_seed(settings.seed, n, rep)
+    return fault_seed(seed, fault) if settings.independent_faults else seed
 
 
 def even_phase(rep: int) -> float:

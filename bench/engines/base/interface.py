@@ -19,6 +19,7 @@ from bench.trial.events import Event, Log
 from bench.trial.failure_detector import Detector
 from bench.trial.faults.parser import Faults, list_delays, parse_joined
 from bench.trial.faults.plan import Injection
+from bench.trial.network.latency import get_given_graph
 from bench.trial.resolve import is_users_code
 from bench.trial.row import KindCount, Row
 from bench.trial.scenario import Scenario
@@ -54,6 +55,7 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True):
     all_start: bool = False  # `--initiators all` overrides the initiators of `best` or `worst`
     dead: tuple[int, ...] = ()
     topology: str = "grid"
+    routed: bool = False  # whether `--topology` was given, so that all messages cross that graph
     detector: str = Detector.PERFECT
     latency: str = ""
     delta: str = "auto"
@@ -81,9 +83,16 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True):
         return tuple(dict.fromkeys(name for grid in self.grids for name in grid.algorithms))
 
     @property
+    def link_latency(self) -> str:
+        """Return what gives the delay of a link: the graph if it has delays, or else `latency`."""
+        given = get_given_graph(self.topology)
+        return self.topology if given and given.delays_ms else self.latency
+
+    @property
     def latencies(self) -> list[str]:
-        """Return all latencies that the run names, as an option or in a fault."""
+        """Return all latencies that the run names, as an option or in a fault, and its graphs."""
         found = [grid.latency for grid in self.grids]
+        found += [grid.topology for grid in self.grids if get_given_graph(grid.topology)]
         for grid in self.grids:
             for fault in grid.faults:
                 found += list_delays(parse_joined(fault))

@@ -11,7 +11,7 @@ from bench.trial.faults.parser import (
     Faults,
     format_joined,
 )
-from bench.trial.network.topology import GRAPHS
+from bench.trial.network.topology import is_overlay
 from bench.trial.resolve import Configurable
 from bench.trial.scenario import parse_parameters
 
@@ -100,9 +100,9 @@ def check_assignments(
 
 
 def check_topology(topology: str, node_classes: Mapping[str, type[Node]]) -> None:
-    """Refuse a graph if none of the algorithms runs on arbitrary graphs."""
-    users = ("any", "tree") if topology == "tree" or topology not in GRAPHS else ("any",)
-    has_use = any(node_class.model.topology in users for node_class in node_classes.values())
+    """Refuse a graph if no algorithm uses its links, in a command that has no link delays."""
+    with reading("--topology"):
+        has_use = not all(is_overlay(it.model, topology) for it in node_classes.values())
     if topology != "grid" and not has_use:
         own = f"{next(iter(node_classes))} has its own topology"
         raise BadInputError(f"--topology: {own}; this option is only for algorithms on any graph")

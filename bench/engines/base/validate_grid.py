@@ -14,6 +14,7 @@ from algorithms.model import Model, Node
 from bench.engines.base.extreme_ids import check_extreme
 from bench.engines.base.grid_scenario import make_grid_scenario
 from bench.engines.base.interface import Settings
+from bench.engines.base.overlay import list_overlays
 from bench.errors import BadInputError, reading
 from bench.trial.failure_detector import Detector
 from bench.trial.faults.catalogue import MAX_FLAPS, MAX_PAUSES
@@ -21,6 +22,7 @@ from bench.trial.faults.parser import Fault, Faults, parse_joined
 from bench.trial.faults.plan import ANY_KIND, LinkFaults, NodeAt
 from bench.trial.faults.planner import is_covered
 from bench.trial.ids_initiators_seed import EXTREMES
+from bench.trial.network.graph_families import check_family, is_family
 from bench.trial.network.partial_connectivity import size_problem
 from bench.trial.network.topology import choose_graph, get_graph
 from bench.trial.parameter_units import max_delta
@@ -28,6 +30,7 @@ from bench.trial.scenario import find_algorithm
 
 MAX_GRAPH_NODES = 1_000_000  # a graph takes 500 bytes per node
 MAX_DIAMETER_NODES = 20_000  # computing the diameter takes one search from every node
+MAX_OVERLAY_NODES = 2_000  # every trial finds and keeps the paths between all pairs of nodes
 MAX_INJECTIONS = 100_000  # of one fault; all are planned before the trial begins
 LINK_FAULT_NAMES = {"none", "observe", *LinkFaults.__struct_fields__}  # these remove no node
 
@@ -88,7 +91,12 @@ def check_dead(settings: Settings, n: int) -> None:
 def check_graph(settings: Settings, n: int) -> None:
     """Check that the chosen graph exists for `n` nodes and fits into memory."""
     on_graph = [name for name in settings.algorithms if needs_graph(name)]
-    if not on_graph:
+    with reading("--topology"):
+        overlays = list_overlays(settings)
+    if overlays and n > MAX_OVERLAY_NODES:
+        room = f"the limit is {MAX_OVERLAY_NODES:,}, so run it without --topology"
+        raise BadInputError(f"--nodes: {n:,} are too many for {overlays[0]} as an overlay; {room}")
+    if not on_graph and not overlays:
         return
     measuring = [name for name in on_graph if "diameter" in find_algorithm(name).model.knows]
     most = MAX_GRAPH_NODES
@@ -100,6 +108,10 @@ def check_graph(settings: Settings, n: int) -> None:
         room = f"the limit is {most:,}"
         raise BadInputError(f"--nodes: {n:,} nodes are too many for {on_graph[0]} ({why}); {room}")
     with reading("--topology"):
+        if is_family(settings.topology) and settings.routed:
+            check_family(settings.topology, n)
+        elif settings.routed:
+            get_graph(settings.topology, n, settings.seed)
         for name in on_graph:
             get_graph(choose_graph(find_algorithm(name).model, settings.topology), n, settings.seed)
 

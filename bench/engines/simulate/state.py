@@ -15,11 +15,8 @@ from bench.trial.execution_record import Execution, Monitor, classify, kinds_of
 from bench.trial.faults.plan import Plan
 from bench.trial.guards.handler_timeout import watch_handlers
 from bench.trial.network.latency import (
-    LinkSampler,
     default_latency_bound,
-    make_link_sampler,
     make_sampler,
-    read_matrix,
 )
 from bench.trial.scenario import Scenario
 
@@ -108,11 +105,9 @@ class SimulationState:
                 node.effects = self.effects
 
         self.network = random.Random(f"{scenario.seed}/network")
-        latency = scenario.latency
-        self.matrix: LinkSampler | None = None  # the fault model adds its delays
-        if read_matrix(latency):
-            self.matrix = make_link_sampler(latency, scenario.delta, self.network)
-            latency = "0"
+        # Delays that depend on the ends of a message; the fault model adds them
+        self.matrix = scenario.make_link_sampler(self.network)
+        latency = "0" if self.matrix else scenario.latency
         self.delay = make_sampler(latency, scenario.delta, self.network)
         self.bound = default_latency_bound(scenario.latency, scenario.delta)
         self.delta = int(scenario.delta * 1e9)

@@ -8,6 +8,7 @@ import msgspec
 
 from algorithms import ALGORITHMS
 from bench.engines.simulate.run_trial import Simulate
+from bench.trial.network.graph_families import GRAPHS
 from bench.trial.scenario import Scenario
 
 # Larger elections are extrapolated by their message complexity
@@ -41,6 +42,9 @@ def shrink_scenario(scenario: Scenario, latency: str | None) -> Scenario:
     ends = 3 + 40 * scenario.delta  # in case it does not terminate
     if scenario.plan.injections:
         ends += scenario.plan.injections[-1].at
+    if n < scenario.n and scenario.topology not in GRAPHS:  # it may not exist at that size
+        scenario = msgspec.structs.replace(scenario, topology="grid", routed=False, latency="")
+        latency = None
     return msgspec.structs.replace(
         scenario,
         ids=scenario.ids[:n],

@@ -65,7 +65,8 @@ def replay_command(scenario: Scenario, engine: str) -> str:
         words += ["--detector", scenario.detector]
     if scenario.latency:
         words += ["--latency", scenario.latency]
-    if scenario.node_class.model.is_on_graph:
+    # With the option, heartbeats would cross the graph, so the default is not spelled out
+    if scenario.node_class.model.is_on_graph and scenario.topology != "grid":
         words += ["--topology", choose_graph(scenario.node_class.model, scenario.topology)]
     for key, value in scenario.parameters.items():
         words += ["--param", f"{name}.{key}={value}"]

@@ -16,7 +16,8 @@ from bench.trial.failure_detector import Detector
 from bench.trial.faults.parser import parse_joined
 from bench.trial.faults.planner import is_covered
 from bench.trial.ids_initiators_seed import shuffle_ids
-from bench.trial.network.topology import GRAPHS, format_links, get_graph
+from bench.trial.network.graph_families import GRAPHS
+from bench.trial.network.topology import format_links, get_graph
 from bench.trial.scenario import Scenario, find_algorithm, trial_seed
 
 SAMPLED_DELTA = 0.001  # seconds

@@ -26,7 +26,7 @@ from bench.regress.sampled.cases import (
 )
 from bench.trial.faults.catalogue import FAULTS
 from bench.trial.faults.parser import parse_joined
-from bench.trial.network.topology import GRAPHS
+from bench.trial.network.graph_families import GRAPHS
 from bench.trial.scenario import find_algorithm, handles_recovery, is_program
 
 SERIES_FAULTS = ("none", "leader-crash")

@@ -17,6 +17,7 @@ from bench.trial.faults.catalogue import CRASH_TIMINGS
 
 # A grid has one value of these, so a list of values makes several grids
 SWEPT_OPTIONS = ("loss", "latency", "delta", "initiators", "topology", "cores")
+FILE_OPTIONS = ("latency", "topology")  # the name of a file may have a comma
 MAX_COMBINATIONS = 1000
 
 _QUANTITY = r"(\d*\.?\d+)([a-zµ%]*)"
@@ -46,7 +47,7 @@ def _list_choices(name: str, value: Any) -> list[Any]:
         return [expand_faults(",".join(split_words(value)))]
     if name == "nodes" and value:
         return [expand_ranges(split_words(value))]
-    if name not in SWEPT_OPTIONS or (name == "latency" and os.path.exists(str(value))):
+    if name not in SWEPT_OPTIONS or (name in FILE_OPTIONS and os.path.exists(str(value))):
         return [value]
     words = expand_ranges(split_words(value))
     if name == "initiators" and not all(word[:1].isalpha() for word in words):

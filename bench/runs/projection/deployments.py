@@ -52,7 +52,7 @@ def headline_grid(settings: Settings) -> Settings | None:
         is_plain = grid.detector == Detector.PERFECT and grid.initiators == "all" and not grid.dead
         engine = get_engine(grid.engine)
         is_measured = not (engine.repeatable or engine.exclusive or engine.spans_hosts)
-        if is_measured and is_plain and faults and not grid.latency:
+        if is_measured and is_plain and faults and not grid.link_latency:
             plain.append(replace(grid, faults=faults, also=(), project=False))
     if not plain:
         return None

@@ -12,6 +12,7 @@ from bench.runs.engine_registry import get_engine
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.projection.fit_costs import fit_costs, is_usable
 from bench.runs.storage.reader import find_run, read_manifest, read_rows
+from bench.trial.network.graph_families import GRAPHS
 from bench.trial.row import Row, Trial
 
 # One algorithm alone cannot tell the four costs apart. These have many wake-ups, many messages
@@ -100,12 +101,13 @@ def calibrate(grids: list[Settings]) -> list[Row]:
 def calibration_grid(grid: Settings) -> Settings:
     """Return the fault-free elections that calibrate a grid; larger sizes use the largest here."""
     sizes = {min(n, max(REFERENCE_SIZES)) for n in grid.nodes}
+    has_sizes = grid.topology in GRAPHS or sizes == set(grid.nodes)
     return Settings(
         algorithms=grid.algorithms,
         nodes=tuple(sorted(sizes)),
         faults=("none",),
         trials=CALIBRATION_TRIALS,
-        topology=grid.topology,
+        topology=grid.topology if has_sizes else "grid",
         parameters=grid.parameters,
         delta="50ms",
         horizon="5s",

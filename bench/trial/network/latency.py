@@ -221,6 +221,8 @@ def choose_delta(text: str) -> float:
     """
     matrix = read_matrix(text)
     match text.split(":"):
+        case _ if graph := get_given_graph(text):
+            longest = max(graph.delays_ms) / 1e3 + 1e-9
         case _ if matrix is not None:
             longest = (max(map(max, matrix)) + 1) / 1e9
         case _ if measured := measured_network(text):
@@ -235,7 +237,30 @@ def choose_delta(text: str) -> float:
             longest = 0.0
         case [constant]:
             longest = seconds(constant)
-    return max(1, math.ceil(round(longest * 1000, 6))) / 1000
+    return round_up_to_ms(longest)
+
+
+def round_up_to_ms(time_s: float) -> float:
+    """Round a time up to whole milliseconds, and at least to one."""
+    return max(1, math.ceil(round(time_s * 1000, 6))) / 1000
+
+
+def compute_mean_delay(text: str, delta: float) -> float:
+    """Return the mean delay (s) of a hop under a latency model, as `make_sampler` takes it."""
+    match text.split(":"):
+        case _ if measured := measured_network(text):
+            return sum(measured.delays_ns) / len(measured.delays_ns) / 1e9
+        case [""]:
+            return delta / 2
+        case ["0"]:
+            return 0.0
+        case ["uniform", low, high]:
+            return (seconds(low) + seconds(high)) / 2
+        case ["exp", mean]:
+            return seconds(mean)
+        case ["lognormal", median, sigma]:
+            return seconds(median) * math.exp(float(sigma) ** 2 / 2)
+    return seconds(text)
 
 
 def default_latency_bound(text: str, delta: float) -> float:

@@ -1,24 +1,35 @@
 """Compute each node's ports and where they lead, leaving out nodes that are down.
 
 An algorithm for rings or complete graphs names its topology. For algorithms on any graph, the
-scenario chooses from `GRAPHS`, or lists the links.
+scenario names a family or a file, or lists the links.
 """
 
+import os
 import re
+import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from functools import cached_property, lru_cache
-from itertools import pairwise
-from math import isqrt
-from random import Random
+from functools import lru_cache
 from typing import Any
+from zlib import crc32
 
 from algorithms.model import NEXT, PREVIOUS, Arrangement, Id, Model, Node, Port, Position
 from algorithms.reelection import Links as Links
+from bench.trial.network.graph import Down, Graph
+from bench.trial.network.graph_families import (
+    FAMILY_NAMES,
+    GRAPHS,
+    PLAIN_FAMILIES,
+    TREES,
+    build_graph,
+    is_family,
+    is_random,
+    parse_family,
+)
+from bench.trial.network.latency import get_given_graph, use_measurements
 
-Down = tuple[Position, ...]
 LinkBuilder = Callable[[Position, Down, Sequence[Id], bool], Links]
-Pairs = list[tuple[Position, Position]]
+MAX_NAME_LENGTH = 24  # of a graph whose links are spelled out for readers
 # Larger complete graphs do not store their links, and list them in another order
 MAX_STORED_COMPLETE = 1024
 LINKS = re.compile(r"\d+-\d+(/\d+-\d+)*")  # a graph as pairs of positions, such as 0-1/1-2
@@ -96,177 +107,60 @@ TOPOLOGIES: dict[str, LinkBuilder] = {
 }
 
 
-class Graph:
-    """An undirected graph without parallel links.
-
-    Its n positions include those that are down.
-    """
-
-    def __init__(self, n: int, links: Iterable[tuple[Position, Position]]) -> None:
-        self.views: dict[tuple[Down, bool], Graph] = {}  # a cache of `without`
-        peers: list[set[Position]] = [set() for _ in range(n)]
-        for one, other in links:
-            peers[one].add(other)
-            peers[other].add(one)
-        self.neighbours = [sorted(found) for found in peers]
-
-    @cached_property
-    def edges(self) -> int:
-        """Count the links."""
-        return sum(map(len, self.neighbours)) // 2
-
-    @cached_property
-    def diameter(self) -> int:
-        """Return the longest shortest path, in hops."""
-        longest = 0
-        for start in range(len(self.neighbours)):
-            _, hops = self.reach(start)[-1]
-            longest = max(longest, hops)
-        return longest
-
-    def reach(
-        self,
-        start: Position,
-        within: Iterable[Position] | None = None,
-    ) -> list[tuple[Position, int]]:
-        """Return (position, hops) for all that `start` reaches, in breadth-first order.
-
-        If `within` is given, paths use only positions in it.
-        """
-        if within is None:
-            within = range(len(self.neighbours))
-        left = set(within) - {start}
-        found = [(start, 0)]
-        # The list grows meanwhile
-        for position, hops in found:
-            for peer in self.neighbours[position]:
-                if peer in left:
-                    left.discard(peer)
-                    found.append((peer, hops + 1))
-        return found
-
-    def without(self, down: Down, close_holes: bool = False) -> "Graph":
-        """Return the graph without the links of the positions `down`. It may be disconnected.
-
-        With `close_holes`, the neighbours of each hole are joined in a chain, as the old rules did.
-        """
-        if not down:
-            return self
-        if (down, close_holes) not in self.views:
-            gone = set(down)
-            links = self.list_chains(down) if close_holes else []
-            for position, peers in enumerate(self.neighbours):
-                if position not in gone:
-                    links += [(position, peer) for peer in peers if peer not in gone]
-            self.views[down, close_holes] = Graph(len(self.neighbours), links)
-        return self.views[down, close_holes]
-
-    def list_chains(self, down: Down) -> Pairs:
-        """List the links that join the neighbours of each hole that the positions `down` leave."""
-        links: Pairs = []
-        left = set(down)
-        while left:
-            hole = {position for position, _ in self.reach(min(left), left)}
-            edge = {peer for position in hole for peer in self.neighbours[position]}
-            links += pairwise(sorted(edge.difference(down)))
-            left -= hole
-        return links
-
-    def links(self, position: Position, down: Down, ids: Sequence[Id], named: bool) -> Links:
-        """Return a link to every neighbour, labelled with its id if `named`, else a number."""
-        neighbours = self.without(down).neighbours
-        peers = neighbours[position]
-        if named:
-            own = ids[position]
-            return {ids[peer]: (peer, own) for peer in peers}
-        return {port: (peer, neighbours[peer].index(position)) for port, peer in enumerate(peers)}
-
-
-def grid(n: int, seed: int) -> Pairs:
-    """Build a grid that is as square as possible; the last row may be short."""
-    width = isqrt(n - 1) + 1
-    pairs = []
-    for p in range(n):
-        right = p + 1
-        below = p + width
-        if right < n and right % width:
-            pairs.append((p, right))
-        if below < n:
-            pairs.append((p, below))
-    return pairs
-
-
-def torus(n: int, seed: int) -> Pairs:
-    """Build a near-square grid whose rows and columns are rings of at least 3 nodes."""
-    heights = [height for height in range(3, isqrt(n) + 1) if n % height == 0]
-    if not heights:
-        sizes = "r x c with r and c at least 3, such as 9, 12, 16 or 64"
-        raise ValueError(f"a torus cannot have {n} nodes; it has {sizes}")
-    width = n // max(heights)
-    pairs = []
-    for p in range(n):
-        row = p // width * width  # where it begins
-        pairs.append((p, row + (p + 1) % width))
-        pairs.append((p, (p + width) % n))
-    return pairs
-
-
-def hypercube(n: int, seed: int) -> Pairs:
-    """Link the positions that differ in one bit."""
-    if n & (n - 1):
-        sizes = "a power of two, such as 4, 8, 16 or 32"
-        raise ValueError(f"a hypercube cannot have {n} nodes; it has {sizes}")
-    pairs = []
-    for bit in range(n.bit_length() - 1):
-        pairs += [(p, p ^ (1 << bit)) for p in range(n)]
-    return pairs
-
-
-def random_regular(n: int, seed: int) -> Pairs:
-    """Build two random rings through all nodes that share no link.
-
-    So every node has four links, and the graph is connected. For large n this is equivalent to a
-    random 4-regular graph (J. H. Kim, N. C. Wormald, J. Combin. Theory B 81(1), 2001).
-    """
-    if n < 5:
-        raise ValueError(f"a 4-regular graph cannot have {n} nodes; it has at least 5")
-    rng = Random(f"{seed}/topology")
-    positions = list(range(n))
-    while True:
-        pairs: Pairs = []
-        for _ in range(2):
-            rng.shuffle(positions)
-            following = positions[1:] + positions[:1]
-            pairs += zip(positions, following, strict=True)
-        if len({frozenset(pair) for pair in pairs}) == 2 * n:
-            return pairs
-
-
-def tree(n: int, seed: int) -> Pairs:
-    """Build a binary tree, filled level by level."""
-    return [(p, (p - 1) // 2) for p in range(1, n)]
-
-
-GRAPHS: dict[str, Callable[[int, int], Pairs]] = {
-    "grid": grid,
-    "torus": torus,
-    "hypercube": hypercube,
-    "random regular": random_regular,
-    "tree": tree,
-}
-
-
-@lru_cache(maxsize=8)
 def get_graph(name: str, n: int, seed: int) -> Graph:
     """Return the graph `name` over n positions, or raise ValueError if there is none.
 
     The `seed` determines what is random in it.
     """
+    if is_family(name):
+        return _get_of_family(name, n, seed if is_random(name) else 0)
     if LINKS.fullmatch(name):
         return parse_links(name, n)
-    if name not in GRAPHS:
-        raise ValueError(f"no topology {name!r}; choose from {', '.join(GRAPHS)}")
-    return Graph(n, GRAPHS[name](n, seed))
+    given = get_given_graph(name)
+    if given is None:
+        raise ValueError(f"no topology {name!r}; {suggest_topology()}")
+    if len(given.labels) != n:
+        raise ValueError(f"{name} has {len(given.labels):,} nodes, not {n:,}")
+    return get_of_links(n, given.links)
+
+
+_get_of_family = lru_cache(maxsize=8)(build_graph)
+get_of_links = lru_cache(maxsize=8)(Graph)  # a graph keeps its diameter from trial to trial
+
+
+def suggest_topology() -> str:
+    files = "a GraphML, GML or CSV file, or links such as 0-1/1-2"
+    return f"choose from {', '.join(FAMILY_NAMES)}, or give {files}"
+
+
+def check_topology_name(name: str) -> None:
+    """Raise ValueError unless a text names a graph. A file is read, and kept under its name."""
+    if name in PLAIN_FAMILIES or LINKS.fullmatch(name) or get_given_graph(name):
+        return
+    if is_family(name):
+        parse_family(name)
+    elif os.path.lexists(name) or os.path.splitext(name)[1]:
+        load_graph(name)
+    else:
+        raise ValueError(f"no topology {name!r}; {suggest_topology()}")
+
+
+def load_graph(name: str) -> None:
+    """Read the file of a graph, and say what it holds."""
+    # Node processes never need networkx
+    from bench.trial.network.graph_reader import describe_graph, read_graph
+
+    graph = read_graph(name)
+    use_measurements({name: graph})
+    print(f"election-bench: read {name!r}: {describe_graph(graph)}", file=sys.stderr)
+
+
+def count_nodes(name: str) -> int | None:
+    """Return the nodes of a graph that a file or its links give; None for a family."""
+    if LINKS.fullmatch(name):
+        return 1 + max(map(int, re.findall(r"\d+", name)))
+    given = get_given_graph(name)
+    return len(given.labels) if given else None
 
 
 def format_links(pairs: Iterable[tuple[Position, Position]]) -> str:
@@ -274,35 +168,55 @@ def format_links(pairs: Iterable[tuple[Position, Position]]) -> str:
     return "/".join(f"{one}-{other}" for one, other in pairs)
 
 
+@lru_cache(maxsize=8)
 def parse_links(text: str, n: int) -> Graph:
     """Return the graph with these links, or raise ValueError unless it connects n nodes."""
     pairs = [(int(one), int(other)) for one, other in re.findall(r"(\d+)-(\d+)", text)]
     if any(one == other or max(one, other) >= n for one, other in pairs):
-        raise ValueError(f"each link of {text} must join two of the positions 0 to {n - 1}")
+        raise ValueError(
+            f"each link of {shorten(text)} must join two of the positions 0 to {n - 1}"
+        )
     graph = Graph(n, pairs)
-    if len(graph.reach(0)) < n:
-        raise ValueError(f"the links {text} do not connect all {n} nodes")
+    if not graph.is_connected:
+        raise ValueError(f"the links {shorten(text)} do not connect all {n} nodes")
     return graph
 
 
 def choose_graph(model: Model, name: str) -> str:
-    """Return the graph on which an algorithm runs when the scenario names this one.
+    """Return the graph whose links an algorithm for graphs uses when the scenario names this one.
 
     Raises:
-        ValueError: if the algorithm needs a tree, and these links have a cycle.
+        ValueError: if the algorithm needs a tree, and the user's own graph has a cycle.
     """
-    if model.topology != "tree":
+    if model.topology != "tree" or name in TREES:
         return name
-    if name in GRAPHS:
+    n = count_nodes(name)
+    if n is None:
         return "tree"
-    if name.count("-") >= len(set(re.findall(r"\d+", name))):
-        raise ValueError(f"the links {name} have a cycle, and the model declares a tree")
+    if get_graph(name, n, 0).edges >= n:
+        raise ValueError(
+            f"the links of {shorten(name)} have a cycle, and the model declares a tree"
+        )
     return name
 
 
+def is_overlay(model: Model, name: str) -> bool:
+    """Return whether an algorithm has other links than those of the graph `name`."""
+    return not model.is_on_graph or choose_graph(model, name) != name
+
+
 def names_graph(text: str) -> bool:
-    """Return whether a text is a value of `--topology`, and not a model's own topology."""
-    return text in GRAPHS or bool(LINKS.fullmatch(text))
+    """Return whether a row's topology is a value of `--topology`, and not a model's own."""
+    return bool(text) and text not in TOPOLOGIES
+
+
+def shorten(name: str) -> str:
+    """Return a graph's name for readers: a file without its directory, and many links by a code."""
+    if not LINKS.fullmatch(name):
+        return re.split(r"[/\\]", name)[-1]
+    if len(name) <= MAX_NAME_LENGTH:
+        return name
+    return f"{name.count('-')}-links-{crc32(name.encode()):08x}"[:-4]
 
 
 def graphs_of(n: int) -> list[str]:

@@ -11,7 +11,7 @@ from collections import deque
 from algorithms.model import Position
 from bench.engines.processes.ipc import pipe_frames
 from bench.trial.faults.plan import LinkFaults
-from bench.trial.network.latency import make_link_sampler
+from bench.trial.network.latency import LinkSampler, make_link_sampler
 from bench.trial.scenario import Scenario
 
 MAX_REORDER_DELAY = 2  # in delta: the longest that a message is held up
@@ -44,6 +44,9 @@ class Transport:
         self.cut: set[Position] = set()
         self.last_due: dict[Position, int] = {}  # of the last message on each link (ns)
         self.apply_faults(LinkFaults(), "set-up")
+        if self.may_delay and scenario.network:
+            # Otherwise the search for the shortest paths would delay the first message
+            scenario.network.prepare(self.position)
 
     def begin(self, link_faults: LinkFaults) -> None:
         """Apply these link faults from now on."""
@@ -53,15 +56,22 @@ class Transport:
         """Apply link faults, with the random numbers that `stream` names."""
         self.link_faults = link_faults
         self.write_delay = int(link_faults.write * 1e9)  # of messages after a `Save`
-        latencies = [it for it in (self.scenario.latency, link_faults.delay) if it not in ("", "0")]
-        self.may_delay = bool(latencies or link_faults.write or link_faults.reorder)
+        has_latency = self.scenario.latency not in ("", "0")
+        has_extra_delay = link_faults.delay not in ("", "0")
+        is_held_up = bool(link_faults.write or link_faults.reorder)
+        self.may_delay = has_latency or has_extra_delay or is_held_up
         self.has_link_faults = self.may_delay or bool(link_faults.loss or link_faults.duplicate)
         self.set_partition(self.cut)
         if not self.has_link_faults:
             return  # seeding a generator takes a fifth of a node's reset
         seed = f"{self.scenario.seed}/{stream}/{self.position}"
         self.rng = random.Random(f"{seed}/{self.incarnation}" if self.incarnation else seed)
-        self.delays = [make_link_sampler(latency, 1.0, self.rng) for latency in latencies]
+        self.delays = list[LinkSampler]()
+        if has_latency:
+            by_ends = self.scenario.make_link_sampler(self.rng)
+            self.delays.append(by_ends or make_link_sampler(self.scenario.latency, 1.0, self.rng))
+        if has_extra_delay:
+            self.delays.append(make_link_sampler(link_faults.delay, 1.0, self.rng))
 
     def set_partition(self, peers: set[Position]) -> None:
         """Cut the links to `peers`, and heal all others."""

@@ -1,0 +1,47 @@
+"""Decide which messages of a grid take paths of several links, and how long these may take."""
+
+from itertools import product
+
+from bench.engines.base.grid_scenario import choose_seed
+from bench.engines.base.interface import Settings
+from bench.trial.failure_detector import Detector
+from bench.trial.network.graph_families import is_random
+from bench.trial.network.latency import choose_delta, get_given_graph
+from bench.trial.network.routes import Network
+from bench.trial.network.topology import get_graph, is_overlay
+from bench.trial.scenario import find_algorithm
+
+
+def list_overlays(grid: Settings) -> list[str]:
+    """List the algorithms whose own links are paths of the grid's graph."""
+    names = grid.algorithms if grid.routed else ()
+    return [name for name in names if is_overlay(find_algorithm(name).model, grid.topology)]
+
+
+def takes_paths(grid: Settings, algorithm: str) -> bool:
+    """Return whether an algorithm or its failure detector sends to nodes that are no neighbours."""
+    model = find_algorithm(algorithm).model
+    has_detector = grid.detector != Detector.PERFECT and model.pulse is None
+    return grid.routed and (has_detector or is_overlay(model, grid.topology))
+
+
+def bound_path(grid: Settings, n: int, fault: str, rep: int) -> float:
+    """Return the bound (s) on a message between any two nodes of one trial."""
+    graph = get_graph(grid.topology, n, choose_seed(grid, n, fault, rep))
+    latency = grid.link_latency
+    network = Network(graph, get_given_graph(latency) or latency, is_overlay=True)
+    return max(network.slowest_path, choose_delta(latency))
+
+
+def bound_messages(grid: Settings) -> float:
+    """Return the bound (s) on any message of a grid."""
+    has_paths = any(takes_paths(grid, name) for name in grid.algorithms)
+    if not has_paths or not has_delays(grid):
+        return choose_delta(grid.link_latency)
+    reps = range(grid.trials if is_random(grid.topology) else 1)
+    return max(bound_path(grid, *trial) for trial in product(grid.nodes, grid.faults, reps))
+
+
+def has_delays(grid: Settings) -> bool:
+    """Return whether `--latency` or the graph gives the links a delay."""
+    return grid.link_latency not in ("", "0")
