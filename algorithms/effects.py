@@ -120,6 +120,13 @@ def checked_election(leader: Id, term: int) -> tuple[Id, int]:
     return leader, term
 
 
+class Surroundings(msgspec.Struct, frozen=True):
+    """What a node knows about its links and the nodes behind them; None for what it may not."""
+
+    delays: dict[Port, float] | None
+    properties: dict[str, dict[Port, float]] | None
+
+
 class View(msgspec.Struct, frozen=True):
     """All that a node knows when it starts; None for what the theorem does not let it know.
 
@@ -130,6 +137,7 @@ class View(msgspec.Struct, frozen=True):
         n: number of nodes in its system, or None if that is not known.
         seed: seeds `Node.rng`.
         diameter: most hops between two nodes of its system, or None if that is not known.
+        surroundings: what `delays` and `of_neighbours` return; for engines.
     """
 
     id: Id | None
@@ -137,3 +145,19 @@ class View(msgspec.Struct, frozen=True):
     n: int | None
     seed: str
     diameter: int | None = None
+    surroundings: Surroundings | None = None
+
+    @property
+    def delays(self) -> dict[Port, float]:
+        """Return the mean one-way delay of each link (in delta), by port."""
+        if self.surroundings is None or self.surroundings.delays is None:
+            raise ValueError('a node may not read delays; add "delays" to `knows` of its model')
+        return self.surroundings.delays
+
+    def of_neighbours(self, name: str) -> dict[Port, float]:
+        """Return each neighbour's value of the property `name`, by port."""
+        known = self.surroundings.properties if self.surroundings else None
+        if known is None or name not in known:
+            needs = f'declare {name} = per_node(...), and add "neighbours" to `knows` of its model'
+            raise ValueError(f"a node may not read {name!r} of its neighbours; {needs}")
+        return known[name]

@@ -30,7 +30,16 @@ from algorithms.effects import (
 )
 from algorithms.formula import Bounds, Formula, Words, harmonic
 from algorithms.node import Node, Replica
-from algorithms.parameter import Parameter, choice, count, number, parameter, sides, switch
+from algorithms.parameter import (
+    Parameter,
+    choice,
+    count,
+    number,
+    parameter,
+    per_node,
+    sides,
+    switch,
+)
 from algorithms.theorem import (
     Arrangement,
     Claims,
@@ -76,6 +85,7 @@ __all__ = [
     "number",
     "parameter",
     "peaks",
+    "per_node",
     "replace",
     "sides",
     "switch",

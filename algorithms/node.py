@@ -26,7 +26,7 @@ from algorithms.effects import (
     checked_delay,
     checked_election,
 )
-from algorithms.parameter import Parameter
+from algorithms.parameter import NodeProperty, Parameter, declared_properties
 from algorithms.theorem import Claims, Model, NamedVariant, Pulse
 
 EVENTS = ("init", "on_start", "on_timeout", "on_suspect", "on_trust", "on_recover")
@@ -135,11 +135,12 @@ class Node:
             raise TypeError(f"{cls.__name__} declares messages but lacks {', '.join(missing)}")
         cls._handlers = {message: getattr(cls, name) for name, message in handlers.items()}
         cls._collect_parameters()
+        _check_properties(cls)
 
     @classmethod
     def _check_parameters(cls) -> None:
         """Reject a parameter that would shadow an attribute of `Node`, such as `id`."""
-        taken = {*dir(Node), *Node.__annotations__} - {"term"}
+        taken = NODE_NAMES - {"term"}
         for name, value in vars(cls).items():
             if isinstance(value, Parameter) and name in taken:
                 why = f"every node has something else of that name; call it my_{name}"
@@ -211,8 +212,9 @@ class Node:
         own = dict[str, Any]()  # including what its mixins define
         for kind in cls.__mro__[: cls.__mro__.index(parent)]:
             own |= vars(kind)
-        # Claims are functions of the parameters, so they hold for other defaults
-        names = {name for name, value in own.items() if not isinstance(value, Parameter)}
+        # Claims hold for all values of parameters and properties, and so for other defaults
+        declarations = (Parameter, NodeProperty)
+        names = {name for name, value in own.items() if not isinstance(value, declarations)}
         overridden = names.intersection(dir(parent)) - {"label"}
         if "claims" in own or all(name.startswith("__") for name in overridden):
             return
@@ -387,6 +389,19 @@ class Node:
             name = type(record).__name__
             raise TypeError(f"it saves {name}, which is not its record; declare record = {name}")
         self.effects.append(Save(record))
+
+
+NODE_NAMES = frozenset({*dir(Node), *Node.__annotations__})
+
+
+# Not a method, since a new name of `Node` could clash with one of a user's class
+def _check_properties(cls: type[Node]) -> None:
+    """Reject a property that would hide a parameter, a method, or an attribute of `Node`."""
+    for name in declared_properties(cls):
+        hides_method = any(callable(vars(base).get(name)) for base in cls.__mro__)
+        if name in NODE_NAMES or name in cls.parameters or hides_method:
+            why = f"its nodes have something else of that name; call it my_{name}"
+            raise TypeError(f"{cls.__name__}.{name} cannot be a property: {why}")
 
 
 class Replica(Node):

@@ -1,6 +1,8 @@
-"""Declare the options of an algorithm as attributes of its class."""
+"""Declare the options of an algorithm, and the properties of its nodes, in its class."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
+from functools import lru_cache
+from math import isfinite
 from typing import Any
 
 import msgspec
@@ -113,3 +115,34 @@ def sides(meaning: str) -> Any:
         return int(text)
 
     return Parameter("n", "n, or a whole number >= 2", meaning, parse, ("2",))
+
+
+class NodeProperty(msgspec.Struct, frozen=True):
+    """A number that each node has its own value of; `per_node` declares it."""
+
+    default: float
+    meaning: str
+
+    def __get__(self, node: object, owner: type) -> float:
+        """Return the default. Engines set a node's own value, which takes precedence."""
+        return self.default
+
+
+def per_node(default: float, meaning: str) -> Any:
+    """Declare a number that each node has its own value of, such as the charge of its battery.
+
+    After `battery = per_node(100, "charge in percent")`, a node reads `self.battery`. The values
+    come from `--property` or from the graph; without any, each node has the default.
+    """
+    if type(default) not in (int, float) or not isfinite(default):
+        raise TypeError(f"the default of per_node must be a finite number, not {default!r}")
+    return NodeProperty(default, meaning)
+
+
+@lru_cache(maxsize=256)
+def declared_properties(node_class: type) -> Mapping[str, NodeProperty]:
+    """Return the properties that a class declares or inherits, by name."""
+    attributes = dict[str, object]()
+    for base in reversed(node_class.__mro__):
+        attributes |= vars(base)
+    return {name: it for name, it in attributes.items() if isinstance(it, NodeProperty)}

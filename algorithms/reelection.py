@@ -47,9 +47,12 @@ wasted.
 from collections.abc import Callable, Mapping, Sequence, Set
 from typing import Any
 
+from algorithms.effects import Surroundings
 from algorithms.model import Announcement, Id, Key, Message, Node, Port, Position, View
 
 Links = Mapping[Port, tuple[Position, Port]]
+# A node's links, the diameter, and perhaps its surroundings
+World = tuple[Links, int | None] | tuple[Links, int | None, Surroundings]
 
 
 class Newer(Announcement, frozen=True):
@@ -81,8 +84,8 @@ class Reelection(Node):
         ids: ids of all nodes, by position.
         down: positions known to be down at birth.
         world: excluded positions -> the links of this node on the topology of the algorithm, and
-            the diameter if the algorithm knows it.
-        parameters: those of the algorithm, parsed.
+            the diameter and its surroundings if the algorithm knows them.
+        parameters: those of the algorithm, parsed, and this node's properties.
     """
 
     messages = (Newer,)
@@ -98,7 +101,7 @@ class Reelection(Node):
         position: Position,
         ids: Sequence[Id],
         down: tuple[Position, ...],
-        world: Callable[[tuple[Position, ...]], tuple[Links, int | None]],
+        world: Callable[[tuple[Position, ...]], World],
         **parameters: Any,
     ) -> None:
         self.inner_class = node_class
@@ -152,12 +155,12 @@ class Reelection(Node):
 
     def make_inner(self, number: int, down: tuple[Position, ...]) -> Node:
         """Create a fresh node of the algorithm, in a system without the positions `down`."""
-        links, diameter = self.world(down)
+        links, diameter, *surroundings = self.world(down)
         self.links = dict(links)
         live = len(self.ids) - len(down)
         n = live if "n" in self.inner_class.model.knows else None
         seed = f"{self.view.seed}/{number}"
-        view = View(self.view.id, tuple(self.links), n, seed, diameter)
+        view = View(self.view.id, tuple(self.links), n, seed, diameter, *surroundings)
         inner = self.inner_class(view, **self.inner_parameters)
         for name, value in self.kept.items():
             setattr(inner, name, value)

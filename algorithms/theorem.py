@@ -58,7 +58,7 @@ Identity = Literal["unique", "anonymous"]
 Starters = Literal["any", "all"]
 Safety = Literal["instant", "ever", "eventual"]
 Result = Literal["explicit", "implicit"]
-Knowledge = Literal["n", "diameter", "neighbours"]
+Knowledge = Literal["n", "diameter", "neighbours", "delays"]
 MIN_MAX_ID = 8  # the checks of an algorithm need this many nodes
 
 
@@ -74,7 +74,8 @@ class Model(msgspec.Struct, frozen=True):
         failures: what the algorithm itself survives: none, crash (any number), or minority (fewer
             than half down at a time).
         identity: unique or anonymous.
-        knows: which of `n`, `diameter` and `neighbours` (their ids) a node knows.
+        knows: which of `n`, `diameter`, `neighbours` (their ids and properties) and `delays` (of
+            its own links) a node knows.
         start: which nodes may start by themselves: any of them, or all, and then at the same time.
         safety: when there are too many leaders: `instant`, two of one election at the same time;
             `ever`, two of one term, even at different times; `eventual`, never: only in the end

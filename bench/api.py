@@ -111,6 +111,7 @@ def run(  # noqa: PLR0913 (the options of the command)
     dead: Numbers | None = None,
     topology: Iterable[str] | None = None,
     param: Mapping[str, object] | Iterable[str] | None = None,
+    properties: Mapping[str, object] | Iterable[str] | None = None,
     detector: Iterable[str] | None = None,
     delta: Iterable[str] | None = None,
     latency: Path | Iterable[str | Path] | None = None,
@@ -130,7 +131,8 @@ def run(  # noqa: PLR0913 (the options of the command)
     """Run a sweep and return its results, whose `trials` and `kinds` are data frames.
 
     The keywords are the options of `election-bench run` and of a profile, such as `nodes=[4, 8]` or
-    `param={"raft.timeout": "50ms"}`. An option that you leave out comes from the profile.
+    `param={"raft.timeout": "50ms"}`. `--property` is `properties={"battery": [20, 90, 50]}`. An
+    option that you leave out comes from the profile.
 
     Parameters:
         out: the directory of the results; by default a new one in `results`.

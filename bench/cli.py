@@ -19,6 +19,7 @@ from bench.commands.click_option_types import (
     list_option,
     one_option,
     param_option,
+    property_option,
     was_typed,
 )
 from bench.commands.completion import complete_algorithms
@@ -114,6 +115,10 @@ TOPOLOGY_HELP = (
     "For algorithms on any graph: grid, torus, hypercube, random regular, tree, or links such as "
     "0-1/1-2.  [default: grid]"
 )
+PROPERTY_HELP = (
+    "A number that each node has: battery=20/90/50 by position, battery=uniform:10:100, or battery "
+    "for that node attribute of the graph. Adds the column leader_battery. May be repeated."
+)
 RESULTS_HELP = "Directory of the results.  [default: results/<time>]"
 port_option = one_option(
     "--port", type=click.IntRange(1, 65535), help="Port of the page.  [default: any free one]"
@@ -148,6 +153,7 @@ no_browser_option = click.option("--no-browser", is_flag=True, help="Only print 
 @list_option("--dead", metavar="NODES", help="Positions that are down from the start, such as 0,3.")
 @one_option("--topology", help=TOPOLOGY_HELP)
 @param_option("raft.timeout=50ms,100ms")
+@property_option(PROPERTY_HELP)
 @list_option(
     "--detector",
     metavar="DETECTORS",

@@ -111,6 +111,11 @@ def param_option(example: str) -> Decorator:
     return click.option("--param", multiple=True, metavar="NAME=VALUE", help=help)
 
 
+def property_option(help: str) -> Decorator:
+    """Create `--property`, which gives the nodes their values of a property."""
+    return list_option("--property", "--properties", "properties", metavar="NAME=VALUES", help=help)
+
+
 def json_option(help: str) -> Decorator:
     """Create `--json`, whose value is a stream to standard output, or None.
 

@@ -25,7 +25,7 @@ from bench.runs.storage.reader import read_manifest, read_rows, stored_events
 from bench.runs.storage.rerun_commands import format_replay, format_resume
 from bench.runs.storage.writer import Run
 from bench.runs.sweep import store_projections, sweep
-from bench.trial.row import Row, SystemTrial
+from bench.trial.row import Row, SystemTrial, list_cells
 from bench.trial.tolerated_failure_rate import FailureRateTracker
 
 if TYPE_CHECKING:
@@ -129,7 +129,7 @@ def run_and_show(  # noqa: PLR0913
         for planned, row in sweep(run, settings, progress.begin, cluster, budget, progress.plan):
             progress.finish(planned)
             if as_json:
-                click.echo(msgspec.json.encode(row), file=as_json)
+                click.echo(msgspec.json.encode(list_cells(row)), file=as_json)
             verdict.note(planned, row)
         progress.measure_pace()
         if settings.project:
@@ -278,7 +278,7 @@ def replay_and_show(folder: Path, trial: int, named: str, as_json: TextIO | None
     for change in describe_source_changes(read_manifest(folder), row.algorithm):
         click.echo(f"election-bench: {change}", err=True)
     if as_json:
-        click.echo(msgspec.json.encode(row), file=as_json)
+        click.echo(msgspec.json.encode(list_cells(row)), file=as_json)
         return int(row.is_broken)
     stored = next((row for row in read_rows(folder) if row.trial == trial), row)
     what = (row.algorithm, f"n={row.n}", row.fault, row.detector, f"seed {row.seed}")

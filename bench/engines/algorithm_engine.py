@@ -60,6 +60,7 @@ class AlgorithmEngine(Engine):
             "latency",
             "loss",
             "within_model",
+            "properties",
         }
     )
 
@@ -115,6 +116,7 @@ class AlgorithmEngine(Engine):
             detector=detector,
             all_start=options.get("initiators") == "all" and ids in EXTREMES,
             parameters=parameters,
+            properties=options.get("properties", ""),
         )
         check_topology(settings.topology, node_classes)
         check_parameters(settings)

@@ -29,10 +29,11 @@ from bench.runs.storage.reader import (
 from bench.runs.storage.writer import Run
 from bench.trial.events import Log
 from bench.trial.loader.checksums import find_changed
-from bench.trial.row import GRID_COLUMNS, SCHEMA, KindCount, Row, SystemTrial, Trial
+from bench.trial.row import GRID_COLUMNS, SCHEMA, KindCount, Row, SystemTrial, Trial, list_cells
 
 # Columns in which equal simulations of two runs may differ
-RUN_SPECIFIC_COLUMNS = ("run", "trial", "rep", "load", *GRID_COLUMNS.values())
+RUN_SPECIFIC_COLUMNS = {"run", "trial", "rep", "load", *GRID_COLUMNS.values()}
+RUN_SPECIFIC_COLUMNS.remove("option_properties")  # no other cell has the values of all nodes
 
 
 class Joined(NamedTuple):
@@ -161,9 +162,7 @@ def check_no_duplicates(parts: Iterable[Part]) -> None:
 
 def simulation_key(row: Row) -> tuple[Any, ...]:
     """Return a key that is equal for the same simulation in different runs."""
-    return tuple(
-        getattr(row, name) for name in row.__struct_fields__ if name not in RUN_SPECIFIC_COLUMNS
-    )
+    return tuple(cell for name, cell in list_cells(row).items() if name not in RUN_SPECIFIC_COLUMNS)
 
 
 def read_logs(kept: Iterable[tuple[Path, int, int]]) -> Iterator[Log]:

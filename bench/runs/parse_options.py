@@ -25,6 +25,7 @@ from bench.trial.network.latency import (
     seconds,
 )
 from bench.trial.network.topology import GRAPHS, names_graph
+from bench.trial.properties import format_properties, parse_properties
 from bench.trial.resolve import Configurable
 
 
@@ -214,6 +215,12 @@ def _parse_cores(value: Any) -> str:
     return text
 
 
+def normalize_properties(value: Any) -> str:
+    """Return `--property` in the one spelling that a run stores."""
+    with reading("--property"):
+        return format_properties(parse_properties(_parse_list(value)))
+
+
 def _parse_switch(value: Any) -> bool:
     if str(value).lower() not in ("true", "false"):
         raise ValueError(f"{value!r} is neither true nor false")
@@ -249,6 +256,7 @@ OPTIONS = {
     "costs": Option(str, str, '"results/latest"'),
     "project": Option(_parse_switch, bool, "true"),
     "param": Option(parse_assignments, _WORDS, '["raft.timeout=50ms,100ms"]'),
+    "properties": Option(normalize_properties, _WORDS, '["battery=uniform:10:100"]'),
 }
 
 

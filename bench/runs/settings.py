@@ -11,6 +11,7 @@ import msgspec
 
 from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
 from bench._support.shell_commands import format_arguments, format_command
+from bench.engines.base.grid_properties import add_declared
 from bench.engines.base.interface import Engine, PageSection, Settings
 from bench.engines.base.options import Options
 from bench.engines.base.validate_grid import check_start
@@ -109,7 +110,7 @@ def choose_settings(options: dict[str, Any], profile: str, spread: bool = False)
     """
     check_known(options, "run has been given")
     forget_measurements()
-    settings = fit_delta(apply_profile(options, profile), options, profile)
+    settings = share_properties(fit_delta(apply_profile(options, profile), options, profile))
     if spread:
         # Report what can never work before what is merely not installed
         check_distributable(settings)
@@ -191,8 +192,8 @@ def join_grids(grids: Sequence[Settings], project: bool, brief: bool = False) ->
 
 
 def without_layout(settings: Settings) -> Settings:
-    """Return settings without the keys that arrange the report, and change no trial."""
-    grids = [msgspec.structs.replace(grid, section="") for grid in settings.grids]
+    """Return settings without the keys that arrange the report, or that algorithms declare."""
+    grids = [msgspec.structs.replace(grid, section="", declared={}) for grid in settings.grids]
     return join_grids(grids, settings.project)
 
 
@@ -226,6 +227,17 @@ def make_settings(options: Mapping[str, Any], profile: str, chosen: bool = True)
     # This refuses too many trials
     Schedule(settings, {})
     return settings
+
+
+def share_properties(settings: Settings) -> Settings:
+    """Give each grid of a new run the node properties that any of its algorithms declares."""
+    grids = settings.grids
+    own = [grid for grid in grids if "properties" in get_engine(grid.engine).options]
+    algorithms = list(dict.fromkeys(name for grid in own for name in grid.algorithms))
+    engines = {grid.engine for grid in own}
+    with reading("--property"):
+        shared = [add_declared(it, algorithms) if it.engine in engines else it for it in grids]
+    return join_grids(shared, settings.project, settings.brief)
 
 
 def name_section(grid: Settings, section: str) -> Settings:
@@ -408,7 +420,7 @@ def settings_of(manifest: Manifest, named: str) -> Settings:
 def options_of(settings: Settings) -> dict[str, Any]:
     """Return the options that `make_settings` turns into `settings`."""
     options: dict[str, Any] = msgspec.to_builtins(settings)
-    del options["profile"], options["old_rules"]
+    del options["profile"], options["old_rules"], options["declared"]
     # The best and the worst ids bring their own initiators, unless the option is given
     if not options.pop("all_start") and settings.initiators == "all" and settings.ids in EXTREMES:
         del options["initiators"]

@@ -14,7 +14,7 @@ from bench.runs.engine_registry import get_engine
 from bench.runs.plan.trial_numbering import Schedule, add_conditions
 from bench.runs.plan.value_sweep import expand_options
 from bench.runs.run_warnings import explain_horizon
-from bench.runs.settings import make_settings, settings_of
+from bench.runs.settings import make_settings, settings_of, share_properties
 from bench.runs.storage.reader import read_manifest, read_rows
 from bench.trial.events import Log
 from bench.trial.failure_detector import split_detectors
@@ -69,7 +69,7 @@ def single_trial_settings(options: Mapping[str, Any]) -> Settings:
         raise BadInputError("--ids: only one trial is shown; give one arrangement")
     if settings.also:
         raise BadInputError("--param: only one trial is shown; give each parameter one value")
-    return settings
+    return share_properties(settings)
 
 
 def run_one(options: Mapping[str, Any]) -> tuple[Log, bool]:

@@ -96,8 +96,8 @@ def list_needs(model: Model) -> list[str]:
         needs.append("all ids" if model.topology == "complete" else "neighbours' ids")
     elif "n" in model.knows:
         needs.append("the size n")
-    if "diameter" in model.knows:
-        needs.append("the diameter")
+    further = {"diameter": "the diameter", "delays": "link delays"}
+    needs += [words for what, words in further.items() if what in model.knows]
     if model.timing == "synchronous":
         needs.append("synchrony")
     if model.failures == "minority":

@@ -10,12 +10,14 @@ from msgspec.structs import replace
 
 from algorithms import ALGORITHMS
 from algorithms.model import NamedVariant, Node, Parameter, Periodic
+from algorithms.parameter import declared_properties
 from bench._support.exec_errors import explain_format
 from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
 from bench.errors import LoadError
 from bench.trial.loader.infer_class_name import has_directory, list_algorithm_classes, split_name
 from bench.trial.loader.origin import Origin, find_origin, is_built_in, origins
 from bench.trial.loader.user_classes import forget_changed, load_class
+from bench.trial.properties import check_column
 
 # What a user's algorithm draws from beside `rng`, such as `random`; by the name of the algorithm
 SHARED_RNGS: dict[str, list[Any]] = {}
@@ -126,6 +128,8 @@ def prepare_class(name: str) -> type[Node]:
     from bench.trial.guards.message_copy import has_undeclared_parts
 
     check_pulse(name, found)
+    for declared in declared_properties(found):
+        check_column(declared)
     isolate_nodes(found)
     rngs = check_determinism(found)
     if rngs:

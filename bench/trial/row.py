@@ -39,6 +39,7 @@ from bench.trial.fault_log import format_fault_log
 from bench.trial.faults.parser import Faults
 from bench.trial.faults.planner import is_covered
 from bench.trial.parameter_units import join_parameters
+from bench.trial.properties import leader_column
 from bench.trial.scenario import Scenario, allows_recovery
 
 SCHEMA = 6
@@ -200,6 +201,9 @@ class Trial(Row, kw_only=True):
     option_detector: str = ""
     option_delta: str = ""
     section: str = ""  # the `PageSection` that its grid names
+    option_properties: str = ""
+    # Not one column, but one for each node property: the leader's values by `leader_column`
+    leader_values: dict[str, float] = {}
 
     @property
     def unaccounted(self) -> int:
@@ -266,10 +270,19 @@ class SystemTrial(Row, kw_only=True):
         return (failed or bool(self.refused_acts)) and not self.invalid_reason
 
 
-COLUMNS = tuple(dict.fromkeys((*Trial.__struct_fields__, *SystemTrial.__struct_fields__)))
+LEADER_VALUES = "leader_values"
+_FIELDS = dict.fromkeys((*Trial.__struct_fields__, *SystemTrial.__struct_fields__))
+COLUMNS = tuple(name for name in _FIELDS if name != LEADER_VALUES)  # those that every run has
 # The columns that are copied from the grid, by the field of its `Settings`
 OPTION_COLUMNS = {it.removeprefix("option_"): it for it in COLUMNS if it.startswith("option_")}
 GRID_COLUMNS = OPTION_COLUMNS | {"section": "section"}
+
+
+def list_cells(row: Row) -> dict[str, Any]:
+    """Return the cells of a row by column."""
+    cells = msgspec.structs.asdict(row)
+    values: dict[str, float] = cells.pop(LEADER_VALUES, {})
+    return cells | values
 
 
 class KindCount(msgspec.Struct, frozen=True, rename={"kind_class": "class"}):
@@ -449,6 +462,15 @@ def measure_phases(
     return phases
 
 
+def read_leader_values(scenario: Scenario, leader: Id | None) -> dict[str, float]:
+    """Return the leader's value of each node property, by column."""
+    properties = scenario.node_properties
+    position = scenario.position_of(leader) if properties else None
+    if position is None:
+        return {}
+    return {leader_column(name): values[position] for name, values in properties.items()}
+
+
 # The last four arguments say where the row belongs, and are columns of it
 def make_row(  # noqa: PLR0913
     execution: Execution,
@@ -531,6 +553,7 @@ def make_row(  # noqa: PLR0913
         no_quorum=0 < len(execution.live) < scenario.n - model.spares(scenario.n),
         **measure_availability(execution, scenario)._asdict(),
         log_lost=execution.log_lost,
+        leader_values=read_leader_values(scenario, outcome.leader),
         **execution.measured,
     )
     return row, kinds

@@ -12,6 +12,7 @@ from bench.trial.faults.plan import Crash
 from bench.trial.ids_initiators_seed import EXTREMES, SPREAD, choose_by_rank, fault_seed
 from bench.trial.network.latency import collect_measurements, read_matrix, seconds
 from bench.trial.parameter_units import durations
+from bench.trial.properties import choose_values
 from bench.trial.scenario import (
     Scenario,
     check_ids,
@@ -46,6 +47,7 @@ def make_grid_scenario(  # noqa: PLR0913
         ids, _ = choose_ids(settings.ids, find_algorithm(algorithm), n, seed)
         initiators = name_initiators(settings, algorithm, n, seed)
     check_ids(algorithm, ids)
+    properties = choose_values(settings.properties, settings.declared, settings.topology, n, seed)
     if initiators == SPREAD:
         initiators = str(choose_by_rank(ids, settings.dead, even_phase(rep)))
     if settings.independent_faults:
@@ -73,6 +75,7 @@ def make_grid_scenario(  # noqa: PLR0913
         phase=even_phase(rep) if settings.even_phases and settings.trials > 1 else msgspec.UNSET,
         measurements=measurements or msgspec.UNSET,
         old_rules=settings.old_rules,
+        properties=properties or msgspec.UNSET,
     )
     choose_initiators(initiators, scenario.live, seed)
     if settings.horizon != "auto":

@@ -19,6 +19,7 @@ from bench.trial.events import Event, Log
 from bench.trial.failure_detector import Detector
 from bench.trial.faults.parser import Faults, list_delays, parse_joined
 from bench.trial.faults.plan import Injection
+from bench.trial.properties import list_columns
 from bench.trial.resolve import is_users_code
 from bench.trial.row import KindCount, Row
 from bench.trial.scenario import Scenario
@@ -62,6 +63,8 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True):
     even_phases: bool = False  # spread the faults of a cell evenly over the heartbeat period
     independent_faults: bool = False  # under each fault, the nodes draw other random numbers
     parameters: dict[str, dict[str, str]] = {}
+    properties: str = ""  # `--property`, as `format_properties` writes it
+    declared: dict[str, float] = {}  # the defaults of the properties of all algorithms of the run
     cores: str = ""  # that simulated nodes share: a number, or `each`; empty without CPU costs
     costs: str = ""  # the run whose CPU time gives those costs; empty for a calibration
     project: bool = False  # whether the run ends with `store_projections`
@@ -88,6 +91,12 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True):
             for fault in grid.faults:
                 found += list_delays(parse_joined(fault))
         return found
+
+    @property
+    def property_columns(self) -> list[str]:
+        """Return the columns of the run's node properties, such as `leader_battery`."""
+        columns = (list_columns(grid.properties, grid.declared) for grid in self.grids)
+        return sorted(set().union(*columns))
 
     @property
     def algorithm_arguments(self) -> tuple[str, ...]:

@@ -5,8 +5,10 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any
 
+from algorithms.effects import Surroundings
 from algorithms.model import NEXT, Id, Model, Node, Port, Position, View
-from algorithms.reelection import Links, Reelection
+from algorithms.parameter import declared_properties
+from algorithms.reelection import Links, Reelection, World
 from bench.trial.network.topology import TOPOLOGIES, Distances, LinkBuilder
 from bench.trial.resolve import SHARED_RNGS
 from bench.trial.scenario import Scenario
@@ -24,6 +26,11 @@ class NetworkView:
         self.ids = scenario.ids
         self.named = "neighbours" in model.knows
         self.knows_diameter = "diameter" in model.knows
+        self.knows_delays = "delays" in model.knows
+        self.properties = {
+            name: scenario.values_of(name) for name in declared_properties(node_class)
+        }
+        self.has_surroundings = self.knows_delays or (self.named and bool(self.properties))
         self.is_on_graph = model.is_on_graph
         self.links_of: LinkBuilder = TOPOLOGIES.get(model.topology, self.links_on_graph)
         if self.is_on_graph:
@@ -44,10 +51,35 @@ class NetworkView:
         self,
         position: Position,
         excluded: tuple[Position, ...],
-    ) -> tuple[Links, int | None]:
-        """Return a node's links and the diameter, without some nodes."""
+    ) -> World:
+        """Return a node's links, the diameter and its surroundings, without some nodes."""
         links = self.links_of(position, excluded, self.ids, self.named)
-        return links, self.diameter_without(excluded)
+        diameter = self.diameter_without(excluded)
+        if self.has_surroundings:
+            return links, diameter, self.surroundings_of(position, links)
+        return links, diameter
+
+    def surroundings_of(self, position: Position, links: Links) -> Surroundings:
+        """Return what a node knows about its links and the nodes behind them."""
+        peers = {port: peer for port, (peer, _) in links.items()}
+        delays = None
+        if self.knows_delays:
+            delays = {port: self.delay_between(position, peer) for port, peer in peers.items()}
+        if not self.named:
+            return Surroundings(delays, None)
+        properties = {}
+        for name, values in self.properties.items():
+            properties[name] = {port: values[peer] for port, peer in peers.items()}
+        return Surroundings(delays, properties)
+
+    def delay_between(self, source: Position, target: Position) -> float:
+        """Return the mean one-way delay of a link in delta, or 1 if links have no stated delay."""
+        delay_s = self.scenario.mean_delay(source, target)
+        return 1.0 if delay_s is None else delay_s / self.scenario.delta
+
+    def add_properties(self, parameters: dict[str, Any], position: Position) -> dict[str, Any]:
+        """Return the parameters together with the properties of one node."""
+        return parameters | {name: values[position] for name, values in self.properties.items()}
 
 
 def node_maker(
@@ -85,7 +117,9 @@ def _make_reelected(
     """Return a factory for nodes that are wrapped in `Reelection`."""
     ids = scenario.ids
     down = scenario.dead
-    look_around = NetworkView(scenario, node_class).view_from
+    around = NetworkView(scenario, node_class)
+    look_around = around.view_from
+    has_properties = bool(around.properties)
     anonymous = node_class.model.identity == "anonymous"
     has_heartbeats = scenario.detector_timing is not None
     is_disconnected = scenario.is_disconnected
@@ -95,7 +129,8 @@ def _make_reelected(
         seed = f"{scenario.seed}/{position}/{incarnation}"
         view = View(identity, (), len(ids), seed)
         look = partial(look_around, position)
-        node = Reelection(view, node_class, position, ids, down, look, **parameters)
+        own = around.add_properties(parameters, position) if has_properties else parameters
+        node = Reelection(view, node_class, position, ids, down, look, **own)
         node.has_heartbeats = has_heartbeats
         node.is_disconnected = is_disconnected
         node.heartbeats_decide = scenario.old_rules
@@ -129,6 +164,8 @@ def _make_alone(
     named = around.named
     anonymous = model.identity == "anonymous"
     is_ring = is_fast and model.topology == "unidirectional ring"
+    has_properties = bool(around.properties)
+    has_surroundings = around.has_surroundings
     told = suspects_dead_nodes(model)
 
     # Nodes are as `Reelection` would make them for its first election, without those that are down
@@ -155,7 +192,11 @@ def _make_alone(
             # `type(…) is`, because `isinstance` takes 120 ns if it is False
             ports = links.ports if type(links) is Distances else tuple(links)
         seed = f"{seed_begins}{position}/{incarnation}{seed_ends}"
-        node = node_class(View(identity, ports, n, seed, diameter), **parameters)
+        surroundings = None
+        if has_surroundings:
+            surroundings = around.surroundings_of(position, links_of(position, down, ids, named))
+        own = around.add_properties(parameters, position) if has_properties else parameters
+        node = node_class(View(identity, ports, n, seed, diameter, surroundings), **own)
         node.key = key
         if not is_ring:
             node.links = links

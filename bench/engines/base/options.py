@@ -55,6 +55,7 @@ class Options(TypedDict, total=False):
     costs: str
     project: bool
     param: tuple[Assignment, ...]
+    properties: str
 
 
 def read_common(options: Options, plans: Sequence[Faults], profile: str) -> dict[str, Any]:

@@ -24,6 +24,7 @@ from bench.trial.ids_initiators_seed import EXTREMES
 from bench.trial.network.partial_connectivity import size_problem
 from bench.trial.network.topology import choose_graph, get_graph
 from bench.trial.parameter_units import max_delta
+from bench.trial.properties import choose_values
 from bench.trial.scenario import find_algorithm
 
 MAX_GRAPH_NODES = 1_000_000  # a graph takes 500 bytes per node
@@ -40,6 +41,7 @@ def check_settings(settings: Settings) -> None:
         check_live(settings, n)
         check_targets(settings, n)
         check_survivors(settings, n)
+        check_properties(settings, n)
         check_scenarios(settings, n)
 
 
@@ -124,6 +126,12 @@ def check_survivors(settings: Settings, n: int) -> None:
         if any(fault.name not in LINK_FAULT_NAMES for fault in parse_joined(plan)):
             outcome = f"with {live} alive would leave no node; use more --nodes"
             raise BadInputError(f"--faults: {plan} at n = {n} {outcome}")
+
+
+def check_properties(settings: Settings, n: int) -> None:
+    """Check that each property has a value for each of `n` nodes."""
+    with reading("--property"):
+        choose_values(settings.properties, {}, settings.topology, n, settings.seed)
 
 
 def check_scenarios(settings: Settings, n: int) -> None:

@@ -31,7 +31,10 @@ from bench.trial.parameter_units import join_parameters, normalize_value, split_
 Value = float | str
 
 # Their values name things, even if they look like numbers
-CATEGORICAL = ("algorithm", "fault", "engine", "detector", "ids", "initiators", "dead", "topology")
+CATEGORICAL = (
+    *("algorithm", "fault", "engine", "detector", "ids", "initiators", "dead", "topology"),
+    "properties",
+)
 # A trial without such a fault is the start of its sweep
 ZERO_IF_ABSENT = ("loss", "duplicate", "reorder", "delay", "write")
 WORDS = {"n": "cluster size", "delta": "δ", "latency": "link latency", "delay": "link delay"}

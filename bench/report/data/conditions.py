@@ -24,7 +24,7 @@ from bench.trial.row import NEW_RULES_SCHEMA
 EQUAL_AMONG = {
     # Their formulas and times are not comparable anywhere
     **{name: ["real"] for name in ("engine", "initiators")},
-    **{name: ["real", "n", "fault"] for name in ("ids", "latency", "cores")},
+    **{name: ["real", "n", "fault"] for name in ("ids", "latency", "cores", "properties")},
 }
 # Two runs may differ in these. They set cells apart only where one run has several values
 LOOSE_CONDITIONS = ("delta", "engine")

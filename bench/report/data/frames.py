@@ -17,7 +17,7 @@ import pandas as pd
 import bench.services as services
 from bench._support.host.info import read_memory
 from bench.errors import BadInputError, ElectionBenchError
-from bench.runs.storage.reader import KINDS_TABLE, TRIALS_TABLE
+from bench.runs.storage.reader import KINDS_TABLE, read_trials_layout
 from bench.runs.storage.tolerant_csv_reader import (
     MAX_CELL_CHARS,
     Item,
@@ -25,7 +25,7 @@ from bench.runs.storage.tolerant_csv_reader import (
     parse_line,
     read_header,
 )
-from bench.trial.row import KindCount, SystemTrial, Trial
+from bench.trial.row import LEADER_VALUES, KindCount, SystemTrial, Trial
 from bench.trial.tolerated_failure_rate import FailureRateTracker
 
 CHUNK_ROWS = 2000
@@ -38,6 +38,7 @@ _TYPES: dict[type, Any] = {int: "int64", float: "float64", bool: "bool", str: "s
 _TYPES_WITH_GAPS: dict[type, Any] = {int: "float64", float: "float64", bool: "boolean"}
 
 TRIAL_COLUMNS = get_type_hints(SystemTrial) | get_type_hints(Trial)
+del TRIAL_COLUMNS[LEADER_VALUES]
 KIND_COLUMNS = get_type_hints(KindCount)
 # No figure, table or sentence reads these, so compact frames leave them out
 UNREPORTED_COLUMNS = (
@@ -84,7 +85,7 @@ def stream_frames(folder: Path, finished: bool, compact: bool) -> Frames | None:
     """
     is_large = count_stored_bytes(folder) >= MIN_COMPACT_BYTES
     try:
-        rows = _stream_rows(folder / "trials.csv", TRIALS_TABLE, finished)
+        rows = _stream_rows(folder / "trials.csv", read_trials_layout(folder), finished)
         counts = _stream_rows(folder / "kinds.csv", KINDS_TABLE, finished)
         frames = make_frames(rows, counts, compact and is_large)
     except IrregularTableError:
@@ -127,7 +128,9 @@ def make_frames(
     wanted = {name: kind for name, kind in TRIAL_COLUMNS.items() if name not in omitted}
     failure_rates = FailureRateTracker()
     columns = defaultdict[str, list["pd.Series[Any]"]](list)
+    leader_values = list[pd.DataFrame]()
     for chunk in _split(rows):
+        leader_values.append(_tabulate_leader_values(chunk))
         _append_columns(columns, chunk, wanted, compact)
         reasons = [row.invalid_reason or "" for row in chunk]
         columns["invalid_reason"].append(pd.Series(reasons, dtype="str"))
@@ -139,12 +142,19 @@ def make_frames(
         for row in chunk:
             failure_rates.note(row)
     trials = _join(columns)
+    for column, values in pd.concat(leader_values, ignore_index=True).items():
+        trials[column] = values
     # A cell that exceeds its tolerated failure rate also shows an error
     trials["broken"] |= trials["trial"].isin([row.trial for row in failure_rates.excess_failures()])
 
     for some_counts in _split(counts):
         _append_columns(columns, some_counts, KIND_COLUMNS, compact)
     return Frames(trials, _join(columns).rename(columns={"kind_class": "class"}))
+
+
+def _tabulate_leader_values(rows: Sequence[Trial | SystemTrial]) -> pd.DataFrame:
+    """Return the leaders' values, with a column for each node property."""
+    return pd.DataFrame([getattr(row, LEADER_VALUES, {}) for row in rows], dtype=float)
 
 
 def _split(rows: Iterable[Item]) -> Iterator[list[Item]]:

@@ -58,6 +58,8 @@ def load_results(
     if manifest.order:  # trials ran shuffled, and are shown in the order of the settings
         trials = trials.sort_values("trial", ignore_index=True)
 
+    for column in manifest.list_property_columns():
+        trials[column] = trials.get(column, np.nan)  # no trial may have elected a leader
     trials["fault_spec"] = trials["fault"]
     _add_validity(trials)
     trials["leader_faults"] = count_logged(trials, lambda entry: entry.removes_leader)

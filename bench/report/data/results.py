@@ -154,6 +154,10 @@ class Results:
         """Return what was run, with which code, and on which machine."""
         return Manifest.parse(self.manifest)
 
+    def list_property_columns(self) -> list[str]:
+        """List the columns of `trials` for node properties, such as `leader_battery`, by name."""
+        return self.metadata.list_property_columns()
+
     # -- names -----------------------------------------------------------------------------------
 
     def conditions(self, fault: str) -> Conditions:

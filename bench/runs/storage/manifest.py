@@ -111,6 +111,7 @@ class Manifest(Struct):
         others = {key: stored[key] for key in stored if key not in cls.__struct_fields__}
         manifest = convert({**stored, "other_keys": others}, cls, str_keys=True)
         manifest.parse_hosts()
+        manifest.list_property_columns()
         if manifest.settings and manifest.schema < NEW_RULES_SCHEMA:
             manifest.settings = _with_old_rules(manifest.settings)
         if manifest.settings and "brief" not in stored["settings"]:
@@ -123,6 +124,10 @@ class Manifest(Struct):
     def parse_hosts(self) -> dict[str, Host]:
         """Return what a report reads of `hosts`, which stays plain for the engines."""
         return convert(self.hosts, dict[str, Host])
+
+    def list_property_columns(self) -> list[str]:
+        """List the columns that `trials.csv` has for node properties, after all others."""
+        return self.settings.property_columns if self.settings else []
 
     def as_stored(self) -> dict[str, Any]:
         """Return the plain types of `manifest.json`."""

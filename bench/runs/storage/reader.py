@@ -1,6 +1,8 @@
 """Read and validate the files of a run, which may be damaged or untrusted."""
 
 import re
+from collections.abc import Iterable
+from functools import partial
 from operator import attrgetter
 from pathlib import Path
 from typing import Any
@@ -26,7 +28,7 @@ from bench.trial.events import Log, decode_events
 from bench.trial.execution_record import TrialVerdict
 from bench.trial.failure_detector import parse_detector
 from bench.trial.faults.catalogue import FAULTS
-from bench.trial.row import SCHEMA, KindCount, Row, SystemTrial, Trial
+from bench.trial.row import LEADER_VALUES, SCHEMA, KindCount, Row, SystemTrial, Trial
 
 KIND_COLUMNS = ("trial", "kind", "class", "count", "bytes")
 # Columns with numbers and commas
@@ -107,6 +109,7 @@ def _check_row(row: Trial | SystemTrial) -> None:
 
 
 ROW_KINDS = _list_kinds(SystemTrial, Trial)
+del ROW_KINDS[LEADER_VALUES]
 # Without their cells, every figure and sentence of a report is the same
 OPTIONAL_COLUMNS = frozenset(
     ("quiet_s", "load", "churn", "leaders", "elections", "service_cpu", "service_writes_s")
@@ -134,6 +137,20 @@ def _read_manifest_or_empty(folder: Path) -> Manifest:
         return Manifest()
 
 
+def read_trials_layout(folder: Path) -> Layout[Trial | SystemTrial]:
+    """Return the layout of a run's `trials.csv`, which has a column for each node property."""
+    columns = _read_manifest_or_empty(folder).list_property_columns()
+    if not columns:
+        return TRIALS_TABLE
+    kinds = ROW_KINDS | dict.fromkeys(columns, float)
+    return TRIALS_TABLE._replace(kinds=kinds, convert=partial(_convert_with_values, columns))
+
+
+def _convert_with_values(columns: Iterable[str], cells: dict[str, Any]) -> Trial | SystemTrial:
+    values = {column: cells.pop(column) for column in columns if column in cells}
+    return _convert_row(cells | {LEADER_VALUES: values})
+
+
 def _count_finished(folder: Path) -> int:
     """Return how many trials a finished run had, or 0 if it is unfinished.
 
@@ -146,7 +163,7 @@ def _count_finished(folder: Path) -> int:
 def read_rows(folder: Path) -> list[Trial | SystemTrial]:
     """Read the finished trials of a run in stored order."""
     path = folder / "trials.csv"
-    rows = read_table(path, TRIALS_TABLE, whole=_count_finished(folder) > 0)
+    rows = read_table(path, read_trials_layout(folder), whole=_count_finished(folder) > 0)
     if any(may_be_rounded(row.seed) for row in rows):
         with reading(f"cannot read {str(path)!r}"):
             rows = restore_seeds(rows, _read_manifest_or_empty(folder))
@@ -176,7 +193,7 @@ def check_readable(folder: Path, every_cell: bool = False) -> None:
     """
     there = _count_finished(folder)
     whole = there > 0
-    trials = scan_table(folder / "trials.csv", TRIALS_TABLE, whole)
+    trials = scan_table(folder / "trials.csv", read_trials_layout(folder), whole)
     # To run its trials again loses nothing, but a page with fewer would replace one with all
     if len(trials.rows) + len(trials.problems) < there and not every_cell:
         again = format_resume(folder, read_manifest(folder))

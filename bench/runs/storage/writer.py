@@ -32,7 +32,7 @@ from bench.runs.storage.reader import (
 )
 from bench.runs.storage.tolerant_csv_reader import read_file
 from bench.trial.events import Log, encode_events
-from bench.trial.row import COLUMNS, SCHEMA, KindCount, Row
+from bench.trial.row import COLUMNS, SCHEMA, KindCount, Row, list_cells
 
 fcntl: Any = None
 # Windows cannot lock a folder, and two commands must not write to one run there
@@ -52,10 +52,11 @@ def _line(values: Iterable[Any]) -> bytes:
     return text.encode(errors="replace") + b"\n"
 
 
-def _row_line(row: Row) -> bytes:
+def _row_line(row: Row, columns: Iterable[str] = COLUMNS) -> bytes:
+    values = list_cells(row)
     cells = []
-    for column in COLUMNS:
-        cell = getattr(row, column, None)
+    for column in columns:
+        cell = values.get(column)
         if cell and column in LIST_COLUMNS:
             # Spreadsheets would take 1,234 for one number
             cell = cell.replace(",", ", ")
@@ -113,6 +114,7 @@ class Run:
     def __init__(self, folder: Path) -> None:
         self.folder = folder
         self.manifest = Manifest()
+        self.columns = COLUMNS  # of `trials.csv`
         # The trials that are stored, in the order of their rows
         self.done: dict[int, None] = {}
         try:
@@ -223,7 +225,8 @@ class Run:
         """Replace both tables."""
         kind_lines = [_line(KIND_COLUMNS), *map(_kind_line, kinds)]
         _replace_table(self.folder / "kinds.csv", kind_lines)
-        row_lines = [_line(COLUMNS), *map(_row_line, rows)]
+        self.columns = (*COLUMNS, *self.manifest.list_property_columns())
+        row_lines = [_line(self.columns), *(_row_line(row, self.columns) for row in rows)]
         _replace_table(self.folder / "trials.csv", row_lines)
 
     def fill(self, rows: Iterable[Row], kinds: Iterable[KindCount], logs: Iterable[Log]) -> None:
@@ -239,7 +242,7 @@ class Run:
         kind_lines = b"".join(map(_kind_line, kinds))
         append_to_file(self.folder / "kinds.csv", kind_lines)
         # Last, because this makes the trial count
-        append_to_file(self.folder / "trials.csv", _row_line(row))
+        append_to_file(self.folder / "trials.csv", _row_line(row, self.columns))
         self.done[row.trial] = None
 
     def store_events(self, log: Log) -> None:

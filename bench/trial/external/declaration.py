@@ -70,6 +70,8 @@ class Assumptions(msgspec.Struct, forbid_unknown_fields=True):
 
     def __post_init__(self) -> None:
         self.make_model()  # it raises a ValueError for any other word
+        if "delays" in self.knows:
+            raise ValueError("knows cannot be 'delays': only a class in Python can read them")
 
     def make_model(self) -> Model:
         """Convert the assumptions to a `Model`."""

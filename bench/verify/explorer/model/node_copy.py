@@ -56,7 +56,7 @@ def _copy_attributes(node: Node, memo: Memo) -> Node:
 def is_flat_constant(value: Any) -> bool:
     """Return whether a value is a tuple, frozenset or view that holds nothing mutable."""
     if type(value) is View:
-        return type(value.ports) in (tuple, range)
+        return type(value.ports) in (tuple, range) and value.surroundings is None
     return type(value) in (tuple, frozenset) and SHARED_TYPES.issuperset(map(type, value))
 
 

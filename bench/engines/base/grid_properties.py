@@ -1,0 +1,61 @@
+"""Find the node properties of a run, and check them against its algorithms."""
+
+from collections.abc import Mapping, Sequence
+from difflib import get_close_matches
+
+from msgspec.structs import replace
+
+from algorithms.node import NODE_NAMES
+from algorithms.parameter import declared_properties
+from bench.engines.base.interface import Settings
+from bench.trial.network.latency import get_given_graph
+from bench.trial.properties import leader_column, parse_properties
+from bench.trial.resolve import find_algorithm
+
+MISSPELLING_CUTOFF = 0.75  # difflib ratio
+
+
+def add_declared(grid: Settings, algorithms: Sequence[str]) -> Settings:
+    """Return a grid with the properties that any of the run's `algorithms` declares.
+
+    Raises:
+        ValueError: if the grid's properties do not suit the algorithms.
+    """
+    check_names(grid.properties, algorithms)
+    graph = get_given_graph(grid.topology)
+    with_values = {*parse_properties(grid.properties), *(graph.attributes if graph else ())}
+    defaults = dict[str, float]()
+    for algorithm in algorithms:
+        for name, declared in declared_properties(find_algorithm(algorithm)).items():
+            default = defaults.setdefault(name, declared.default)
+            if default != declared.default and name not in with_values:
+                both = f"the algorithms declare {name} as {default:g} and as {declared.default:g}"
+                raise ValueError(f"{both}, but all get the same values; give them: {name}=...")
+    return replace(grid, declared=defaults)
+
+
+def check_names(text: str, algorithms: Sequence[str]) -> None:
+    """Raise ValueError for a name in `--property` that means something else, or is misspelt."""
+    node_classes = {algorithm: find_algorithm(algorithm) for algorithm in algorithms}
+    declared = {name for it in node_classes.values() for name in declared_properties(it)}
+    given = parse_properties(text)
+    for name in sorted(given.keys() - declared):
+        if name in NODE_NAMES:
+            raise ValueError(f"every node has something else called {name}; call it my_{name}")
+        for algorithm, node_class in node_classes.items():
+            if name in node_class.parameters:
+                instead = f"set it with --param, or call the property my_{name}"
+                raise ValueError(f"{name} is a parameter of {algorithm}; {instead}")
+        _check_spelling(name, {it.lower(): it for it in sorted(declared - given.keys())})
+    columns = dict[str, str]()
+    for name in sorted({*given, *declared}):
+        other = columns.setdefault(leader_column(name), name)
+        if other != name:
+            raise ValueError(f"{other} and {name} would share {leader_column(name)}; rename one")
+
+
+def _check_spelling(name: str, unset: Mapping[str, str]) -> None:
+    """Refuse a name that resembles a declared one without values; those are by lower case."""
+    if near := get_close_matches(name.lower(), unset, 1, MISSPELLING_CUTOFF):
+        meant = f"did you mean {unset[near[0]]!r}? If not, give that one values, too"
+        raise ValueError(f"no algorithm declares {name!r}; {meant}")
