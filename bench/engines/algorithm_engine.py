@@ -60,6 +60,7 @@ class AlgorithmEngine(Engine):
             "latency",
             "loss",
             "within_model",
+            "properties",
         }
     )
 
@@ -116,6 +117,7 @@ class AlgorithmEngine(Engine):
             detector=detector,
             all_start=options.get("initiators") == "all" and ids in EXTREMES,
             parameters=parameters,
+            properties=options.get("properties", ""),
         )
         check_parameters(settings)
         check_detectable(settings.detector, timed_plans, node_classes.values())

@@ -13,8 +13,8 @@ from bench.report.data.figure_subsets import (
     select_simulated_loss,
 )
 from bench.report.data.load import load_results
-from bench.report.data.measures import MEASURES
 from bench.report.data.results import Results
+from bench.report.data.winners import list_measures
 from bench.report.diff.paired_cells import overlay_runs
 from bench.report.embedded_traces import pack_traces
 from bench.report.narrative.cluster_projection import describe_projections, list_projection_tables
@@ -128,7 +128,7 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
         "bare_pipes": list_sheets(book.bare_pipes),
         "chosen": default_sheet(sheets) if sheets else None,
         "simulation": default_sheet(simulated) if simulated else None,
-        "measures": MEASURES,
+        "measures": list_measures(results),
         "growth_note": GROWTH_NOTE,
         "traces": _view_traces(book),
         "matrices": matrices,

@@ -114,7 +114,8 @@ def _choose_place(figure: RenderedFigure) -> str:
     if figure.stem == "by_parameter":
         return "top"
     if not figure.is_folded:
-        return "opening" if figure.stem in ("messages_by_n", "latency_by_n") else "main"
+        is_opening = re.fullmatch(r"(messages|latency|leader_\w+)_by_n", figure.stem)
+        return "opening" if is_opening else "main"
     return "theory" if figure.stem == "bounds_by_n" else "more"
 
 

@@ -10,12 +10,13 @@ from bench._support.formula_finder import CANNOT_TELL
 from bench._support.plural import pluralize
 from bench.report.data.measures import DOWNTIME, LATENCY, MESSAGES
 from bench.report.data.results import Results
+from bench.report.data.winners import list_winner_measures
 from bench.report.narrative.hosts_network import describe_network
 from bench.report.systems.advice import answer_service
 from bench.report.table.axis_summary import AxisSummary, list_size_grids, summarise_sweep
 from bench.report.table.captions import describe_trials
 from bench.report.table.cells import Cell
-from bench.report.table.condition_phrases import format_headline
+from bench.report.table.condition_phrases import describe_overlays, format_headline
 from bench.report.table.findings import Finding, list_findings
 from bench.report.table.grids import Entry, Grid, GridColumn, Tone
 from bench.report.table.growth import explain_growth
@@ -45,6 +46,8 @@ def list_blocks(results: Results, is_brief: bool = False) -> list[Block]:
     blocks = list(_list_sweep_blocks(sweep, is_brief))
     if sheets:
         blocks += _list_sheet_blocks(default_sheet(sheets), is_brief, is_digest)
+    if is_brief:  # otherwise the conditions and the method say it
+        blocks += [Entry(note, Tone.NOTE) for note in _explain_graph(results.textbook.main)]
     findings = list_findings(results.textbook)
     blocks = [*blocks, *findings] if is_brief else [*findings, *blocks]
     blocks += [Entry(note, Tone.NOTE) for note in describe_network(results)]
@@ -54,6 +57,14 @@ def list_blocks(results: Results, is_brief: bool = False) -> list[Block]:
     is_said = is_brief and (results.systems.trials.empty or sweep.is_complete)
     warnings = list_warnings(results, counts_failures=not is_said)
     return blocks + [Entry(warning.text, Tone.FAILURE) for warning in warnings]
+
+
+def _explain_graph(results: Results) -> Iterator[str]:
+    """Yield what the measures of the winners mean, and who ran as an overlay."""
+    for measure in list_winner_measures(results):
+        yield f"{measure.name}: {measure.note[0].lower()}{measure.note[1:]}"
+    if overlays := describe_overlays(results):
+        yield f"{overlays}."
 
 
 def _list_sweep_blocks(sweep: AxisSummary, is_brief: bool) -> Iterator[Block]:

@@ -25,13 +25,15 @@ from bench.trial.faults.parser import format_joined, read_fraction
 from bench.trial.faults.spec import FaultSpec, read_fault
 from bench.trial.format_names_and_units import fault_title
 from bench.trial.network.latency import seconds
-from bench.trial.network.topology import names_graph
 from bench.trial.parameter_units import join_parameters, normalize_value, split_parameters
 
 Value = float | str
 
 # Their values name things, even if they look like numbers
-CATEGORICAL = ("algorithm", "fault", "engine", "detector", "ids", "initiators", "dead", "topology")
+CATEGORICAL = (
+    *("algorithm", "fault", "engine", "detector", "ids", "initiators", "dead", "topology"),
+    "properties",
+)
 # A trial without such a fault is the start of its sweep
 ZERO_IF_ABSENT = ("loss", "duplicate", "reorder", "delay", "write")
 WORDS = {"n": "cluster size", "delta": "δ", "latency": "link latency", "delay": "link delay"}
@@ -199,8 +201,6 @@ def _read_cell(row: Mapping[str, Any], conditions: Mapping[str, str]) -> OptionT
     texts["fault"] = _strip_values(fault, fault.values)
     texts |= {name: value.text for name, value in fault.values.items()}
     texts |= conditions
-    if not names_graph(texts["topology"]):
-        texts["topology"] = ""
     # Under such a fault, a grid has no detector if all its algorithms have their own heartbeats
     beats = row["beats"] or any(FAULTS[name].needs_heartbeats for name in fault.names)
     texts["detector"] = str(Detector.HEARTBEAT if beats and not row["real"] else Detector.PERFECT)

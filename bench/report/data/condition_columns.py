@@ -4,6 +4,9 @@ A row stores its conditions (see `OPTION_COLUMNS`). An older one gets them from 
 number belongs to.
 """
 
+from collections import Counter
+from collections.abc import Iterable
+
 import numpy as np
 import pandas as pd
 
@@ -11,6 +14,7 @@ from bench.engines.base.interface import PageSection, Settings
 from bench.report.data.grouping import has_heartbeats, mark_delayed, mark_measured, read_schedule
 from bench.runs.storage.manifest import Manifest
 from bench.trial.ids_initiators_seed import SPREAD
+from bench.trial.network.topology import names_graph, shorten
 from bench.trial.row import OPTION_COLUMNS
 
 # The column of each condition besides the algorithm, its parameters, n and the fault
@@ -57,10 +61,23 @@ def _infer_options(trials: pd.DataFrame, manifest: Manifest) -> pd.DataFrame:
 
 
 def read_conditions(trials: pd.DataFrame) -> pd.DataFrame:
-    """Return the conditions of each trial by their names. Of the detector, that is its timing."""
+    """Return the conditions of each trial by their names.
+
+    Of the detector, that is its timing. Of the topology, it is the short name of a chosen graph.
+    """
     found = trials[[*CONDITIONS.values()]].set_axis([*CONDITIONS], axis="columns")
     timings = {text: text.partition(":")[2] for text in found["detector"].unique()}
-    return found.assign(detector=found["detector"].map(timings))
+    graphs = _name_graphs(found["topology"].unique())
+    return found.assign(
+        detector=found["detector"].map(timings), topology=found["topology"].map(graphs)
+    )
+
+
+def _name_graphs(topologies: Iterable[str]) -> dict[str, str]:
+    """Shorten the names of graphs, as long as they still differ. A model's own topology has none."""
+    names = {text: shorten(text) if names_graph(text) else "" for text in topologies}
+    uses = Counter(names.values())
+    return {text: text if name and uses[name] > 1 else name for text, name in names.items()}
 
 
 def choose_sections(trials: pd.DataFrame, is_delayed: "pd.Series[bool]") -> "pd.Series[str]":

@@ -13,10 +13,9 @@ import numpy as np
 import pandas as pd
 
 from bench.report.data.condition_columns import USUAL_CONDITIONS, read_conditions
-from bench.report.data.grouping import has_heartbeats, is_graph, mark_delayed, mark_measured
+from bench.report.data.grouping import has_heartbeats, mark_delayed, mark_measured
 from bench.trial.faults.spec import FaultSpec, read_fault
 from bench.trial.format_names_and_units import BASELINE_FAULTS, fault_label, fault_title
-from bench.trial.network.topology import names_graph
 from bench.trial.parameter_units import normalize_parameters
 from bench.trial.row import NEW_RULES_SCHEMA
 
@@ -24,7 +23,7 @@ from bench.trial.row import NEW_RULES_SCHEMA
 EQUAL_AMONG = {
     # Their formulas and times are not comparable anywhere
     **{name: ["real"] for name in ("engine", "initiators")},
-    **{name: ["real", "n", "fault"] for name in ("ids", "latency", "cores")},
+    **{name: ["real", "n", "fault"] for name in ("ids", "latency", "cores", "properties")},
 }
 # Two runs may differ in these. They set cells apart only where one run has several values
 LOOSE_CONDITIONS = ("delta", "engine")
@@ -193,8 +192,6 @@ def omit_link_delay(trials: pd.DataFrame, described: pd.DataFrame, delay: str) -
 
 def _describe_condition(name: str, value: str) -> str:
     """Return a condition in words, or an empty string for its usual value."""
-    if name == "topology":
-        return f"topology {value}" if names_graph(value) and value != "grid" else ""
     if value in USUAL_CONDITIONS[name]:
         return ""
     return ONE_INITIATOR if (name, value) == ("initiators", "one") else f"{name} {value}"
@@ -213,7 +210,7 @@ def describe_all_conditions(trials: pd.DataFrame, loose: Iterable[str] = ()) -> 
         described[name] = (f"{name} " + found[name]).mask(
             found[name].isin(USUAL_CONDITIONS[name]), ""
         )
-    return described.assign(topology=found["topology"].where(is_graph(found["topology"]), ""))
+    return described.assign(topology=found["topology"])
 
 
 # -- names ---------------------------------------------------------------------------------------

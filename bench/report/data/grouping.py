@@ -204,6 +204,11 @@ def needs_quorum(name: str) -> bool:
     return adapter is not None and adapter.needs_quorum
 
 
+def own_topologies(trials: pd.DataFrame) -> "pd.Series[str]":
+    """Return the topology that each trial's algorithm saw, which an overlay does not change."""
+    return trials["overlay"].mask(trials["overlay"] == "", trials["topology"])
+
+
 def is_graph(topologies: "pd.Series[str]") -> "pd.Series[bool]":
     """Return which of the topologies are graphs that `--topology` has chosen."""
     return topologies.isin([name for name in topologies.unique() if names_graph(str(name))])

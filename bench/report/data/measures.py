@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from difflib import get_close_matches
 from enum import Enum
+from functools import cache
 from typing import Any
 
 import pandas as pd
@@ -46,6 +47,7 @@ class Measure:
     counts_failures: bool = False  # whether a trial that failed has it, too; it may be infinite
     compute: Compute | None = None  # if it is no column
     is_user_defined: bool = False  # then it may be a time in any unit
+    is_cost: bool = True  # whether less is better; otherwise no cell is marked as the best
 
     @property
     def key(self) -> str:
@@ -213,6 +215,15 @@ LEADERLESS = Measure(
 # In the order of the columns
 MEASURES = [MESSAGES, FAILOVER, LATENCY, HOPS, DOWNTIME, DETECTION, LEADERLESS]
 
+# A run on a graph shows it beside the messages
+LEADER_DISTANCE = Measure(
+    name="Leader distance",
+    column="leader_distance_s",
+    unit="ms",
+    note="The mean one-way delay of the shortest paths from the leader to the other live nodes.",
+    stages=MESSAGES.stages,
+)
+
 OUTAGE = Measure(
     name="Writes fail",
     column="outage_s",
@@ -284,7 +295,8 @@ def find_measure(trials: pd.DataFrame, name: str) -> Measure:
         BadInputError: if there is none.
     """
     pooled = (ELECTED, SPLIT_BRAIN, SUCCEEDED, SPURIOUS)
-    known = {it.key: it for it in (*MEASURES, TIME, *pooled, *COSTS, *SYSTEM_MEASURES)}
+    named = (*MEASURES, LEADER_DISTANCE, TIME, *pooled, *COSTS, *SYSTEM_MEASURES)
+    known = {it.key: it for it in named}
     columns = trials.select_dtypes(["number", "bool", "boolean"], exclude="timedelta").columns
     for key, measure in known.items():
         is_named = name.lower() in (key, measure.column)
@@ -305,6 +317,20 @@ def measure_values(name: str, values: "pd.Series[Any]") -> Measure:
     if pd.api.types.is_bool_dtype(values):
         return Fraction(measure.name, name, "%", "", counts_failures=True)
     return replace(measure, counts_failures=name in FAILURE_COLUMNS)
+
+
+@cache
+def measure_property(column: str) -> Measure:
+    """Make the measure of a node property from its column, such as `leader_battery`."""
+    name = column.removeprefix("leader_").replace("_", " ")
+    return Continuous(
+        name=f"Leader {name}",
+        column=column,
+        unit=f"leader {name}",
+        note=f"The {name} of the node that won, whether or not the algorithm reads it.",
+        stages=MESSAGES.stages,
+        is_cost=False,
+    )
 
 
 def measure_column(column: str) -> Measure:

@@ -7,7 +7,7 @@ import numpy as np
 import pandas as pd
 
 from bench._support.stats import harmonic
-from bench.report.data.grouping import CellKey, Variant, pick
+from bench.report.data.grouping import CellKey, Variant, own_topologies, pick
 from bench.report.data.results import Results, once
 from bench.trial.faults.spec import read_fault
 from bench.trial.format_names_and_units import BASELINE_FAULTS
@@ -119,7 +119,8 @@ def lower_bounds(results: Results, fault: str, algorithms: Sequence[str]) -> lis
     """
     if not results.conditions(fault).has_theorems:
         return []
-    rows = pick(results.finished[["fault", "algorithm", "starts", "topology"]], fault=fault)
+    rows = results.finished[["fault", "algorithm", "starts"]]
+    rows = pick(rows.assign(topology=own_topologies(results.finished)), fault=fault)
     rows = rows[rows["algorithm"].isin(algorithms)]
     all_start = (rows["starts"] == "all").all()
     hold = set[str]()

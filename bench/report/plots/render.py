@@ -28,6 +28,7 @@ from bench.report.data.figure_subsets import (
 from bench.report.data.grouping import CELL_COLUMNS
 from bench.report.data.measures import DOWNTIME, FAILOVER
 from bench.report.data.results import Results, once
+from bench.report.data.winners import select_one_graph
 from bench.report.plots import (  # noqa: F401 (they register their figures)
     by_fault,
     by_parameter,
@@ -39,6 +40,7 @@ from bench.report.plots import (  # noqa: F401 (they register their figures)
     resource_costs,
     theory,
     trade_off,
+    who_won,
 )
 from bench.report.plots.drawing.layout import ReportFigure, panel_box
 from bench.report.plots.drawing.style import FIGURES, FOLDED, ON_REQUEST, SIMULATION, FigureSpec
@@ -85,7 +87,7 @@ def list_figures(results: Results) -> Figures:
         if spec.needs and not (trials_at_largest_n(part)[spec.needs] > 0).any():
             continue
         found.append((spec._replace(rank=ON_REQUEST) if _says_little(spec, part) else spec, part))
-    return _add_sweeps(_lead_with_change(found))
+    return _add_sweeps(_add_winners(_lead_with_change(found)))
 
 
 def _says_little(spec: FigureSpec, part: Results) -> bool:
@@ -104,6 +106,17 @@ def _lead_with_change(found: Figures) -> Figures:
         return found
     messages, time = (spec for spec, _ in main[:2])
     return _rerank(found, {messages.stem: time.rank, time.stem: messages.rank})
+
+
+def _add_winners(found: Figures) -> Figures:
+    """Put the figures that score the winners beside that of the messages."""
+    for place, (spec, part) in enumerate(found):
+        if spec.stem == "messages_by_n":
+            added = [
+                (it._replace(rank=spec.rank), part) for it in who_won.list_winner_figures(part)
+            ]
+            return [*found[: place + 1], *added, *found[place + 1 :]]
+    return found
 
 
 def _rerank(found: Figures, ranks: dict[str, int]) -> Figures:
@@ -133,6 +146,7 @@ def _select_part(results: Results, part: str) -> Results:
         "swept": lambda: select_sweep(results),
         "by_size": lambda: select_by_size(plotted),
         "main": lambda: _select_main(plotted),
+        "one_graph": lambda: select_one_graph(plotted),
         "patterns": lambda: select_failure_patterns(plotted),
         "delayed": lambda: select_delayed(plotted),
         "projected": lambda: select_projected(plotted),

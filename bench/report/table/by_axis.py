@@ -16,7 +16,6 @@ from bench.report.data.measures import (
     DOWNTIME,
     FAILOVER,
     LATENCY,
-    MEASURES,
     MESSAGES,
     SHOWN_TIME,
     SPURIOUS,
@@ -261,7 +260,7 @@ class PanelMaker:
 
     def _make_point(self, key: CellKey, measure: Measure) -> Point:
         cell = list_cells(self.results, measure, self.statistic)[key]
-        if measure in MEASURES:
+        if measure in self.sections[key].columns:
             ranked = self.sections[key].columns[measure][key.algorithm]
             # The scorecard ranks medians, and on another axis than these, among other cells
             is_ranked = self.statistic == MEDIAN and self.x.name in ("n", "algorithm")

@@ -24,9 +24,11 @@ from bench.trial.format_names_and_units import (
     join_names,
     name_some,
 )
+from bench.trial.network.graph_families import is_random
 from bench.trial.network.latency import choose_delta
 
 MAX_DETECTORS = 3  # that the conditions name
+GRAPH_DELAYS = "link delays of the graph"
 
 Phrases = dict[str, str]  # a phrase for each topic
 
@@ -43,7 +45,8 @@ def list_conditions(
     """
     trials = results.trials
     is_shown = trials["fault"].isin([section.conditions.name for section in sections])
-    trials = trials[is_shown & trials["n"].isin([section.n for section in sections])]
+    is_shown &= trials["n"].isin([section.n for section in sections])
+    trials = trials[is_shown]
     cells = [cell for section in sections for cell in section.columns[MESSAGES].values()]
     counts = [*filter(None, counts or (cell.trials or cell.ending.trials for cell in cells))] or [0]
     values = f"{statistic} of {format_trial_counts(counts)}"
@@ -54,6 +57,7 @@ def list_conditions(
     conditions = {
         "Trials": f"{values} {engines}",
         **dict(_describe_shared(read_conditions(trials), results)),
+        "Overlay": describe_overlays(results.select(is_shown)),
         "Options": "; ".join(list_unusual_options(results, trials)),
         "Parameters": "; ".join(list_unlabelled_parameters(results, trials)),
         "Timeouts": f"timeouts are multiples of {delta}" if delta else "",
@@ -85,7 +89,12 @@ def format_headline(results: Results, sections: Sequence[Section]) -> str:
     links = re.sub(r"^link delay (.*?)( unless .*)?$", r"\1 per link", links)
     links = "over pipes" if links == "links are pipes" else links
     links = re.sub(r"^([\d.]+)(m?s) ", r"\1 \2 ", links)
-    return ", ".join(filter(None, [f"Leader election among {sizes} {nodes}", links]))
+    subject = f"Leader election among {sizes} {nodes}"
+    # The title of a section names its graph, if there are several
+    graphs = read_conditions(results.trials)["topology"].unique()
+    if len(graphs) == 1 and graphs[0]:
+        subject += f" on {graphs[0]}"
+    return ", ".join(filter(None, [subject, links]))
 
 
 def _describe_detectors(sections: Sequence[Section]) -> str:
@@ -128,7 +137,14 @@ def _describe_shared(conditions: pd.DataFrame, results: Results) -> Iterator[tup
     is_shown = results.trials.index.to_series().isin(conditions.index)
     if "ids" in shared:
         yield "Ids", "random ids" if shared["ids"] == "random" else f"ids {shared['ids']}"
-    if shared.get("latency"):
+    trials = results.trials[is_shown]
+    has_own_delays = (trials["link_delay"] == trials["topology"]) & is_graph(trials["topology"])
+    if has_own_delays.all():
+        yield "Links", GRAPH_DELAYS
+    elif has_own_delays.any():
+        others = dict(_describe_shared(conditions[~has_own_delays], results)).get("Links")
+        yield "Links", f"{GRAPH_DELAYS}, or else {others}" if others else GRAPH_DELAYS
+    elif shared.get("latency"):
         yield "Links", f"link delay {shared['latency']}"
     elif results.simulated and "latency" in shared:
         delays = _list_default_delays(conditions, results.trials)
@@ -144,6 +160,37 @@ def _describe_shared(conditions: pd.DataFrame, results: Results) -> Iterator[tup
         yield "CPU", f"cores {shared['cores']}"
     elif results.simulated and "cores" in shared:
         yield "CPU", "no CPU time"
-    graphs = conditions.loc[is_graph(conditions["topology"]), "topology"].unique()
-    if len(graphs) == 1:
-        yield "Topology", f"graph {graphs[0]}"
+    if graphs := [name for name in conditions["topology"].unique() if name]:
+        yield "Topology", _describe_graphs(graphs, results.select(is_shown))
+
+
+def _describe_graphs(graphs: Sequence[str], results: Results) -> str:
+    """Name the graphs of some trials, and the algorithms that did not keep to their links."""
+    trials = results.trials
+
+    def name_algorithms(marks: "pd.Series[bool]") -> str:
+        names = trials.loc[marks, "algorithm"].unique()
+        return name_some([results.variant(name).label for name in names])
+
+    words = f"graph{'s' if graphs[1:] else ''} {name_some(graphs)}"
+    if any(map(is_random, graphs)):
+        words += ", drawn for each trial"
+    is_on_graph = is_graph(trials["topology"])
+    if not is_on_graph.all():
+        return f"{words} for {name_algorithms(is_on_graph)}, and their own links for the others"
+    return words
+
+
+def describe_overlays(results: Results) -> str:
+    """Say which algorithms ran as an overlay, or return an empty string."""
+    trials = results.trials
+    overlays = trials[trials["overlay"] != ""]
+    parts = []
+    for topology, own in overlays.groupby("overlay", sort=False)["algorithm"]:
+        labels = [results.variant(name).label for name in own.unique()]
+        parts.append(f"{name_some(labels)} ({str(topology).replace('complete', 'complete graph')})")
+    if not parts:
+        return ""
+    verb = "run as overlays" if overlays["algorithm"].nunique() > 1 else "runs as an overlay"
+    rule = "a message counts once, and takes the delay of the shortest path"
+    return f"{join_names(parts)} {verb}: {rule}"

@@ -14,6 +14,7 @@ from bench.report.data.measures import (
 )
 from bench.report.data.results import Results, once
 from bench.report.data.statistic import MEAN, MEDIAN
+from bench.report.data.winners import list_winner_measures
 from bench.report.table.by_axis import AxisTable, tabulate
 from bench.trial.ids_initiators_seed import EXTREMES
 
@@ -59,14 +60,15 @@ def list_size_tables(results: Results) -> list[AxisTable]:
 
 def tabulate_sweep(results: Results, x: Axis, time: Measure = SHOWN_TIME) -> list[AxisTable]:
     """Return a table for each measure that says something about a sweep, the main one first."""
-    table = tabulate(results, [ELECTED, SPLIT_BRAIN, time, MESSAGES], x.name)
+    of_winners = list_winner_measures(results)
+    table = tabulate(results, [ELECTED, SPLIT_BRAIN, time, MESSAGES, *of_winners], x.name)
     panels = [panel for panel in drop_single_values(table).panels if panel.has_values]
     elected = [panel for panel in panels if panel.measure is ELECTED]
     split = [panel for panel in panels if panel.measure is SPLIT_BRAIN]
     messages = [panel for panel in panels if panel.measure is MESSAGES]
-    times = [
-        panel for panel in panels if not (panel.measure.is_fraction or panel.measure is MESSAGES)
-    ]
+    winners = [[panel for panel in panels if panel.measure is it] for it in of_winners]
+    others = (ELECTED, SPLIT_BRAIN, MESSAGES, *of_winners)
+    times = [panel for panel in panels if panel.measure not in others]
     # A sweep of a probability asks what an algorithm survives, even if that is everything
     has_failures = any(point.cell.value < 100 for panel in elected for point in panel.points)
     if x.unit != "%" and not has_failures:
@@ -74,6 +76,8 @@ def tabulate_sweep(results: Results, x: Axis, time: Measure = SHOWN_TIME) -> lis
     if not any(point.cell.value > 0 for panel in split for point in panel.points):
         split = []
     costs = sorted([times, messages], key=lambda own: all(panel.is_flat for panel in own))
+    if winners:
+        costs = [messages, *winners, times]
     return [table.keep(own) for own in (elected, split, *costs) if own]
 
 

@@ -13,7 +13,6 @@ from bench.report.data.measures import (
     FAILOVER,
     HOPS,
     LATENCY,
-    MEASURES,
     MESSAGES,
     Caveat,
     Measure,
@@ -21,6 +20,7 @@ from bench.report.data.measures import (
 from bench.report.data.ranking import is_slower
 from bench.report.data.results import Results, once
 from bench.report.data.statistic import MEDIAN, median_interval
+from bench.report.data.winners import list_measures
 from bench.report.table.cells import Cell, list_cells
 from bench.report.table.outcomes import Ending, Outcome
 
@@ -151,11 +151,12 @@ def list_sections(results: Results) -> list[Section]:
     for key in sorted(results.cell_rows, key=lambda it: (it.n, order.index(it.algorithm))):
         keys[key.fault][int(key.n)].append(key)
 
+    measures = list_measures(results)
     sections = []
     for conditions in listed:
         is_scored = conditions in scored
         for n, own in keys[conditions.name].items():
-            columns = {it: _make_column(results, own, it, conditions, is_scored) for it in MEASURES}
+            columns = {it: _make_column(results, own, it, conditions, is_scored) for it in measures}
             sections.append(Section(conditions, n, columns, is_scored, results.has_downtime, own))
     return sections
 
@@ -168,7 +169,8 @@ def _make_column(
     # Caveats come first, since a cell that has one does not compete
     if not conditions.is_first:
         column = _mark_other_detectors(column)
-    return _mark_best(column) if is_scored and conditions.stage in measure.stages else column
+    is_ranked = is_scored and measure.is_cost and conditions.stage in measure.stages
+    return _mark_best(column) if is_ranked else column
 
 
 def order_algorithms(results: Results) -> list[str]:

@@ -206,7 +206,8 @@ def enlarge_fonts() -> Any:
 def _split_by_topology(table: AxisTable, panel: Panel) -> list[Panel]:
     if len(panel.curves) <= MAX_LINES or not panel.has_lines:
         return [panel]
-    topologies = table.results.trials.groupby("algorithm")["topology"].first()
+    trials = table.results.trials
+    topologies = own_topologies(trials).groupby(trials["algorithm"]).first().map(shorten)
     groups = defaultdict[str, list[Curve]](list)
     for curve in panel.curves:
         groups[topologies[curve.points[0].key.algorithm]].append(curve)
