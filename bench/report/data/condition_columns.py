@@ -74,7 +74,7 @@ def read_conditions(trials: pd.DataFrame) -> pd.DataFrame:
 
 
 def _name_graphs(topologies: Iterable[str]) -> dict[str, str]:
-    """Shorten the names of graphs, as long as they still differ. A model's own topology has none."""
+    """Shorten the names of graphs, if they still differ. A model's own topology has none."""
     names = {text: shorten(text) if names_graph(text) else "" for text in topologies}
     uses = Counter(names.values())
     return {text: text if name and uses[name] > 1 else name for text, name in names.items()}

@@ -131,29 +131,35 @@ def _list_default_delays(conditions: pd.DataFrame, trials: pd.DataFrame) -> set[
     return delays
 
 
+def _describe_links(conditions: pd.DataFrame, results: Results) -> str:
+    """Name the link delay that the trials with these conditions share, if there is one."""
+    trials = results.trials.loc[conditions.index]
+    has_own_delays = (trials["link_delay"] == trials["topology"]) & is_graph(trials["topology"])
+    if has_own_delays.any():
+        others = (
+            "" if has_own_delays.all() else _describe_links(conditions[~has_own_delays], results)
+        )
+        return f"{GRAPH_DELAYS}, or else {others}" if others else GRAPH_DELAYS
+    latency, *other_latencies = conditions["latency"].unique()
+    if latency and not other_latencies:
+        return f"link delay {latency}"
+    if results.simulated and not other_latencies:
+        return f"link delay {' or '.join(sorted(_list_default_delays(conditions, results.trials)))}"
+    is_shown = results.trials.index.to_series().isin(conditions.index)
+    if delay := results.select(is_shown).link_delay:
+        exceptions = "" if results.is_delayed[is_shown].all() else " unless a title says otherwise"
+        return f"link delay {delay}{exceptions}"
+    return "" if results.simulated or results.spans_hosts else "links are pipes"
+
+
 def _describe_shared(conditions: pd.DataFrame, results: Results) -> Iterator[tuple[str, str]]:
     """Yield the conditions that have the same value in all trials, each with its topic."""
     shared = conditions.iloc[0][conditions.nunique() == 1]
     is_shown = results.trials.index.to_series().isin(conditions.index)
     if "ids" in shared:
         yield "Ids", "random ids" if shared["ids"] == "random" else f"ids {shared['ids']}"
-    trials = results.trials[is_shown]
-    has_own_delays = (trials["link_delay"] == trials["topology"]) & is_graph(trials["topology"])
-    if has_own_delays.all():
-        yield "Links", GRAPH_DELAYS
-    elif has_own_delays.any():
-        others = dict(_describe_shared(conditions[~has_own_delays], results)).get("Links")
-        yield "Links", f"{GRAPH_DELAYS}, or else {others}" if others else GRAPH_DELAYS
-    elif shared.get("latency"):
-        yield "Links", f"link delay {shared['latency']}"
-    elif results.simulated and "latency" in shared:
-        delays = _list_default_delays(conditions, results.trials)
-        yield "Links", f"link delay {' or '.join(sorted(delays))}"
-    elif delay := results.select(is_shown).link_delay:
-        exceptions = "" if results.is_delayed[is_shown].all() else " unless a title says otherwise"
-        yield "Links", f"link delay {delay}{exceptions}"
-    elif not results.simulated and not results.spans_hosts:
-        yield "Links", "links are pipes"
+    if links := _describe_links(conditions, results):
+        yield "Links", links
     if shared.get("dead"):
         yield "Dead nodes", f"dead from the start: {shared['dead']}"
     if shared.get("cores"):

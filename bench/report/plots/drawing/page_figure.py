@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 import matplotlib as mpl
 from matplotlib.axes import Axes
 
+from bench.report.data.grouping import own_topologies
 from bench.report.data.statistic import MEAN
 from bench.report.plots.drawing.layout import (
     ALGORITHM_GID_PREFIX,
@@ -41,6 +42,7 @@ from bench.report.table.captions import (
     format_title,
 )
 from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY
+from bench.trial.network.topology import shorten
 
 # Two panels fill a page, and on a phone one still has letters of 10 px
 FONT_SIZE = 10.3
