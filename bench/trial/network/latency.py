@@ -175,7 +175,8 @@ def place_together(matrix: Matrix, n: int) -> Matrix:
 def read_file(name: str) -> Reading:
     """Read a matrix, the output of ping or a column, or raise ValueError with the reason."""
     # Node processes never need them
-    from bench.trial.network.ping_reader import is_ping, parse_ping
+    from bench.trial.network.file_formats import Format, detect_format
+    from bench.trial.network.ping_reader import parse_ping
     from bench.trial.network.table_reader import parse_table
 
     stem, _, nodes = name.partition("@") if is_bundled(name) else ("", "", "")
@@ -192,7 +193,10 @@ def read_file(name: str) -> Reading:
             )
         # Windows saves ping in the code page of its language
         text = read_text(path, fallback="latin-1")
-        return parse_ping(text) if is_ping(text) else parse_table(text)
+        found = detect_format(text, path.suffix)
+        if found in (Format.GRAPHML, Format.GML):
+            raise ValueError(f"it is a graph in {found.value}; give it as --topology")
+        return parse_ping(text) if found is Format.PING else parse_table(text)
     except FileNotFoundError:
         raise LoadError(f"unknown latency {name!r}: no such file; {suggest_latency()}") from None
     except (OSError, ValueError) as error:

@@ -88,6 +88,7 @@ class GivenGraph(Struct, frozen=True, tag=True):
     delays_ms: tuple[Annotated[float, Meta(ge=0, le=MAX_TRIP_MS)], ...] = ()
     # The numbers that every node has, by name, such as `battery` or `lon`
     attributes: dict[str, tuple[float, ...]] = {}
+    notes: tuple[str, ...] = ()  # what the reader converted, assumed or left out
 
 
 Measurement = Matrix | RoundTrips | GivenGraph

@@ -1,0 +1,124 @@
+"""Read the graph that a user brings: GraphML, GML, an edge list, or a graph of networkx.
+
+Node processes never import this module, which loads networkx.
+"""
+
+import re
+import warnings
+from pathlib import Path
+from typing import Any
+from xml.etree.ElementTree import ParseError
+
+import networkx as nx
+
+from bench._support.plural import pluralize
+from bench._support.text_files import MAX_FILE_BYTES, read_text
+from bench.errors import LoadError
+from bench.trial.network.edge_list_reader import parse_edge_list
+from bench.trial.network.file_formats import GML_START, Format, detect_format
+from bench.trial.network.graph_builder import (
+    LIMIT,
+    Direction,
+    Link,
+    build_graph,
+    check_graph_size,
+    list_names,
+)
+from bench.trial.network.measurements import GivenGraph
+
+FORMATS = "GraphML, GML or an edge list source,target,delay_ms"
+NUMERIC_TYPE = re.compile(r"""attr\.type\s*=\s*["'](int|integer|long|float|double)["']""")
+# yEd calls every graph directed; one whose links have no arrows is not
+YED = re.compile(r'<y:Arrows\b|^Creator\s+"yFiles"')
+YED_ARROW = re.compile(r'<y:Arrows\b[^>]*="(?!none")|(source|target)Arrow\s+"(?!none")')
+# A string, or a number whose exponent networkx would take for another attribute
+GML_EXPONENT = re.compile(r'"[^"]*"|(?<=\s)([-+]?\d+)([eE][-+]?\d+)\b')
+# What networkx raises for a file that is well-formed, but no graph
+MALFORMED = (KeyError, TypeError, AttributeError, IndexError, ValueError, RecursionError)
+
+
+def read_graph(name: str | Path) -> GivenGraph:
+    """Read a file, or raise ValueError with the reason; LoadError if there is no such file."""
+    path = Path(name)
+    try:
+        if path.stat().st_size > MAX_FILE_BYTES:
+            raise ValueError(f"it is too large, with over {MAX_FILE_BYTES // 10**6} MB; {LIMIT}")
+        # A spreadsheet on Windows saves in the code page of its language
+        return parse_graph(read_text(path, fallback="latin-1"), path.suffix)
+    except FileNotFoundError:
+        raise LoadError(f"unknown topology {str(name)!r}: no such file; give {FORMATS}") from None
+    except (OSError, ValueError) as error:
+        raise ValueError(f"cannot read a graph from {str(name)!r}: {error}") from None
+
+
+def convert_graph(graph: "nx.Graph[Any]") -> GivenGraph:
+    """Convert a graph of networkx, or raise ValueError with the reason."""
+    try:
+        return convert(graph, graph.is_directed())
+    except ValueError as error:
+        raise ValueError(f"cannot use the networkx graph: {error}") from None
+
+
+def describe_graph(graph: GivenGraph) -> str:
+    """Say what was read, so that users can compare it with what they meant."""
+    delays = "no delays"
+    if graph.delays_ms:
+        extremes = dict.fromkeys(f"{pick(graph.delays_ms):g}" for pick in (min, max))
+        delays = f"one-way delays of {' to '.join(extremes)} ms"
+    size = f"{pluralize(len(graph.labels), 'node')}, {pluralize(len(graph.links), 'link')}"
+    attributes = [f"node attributes: {list_names(graph.attributes)}"] if graph.attributes else []
+    return "; ".join([f"{size}, {delays}", *attributes, *graph.notes])
+
+
+def parse_graph(text: str, suffix: str) -> GivenGraph:
+    """Parse the text of a file. Its nodes and links are counted first, because parsing is slow."""
+    found = detect_format(text, suffix)
+    if found in (Format.PING, Format.TOML):
+        raise ValueError(f"it is {found.value}; give it as --latency, or give {FORMATS}")
+    if found is Format.OTHER_GRAPH:
+        raise ValueError(f"its format is not supported; save it as {FORMATS}")
+    # A link may be listed in both directions, and an edge list may have a title
+    if found is Format.TABLE:
+        check_graph_size(0, (len(re.findall(r"(?m)^.*\w", text)) - 100) // 2)
+        return parse_edge_list(text)
+    nodes, links = (len(re.findall(rf"<{it}\s|\b{it}\s*\[", text)) for it in ("node", "edge"))
+    check_graph_size(nodes, links // 2)
+    try:
+        graph = parse_graphml(text) if found is Format.GRAPHML else parse_gml(text)
+    except (nx.NetworkXError, ParseError, *MALFORMED) as error:
+        reason = str(error).partition("\n")[0][:200]
+        if isinstance(error, KeyError):
+            reason = f"unknown value {reason}"
+        raise ValueError(f"it is not valid {found.value}: {reason}") from None
+    has_no_arrows = YED.search(text) and not YED_ARROW.search(text)
+    return convert(graph, graph.is_directed() and not has_no_arrows)
+
+
+def parse_graphml(text: str) -> "nx.Graph[Any]":
+    # As text, a bad number is found later, where its link is known
+    untyped = NUMERIC_TYPE.sub('attr.type="string"', text.lstrip())
+    with warnings.catch_warnings(action="ignore"):  # of ports, and of keys without a type
+        graph: nx.Graph[Any] = nx.parse_graphml(untyped, force_multigraph=True)
+    return graph
+
+
+def parse_gml(text: str) -> "nx.Graph[Any]":
+    # The Topology Zoo has parallel links without declaring them, and labels that repeat
+    text = GML_START.sub(r"\g<0> multigraph 1 ", text, count=1)
+    text = GML_EXPONENT.sub(lambda it: f"{it[1]}.0{it[2]}" if it[1] else it[0], text)
+    graph: nx.Graph[Any] = nx.parse_gml(text, label="id")
+    return graph
+
+
+def convert(graph: "nx.Graph[Any]", is_directed: bool) -> GivenGraph:
+    """Convert a graph, with the default attributes that GraphML has given it."""
+    check_graph_size(len(graph), graph.number_of_edges() // 2)
+    node_default, link_default = (get_default(graph, it) for it in ("node", "edge"))
+    nodes = {node: node_default | own for node, own in graph.nodes(data=True)}
+    links = [Link(u, v, link_default | own) for u, v, own in graph.edges(data=True)]
+    return build_graph(nodes, links, Direction.ONE_WAY if is_directed else Direction.NONE)
+
+
+def get_default(graph: "nx.Graph[Any]", owner: str) -> dict[str, Any]:
+    default = graph.graph.get(f"{owner}_default")
+    return default if isinstance(default, dict) else {}

@@ -1,0 +1,209 @@
+"""Read the round trips between places: a square table, or a row for each pair."""
+
+import re
+from collections.abc import Mapping
+from itertools import product
+from statistics import median
+from typing import NamedTuple
+
+from bench._support.plural import pluralize
+from bench.trial.network.cell_reader import (
+    LOST_WORDS,
+    NUMBER,
+    Row,
+    find_unit,
+    is_header,
+    name_unit,
+    parse_ms,
+)
+from bench.trial.network.measurements import Matrix, Probe, Reading
+
+EXPECTED = "write one round trip in ms per line, or `lost`, or save the output of ping"
+IN_MATRIX = "write a round trip in ms, or leave the cell empty"
+Pair = tuple[str, str]  # a source and a destination
+
+
+class Square(NamedTuple):
+    """The parts of a square table."""
+
+    rows: list[Row]  # without their labels
+    labels: list[str]  # of the rows; empty if there are none
+    headings: list[str]  # of the columns; likewise
+    corner: str = ""
+
+
+def read_cell(number: int, cell: str, unit: float | None, expected: str = EXPECTED) -> Probe:
+    """Return the round trip (ms) in a cell of line `number`; `unit` is the column's, in ms."""
+    if cell.lower() in LOST_WORDS:
+        return None
+    try:
+        trip = parse_ms(cell, unit)
+    except ValueError as error:
+        raise ValueError(f"line {number} {error}") from None
+    if trip is None:
+        raise ValueError(f"line {number} has {cell[:40]!r}; {expected}")
+    return trip
+
+
+def find_square(rows: list[Row]) -> Square | None:
+    """Take a table apart, or return None if it is not square. ValueError if that is ambiguous."""
+    first = rows[0][1]
+    body = rows[1:]
+    widths = {len(cells) for _, cells in body}
+    if len(body) > 1 and widths == {len(body) + 1} and has_headings_and_labels(rows):
+        # R writes no corner, and a spreadsheet pads a title with empty cells
+        headings = [cell for cell in first if cell][-len(body) :] if any(first[1:]) else []
+        corner = first[0] if any(first[len(body) :]) else ""
+        return Square(drop_labels(body), list_labels(body), headings, corner)
+    has_header = is_header(first) or (widths == {len(body)} and is_numbering(first))
+    body = body if has_header else rows
+    is_labelled = all(is_header(cells[:1]) for _, cells in body)
+    if len(body) < 2 or {len(cells) - is_labelled for _, cells in body} != {len(body)}:
+        return None
+    corner = first[0] if has_header and len(first) > len(body) else ""
+    return Square(drop_labels(body) if is_labelled else body, [], [], corner)
+
+
+def list_labels(rows: list[Row]) -> list[str]:
+    return [cells[0] for _, cells in rows]
+
+
+def drop_labels(rows: list[Row]) -> list[Row]:
+    return [(number, cells[1:]) for number, cells in rows]
+
+
+def is_numbering(cells: list[str]) -> bool:
+    """Return whether cells count from 0 or from 1, as default labels do."""
+    return any(cells == [str(start + at) for at in range(len(cells))] for start in (0, 1))
+
+
+def has_headings_and_labels(rows: list[Row]) -> bool:
+    """Return whether the first row and the first column of a table name its places."""
+    corner, *headings = first = rows[0][1]
+    labels = list_labels(rows[1:])
+    if is_header(first):
+        return True
+    if not all(headings) or not all(labels) or len(headings) != len(labels):
+        return False
+    names = [name for name in (*headings, *labels) if name.lower() not in LOST_WORDS]
+    if is_header([corner]):
+        return True
+    if not all(map(NUMBER.fullmatch, names)):
+        return not NUMBER.fullmatch(corner)
+    if corner or not all(map(str.isdecimal, names)):
+        return False
+    # What remains has an empty corner and whole numbers, which may be labels or round trips
+    are_alike = sorted(headings) == sorted(labels) and len(set(labels)) == len(labels)
+    has_diagonal = any(cells[at] for at, (_, cells) in enumerate(rows))
+    if are_alike and (has_diagonal or "0" in labels):
+        return True
+    if is_numbering(headings) or is_numbering(labels):
+        hint = "write `site` into the first cell if they are labels, and 0 if they are round trips"
+        raise ValueError(f"its first row and column may be labels or round trips; {hint}")
+    return False
+
+
+def looks_like_matrix(rows: list[Row]) -> bool:
+    """Return whether a table is square, with numbers of which the diagonal has the smallest."""
+    try:
+        square = find_square(rows)
+        if square is None or (len(square.rows) == 2 and not square.labels and rows != square.rows):
+            return False
+        trips = read_square(square, None).measurement
+    except ValueError:
+        return False
+    assert isinstance(trips, Matrix)
+    return all(row[at] == min(row) for at, row in enumerate(trips.round_trip_ms))
+
+
+def read_square(square: Square, unit: float | None) -> Reading:
+    """Read a square table, whose places are in the order of its rows."""
+    unit = find_unit(square.corner) or unit
+    order = match_columns(square)
+    trips = [[read_cell(at, cells[k], unit, IN_MATRIX) for k in order] for at, cells in square.rows]
+    filled = []
+    for source, row in enumerate(trips):
+        row[source] = row[source] or 0.0
+        # An empty cell takes the value of the opposite direction
+        known = [trips[at][source] if trip is None else trip for at, trip in enumerate(row)]
+        if None in known:
+            raise ValueError(
+                f"line {square.rows[source][0]} lacks a round trip; fill in every link"
+            )
+        filled.append(tuple(trip or 0.0 for trip in known))
+    return Reading(Matrix(tuple(filled)), f"a matrix in {name_unit(unit)}")
+
+
+def match_columns(square: Square) -> list[int]:
+    """Return, for each row, the column of the same place."""
+    labels, headings = square.labels, square.headings
+    if sorted(labels) != sorted(headings):
+        labels, headings = [*map(fold, labels)], [*map(fold, headings)]
+    if sorted(labels) == sorted(headings) and len(set(labels)) == len(labels) > 0:
+        return [headings.index(label) for label in labels]
+    # A data frame may have names on one side, and its default labels on the other
+    is_half_named = any(
+        is_numbering(one) and is_header(other)
+        for one, other in ((labels, headings), (headings, labels))
+    )
+    if not headings or labels == headings or is_half_named:
+        return list(range(len(square.rows)))
+    lacking = (label for label in square.labels if headings.count(fold(label)) != 1)
+    problem = f"the row {next(lacking, square.labels[0])[:40]!r} does not have exactly one column"
+    raise ValueError(f"its rows and columns name different places: {problem}; use the same names")
+
+
+def fold(name: str) -> str:
+    """Return what the spellings of a place have in common."""
+    return re.sub(r"[\s_-]+", " ", name.casefold())
+
+
+def read_pairs(
+    rows: list[Row], titles: list[str], columns: tuple[int, int, int], unit: float | None
+) -> Reading:
+    """Read a row for each pair. The `columns` are the source, the destination and the round trip.
+
+    Places are in the order of their first appearance. Several rows of one pair give their median.
+    """
+    names: dict[str, str] = {}
+    samples: dict[Pair, list[float]] = {}
+    first_rows: dict[Pair, Row] = {}
+    for number, cells in rows:
+        source, target, cell = (cells[at] for at in columns)
+        if not source or not target:
+            raise ValueError(f"line {number} does not name two places; fill in both")
+        pair = names.setdefault(fold(source), source), names.setdefault(fold(target), target)
+        trip = read_cell(number, cell, unit, IN_MATRIX)
+        if trip is not None:
+            samples.setdefault(pair, []).append(trip)
+            first = first_rows.setdefault(pair, (number, cells))
+            check_same_kind(first, (number, cells), titles, columns)
+    trips = {pair: median(values) for pair, values in samples.items()}
+    source = f"a row for each pair in {name_unit(unit)}"
+    if (most := max(map(len, samples.values()))) > 1:
+        source += f" (the median of up to {most:,} rows)"
+    if lost := len(rows) - sum(map(len, samples.values())):
+        source += f", {pluralize(lost, 'row')} without a value left out"
+    return Reading(fill_matrix(list(names.values()), trips), source)
+
+
+def check_same_kind(one: Row, other: Row, titles: list[str], used: tuple[int, ...]) -> None:
+    """Refuse two rows of a pair that differ in a word, such as `p50` and `p99`."""
+    for at, (title, before, now) in enumerate(zip(titles, one[1], other[1], strict=False)):
+        is_word = (
+            before[:1].isalpha() or "percentile" in title.lower() or "quantile" in title.lower()
+        )
+        if at not in used and before != now and is_word:
+            found = f"lines {one[0]} and {other[0]} are of one pair"
+            differing = f"{title!r} is {before[:40]!r} and {now[:40]!r}"
+            raise ValueError(f"{found}, but {differing}; keep one kind of row")
+
+
+def fill_matrix(places: list[str], trips: Mapping[Pair, float]) -> Matrix:
+    """Return the matrix. One direction stands for both, and a place is 0 ms from itself."""
+    for source, target in product(places, repeat=2):
+        if source != target and (source, target) not in trips and (target, source) not in trips:
+            hint = "add a row for each pair, or give a graph as --topology"
+            raise ValueError(f"it has no round trip between {source!r} and {target!r}; {hint}")
+    both = {(target, source): trip for (source, target), trip in trips.items()} | dict(trips)
+    return Matrix(tuple(tuple(both.get((a, b), 0.0) for b in places) for a in places))
