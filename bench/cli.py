@@ -112,8 +112,10 @@ IDS_HELP = (
     "A run also takes several, such as best,worst.  [default: random]"
 )
 TOPOLOGY_HELP = (
-    "For algorithms on any graph: grid, torus, hypercube, random regular, tree, or links such as "
-    "0-1/1-2.  [default: grid]"
+    "The network: a GraphML, GML or CSV file, links such as 0-1/1-2, or grid, torus, hypercube, "
+    "tree, line, star, ring, random regular, geometric:R, erdos-renyi:P, barabasi-albert:M. "
+    "Algorithms for rings or complete graphs run on it as overlays.  "
+    "[default: their own links, and a grid for the others]"
 )
 PROPERTY_HELP = (
     "A number that each node has: battery=20/90/50 by position, battery=uniform:10:100, or battery "

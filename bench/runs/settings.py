@@ -115,6 +115,7 @@ def choose_settings(options: dict[str, Any], profile: str, spread: bool = False)
     forget_measurements()
     settings = share_properties(fit_to_links(options, profile))
     check_sizes_used(settings, options)
+    warn_of_slow_paths(settings)
     if spread:
         # Report what can never work before what is merely not installed
         check_distributable(settings)
@@ -140,6 +141,20 @@ def fit_to_links(options: dict[str, Any], profile: str) -> Settings:
         outcome = f"each link takes {OVERLAY_LATENCY}; --latency sets another delay"
         print(f"election-bench: the graph has no delays, so {outcome}", file=sys.stderr)
     return fit_delta(settings, options, profile)
+
+
+def warn_of_slow_paths(settings: Settings) -> None:
+    """Warn if a δ that was given may suit the links of a graph, but not its paths."""
+    for grid in settings.grids:
+        if grid.delta == "auto" or not list_overlays(grid):
+            continue
+        if get_engine(grid.engine).takes_latency and not grid.cores:
+            grid = msgspec.structs.replace(grid, latency=grid.latency or grid.delta)
+        if (slowest := bound_messages(grid)) > seconds(grid.delta):
+            problem = f"a path of {shorten(grid.topology)} takes up to {1e3 * slowest:g} ms"
+            outcome = f"with δ = {grid.delta}, timeouts will expire too early"
+            print(f"election-bench: {problem}, so {outcome}", file=sys.stderr)
+            return
 
 
 def check_sizes_used(settings: Settings, options: Mapping[str, Any]) -> None:

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 import pandas as pd
 
 from bench.report.data.condition_columns import read_conditions
-from bench.report.data.grouping import is_graph
+from bench.report.data.grouping import CELL_COLUMNS, is_graph
 from bench.report.data.measures import MESSAGES
 from bench.report.data.results import Results
 from bench.report.narrative.run_metadata import (
@@ -61,7 +61,7 @@ def list_conditions(
         "Options": "; ".join(list_unusual_options(results, trials)),
         "Parameters": "; ".join(list_unlabelled_parameters(results, trials)),
         "Timeouts": f"timeouts are multiples of {delta}" if delta else "",
-        "Detection": _describe_detectors(sections),
+        "Detection": _describe_detectors(sections, trials),
         "Restarts": _describe_restarts(results, sections),
     }
     return {topic: text for topic, text in conditions.items() if text}
@@ -97,12 +97,15 @@ def format_headline(results: Results, sections: Sequence[Section]) -> str:
     return ", ".join(filter(None, [subject, links]))
 
 
-def _describe_detectors(sections: Sequence[Section]) -> str:
+def _describe_detectors(sections: Sequence[Section], trials: pd.DataFrame) -> str:
     """Say how the nodes of some sections detect faults; a first election has none to detect."""
     detectors = set[str]()
     for section in sections:
         if not section.conditions.is_first:
             detectors.update(cell.detection.words for cell in section.columns[MESSAGES].values())
+    # On a random graph, each trial has its own δ
+    if detectors and (trials.groupby(CELL_COLUMNS)["heartbeat_s"].nunique() > 1).any():
+        return "the period and the timeout of heartbeats follow each trial's δ"
     if len(detectors) > MAX_DETECTORS:
         return f"faults are detected with {len(detectors)} different timings"
     return f"faults are detected by {', or '.join(sorted(detectors))}" if detectors else ""
@@ -136,9 +139,8 @@ def _describe_links(conditions: pd.DataFrame, results: Results) -> str:
     trials = results.trials.loc[conditions.index]
     has_own_delays = (trials["link_delay"] == trials["topology"]) & is_graph(trials["topology"])
     if has_own_delays.any():
-        others = (
-            "" if has_own_delays.all() else _describe_links(conditions[~has_own_delays], results)
-        )
+        rest = conditions[~has_own_delays]
+        others = "" if rest.empty else _describe_links(rest, results)
         return f"{GRAPH_DELAYS}, or else {others}" if others else GRAPH_DELAYS
     latency, *other_latencies = conditions["latency"].unique()
     if latency and not other_latencies:
