@@ -116,6 +116,7 @@ def choose_settings(options: dict[str, Any], profile: str, spread: bool = False)
     settings = share_properties(fit_to_links(options, profile))
     check_sizes_used(settings, options)
     warn_of_slow_paths(settings)
+    warn_of_unused_latency(settings, options)
     if spread:
         # Report what can never work before what is merely not installed
         check_distributable(settings)
@@ -155,6 +156,13 @@ def warn_of_slow_paths(settings: Settings) -> None:
             outcome = f"with δ = {grid.delta}, timeouts will expire too early"
             print(f"election-bench: {problem}, so {outcome}", file=sys.stderr)
             return
+
+
+def warn_of_unused_latency(settings: Settings, options: Mapping[str, Any]) -> None:
+    """Warn if `--latency` was given, but every graph has its own delays."""
+    if "latency" in options and all(it.link_latency == it.topology for it in settings.grids):
+        problem = f"{shorten(settings.topology)} has its own delays"
+        print(f"election-bench: {problem}, so --latency has no effect", file=sys.stderr)
 
 
 def check_sizes_used(settings: Settings, options: Mapping[str, Any]) -> None:

@@ -478,9 +478,9 @@ def measure_distance(
     is_placed = scenario.routed or read_matrix(scenario.latency)
     if leader is None or len(execution.live) < 2 or is_bare or not is_placed:
         return None
-    others = [position for position in execution.live if position != leader]
     if scenario.network:
-        return scenario.network.mean_distance(leader, others, scenario.delta)
+        return scenario.network.mean_distance(leader, execution.live, scenario.delta)
+    others = [position for position in execution.live if position != leader]
     return sum(scenario.mean_delay(leader, other) or 0 for other in others) / len(others)
 
 

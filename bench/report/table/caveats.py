@@ -30,6 +30,8 @@ def list_caveats(
         yield f"Heartbeats decide the elections of {names}, and are not counted."
     if names := name_those(labelled, Caveat.CPU_BOUND):
         flag = "raise --latency" if results.link_delay else "add --latency 20ms"
+        if results.link_delay in results.trials["topology"].unique():
+            flag = "add -e simulate"  # the graph has the delays, and they are the experiment
         cells = [cell for column in columns for cell in column.values()]
         times = {cell.measure.name.lower() for cell in cells if cell.caveat is Caveat.CPU_BOUND}
         cause = f"This machine's cores decide the {join_names(sorted(times))} of {names}{where}"

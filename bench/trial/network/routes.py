@@ -1,6 +1,6 @@
 """Find the shortest paths of a graph, and the time that a message takes on them.
 
-Paths are those of the whole graph: a crash stops a node's process, not its router.
+Messages take the paths of the whole graph: a crash stops a node's process, not its router.
 """
 
 import math
@@ -38,13 +38,14 @@ class Routes:
     def lengths_from(self, source: Position) -> Sequence[int]:
         """Return the length of the shortest path to each position."""
         if source not in self.found:
-            self.found[source] = array("q", self._search(source))
+            lengths = self.search(source)
+            self.found[source] = array("q", map(lengths.__getitem__, range(len(lengths))))
         return self.found[source]
 
-    def _search(self, source: Position) -> list[int]:
-        """Search breadth first, or with delays by Dijkstra's algorithm."""
+    def search(self, source: Position) -> dict[Position, int]:
+        """Return the lengths to all that can be reached: breadth first, or by Dijkstra's method."""
         if self.delays is None:
-            return [hops for _, hops in sorted(self.graph.reach(source))]
+            return dict(self.graph.reach(source))
         lengths = {source: 0}
         queue = [(0, source)]
         while queue:
@@ -56,7 +57,7 @@ class Routes:
                 if length + delay < lengths.get(peer, math.inf):
                     lengths[peer] = length + delay
                     heappush(queue, (length + delay, peer))
-        return [length for _, length in sorted(lengths.items())]
+        return lengths
 
     @cached_property
     def links(self) -> list[dict[Position, int]]:
@@ -87,6 +88,7 @@ class Network:
     """
 
     def __init__(self, graph: Graph, latency: str | GivenGraph, is_overlay: bool) -> None:
+        self.latency = latency
         self.is_overlay = is_overlay
         self.routes = _get_routes(graph, _list_delays(graph, latency))
         # The latency of every link, if they are all equally fast
@@ -114,10 +116,18 @@ class Network:
             return length * compute_mean_delay(self.model, delta)
         return length / 1e9
 
-    def mean_distance(self, source: Position, others: Collection[Position], delta: float) -> float:
-        """Return the mean time (s) of the shortest paths from a position to some others."""
-        lengths = self.routes.lengths_from(source)
-        return self.to_seconds(sum(lengths[other] for other in others) / len(others), delta)
+    def mean_distance(self, source: Position, live: Collection[Position], delta: float) -> float:
+        """Return the mean time (s) of the shortest paths from a position to the other live ones.
+
+        The paths avoid the nodes that are down, because an algorithm for graphs cannot use those.
+        If the live ones have no other way, which only an overlay survives, they cross them.
+        """
+        whole = self.routes.graph
+        graph = whole.without(tuple(sorted(set(range(len(whole.neighbours))).difference(live))))
+        lengths = Routes(graph, _list_delays(graph, self.latency)).search(source)
+        if len(lengths) < len(live):
+            lengths = self.routes.search(source)
+        return self.to_seconds(sum(lengths[it] for it in live) / (len(live) - 1), delta)
 
     @property
     def slowest_path(self) -> float:

@@ -1,0 +1,86 @@
+"""A run on a graph, or with a node property, opens with who won."""
+
+import election_bench as eb
+import numpy as np
+import pytest
+
+from bench.report.data.measures import MESSAGES
+from bench.report.data.winners import count_wins, select_one_graph
+from bench.report.plots.drawing.graph_layout import lay_out
+from bench.report.plots.render import list_figures
+from bench.report.plots.who_won import plot_wins_by_node
+from bench.report.table.questions import list_sweep_tables
+from bench.report.table.sheets import list_sheets
+from bench.report.text_blocks import list_blocks
+
+SIMULATED = {"engine": "simulate", "faults": "none", "algorithms": "flood_max,bully,raft"}
+
+
+@pytest.fixture(scope="module")
+def star(tmp_path_factory):
+    """Return a run in which the highest id is the centre of a star, and has the lowest battery."""
+    options = {"nodes": 4, "ids": "descending", "properties": "battery=10/50/60/70", "trials": 12}
+    out = tmp_path_factory.mktemp("star")
+    return eb.run(topology="star", latency="6ms", out=out, **options, **SIMULATED)
+
+
+def read_texts(results):
+    return " ".join(getattr(block, "text", "") for block in list_blocks(results, is_brief=True))
+
+
+@pytest.mark.essential
+def test_the_scorecard_has_the_winners_measures_beside_the_messages(star):
+    (sheet,) = list_sheets(star.textbook.main)
+    (section,) = sheet.sections
+    messages, battery, distance, *_ = section.scored
+    assert (messages, battery.name, distance.name) == (MESSAGES, "Leader battery", "Leader distance")
+    assert section.columns[battery]["bully"].value == 10
+    assert section.columns[distance]["bully"].value == pytest.approx(0.006)
+    # Nobody knows whether much of a property is good
+    assert not any(cell.is_best for cell in section.columns[battery].values())
+    assert "graph star" in sheet.conditions
+    for text in (sheet.conditions, read_texts(star)):
+        assert "Bully and Raft (complete graph) run as overlays" in text
+
+
+def test_the_plots_begin_with_them(star):
+    stems = [spec.stem for spec, _ in list_figures(star)]
+    assert stems[:3] == ["messages_by_n", "leader_battery_by_n", "leader_distance_by_n"]
+    assert "wins_by_node" in stems
+
+
+@pytest.mark.costly
+def test_the_graph_has_each_nodes_fraction_of_wins(star):
+    part = select_one_graph(star.textbook.plotted)
+    won = star.trials.loc[star.trials["algorithm"] == "raft", "leader_position"]
+    assert count_wins(part, "raft").to_dict() == {it: (won == it).mean() for it in won}
+    _, bully, _ = plot_wins_by_node(part).axes
+    assert [it.get_text() for it in bully.texts] == ["node 0: 100%", "node 1", "node 2", "node 3"]
+
+
+def test_a_sweep_has_them_too(tmp_path):
+    run = eb.run(topology="line", nodes=4, latency="1ms,2ms", trials=1, out=tmp_path, **SIMULATED)
+    names = [table.panels[0].measure.name for table in list_sweep_tables(run)]
+    assert names == ["Messages", "Leader distance", "Latency"]
+
+
+def test_without_the_option_the_conditions_say_whose_graph_it_is(tmp_path):
+    run = eb.run(nodes=4, trials=1, out=tmp_path, **SIMULATED)
+    (sheet,) = list_sheets(run.textbook.main)
+    assert "graph grid for FloodMax, and their own links for the others" in sheet.conditions
+    assert not {"wins_by_node", "leader_distance_by_n"} & {it.stem for it, _ in list_figures(run)}
+
+
+def test_graphs_of_many_links_have_short_names_and_stay_apart(tmp_path):
+    graphs = ["/".join(f"{a}-{(a + step) % 11}" for a in range(11)) for step in (1, 2)]
+    run = eb.run(topology=graphs, trials=1, out=tmp_path, **SIMULATED)
+    assert run.trials["topology"].unique().tolist() == graphs
+    assert [len(name) < 40 for name in run.trials["fault"].unique()] == [True, True]
+    assert select_one_graph(run.textbook.plotted).trials.empty
+
+
+@pytest.mark.parametrize(("name", "n"), [("line", 2), ("ring", 8), ("grid", 9), ("star", 6)])
+def test_a_layout_draws_links_of_about_one_length(name, n):
+    graph = lay_out(name, n)
+    lengths = [np.linalg.norm(graph.points[a] - graph.points[b]) for a, b in graph.links]
+    assert lengths == pytest.approx([1] * len(lengths), abs=0.2)

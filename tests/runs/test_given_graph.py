@@ -1,0 +1,178 @@
+"""Runs on a graph that the user gives: overlays, delays, who won, and what is stored."""
+
+import json
+from random import Random
+
+import election_bench as eb
+import networkx as nx
+import pytest
+
+from bench._support.host.platforms import HAS_FORK
+from bench.engines.base.node_state_history import replay_states
+from bench.runs.plan.trial_numbering import Schedule
+from bench.runs.settings import check_resumed, choose_settings, settings_of
+from bench.runs.single_trial import rerun_trial, run_one
+from bench.runs.storage.reader import read_manifest
+from bench.trial.network.latency import forget_measurements
+from tests.helpers.in_process import refusal
+from tests.tools.docs.pages import DOCS
+
+LINE = "source,target,delay_ms\nOslo,Paris,10\nParis,Rome,30\nRome,Tunis,5\n"
+ONE_TRIAL = {"engine": "simulate", "faults": "none", "trials": 1}
+
+
+@pytest.fixture
+def line(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "line.csv").write_text(LINE)
+    return tmp_path / "line.csv"
+
+
+def plan(profile="", **options):
+    """Return the scenarios of a run, the first of each algorithm."""
+    settings = choose_settings({"faults": "none", "trials": "1"} | options, profile)
+    return {it.scenario.algorithm: it.scenario for it in reversed(Schedule(settings, {}))}
+
+
+@pytest.mark.essential
+def test_a_file_gives_the_size_the_delays_and_the_winners_distance(line):
+    options = {"topology": "line.csv", "ids": "ascending"} | ONE_TRIAL
+    trials = eb.run(algorithms="flood_max,bully,chang_roberts", out="run", **options).trials
+    assert trials["n"].tolist() == [4] * 3
+    assert trials["overlay"].tolist() == ["", "complete", "unidirectional ring"]
+    # Tunis wins, and the others are 5, 35 and 45 ms away
+    assert trials["leader_position"].tolist() == [3] * 3
+    assert trials["leader_distance_s"].tolist() == pytest.approx([0.085 / 3] * 3)
+    # Bully's announcement crosses the line. On the ring, the token goes there and back, and the
+    # announcement returns to Oslo and goes on to Rome
+    assert trials["latency_s"].tolist()[1:] == pytest.approx([0.045, 0.090 + 0.085])
+    assert trials["delta_s"].tolist() == [0.031, 0.046, 0.046]
+    assert trials["within_model"].all()
+
+    line.unlink()
+    forget_measurements()
+    row, _ = rerun_trial(line.with_name("run"), 1, "")
+    assert (row.leader_position, row.elect_s + row.agree_s) == (3, pytest.approx(0.045))
+
+
+def test_an_overlay_counts_a_message_once(tmp_path):
+    options = {"algorithms": "bully,ring", "nodes": 6, "latency": "2ms", "ids": "ascending"}
+    own = eb.run(out=tmp_path / "own", **options, **ONE_TRIAL).trials
+    routed = eb.run(topology="line", out=tmp_path / "line", **options, **ONE_TRIAL).trials
+    assert own["topology"].tolist() == ["complete", "unidirectional ring"]
+    assert own["leader_distance_s"].isna().all()
+    assert routed["topology"].tolist() == ["line", "line"]
+    assert routed["messages"].tolist() == own["messages"].tolist()
+    assert (own["message_delays"][0], routed["message_delays"][0]) == (1, 5)
+
+
+@pytest.mark.costly
+def test_real_processes_take_the_shortest_path(line):
+    options = {"algorithms": "bully", "ids": "ascending", "faults": "none", "trials": 1}
+    (row,) = eb.run(topology="line.csv", delta="1s", out="run", **options).trials.itertuples()
+    assert (row.leader_position, row.leader_distance_s) == (3, pytest.approx(0.085 / 3))
+    assert row.max_hop_s >= 0.045  # no link takes more than 30 ms
+
+
+def test_the_algorithms_of_a_trial_share_its_random_graph():
+    options = {"algorithms": "flood_max,raft", "nodes": "12", "topology": "erdos-renyi:0.3"}
+    settings = choose_settings(options | ONE_TRIAL | {"trials": 2}, "")
+    graphs = [it.scenario.whole_graph.neighbours for it in Schedule(settings, {})]
+    assert graphs[0] == graphs[1] != graphs[2] == graphs[3]
+
+
+def test_heartbeats_cross_the_graph_with_one_timing_for_all():
+    options = {"algorithms": "flood_max,bully", "nodes": "5", "topology": "line", "latency": "2ms"}
+    quiet = plan(engine="simulate", **options)
+    assert [quiet[name].delta for name in ("flood_max", "bully")] == [0.002, 0.008]
+    beating = plan(engine="simulate", detector="heartbeat", **options)
+    assert beating["flood_max"].detector == beating["bully"].detector
+    assert beating["flood_max"].make_link_sampler(Random(0))(0, 4) == 8e6
+
+
+def test_a_tree_algorithm_keeps_to_a_line_and_is_an_overlay_on_a_ring(tmp_path):
+    source = (DOCS / "programs" / "closeness.py").read_text().replace('"any"', '"tree"')
+    (tmp_path / "on_tree.py").write_text(source)
+    options = {"algorithms": str(tmp_path / "on_tree.py"), "nodes": "5", "engine": "simulate"}
+    found = [[*plan(topology=name, **options).values()] for name in ("line", "ring")]
+    assert [scenario.is_overlay for (scenario,) in found] == [False, True]
+
+
+def test_a_profiles_delta_grows_with_the_paths(capsys):
+    scenarios = plan("default", algorithms="bully", nodes="6", topology="line", engine="simulate")
+    assert scenarios["bully"].delta == pytest.approx(5 * 0.020 + 0.050)
+    assert "paths of line are too slow" in capsys.readouterr().err
+
+
+def test_options_that_a_graph_overrules_or_outgrows_are_named(line, capsys):
+    plan(algorithms="bully", topology="line.csv", latency="1ms", delta="40ms", engine="simulate")
+    said = capsys.readouterr().err
+    assert "--latency has no effect" in said
+    assert "a path of line.csv takes up to 46 ms" in said
+
+
+@pytest.mark.skipif(not HAS_FORK, reason="needs real processes")
+def test_an_overlay_on_real_processes_gets_a_link_delay():
+    options = {"nodes": "4", "topology": "line"}
+    assert plan(algorithms="flood_max", **options)["flood_max"].latency == ""
+    both = plan(algorithms="flood_max,bully", **options)
+    assert {scenario.latency for scenario in both.values()} == {"5ms"}
+    assert plan(algorithms="bully", latency="0", **options)["bully"].latency == "0"
+
+
+def test_each_graph_has_its_own_size(line):
+    options = {"algorithms": "bully", "topology": "line.csv,0-1/1-2,star", "nodes": "7"}
+    settings = choose_settings(options | ONE_TRIAL, "")
+    assert [grid.nodes for grid in settings.grids] == [(4,), (3,), (7,)]
+
+
+def test_a_run_of_an_earlier_version_keeps_each_algorithms_own_links(tmp_path):
+    options = {"algorithms": "flood_max,bully", "nodes": "9", "topology": "torus"} | ONE_TRIAL
+    eb.run(out=tmp_path / "run", **options)
+    path = tmp_path / "run" / "manifest.json"
+    manifest = json.loads(path.read_text())
+    del manifest["settings"]["routed"]
+    path.write_text(json.dumps(manifest))
+    row, _ = rerun_trial(tmp_path / "run", 1, "")
+    assert (row.topology, row.overlay) == ("complete", "")
+    settings = settings_of(read_manifest(tmp_path / "run"), "")
+    check_resumed(settings, {}, None)
+    check_resumed(settings, options, None)
+
+
+def test_a_trace_has_the_states_of_its_nodes_without_the_file(line):
+    log, is_broken = run_one({"algorithms": "flood_max", "topology": "line.csv", **ONE_TRIAL})
+    line.unlink()
+    forget_measurements()
+    assert not is_broken
+    assert replay_states(log) == log.states != []
+
+
+@pytest.mark.costly
+def test_the_example_elects_the_centre_also_after_a_crash(tmp_path):
+    path = DOCS / "programs" / "backbone.graphml"
+    graph = nx.read_graphml(path)
+    example = str(DOCS / "programs" / "closeness.py")
+    run = eb.run(algorithms=example, topology=path, engine="simulate", trials=2, out=tmp_path / "a")
+    for fault, alive in {"none": graph, "leader-crash": graph.subgraph(set(graph) - {"Paris"})}.items():
+        least_ms = 1 / max(nx.closeness_centrality(alive, distance="delay_ms").values())
+        distances = run.trials.loc[run.trials["fault"] == fault, "leader_distance_s"]
+        assert distances.tolist() == pytest.approx([least_ms / 1e3] * 2)
+
+
+@pytest.mark.parametrize(
+    ("words", "reason"),
+    [
+        ("--topology line.csv -n 5", "--nodes: line.csv has 4 nodes, not 5; leave this option out"),
+        ("--topology lost.gml", "lost.gml"),
+        ("--topology rign", "no topology 'rign'; choose from grid"),
+        ("--topology torus -n 7", "--topology: a torus cannot have 7 nodes"),
+        ("--topology 0-1/2-3", "do not connect all 4 nodes"),
+        ("--topology line -n 3000", "too many for bully as an overlay; the limit is 2,000"),
+    ],
+)
+def test_refusals(line, words, reason, monkeypatch):
+    monkeypatch.setattr("bench.trial.network.topology.print", lambda *_, **__: None, raising=False)
+    said = refusal("run", "-e", "simulate", "-a", "bully", *words.split(), cwd=line.parent)
+    assert reason in said
+    assert not line.with_name("results").exists()
