@@ -38,6 +38,7 @@ from bench.report.table.captions import describe_shortfalls
 from bench.report.table.query import Question, make_frame, query
 from bench.runs.parse_options import OPTIONS
 from bench.runs.plan.time_budget import parse_time_budget
+from bench.runs.python_objects import CLASSES, find_option, read_object
 from bench.runs.settings import choose_settings
 from bench.runs.start_or_resume import start_run
 from bench.runs.storage.reader import find_run
@@ -49,6 +50,8 @@ from bench.trial.resolve import SHARED_RNGS
 from bench.trial.row import Trial
 
 if TYPE_CHECKING:
+    from networkx import Graph
+
     from bench.services.probe.result import Tried
 
 Numbers = int | Iterable[int | str]  # such as 4, [4, 8] or "4,8"
@@ -62,6 +65,9 @@ def format_option(value: Any) -> str:
     """
     if isinstance(value, type):
         return name_class(value)
+    if find_option(value):
+        name, _, _ = read_object(value)
+        return name
     # NumPy and pandas values
     if hasattr(value, "tolist"):
         value = value.tolist()
@@ -78,8 +84,27 @@ def format_option(value: Any) -> str:
     return expand_home(str(value))
 
 
-def format_options(given: Mapping[str, object]) -> dict[str, str]:
-    return {name: format_option(value) for name, value in given.items() if value is not None}
+def format_options(given: Mapping[str, object]) -> dict[str, Any]:
+    """Format the options as text, except for graphs and data frames, which a run has to store."""
+    options = {name: value for name, value in given.items() if value is not None}
+    return {
+        name: _format_network(value) if name in CLASSES else format_option(value)
+        for name, value in options.items()
+    }
+
+
+def _format_network(value: Any) -> str | list[Any]:
+    value = list(value) if isinstance(value, Iterator) else value
+    values = [value] if isinstance(value, np.ndarray) else _list_values(value)
+    if not any(map(find_option, values)):
+        return format_option(value)
+    return [it if find_option(it) else format_option(it) for it in values]
+
+
+def _list_values(value: Any) -> list[Any]:
+    """Return the values of an option that takes one or several."""
+    is_one = isinstance(value, str) or find_option(value) or not isinstance(value, Iterable)
+    return [value] if is_one else list(value)
 
 
 @contextmanager
@@ -109,11 +134,11 @@ def run(  # noqa: PLR0913 (the options of the command)
     ids: Numbers | None = None,
     initiators: Numbers | None = None,
     dead: Numbers | None = None,
-    topology: Iterable[str] | None = None,
+    topology: "Path | Graph[Any] | Iterable[str | Path | Graph[Any]] | None" = None,
     param: Mapping[str, object] | Iterable[str] | None = None,
     detector: Iterable[str] | None = None,
     delta: Iterable[str] | None = None,
-    latency: Path | Iterable[str | Path] | None = None,
+    latency: Path | pd.DataFrame | Iterable[str | Path | pd.DataFrame] | None = None,
     loss: float | Iterable[float | str] | None = None,
     horizon: str | None = None,
     cores: Numbers | None = None,
@@ -131,6 +156,8 @@ def run(  # noqa: PLR0913 (the options of the command)
 
     The keywords are the options of `election-bench run` and of a profile, such as `nodes=[4, 8]` or
     `param={"raft.timeout": "50ms"}`. An option that you leave out comes from the profile.
+    `topology` also takes a networkx graph, and `latency` a data frame of round trips in ms: a
+    square one, or one with the columns `source`, `destination` and `rtt_ms`.
 
     Parameters:
         out: the directory of the results; by default a new one in `results`.
@@ -313,11 +340,7 @@ def _read_palette(palette: Any) -> list[Any] | dict[str, Any]:
 
 
 def _format_selection(where: Mapping[str, object]) -> dict[str, list[str]]:
-    selection = {}
-    for name, value in where.items():
-        values = value if isinstance(value, Iterable) and not isinstance(value, str) else [value]
-        selection[name] = [*map(format_option, values)]
-    return selection
+    return {name: [*map(format_option, _list_values(value))] for name, value in where.items()}
 
 
 def try_service(  # noqa: PLR0913 (the options of the command)

@@ -21,7 +21,7 @@ from bench.trial.row import Trial
 COUNTS = ("messages", "announcements", "bytes", "causal_depth")
 
 
-def benchmark_trials(benchmark: Any, options: dict[str, str]) -> list[Trial]:
+def benchmark_trials(benchmark: Any, options: dict[str, Any]) -> list[Trial]:
     """Run the trials of one cell, and record the time of each as one round of `benchmark`."""
     if benchmark.disabled:
         options = options | {"trials": "1"}
@@ -43,7 +43,7 @@ def benchmark_trials(benchmark: Any, options: dict[str, str]) -> list[Trial]:
     return rows
 
 
-def run_cell(options: dict[str, str]) -> list[Trial]:
+def run_cell(options: dict[str, Any]) -> list[Trial]:
     """Run the trials of one algorithm, size and fault without storing them."""
     check_known(options, "benchmark_election has been given")
     settings = single_trial_settings(options)

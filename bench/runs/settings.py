@@ -47,6 +47,7 @@ from bench.runs.profiles import (
     without_also,
 )
 from bench.runs.projection.deployments import check_projectable
+from bench.runs.python_objects import register_objects
 from bench.runs.storage.manifest import Manifest
 from bench.trial.algorithm_names import canonical_name, canonical_names, canonical_spelling
 from bench.trial.faults.catalogue import KINDS
@@ -109,6 +110,7 @@ def choose_settings(options: dict[str, Any], profile: str, spread: bool = False)
     """
     check_known(options, "run has been given")
     forget_measurements()
+    options = register_objects(options)
     settings = fit_delta(apply_profile(options, profile), options, profile)
     if spread:
         # Report what can never work before what is merely not installed

@@ -13,6 +13,7 @@ from bench.errors import BadInputError
 from bench.runs.engine_registry import get_engine
 from bench.runs.plan.trial_numbering import Schedule, add_conditions
 from bench.runs.plan.value_sweep import expand_options
+from bench.runs.python_objects import register_objects
 from bench.runs.run_warnings import explain_horizon
 from bench.runs.settings import make_settings, settings_of
 from bench.runs.storage.reader import read_manifest, read_rows
@@ -52,6 +53,7 @@ def rerun_trial(folder: Path, trial: int, named: str) -> tuple[Row, Scenario]:
 def single_trial_settings(options: Mapping[str, Any]) -> Settings:
     """Return the settings of the one trial that the options describe."""
     forget_measurements()
+    options = register_objects(options)
     usual = {"nodes": "5", "faults": "none", "trials": "1"}
     settings = make_settings({**usual, **options}, "")
     for option, value in options.items():

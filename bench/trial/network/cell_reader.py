@@ -5,7 +5,9 @@ Matrices, columns of round trips and edge lists all come through here.
 
 import csv
 import re
+import unicodedata
 from collections.abc import Sequence
+from itertools import takewhile
 from typing import NamedTuple
 
 from bench.trial.network.measurements import MAX_TRIP_MS
@@ -28,11 +30,13 @@ AMBIGUOUS_COMMA = re.compile(r"[1-9]\d{0,2},\d{3}")
 NO_UNIT = re.compile(r"(-|\bto |\bfrom )us\b|\bus-|'s\b", re.IGNORECASE)  # as in us-east
 
 COMMENT = re.compile(r"#(?![A-Z/0]+[!?]|N/A).*")  # not an error of a spreadsheet, such as #REF!
-COMMENT_AMONG_NAMES = re.compile(r"^\s*[#%].*|\s#\s.*")  # a node may be called `Router #1`
+COMMENT_AMONG_NAMES = re.compile(rf"^\s*(%.*|{COMMENT.pattern})|\s#\s.*")  # not `Router #1`
 SEPARATOR_LINE = re.compile(r'"?sep=(.)"?[,;\t]*', re.IGNORECASE)  # for Excel
 DELIMITERS = "\t;,"
-SPACED_NUMBERS = re.compile(r"[\d.]+( +[\d.]+| +lost)+")
-SPACED_NAMES = re.compile(r"([^\s,;]+ +){2,}[\d.]+(,\d+)?")
+SPACED = (  # numbers, or names and then a number
+    re.compile(r"[\d.]+( +[\d.]+| +lost)+"),
+    re.compile(r"([^\s,;]+ +){2,}[\d.]+(,\d+)?"),
+)
 DECIMAL_COMMA = re.compile(rf"[^,]*|\d+,\d*(e[-+]?\d+)?\s?({UNITS})?\s*", re.IGNORECASE)
 MAX_TITLE_LINES = 10
 
@@ -82,9 +86,7 @@ def split_line(number: int, line: str, delimiter: str) -> list[str]:
 def choose_delimiter(lines: list[str], is_edge_list: bool) -> str:
     """Return the character between the cells of a table that has no title."""
     first, *others = lines or [""]
-    if others and all(map(SPACED_NUMBERS.fullmatch, others)):
-        return " "
-    if others and all(map(SPACED_NAMES.fullmatch, others)):
+    if are_spaced(others):
         return " "
     delimiter = next((sign for sign in DELIMITERS if sign in first), " " if is_edge_list else ";")
     if delimiter != "," or is_edge_list or is_header(first.split(",")):
@@ -97,12 +99,7 @@ def choose_delimiter(lines: list[str], is_edge_list: bool) -> str:
 
 def find_start(lines: list[Line], is_edge_list: bool) -> int:
     """Return the index of the line at which the table begins, below any title."""
-    # A title may have any punctuation, so the end of the table shows the delimiter
-    last = [line for _, line in lines[len(lines) // 2 :][-9:]]
-    usual = (sign for sign in DELIMITERS if 2 * sum(sign in line for line in last) > len(last))
-    delimiter = next(usual, " " if is_edge_list else ";")
-    if not is_edge_list and len(lines) > 3 and all(map(DECIMAL_COMMA.fullmatch, last)):
-        delimiter = delimiter.replace(",", ";")
+    delimiter = guess_delimiter([line for _, line in lines], is_edge_list)
     top = []
     for number, line in lines[: MAX_TITLE_LINES + 1]:
         cells = next(csv.reader([line[:1000]], delimiter=delimiter, skipinitialspace=True))
@@ -116,19 +113,38 @@ def find_start(lines: list[Line], is_edge_list: bool) -> int:
     return [number for number, _ in lines].index(top[titles][0]) if titles else 0
 
 
+def guess_delimiter(lines: list[str], is_edge_list: bool) -> str:
+    """Return the delimiter that the last lines have, since a title may have any punctuation."""
+    last = lines[len(lines) // 2 :][-9:]
+    if are_spaced(last):
+        return " "
+    usual = (sign for sign in DELIMITERS if 2 * sum(sign in line for line in last) > len(last))
+    delimiter = next(usual, " " if is_edge_list else ";")
+    if delimiter != "," or is_edge_list or len(lines) < 4:
+        return delimiter
+    # Below a single title, 18,5 has a decimal comma
+    *_, header = "", *takewhile(lambda line: is_header(line.split(",")), lines)
+    return ";" if "," not in header and all(map(DECIMAL_COMMA.fullmatch, last)) else ","
+
+
+def are_spaced(lines: list[str]) -> bool:
+    """Return whether blanks separate the cells of all lines."""
+    return bool(lines) and any(all(map(form.fullmatch, lines)) for form in SPACED)
+
+
 def is_title(row: Row, below: list[Row], is_edge_list: bool) -> bool:
     """Return whether a row is a title above the table, and neither its header nor a part of it."""
     number, cells = row
-    words = [cell for cell in cells if cell]
-    if not is_header([word.lstrip("0123456789-.:/ ") if " " in word else word for word in words]):
+    first = next(filter(None, cells))
+    if NUMBER.fullmatch(first) or first.lower() in LOST_WORDS or not any(map(str.isalpha, first)):
         return False
     # The first row below that is no further line of the title
     next_number, next_cells = next((it for it in below if any(it[1][1:])), below[0])
     has_header = is_header(next_cells)
     is_set_apart = next_number > number + 1
-    if len(next_cells) == 1:
-        return any(is_header(it) and at > number + 1 for at, it in below[:2])
-    if words == cells[:1]:
+    if not any(next_cells[1:]):
+        return has_header and is_set_apart
+    if not any(cells[1:]):
         return len(cells) == 1 or has_header or is_set_apart or is_edge_list
     return has_header and len(cells) < len(list(filter(None, next_cells)))
 
@@ -138,6 +154,10 @@ def trim(rows: list[Row]) -> list[Row]:
     filled = [(number, cells) for number, cells in rows if any(cells)]
     used = {at for _, cells in filled for at, cell in enumerate(cells) if cell}
     return [(number, cells[min(used) : max(used) + 1]) for number, cells in filled]
+
+
+def pad(cells: list[str], width: int) -> list[str]:
+    return cells + [""] * (width - len(cells))
 
 
 def is_header(cells: Sequence[str]) -> bool:
@@ -153,6 +173,11 @@ def find_ends(titles: Sequence[str]) -> tuple[int, int] | None:
     sources = [at for at, title in enumerate(lower) if SOURCE_TITLE.fullmatch(title)]
     targets = [at for at, title in enumerate(lower) if TARGET_TITLE.fullmatch(title)]
     return (sources[0], targets[0]) if sources and targets else None
+
+
+def normalize_name(name: str) -> str:
+    """Return one spelling for names that look alike. A data frame may have turned 1 into 1.0."""
+    return re.sub(r"^(\d+)\.0+$", r"\1", unicodedata.normalize("NFKC", name))
 
 
 def find_unit(title: str) -> float | None:

@@ -5,9 +5,18 @@ import re
 from collections.abc import Hashable
 from typing import Any
 
-from bench.trial.network.cell_reader import NUMBER, Row, find_ends, is_header, split_cells, trim
+from bench.trial.network.cell_reader import (
+    NUMBER,
+    Row,
+    find_ends,
+    is_header,
+    normalize_name,
+    pad,
+    split_cells,
+    trim,
+)
 from bench.trial.network.graph_builder import Attributes, Direction, Link, build_graph
-from bench.trial.network.matrix_reader import looks_like_matrix
+from bench.trial.network.matrix_reader import looks_like_matrix, repeats_headings
 from bench.trial.network.measurements import GivenGraph
 
 EXPECTED = "write a link per line, as in source,target,delay_ms"
@@ -15,18 +24,20 @@ DICTIONARY = re.compile(
     r"[ \t,;](\{(?:['\"].*)?\})\s*$"
 )  # as networkx's write_edgelist ends a line
 NUMPY_NUMBER = re.compile(r"np\.\w+\(([^()]*)\)")
+NO_NAME = re.compile(r"|nan|NaN|n/a|N/A|#[A-Z/0]+[!?]?")  # NA may be North America
 PAIRED_TITLES = re.compile(r"u,v|(node|vertex|site|host|id)([ _]?)(1,\1\2[2]|a,\1\2b)")
 
 
 def parse_edge_list(text: str) -> GivenGraph:
     """Read an edge list, or raise ValueError with the reason."""
     lines = text.splitlines()
-    ends = {number: DICTIONARY.search(line) for number, line in enumerate(lines, 1)}
+    dictionaries = {number: DICTIONARY.search(line) for number, line in enumerate(lines, 1)}
     plain = "\n".join(DICTIONARY.sub("", line) for line in lines)
     rows = trim(split_cells(plain, is_edge_list=True).rows)
     if not rows:
         raise ValueError(f"it has no links; {EXPECTED}")
-    if not find_ends(rows[0][1]) and not any(ends.values()) and looks_like_matrix(rows):
+    has_link_titles = find_ends(rows[0][1]) and not repeats_headings(rows)
+    if not has_link_titles and not any(dictionaries.values()) and looks_like_matrix(rows):
         raise ValueError(f"it is a matrix; give round trips as --latency, or {EXPECTED}")
 
     titles = take_titles(rows, lines)
@@ -37,8 +48,8 @@ def parse_edge_list(text: str) -> GivenGraph:
             notes.append("it has no header, so the third column is taken as delay_ms")
     links = [read_link(row, titles) for row in rows]
     for at, (number, _) in enumerate(rows):
-        if end := ends[number]:
-            links[at] = links[at]._replace(attributes=parse_dictionary(number, end[1]))
+        if found := dictionaries[number]:
+            links[at] = links[at]._replace(attributes=parse_dictionary(number, found[1]))
 
     nodes: dict[Hashable, Attributes] = {end: {} for link in links for end in link[:2]}
     notes += describe_similar_names(list(map(str, nodes)))
@@ -54,11 +65,11 @@ def take_titles(rows: list[Row], lines: list[str]) -> list[str] | None:
         return rows.pop(0)[1]
     start = 0 if first[0] else 1  # pandas gives its index no title
     names = first[start : start + 2]
-    is_above_numbers = len(rows) > 1 and is_header(first[start + 2 :])
+    has_titled_values = is_header(first[start + 2 :])
     occurs_again = any(set(names) & set(cells) for _, cells in rows[1:])
     is_paired = PAIRED_TITLES.fullmatch(",".join(names).lower())
     is_numbered = len(rows) > 2 and all(NUMBER.fullmatch(cells[-1]) for _, cells in rows[1:])
-    is_titled = is_above_numbers or is_paired or (is_numbered and len(first) == start + 2)
+    is_titled = has_titled_values or is_paired or (is_numbered and len(first) == start + 2)
     if len(rows) > 1 and is_header(names) and is_titled and not occurs_again:
         del rows[0]
         return [*first[:start], "source", "target", *first[start + 2 :]]
@@ -74,11 +85,10 @@ def read_link(row: Row, titles: list[str]) -> Link:
     if any(cells[len(titles) :]):
         hint = "give each column a title, and quote a name or a number that has the separator in it"
         raise ValueError(f"line {number} has {len(cells)} cells, not {len(titles)}; {hint}")
-    cells = cells + [""] * (len(titles) - len(cells))
+    cells = pad(cells, len(titles))
     ends = find_ends(titles) or (0, 1)
-    # A data frame turns the node 1 into 1.0
-    source, target = (re.sub(r"^(\d+)\.0$", r"\1", cells[at]) for at in ends)
-    if not source or not target:
+    source, target = (normalize_name(cells[at]) for at in ends)
+    if NO_NAME.fullmatch(source) or NO_NAME.fullmatch(target):
         raise ValueError(f"line {number} does not name two nodes; {EXPECTED}")
     others = [at for at, title in enumerate(titles) if title and at not in ends]
     return Link(source, target, {titles[at]: cells[at] for at in others})

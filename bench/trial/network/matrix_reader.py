@@ -14,6 +14,7 @@ from bench.trial.network.cell_reader import (
     find_unit,
     is_header,
     name_unit,
+    normalize_name,
     parse_ms,
 )
 from bench.trial.network.measurements import Matrix, Probe, Reading
@@ -50,7 +51,8 @@ def find_square(rows: list[Row]) -> Square | None:
     first = rows[0][1]
     body = rows[1:]
     widths = {len(cells) for _, cells in body}
-    if len(body) > 1 and widths == {len(body) + 1} and has_headings_and_labels(rows):
+    is_wider = len(body) > 1 and widths == {len(body) + 1}
+    if is_wider and has_headings_and_labels(rows):
         # R writes no corner, and a spreadsheet pads a title with empty cells
         headings = [cell for cell in first if cell][-len(body) :] if any(first[1:]) else []
         corner = first[0] if any(first[len(body) :]) else ""
@@ -79,9 +81,9 @@ def is_numbering(cells: list[str]) -> bool:
 
 def has_headings_and_labels(rows: list[Row]) -> bool:
     """Return whether the first row and the first column of a table name its places."""
-    corner, *headings = first = rows[0][1]
-    labels = list_labels(rows[1:])
-    if is_header(first):
+    corner, *headings = map(normalize_name, rows[0][1])
+    labels = [*map(normalize_name, list_labels(rows[1:]))]
+    if is_header(rows[0][1]):
         return True
     if not all(headings) or not all(labels) or len(headings) != len(labels):
         return False
@@ -101,6 +103,21 @@ def has_headings_and_labels(rows: list[Row]) -> bool:
         hint = "write `site` into the first cell if they are labels, and 0 if they are round trips"
         raise ValueError(f"its first row and column may be labels or round trips; {hint}")
     return False
+
+
+def repeats_headings(rows: list[Row]) -> bool:
+    """Return whether the rows begin with the headings, as in a matrix. A place may be called TO."""
+    headings = rows[0][1][1:]
+    if len(headings) != len(rows) - 1:
+        return False
+    return sorted(map(fold, headings)) == sorted(map(fold, list_labels(rows[1:])))
+
+
+def has_empty_diagonal(rows: list[Row]) -> bool:
+    """Return whether rows, perhaps after their labels, form a square with an empty diagonal."""
+    size = len(rows)
+    is_square = all(len(cells) - is_header(cells[:1]) == size for _, cells in rows)
+    return is_square and not any(cells[at - size] for at, (_, cells) in enumerate(rows))
 
 
 def looks_like_matrix(rows: list[Row]) -> bool:
@@ -155,7 +172,7 @@ def match_columns(square: Square) -> list[int]:
 
 def fold(name: str) -> str:
     """Return what the spellings of a place have in common."""
-    return re.sub(r"[\s_-]+", " ", name.casefold())
+    return re.sub(r"[\s_-]+", " ", normalize_name(name).casefold())
 
 
 def read_pairs(

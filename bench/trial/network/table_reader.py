@@ -14,15 +14,19 @@ from bench.trial.network.cell_reader import (
     find_unit,
     is_header,
     name_unit,
+    pad,
     split_cells,
     trim,
 )
 from bench.trial.network.matrix_reader import (
     EXPECTED,
     find_square,
+    has_empty_diagonal,
+    looks_like_matrix,
     read_cell,
     read_pairs,
     read_square,
+    repeats_headings,
 )
 from bench.trial.network.measurements import Reading, RoundTrips
 from bench.trial.network.probe_order import is_counter, place_probes
@@ -55,18 +59,20 @@ def read_table(rows: list[Row], unit: float | None = None) -> Reading:
     titles, values = split_header(filled)
     if not values:
         raise ValueError(f"it has no values; {EXPECTED}")
-    if pairs := read_long_form(values, titles, unit):
+    if not repeats_headings(filled) and (pairs := read_long_form(values, titles, unit)):
         return pairs
-    # Half a matrix without labels and diagonal has an empty row and an empty column
-    if all(len(cells) == len(rows) and not cells[at] for at, (_, cells) in enumerate(rows)):
-        filled = rows
-    if square := find_square(filled):
+    all_titles, all_values = split_header(rows)
+    has_empty_rows = len(filled) < len(rows)
+    # Half a matrix without its diagonal has an empty row and an empty column of its own
+    if has_empty_diagonal(all_values) and (square := find_square(rows)):
+        return read_square(square, unit)
+    square = find_square(filled)
+    if square and (square.labels or not has_empty_rows or looks_like_matrix(filled)):
         return read_square(square, unit)
     # An empty row is a lost probe, unless numbers or times show which probes are missing
-    if len(filled) < len(rows) and (column := read_column(values, titles, unit)).is_ordered:
+    if has_empty_rows and (column := read_column(values, titles, unit)).is_ordered:
         return column
-    titles, values = split_header(rows)
-    return read_column(values, titles, unit)
+    return read_column(all_values, all_titles, unit)
 
 
 def split_header(rows: list[Row]) -> tuple[list[str], list[Row]]:
@@ -92,21 +98,19 @@ def read_unit(title: str) -> float | None:
 
 def read_long_form(rows: list[Row], titles: list[str], unit: float | None) -> Reading | None:
     """Read `source,destination,rtt_ms`, or return None if the table is not of several pairs."""
-    width = max(len(titles), *(len(cells) for _, cells in rows))
-    rows = [(number, cells + [""] * (width - len(cells))) for number, cells in rows]
-    titles = titles + [""] * (width - len(titles))
-    columns = [list(it) for it in zip(*(cells for _, cells in rows), strict=True)]
-    ends = find_ends(titles)
-    if not ends and width in (2, 3) and is_header(columns[0] + columns[1]):
-        ends = (0, 1) if set(columns[0]) & set(columns[1]) else None
+    ends = find_ends(titles) or find_untitled_ends(rows)
     if not ends:
         return None
-    others = [at for at in range(width) if at not in ends]
-    numeric = [at for at in others if titles[at] or width == 3]
-    numeric = [at for at in numeric if any(map(NUMBER.fullmatch, columns[at]))]
+    width = max(len(titles), *(len(cells) for _, cells in rows))
+    rows = [(number, pad(cells, width)) for number, cells in rows]
+    titles = pad(titles, width)
+    columns = [list(it) for it in zip(*(cells for _, cells in rows), strict=True)]
+    others = [at for at in range(width) if at not in ends and (titles[at] or width == 3)]
+    numeric = [at for at in others if any(map(NUMBER.fullmatch, columns[at]))]
     timed = [at for at in numeric if TRIP_TITLE.search(titles[at])] or numeric
     replies = [cells for _, cells in rows if not timed or NUMBER.fullmatch(cells[timed[0]])]
-    if len({(cells[ends[0]], cells[ends[1]]) for cells in replies}) == 1 < len(rows):
+    pairs = {(cells[ends[0]], cells[ends[1]]) for cells in replies}
+    if len(pairs) == 1 and len(rows) > 1:
         return None  # the probes of one link
     chosen = choose_pair_column(timed, titles)
     unit = read_unit(titles[chosen]) or unit
@@ -114,14 +118,17 @@ def read_long_form(rows: list[Row], titles: list[str], unit: float | None) -> Re
     return read_pairs(rows, titles, (*ends, chosen), unit)
 
 
+def find_untitled_ends(rows: list[Row]) -> tuple[int, int] | None:
+    """Return the first two of at most three columns, if they have names and share some."""
+    if not all(len(cells) in (2, 3) for _, cells in rows):
+        return None
+    sources, targets = ({cells[at] for _, cells in rows} for at in (0, 1))
+    return (0, 1) if (sources & targets) - {""} and is_header([*sources, *targets]) else None
+
+
 def choose_pair_column(candidates: list[int], titles: list[str]) -> int:
     """Return the column that has the round trip of each pair."""
-    found = [at for at in candidates if not OTHER_TITLE.search(titles[at])]
-    found = [
-        at
-        for at in found
-        if TRIP_TITLE.search(titles[at]) or find_unit(titles[at]) or not titles[at]
-    ]
+    found = [at for at in candidates if may_name_round_trips(titles[at])]
     found = [at for at in found if titles[at].lower() == "rtt_ms"] or found
     if not found:
         raise ValueError(f"it is an edge list without round trips; {IS_GRAPH}")
@@ -131,6 +138,11 @@ def choose_pair_column(candidates: list[int], titles: list[str]) -> int:
     if titles[found[0]].lower().startswith("delay"):
         raise ValueError(f"it is an edge list, whose {titles[found[0]]} is one-way; {IS_GRAPH}")
     return found[0]
+
+
+def may_name_round_trips(title: str) -> bool:
+    is_time = TRIP_TITLE.search(title) or find_unit(title)
+    return not title or bool(is_time and not OTHER_TITLE.search(title))
 
 
 def check_no_empty_line(lines: list[str], rows: list[Row]) -> None:

@@ -1,0 +1,110 @@
+"""Matrices of round trips, square or with a row for each pair, as people and programs save them."""
+
+import pytest
+
+from bench.trial.network.table_reader import parse_table
+
+TRIPS = ((0, 30, 200), (30, 0, 190), (200, 190, 0))
+ROWS = "Oslo,0,30,200\nRome,30,0,190\nLima,200,190,0\n"
+CLEAN = "from,Oslo,Rome,Lima\n" + ROWS
+BARE = "0,30,200\n30,0,190\n200,190,0\n"
+LONG = "source,destination,rtt_ms\nOslo,Rome,30\nLima,Oslo,200\nRome,Lima,190\n"
+
+
+def label(*names, corner="", headings=None, rows=BARE):
+    lines = [f"{name},{row}\n" for name, row in zip(names, rows.split(), strict=True)]
+    return ",".join([corner, *(headings or names)]) + "\n" + "".join(lines)
+
+
+FORMS = {
+    "clean": CLEAN,
+    "title": "Round trips in March\n\n" + CLEAN,
+    "title with a comma and no unit": "RTTs of US sites, 2026\n" + CLEAN,
+    "padded title": "2026 round trips,,,\nby Kim,,,\n,,,\n" + CLEAN,
+    "title without header": "Round trips\n" + BARE,
+    "unit in the title": "Round trips in us\n"
+    + label("a", "b", "c", rows=BARE.replace("0,", "0000,").replace("0\n", "0000\n")),
+    "sep": "sep=;\n" + CLEAN.replace(",", ";"),
+    "case": "FROM,OSLO,ROME,LIMA\n" + ROWS,
+    "order": "from,Lima,Oslo,Rome\nOslo,200,0,30\nRome,190,30,0\nLima,0,200,190\n",
+    "empty rows": CLEAN.replace("\n", "\n,,,\n"),
+    "trailing separator": CLEAN.replace("\n", ",\n"),
+    "trailing separator and an empty row": BARE.replace("\n", ",\n") + ",,,\n",
+    "empty first column": "".join("," + line for line in CLEAN.splitlines(True)),
+    "no corner": "Oslo,Rome,Lima\n" + ROWS,
+    "no header": ROWS,
+    "blanks": CLEAN.replace(",", "  "),
+    "empty diagonal": ",30,200\n30,,190\n200,190,\n",
+    "lower half": ",,\n30,,\n200,190,\n",
+    "upper half": ",30,200\n,,190\n,,\n",
+    "upper half with headings": "a,b,c\n,30,200\n,,190\n,,\n",
+    "lower half without a corner": "a,b,c\na,,,\nb,30,,\nc,200,190,\n",
+    "Turin": label("TO", "MI", "RM", corner="from"),
+    "labels as floats": label("0.0", "1.0", "2.0"),
+    "labels of pandas": label("0", "1", "2"),
+    "labels of pandas and no diagonal": label("0", "1", "2", rows=",30,200 30,,190 200,190,"),
+    "headings of pandas": "0,1,2\n" + BARE,
+    "index of pandas": label("0", "1", "2", headings=["a", "b", "c"]),
+    "named index": label("a", "b", "c", headings=["0", "1", "2"]),
+    "numbers": label("10", "20", "40"),
+    "numbers and a corner": label("7", "3", "5", corner="rack"),
+    "addresses": label("10.0.0.1", "10.0.0.2", "10.0.0.3"),
+    "North America": label("EU", "NA", "SA"),
+    "long": LONG,
+    "long without header": LONG.partition("\n")[2],
+    "long with an index": ",Src Region,DST_REGION,latency_s\n0,a,b,0.03\n1,a,c,0.2\n2,B,c,0.19\n3,c,c,\n",
+    "long with numbers": "from,to,rtt\n5,1,30\n5,2,200\n1,2,190\n",
+    "long with repeats": LONG + "Oslo,Rome,29\nOslo,Rome,900\nOslo,Rome,lost\n",
+}
+
+
+@pytest.mark.parametrize("form", FORMS)
+def test_each_form_gives_the_same_matrix(form):
+    assert parse_table(FORMS[form]).measurement.round_trip_ms == TRIPS
+
+
+def test_each_direction_of_a_pair_keeps_its_own_round_trip():
+    reading = parse_table("source,destination,rtt_ms\na,b,3\nb,a,5\nb,b,1\nb,b,2\na,b,\n")
+    assert reading.measurement.round_trip_ms == ((0, 3), (5, 1.5))
+    assert "(the median of up to 2 rows), 1 row without a value left out, 2 places" in reading.describe()
+
+
+@pytest.mark.parametrize(
+    ("text", "says"),
+    [
+        (label("1", "2", "3", rows=",30,200 30,,190 200,190,"), "may be labels or round trips"),
+        (label("0", "1", "2", headings=["5", "6", "7"]), "may be labels or round trips"),
+        (CLEAN.replace("Lima,200", "Kiel,200"), "the row 'Kiel' does not have exactly one column"),
+        ("One-way delays\n" + CLEAN, "no round trip"),
+        (",,,\n30,,,\n200,190,,\n", "as many rows as columns"),
+        (LONG + "Oslo,Kiel,9\n", "no round trip between 'Rome' and 'Kiel'"),
+        (LONG.replace("190", "-1"), "line 4 has '-1'"),
+        ("from,to,rtt\na,b,0.03\nb,a,0.04", "may be s or ms"),
+        ("from,to,min_rtt,max_rtt\na,b,3,4\nb,a,3,4", "2 of its columns"),
+        ("from,to,stat,rtt\na,b,p50,3\na,b,p99,9\nb,a,p50,3", "lines 2 and 3 are of one pair, but 'stat'"),
+    ],
+)
+def test_a_refusal_names_the_cause(text, says):
+    with pytest.raises(ValueError, match=says):
+        parse_table(text)
+
+
+PROBES = "".join(f"{k},{18 + k % 3}\n" for k in range(12))
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "Pings of db2\nseq,rtt_ms\n" + PROBES,
+        "sep=,\nseq,rtt_ms\n" + PROBES,
+        "seq,rtt_ms\n" + PROBES.replace("\n", "\n,\n") + ",\n",
+        "Pings of db2\n\nrtt_ms\n" + "18\n19\n20\n" * 4,
+        "source,target,rtt_ms\n" + "a,b,18\na,b,19\na,b,20\n" * 4,
+    ],
+)
+def test_a_table_of_probes_is_read_as_the_clean_one(text):
+    assert parse_table(text).measurement.in_order == [18, 19, 20] * 4
+
+
+def test_an_empty_row_is_a_lost_probe_if_nothing_numbers_the_probes():
+    assert parse_table("ttl,rtt\n" + "64,18\n,\n64,19\n" * 5).measurement.in_order == [18, None, 19] * 5
