@@ -23,6 +23,8 @@ EXPECTED = "write a link per line, as in source,target,delay_ms"
 DICTIONARY = re.compile(
     r"[ \t,;](\{(?:['\"].*)?\})\s*$"
 )  # as networkx's write_edgelist ends a line
+USUAL_TITLES = ["source", "target", "delay_ms"]
+TUPLES = re.compile(r"^(\([^()]*\)) (\([^()]*\))")  # the nodes of a grid in networkx
 NUMPY_NUMBER = re.compile(r"np\.\w+\(([^()]*)\)")
 NO_NAME = re.compile(r"|nan|NaN|n/a|N/A|#[A-Z/0]+[!?]?")  # NA may be North America
 PAIRED_TITLES = re.compile(r"u,v|(node|vertex|site|host|id)([ _]?)(1,\1\2[2]|a,\1\2b)")
@@ -30,26 +32,20 @@ PAIRED_TITLES = re.compile(r"u,v|(node|vertex|site|host|id)([ _]?)(1,\1\2[2]|a,\
 
 def parse_edge_list(text: str) -> GivenGraph:
     """Read an edge list, or raise ValueError with the reason."""
-    lines = text.splitlines()
-    dictionaries = {number: DICTIONARY.search(line) for number, line in enumerate(lines, 1)}
+    lines = [TUPLES.sub(quote_tuples, line) for line in text.splitlines()]
     plain = "\n".join(DICTIONARY.sub("", line) for line in lines)
     rows = trim(split_cells(plain, is_edge_list=True).rows)
     if not rows:
         raise ValueError(f"it has no links; {EXPECTED}")
-    has_link_titles = find_ends(rows[0][1]) and not repeats_headings(rows)
-    if not has_link_titles and not any(dictionaries.values()) and looks_like_matrix(rows):
-        raise ValueError(f"it is a matrix; give round trips as --latency, or {EXPECTED}")
-
-    titles = take_titles(rows, lines)
     notes = []
-    if titles is None:
-        titles = ["source", "target", "delay_ms"]
-        if any(cells[2:] for _, cells in rows):
+    if any(map(DICTIONARY.search, lines)):
+        links = [read_with_dictionary(row, lines[row[0] - 1]) for row in rows]
+    else:
+        check_no_matrix(rows)
+        titles = take_titles(rows, lines)
+        links = [read_link(row, titles or USUAL_TITLES) for row in rows]
+        if not titles and any(cells[2:] for _, cells in rows):
             notes.append("it has no header, so the third column is taken as delay_ms")
-    links = [read_link(row, titles) for row in rows]
-    for at, (number, _) in enumerate(rows):
-        if found := dictionaries[number]:
-            links[at] = links[at]._replace(attributes=parse_dictionary(number, found[1]))
 
     nodes: dict[Hashable, Attributes] = {end: {} for link in links for end in link[:2]}
     notes += describe_similar_names(list(map(str, nodes)))
@@ -58,32 +54,51 @@ def parse_edge_list(text: str) -> GivenGraph:
     return build_graph(nodes, links, Direction.ONE_WAY if is_directed else Direction.EITHER, notes)
 
 
+def quote_tuples(found: re.Match[str]) -> str:
+    return " ".join(f'"{name.replace(",", "")}"' for name in found.groups())
+
+
+def check_no_matrix(rows: list[Row]) -> None:
+    has_link_titles = find_ends(rows[0][1]) and not repeats_headings(rows)
+    if not has_link_titles and looks_like_matrix(rows):
+        raise ValueError(f"it is a matrix; give round trips as --latency, or {EXPECTED}")
+
+
 def take_titles(rows: list[Row], lines: list[str]) -> list[str] | None:
     """Remove the header from the rows and return it, with titles that name the ends of a link."""
     number, first = rows[0]
     if find_ends(first):
         return rows.pop(0)[1]
-    start = 0 if first[0] else 1  # pandas gives its index no title
-    names = first[start : start + 2]
-    has_titled_values = is_header(first[start + 2 :])
-    occurs_again = any(set(names) & set(cells) for _, cells in rows[1:])
-    is_paired = PAIRED_TITLES.fullmatch(",".join(names).lower())
-    is_numbered = len(rows) > 2 and all(NUMBER.fullmatch(cells[-1]) for _, cells in rows[1:])
-    is_titled = has_titled_values or is_paired or (is_numbered and len(first) == start + 2)
-    if len(rows) > 1 and is_header(names) and is_titled and not occurs_again:
+    start = 0 if first[0] else 1  # pandas gives its index no title, and numbers other columns
+    if first[:3] == ["", "0", "1"] or is_other_header(first[start:], rows[1:]):
         del rows[0]
         return [*first[:start], "source", "target", *first[start + 2 :]]
-    if start and first[1:3] == ["0", "1"]:  # pandas' titles of columns that have none
-        raise ValueError(f"its columns are only numbered; {EXPECTED}")
     # NumPy writes the header as a comment
     commented = re.findall(r"[^\s,;#%]+", lines[number - 2]) if number > 1 else []
     return commented if find_ends(commented) and len(commented) == len(first) else None
 
 
+def is_other_header(first: list[str], below: list[Row]) -> bool:
+    """Return whether a first row is a header, although it does not say `source` and `target`."""
+    occurs_again = any(set(first) & set(cells) - {""} for _, cells in below)
+    if not below or occurs_again or not is_header(first[:2]):
+        return False
+    if first[2:]:
+        return is_header(first[2:])
+    are_numbers = len(below) > 1 and all(NUMBER.fullmatch(cells[-1]) for _, cells in below)
+    return are_numbers or bool(PAIRED_TITLES.fullmatch(",".join(first).lower()))
+
+
+def read_with_dictionary(row: Row, line: str) -> Link:
+    link = read_link(row, USUAL_TITLES[:2])
+    found = DICTIONARY.search(line)
+    return link._replace(attributes=parse_dictionary(row[0], found[1])) if found else link
+
+
 def read_link(row: Row, titles: list[str]) -> Link:
     number, cells = row
     if any(cells[len(titles) :]):
-        hint = "give each column a title, and quote a name or a number that has the separator in it"
+        hint = "quote a name or a number that has the separator in it, or title each column"
         raise ValueError(f"line {number} has {len(cells)} cells, not {len(titles)}; {hint}")
     cells = pad(cells, len(titles))
     ends = find_ends(titles) or (0, 1)

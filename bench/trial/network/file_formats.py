@@ -8,7 +8,7 @@ from bench.trial.network.ping_reader import is_ping
 GML_START = re.compile(r'(?m)^(?:[^"#\n]|"[^"\n]*")*?\bgraph\s*\[')
 # GEXF, JSON, Graphviz and Pajek
 OTHER_START = re.compile(
-    r"<gexf\b|\A\s*(\{|\[\s*[\[{]|(strict )?(di)?graph\b[^\n\[]*\{|\*[Vv]ertices)"
+    r"<gexf\b|\A\s*(\{|\[\s*[\[{]|(strict )?(di)?graph\b[^\n\[]*\{|\*[Vv]ertices|/\*)"
 )
 
 

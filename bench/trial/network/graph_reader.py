@@ -33,6 +33,7 @@ YED = re.compile(r'<y:Arrows\b|^Creator\s+"yFiles"')
 YED_ARROW = re.compile(r'<y:Arrows\b[^>]*="(?!none")|(source|target)Arrow\s+"(?!none")')
 # A string, or a number whose exponent networkx would take for another attribute
 GML_EXPONENT = re.compile(r'"[^"]*"|(?<=\s)([-+]?\d+)([eE][-+]?\d+)\b')
+GML_NOT_FINITE = re.compile(r'"[^"]*"|\b(Inf|NaN)\b')  # as igraph spells them
 # What networkx raises for a file that is well-formed, but no graph
 MALFORMED = (KeyError, TypeError, AttributeError, IndexError, ValueError, RecursionError)
 
@@ -106,6 +107,7 @@ def parse_gml(text: str) -> "nx.Graph[Any]":
     # The Topology Zoo has parallel links without declaring them, and labels that repeat
     text = GML_START.sub(r"\g<0> multigraph 1 ", text, count=1)
     text = GML_EXPONENT.sub(lambda it: f"{it[1]}.0{it[2]}" if it[1] else it[0], text)
+    text = GML_NOT_FINITE.sub(lambda it: it[0].upper() if it[1] else it[0], text)
     graph: nx.Graph[Any] = nx.parse_gml(text, label="id")
     return graph
 

@@ -120,17 +120,27 @@ def has_empty_diagonal(rows: list[Row]) -> bool:
     return is_square and not any(cells[at - size] for at, (_, cells) in enumerate(rows))
 
 
+def check_not_shifted(square: Square) -> None:
+    """Refuse what may be half a matrix whose empty diagonal went with its empty rows."""
+    cells = [cell for _, row in square.rows for cell in row]
+    if not square.labels and not all(cells) and cells[0].strip("0.,"):
+        hint = "fill in the diagonal, and delete the empty rows"
+        raise ValueError(f"its empty rows may be a part of the matrix or not; {hint}")
+
+
 def looks_like_matrix(rows: list[Row]) -> bool:
-    """Return whether a table is square, with numbers of which the diagonal has the smallest."""
+    """Return whether a square table has the same places on both sides, or a small even diagonal."""
     try:
         square = find_square(rows)
-        if square is None or (len(square.rows) == 2 and not square.labels and rows != square.rows):
-            return False
-        trips = read_square(square, None).measurement
+        matrix = read_square(square, None).measurement if square else None
     except ValueError:
         return False
-    assert isinstance(trips, Matrix)
-    return all(row[at] == min(row) for at, row in enumerate(trips.round_trip_ms))
+    if not isinstance(matrix, Matrix):
+        return False
+    trips = matrix.round_trip_ms
+    diagonal = {row[at] for at, row in enumerate(trips)}
+    is_labelled = square is not None and bool(square.labels)
+    return diagonal == {min(map(min, trips))} or (is_labelled and repeats_headings(rows))
 
 
 def read_square(square: Square, unit: float | None) -> Reading:

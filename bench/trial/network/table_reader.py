@@ -20,9 +20,9 @@ from bench.trial.network.cell_reader import (
 )
 from bench.trial.network.matrix_reader import (
     EXPECTED,
+    check_not_shifted,
     find_square,
     has_empty_diagonal,
-    looks_like_matrix,
     read_cell,
     read_pairs,
     read_square,
@@ -66,8 +66,9 @@ def read_table(rows: list[Row], unit: float | None = None) -> Reading:
     # Half a matrix without its diagonal has an empty row and an empty column of its own
     if has_empty_diagonal(all_values) and (square := find_square(rows)):
         return read_square(square, unit)
-    square = find_square(filled)
-    if square and (square.labels or not has_empty_rows or looks_like_matrix(filled)):
+    if square := find_square(filled):
+        if has_empty_rows:
+            check_not_shifted(square)
         return read_square(square, unit)
     # An empty row is a lost probe, unless numbers or times show which probes are missing
     if has_empty_rows and (column := read_column(values, titles, unit)).is_ordered:

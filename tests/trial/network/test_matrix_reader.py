@@ -76,7 +76,7 @@ def test_each_direction_of_a_pair_keeps_its_own_round_trip():
         (label("0", "1", "2", headings=["5", "6", "7"]), "may be labels or round trips"),
         (CLEAN.replace("Lima,200", "Kiel,200"), "the row 'Kiel' does not have exactly one column"),
         ("One-way delays\n" + CLEAN, "no round trip"),
-        (",,,\n30,,,\n200,190,,\n", "as many rows as columns"),
+        (",,,\n30,,,\n200,190,,\n", "may be a part of the matrix"),
         (LONG + "Oslo,Kiel,9\n", "no round trip between 'Rome' and 'Kiel'"),
         (LONG.replace("190", "-1"), "line 4 has '-1'"),
         ("from,to,rtt\na,b,0.03\nb,a,0.04", "may be s or ms"),
