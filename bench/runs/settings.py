@@ -50,6 +50,7 @@ from bench.runs.profiles import (
     without_also,
 )
 from bench.runs.projection.deployments import check_projectable
+from bench.runs.python_objects import register_objects
 from bench.runs.storage.manifest import Manifest
 from bench.trial.algorithm_names import canonical_name, canonical_names, canonical_spelling
 from bench.trial.faults.catalogue import KINDS
@@ -113,6 +114,7 @@ def choose_settings(options: dict[str, Any], profile: str, spread: bool = False)
     """
     check_known(options, "run has been given")
     forget_measurements()
+    options = register_objects(options)
     settings = share_properties(fit_to_links(options, profile))
     check_sizes_used(settings, options)
     warn_of_slow_paths(settings)

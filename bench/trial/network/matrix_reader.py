@@ -14,6 +14,7 @@ from bench.trial.network.cell_reader import (
     find_unit,
     is_header,
     name_unit,
+    normalize_name,
     parse_ms,
 )
 from bench.trial.network.measurements import Matrix, Probe, Reading
@@ -50,7 +51,8 @@ def find_square(rows: list[Row]) -> Square | None:
     first = rows[0][1]
     body = rows[1:]
     widths = {len(cells) for _, cells in body}
-    if len(body) > 1 and widths == {len(body) + 1} and has_headings_and_labels(rows):
+    is_wider = len(body) > 1 and widths == {len(body) + 1}
+    if is_wider and has_headings_and_labels(rows):
         # R writes no corner, and a spreadsheet pads a title with empty cells
         headings = [cell for cell in first if cell][-len(body) :] if any(first[1:]) else []
         corner = first[0] if any(first[len(body) :]) else ""
@@ -79,9 +81,9 @@ def is_numbering(cells: list[str]) -> bool:
 
 def has_headings_and_labels(rows: list[Row]) -> bool:
     """Return whether the first row and the first column of a table name its places."""
-    corner, *headings = first = rows[0][1]
-    labels = list_labels(rows[1:])
-    if is_header(first):
+    corner, *headings = map(normalize_name, rows[0][1])
+    labels = [*map(normalize_name, list_labels(rows[1:]))]
+    if is_header(rows[0][1]):
         return True
     if not all(headings) or not all(labels) or len(headings) != len(labels):
         return False
@@ -103,17 +105,42 @@ def has_headings_and_labels(rows: list[Row]) -> bool:
     return False
 
 
+def repeats_headings(rows: list[Row]) -> bool:
+    """Return whether the rows begin with the headings, as in a matrix. A place may be called TO."""
+    headings = rows[0][1][1:]
+    if len(headings) != len(rows) - 1:
+        return False
+    return sorted(map(fold, headings)) == sorted(map(fold, list_labels(rows[1:])))
+
+
+def has_empty_diagonal(rows: list[Row]) -> bool:
+    """Return whether rows, perhaps after their labels, form a square with an empty diagonal."""
+    size = len(rows)
+    is_square = all(len(cells) - is_header(cells[:1]) == size for _, cells in rows)
+    return is_square and not any(cells[at - size] for at, (_, cells) in enumerate(rows))
+
+
+def check_not_shifted(square: Square) -> None:
+    """Refuse what may be half a matrix whose empty diagonal went with its empty rows."""
+    cells = [cell for _, row in square.rows for cell in row]
+    if not square.labels and not all(cells) and cells[0].strip("0.,"):
+        hint = "fill in the diagonal, and delete the empty rows"
+        raise ValueError(f"its empty rows may be a part of the matrix or not; {hint}")
+
+
 def looks_like_matrix(rows: list[Row]) -> bool:
-    """Return whether a table is square, with numbers of which the diagonal has the smallest."""
+    """Return whether a square table has the same places on both sides, or a small even diagonal."""
     try:
         square = find_square(rows)
-        if square is None or (len(square.rows) == 2 and not square.labels and rows != square.rows):
-            return False
-        trips = read_square(square, None).measurement
+        matrix = read_square(square, None).measurement if square else None
     except ValueError:
         return False
-    assert isinstance(trips, Matrix)
-    return all(row[at] == min(row) for at, row in enumerate(trips.round_trip_ms))
+    if not isinstance(matrix, Matrix):
+        return False
+    trips = matrix.round_trip_ms
+    diagonal = {row[at] for at, row in enumerate(trips)}
+    is_labelled = square is not None and bool(square.labels)
+    return diagonal == {min(map(min, trips))} or (is_labelled and repeats_headings(rows))
 
 
 def read_square(square: Square, unit: float | None) -> Reading:
@@ -155,7 +182,7 @@ def match_columns(square: Square) -> list[int]:
 
 def fold(name: str) -> str:
     """Return what the spellings of a place have in common."""
-    return re.sub(r"[\s_-]+", " ", name.casefold())
+    return re.sub(r"[\s_-]+", " ", normalize_name(name).casefold())
 
 
 def read_pairs(
