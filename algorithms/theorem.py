@@ -172,6 +172,7 @@ class Arrangement(msgspec.Struct, frozen=True, kw_only=True):
         draws: random numbers that each position drew, in order (randomized algorithms).
         edges, diameter: links of the graph of live nodes, and most hops between two of them
             (algorithms for any graph).
+        properties: the values of each declared property by position, by name.
     """
 
     ids: tuple[Id, ...]
@@ -182,6 +183,7 @@ class Arrangement(msgspec.Struct, frozen=True, kw_only=True):
     draws: Mapping[Position, tuple[int, ...]] = {}
     edges: int = 0
     diameter: int = 0
+    properties: Mapping[str, Sequence[float]] = {}
 
     @property
     def n(self) -> int:

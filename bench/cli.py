@@ -432,6 +432,7 @@ def live(
 )
 @one_option("--topology", default="grid", help="Graph for algorithms on any graph, as in run.")
 @param_option("bully.coordinator=lower")
+@property_option("The values of a node property, as in run.")
 @one_option("--draws", default="1", help="How many of each node's random numbers you choose.")
 @one_option("-s", "--seed", default="1", help="Seed of all randomness.")
 @one_option("--epochs", help="Maximum number of terms.  [default: 2; unlimited with --on-time]")

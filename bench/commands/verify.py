@@ -13,6 +13,7 @@ from bench.commands.click_option_types import (
     list_option,
     one_option,
     param_option,
+    property_option,
     was_typed,
 )
 from bench.commands.help_format import SectionedCommand
@@ -48,6 +49,7 @@ budget_option = partial(one_option, default="0")
     "--topology", default="all", help="The graph: all (every one, up to 5 nodes), or as in run."
 )
 @param_option("bully.coordinator=lower")
+@property_option("Fix the values of a node property, as in run.  [default: every order, with ties]")
 @budget_option("--draws", default="1", help="Vary the first N random numbers of each node.")
 @one_option("--hunt", metavar="N", help="Try N random executions instead of searching all.")
 @one_option("-s", "--seed", default="1", help="Seed of all randomness.")

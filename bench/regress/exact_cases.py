@@ -12,7 +12,9 @@ from typing import Annotated, Any
 
 import msgspec
 
+from algorithms.parameter import declared_properties
 from bench.engines.extremes.search import Election
+from bench.regress.oracle.property_values import Pattern, draw_properties
 from bench.regress.oracle.theorem_check import (
     arrangement_of,
     claims_of,
@@ -205,7 +207,7 @@ class CaseResult(msgspec.Struct):
 
 
 def make_case_scenario(algorithm: str, n: int, rep: int = 0, **given: Any) -> Scenario:
-    """Build a simulator scenario, with random ids unless others are `given`.
+    """Build a simulator scenario, with random ids and properties unless others are `given`.
 
     Its message limit is far above the theorem's bound, to leave room for timers and heartbeats.
     """
@@ -219,6 +221,9 @@ def make_case_scenario(algorithm: str, n: int, rep: int = 0, **given: Any) -> Sc
         "horizon": 60.0,
     }
     scenario = msgspec.convert(fixed | given, Scenario)
+    if "properties" not in given:
+        properties = draw_properties(scenario.node_class, scenario.ids, seed)
+        scenario = msgspec.structs.replace(scenario, properties=properties)
     if scenario.is_disconnected(scenario.dead):
         return scenario  # no theorem covers it
     return msgspec.structs.replace(scenario, limit=20 * max_messages(scenario) + 1000)
@@ -269,6 +274,8 @@ def make_plans(algorithm: str, n: int) -> dict[str, dict[str, Any]]:
         strongest = make_case_scenario(algorithm, n).ids.index(n)
         plans["strongest-dead"] = {"dead": (strongest,)}
         plans["leader-crash"] = {"faults": (Fault("leader-crash"),)}
+    if not is_large and declared_properties(node_class):
+        plans["tied"] = {"properties": draw_properties(node_class, range(n), SEED, Pattern.TIED)}
     claims = claims_of(node_class)
     for kind, witness in (("best", claims.best_case), ("worst", claims.worst_case)):
         if witness is not None:

@@ -134,6 +134,7 @@ def list_fixed_inputs(system: StateSpace, ids: str, initiators: str) -> dict[str
         later_draws: not has_delays and system.randomness.drew_later,
         "random numbers (-s)": has_external_rng(system.node_class),
         "the graph (--topology)": model.is_on_graph,
+        "the link delays that nodes read, which are all 1": "delays" in model.knows,
     }
 
 

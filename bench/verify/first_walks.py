@@ -20,6 +20,7 @@ from bench.verify.explorer.progress import note_states
 from bench.verify.explorer.search import MAX_HIDDEN_STATES, NONTERMINATION
 from bench.verify.model_variations import Variation, list_mixed_faults
 from bench.verify.options import VerifyOptions, make_system
+from bench.verify.property_orders import list_value_choices
 from bench.verify.replay_walk_shrink import FAULT_PROBABILITIES, Walk, choose_randomly, take_steps
 from bench.verify.violation import Violation, simplify
 
@@ -32,7 +33,7 @@ MAX_VISITS_PER_STATE = 3  # beyond that the walks mostly repeat themselves, as i
 MAX_LOCAL_STATES = 4_000  # each of them runs handlers, which takes far longer than a step
 # Of a fault in each step; walks take turns. After an early crash few violations are possible
 PROBABILITIES = (0, *FAULT_PROBABILITIES)
-MAX_INPUTS = 4  # how many choices of a graph and an arrangement of ids share the steps
+MAX_INPUTS = 4  # how many choices of values, a graph and an arrangement of ids share the steps
 
 
 class WalkTask(NamedTuple):
@@ -73,10 +74,11 @@ def list_tasks(
     arrangements: Sequence[tuple[Id, ...]],
 ) -> Iterator[WalkTask]:
     """Yield the systems that share the steps."""
-    inputs = list(product(graphs, arrangements))
+    choices = list_value_choices(options, algorithm, len(arrangements[0]))
+    inputs = list(product(choices, graphs, arrangements))
     stride = ceil(len(inputs) / MAX_INPUTS)
-    for graph, ids in inputs[::stride]:
-        asked = msgspec.structs.replace(options, topology=graph)
+    for choice, graph, ids in inputs[::stride]:
+        asked = msgspec.structs.replace(choice, topology=graph)
         for mixed in list_mixed_faults(asked, make_system(asked, algorithm, ids)):
             yield WalkTask(asked, mixed, ids)
 

@@ -14,6 +14,7 @@ import click
 import msgspec
 
 from algorithms.model import Id
+from algorithms.parameter import declared_properties
 from bench._support.plural import pluralize
 from bench._support.verdict import Decision, Verdict
 from bench.engines.extremes.searched_ids import arrange_ids
@@ -39,6 +40,7 @@ from bench.verify.explorer.search import SearchResult
 from bench.verify.model_check import MAX_MEMORY, NEVER_ELECTS, SearchSummary, model_check
 from bench.verify.model_variations import Variation
 from bench.verify.options import VerifyOptions, choose_arrangements, command_for, make_system
+from bench.verify.property_orders import describe_values, find_varied, list_value_choices
 from bench.verify.replay_walk_shrink import Walk, find_by_random_walks, follow_schedule
 from bench.verify.rerun import CANNOT_RERUN, list_crash_free
 from bench.verify.simulation_checks import FailedElection
@@ -120,11 +122,14 @@ def examine_size(options: VerifyOptions, algorithm: str, n: int, write: Write) -
         examine = walk_randomly
 
     node_class = find_algorithm(algorithm)
+    is_fixed = len(find_varied(options, algorithm)) < len(declared_properties(node_class))
     with reading("--ids"):
         policy = options.ids
         if policy in EXTREMES:
             policy = ",".join(map(str, arrange_ids(policy, algorithm, n, options.seed)))
-        found = choose_arrangements(node_class, n, policy, options.seed, options.initiators)
+        found = choose_arrangements(
+            node_class, n, policy, options.seed, options.initiators, is_fixed
+        )
         arrangements = list(found)
     finding = examine(options, algorithm, arrangements, write)
     spares = node_class.model.spares(n)
@@ -193,14 +198,14 @@ def blame_large_ids(violation: Violation, finding: SizeResult) -> SizeResult:
 
 
 def describe_inputs(options: VerifyOptions, system: StateSpace) -> str:
-    """Say which graphs and orders of ids a PASS covers, unless there was no choice."""
+    """Say which graphs, orders of ids and values a PASS covers, unless there was no choice."""
     model = system.model
     words = " on one graph" if model.is_on_graph else ""
     if searches_every_graph(model, system.n, options.topology):
         words = " on every tree" if model.topology == "tree" else " on every connected graph"
     if model.identity == "unique" and (options.ids != "all" or options.walks):
         words += f", with only the ids {','.join(map(str, system.ids))}"
-    return words
+    return words + describe_values(options, system.scenario.algorithm, system.n)
 
 
 def judge_without_crashes(
@@ -428,11 +433,12 @@ def walk_randomly(
     arrangements: list[tuple[Id, ...]],
     write: Write,
 ) -> SizeResult:
-    """Take random walks in the first arrangement, on each graph."""
+    """Take random walks in the first arrangement, on each graph and with each choice of values."""
     seed = options.seed
     ids = arrangements[0]
-    for graph in list_graphs(find_algorithm(algorithm).model, len(ids), options.topology):
-        system = make_system(msgspec.structs.replace(options, topology=graph), algorithm, ids)
+    graphs = list_graphs(find_algorithm(algorithm).model, len(ids), options.topology)
+    for graph, choice in product(graphs, list_value_choices(options, algorithm, len(ids))):
+        system = make_system(msgspec.structs.replace(choice, topology=graph), algorithm, ids)
         number, walk = find_by_random_walks(system, options.walks, seed)
         if walk is not None:
             break

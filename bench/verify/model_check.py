@@ -1,4 +1,4 @@
-"""Model-check one algorithm at one size: every arrangement of ids, and the model's variations.
+"""Model-check one algorithm at one size: every order of ids and values, and model variations.
 
 Random walks come first. `verify` prints the outcome, and the conformance suite fails on it, so both
 find the same violations.
@@ -6,6 +6,7 @@ find the same violations.
 
 from collections.abc import Sequence
 from functools import cache
+from itertools import product
 
 import msgspec
 from psutil import Process
@@ -16,7 +17,7 @@ from bench.verify.describe_search_limits import SAMPLE_WALKS
 from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.explorer.growing_attributes import describe_growth
 from bench.verify.explorer.model.states import MAX_STEPS
-from bench.verify.explorer.progress import format_heading
+from bench.verify.explorer.progress import format_arrangement, format_heading
 from bench.verify.explorer.search import SearchResult, explore
 from bench.verify.first_walks import walk_first
 from bench.verify.model_variations import (
@@ -31,6 +32,7 @@ from bench.verify.model_variations import (
     sample_ids,
 )
 from bench.verify.options import VerifyOptions, make_system
+from bench.verify.property_orders import list_value_choices
 from bench.verify.replay_walk_shrink import find_by_random_walks
 from bench.verify.simulation_checks import FailedElection, find_failed_election
 from bench.verify.small_graphs import list_graphs
@@ -72,9 +74,22 @@ class SearchSummary(msgspec.Struct):
         """Return the term up to which all faults were exhausted, or None if none bounded them."""
         return min(self.last_terms.values(), default=None)
 
+    def add_result(self, heading: str, found: SearchResult) -> None:
+        """Add a search. Complete ones that differ only in the values of properties are summed."""
+        same = next((it for name, it in self.results if name == heading and it.is_complete), None)
+        if same is None or not found.is_complete:
+            self.results.append((heading, found))
+            return
+        same.states += found.states
+        same.steps += found.steps
+        same.ends += found.ends
+        has_cycle = not (same.longest and found.longest)
+        same.longest = 0 if has_cycle else max(same.longest, found.longest)
+
     def add(self, other: "SearchSummary") -> None:
-        """Add the searches of another graph. A variation counts as searched if it was on both."""
-        self.results += other.results
+        """Add the searches of other inputs. A variation is searched unless either sampled it."""
+        for heading, found in other.results:
+            self.add_result(heading, found)
         self.reached |= other.reached
         self.last_terms = other.last_terms | self.last_terms
         self.further = [it for it in self.further if it.words not in other.sampled]
@@ -100,16 +115,19 @@ def model_check(
     algorithm: str,
     arrangements: Sequence[tuple[Id, ...]],
 ) -> ModelCheckResult:
-    """Take random walks, and then search each graph, until there is a violation."""
-    graphs = list_graphs(find_algorithm(algorithm).model, len(arrangements[0]), options.topology)
+    """Take random walks, and then search each graph and choice of values, until one fails."""
+    n = len(arrangements[0])
+    graphs = list_graphs(find_algorithm(algorithm).model, n, options.topology)
+    choices = list_value_choices(options, algorithm, n)
     walked = walk_first(options, algorithm, graphs, arrangements)
     if isinstance(walked, Violation):
         return walked
     summaries = list[SearchSummary]()
-    for graph in graphs:
-        result = check_graph(
-            msgspec.structs.replace(options, topology=graph), algorithm, arrangements
-        )
+    for graph, choice in product(graphs, choices):
+        # As with ids, the model's variations are not searched in every order
+        with_variations = choice is choices[0] or choice is choices[-1]
+        own = msgspec.structs.replace(choice, topology=graph)
+        result = check_graph(own, algorithm, arrangements, with_variations)
         if not isinstance(result, SearchSummary):
             return result
         summaries.append(result)
@@ -124,6 +142,7 @@ def check_graph(
     options: VerifyOptions,
     algorithm: str,
     arrangements: Sequence[tuple[Id, ...]],
+    with_variations: bool = True,
 ) -> ModelCheckResult:
     """Search these arrangements, those not symmetric to them, and the model's variations."""
     summary: SearchSummary | None = None
@@ -136,7 +155,9 @@ def check_graph(
         if found.violation:
             return replay_violation(Variation("", options), system, found)
         summary = summary or SearchSummary(system)
-        summary.results.append((format_heading(system), found))
+        is_summed = options.values_by_rank and found.is_complete
+        heading = format_arrangement(system) if is_summed else format_heading(system)
+        summary.results.append((heading, found))
         summary.reached |= system.nodes.reached
         if found.is_complete:
             summary.note_last_term(system)
@@ -146,6 +167,8 @@ def check_graph(
     assert summary is not None
     if not summary.is_exhaustive:
         return summary
+    if not with_variations:
+        return find_failed_election(options, summary.system) or summary
     return search_variations(options, summary)
 
 

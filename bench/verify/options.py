@@ -5,25 +5,33 @@ from itertools import permutations
 from pathlib import Path
 from typing import Any
 
+from msgspec import UNSET
+
 from algorithms import ALGORITHMS
 from algorithms.model import Id, Node
+from algorithms.parameter import declared_properties
 from bench._support.shell_commands import format_command
+from bench.engines.base.grid_properties import check_names
 from bench.engines.base.validate_grid import name_option, undetectable_crash_reason
-from bench.errors import BadInputError
+from bench.errors import BadInputError, reading
+from bench.regress.oracle.property_values import rank_ids
 from bench.runs.engine_registry import load_algorithms
 from bench.runs.parse_options import (
     collect_parameters,
+    normalize_properties,
     parse_int,
     read_algorithms,
     read_initiators,
     read_topology,
     split_words,
 )
+from bench.trial.properties import Values, choose_values, format_properties
 from bench.trial.scenario import (
     Scenario,
     allows_recovery,
     check_ids,
     choose_ids,
+    find_algorithm,
     find_variant,
     trial_seed,
 )
@@ -46,6 +54,8 @@ class VerifyOptions(Scope, kw_only=True):
     seed: int = 1
     parameters: dict[str, dict[str, str]] = {}
     topology: str = EVERY_GRAPH  # or as in `run`
+    properties: str = ""
+    values_by_rank: dict[str, Values] = {}  # of the properties that the search varies
     has_default_epochs: bool = False  # whether the user left `epochs` open, so walks may go further
     limit: int = SEARCH_LIMIT  # states after which a search is given up
     walks: int = 0  # how many random walks to take instead of a search; 0 means search
@@ -94,6 +104,7 @@ def parse_verify_options(given: Mapping[str, Any]) -> VerifyOptions:
         epochs=epochs,
         has_default_epochs=not given["epochs"],
         topology=topology,
+        properties=normalize_properties(given.get("properties") or ""),
         limit=limit,
         walks=walks,
         schedule=given["replay"],
@@ -101,6 +112,8 @@ def parse_verify_options(given: Mapping[str, Any]) -> VerifyOptions:
         **numbers,
     )
     node_classes = {name: find_variant(name, parameters.get(name, {})) for name in node_classes}
+    with reading("--property"):
+        check_names(options.properties, algorithms)
     refuse_contradictions(options, bool(given["limit"]))
     if options.crashes:
         check_crashes(node_classes)
@@ -191,12 +204,13 @@ def check_timing(node_classes: Mapping[str, type[Node]]) -> None:
 # -- systems and commands ------------------------------------------------------------------------
 
 
-def choose_arrangements(
+def choose_arrangements(  # noqa: PLR0913 (the last two are optional)
     node_class: type[Node],
     n: int,
     policy: str,
     seed: int,
     initiators: str = "any",
+    has_fixed_values: bool = False,
 ) -> Iterator[tuple[Id, ...]]:
     """Yield ids by position: `all` distinct arrangements, or as `choose_ids` gives them."""
     if policy != "all":
@@ -205,19 +219,31 @@ def choose_arrangements(
         return
 
     # Positions do not matter if nodes have no ids, or see the others by their ids, unless only some
-    # positions may start
+    # positions may start, or the values of a property stay at their positions
     model = node_class.model
-    only_some_start = initiators not in ("any", "all")
+    positions_differ = initiators not in ("any", "all") or has_fixed_values
     sees_ids = "neighbours" in model.knows and model.topology == "complete"
-    if model.identity == "anonymous" or (sees_ids and not only_some_start):
+    if model.identity == "anonymous" or (sees_ids and not positions_differ):
         yield tuple(range(1, n + 1))
         return
-    if model.is_on_graph or only_some_start:
+    if model.is_on_graph or positions_differ:
         yield from permutations(range(1, n + 1))
         return
     # Each node sees the others by their distance, as on a ring, so that rotations do not differ
     for rest in permutations(range(2, n + 1)):
         yield 1, *rest
+
+
+def place_values(options: VerifyOptions, algorithm: str, ids: Sequence[Id]) -> dict[str, Values]:
+    """Return the values of each property that an algorithm declares, by position."""
+    declared = declared_properties(find_algorithm(algorithm))
+    defaults = {name: it.default for name, it in declared.items()}
+    seed = trial_seed(options.seed, len(ids), 0)
+    with reading("--property"):
+        placed = choose_values(options.properties, defaults, options.topology, len(ids), seed)
+    for name, values in options.values_by_rank.items():
+        placed[name] = tuple(values[rank] for rank in rank_ids(ids))
+    return {name: placed[name] for name in declared}
 
 
 def make_system(options: VerifyOptions, algorithm: str, ids: Sequence[Id]) -> StateSpace:
@@ -232,6 +258,7 @@ def make_system(options: VerifyOptions, algorithm: str, ids: Sequence[Id]) -> St
         seed=trial_seed(options.seed, len(ids), 0),
         delta=1.0,
         horizon=1.0,
+        properties=place_values(options, algorithm, ids) or UNSET,
     )
     try:
         check_ids(algorithm, ids)
@@ -271,6 +298,7 @@ def command_for(
     add("--initiators", options.initiators, "all" if plays else "any")
     add("--draws", options.draws, 1)
     add("--topology", scenario.topology, DEFAULT_GRAPH)
+    add("--property", format_properties(scenario.node_properties), "")
     add("-s", options.seed, 1)
     for name, text in scenario.parameters.items():
         words += ["--param", f"{scenario.algorithm}.{name}={text}"]

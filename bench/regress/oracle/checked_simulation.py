@@ -12,6 +12,7 @@ import msgspec
 from algorithms.model import Id, Node, Port, Position
 from bench._support.shell_commands import format_command
 from bench.engines.base.handler_errors import name_error
+from bench.engines.base.node_factory import NetworkView
 from bench.engines.simulate.event_loop import EventLoop, Observer
 from bench.engines.simulate.run_trial import Simulate
 from bench.engines.simulate.simulation import Simulation
@@ -20,6 +21,7 @@ from bench.regress.oracle.random_scenarios import SEEDS
 from bench.trial.execution_record import Execution, Monitor, StopReason
 from bench.trial.loader.tracebacks import find_user_line
 from bench.trial.network.topology import choose_graph
+from bench.trial.properties import format_properties
 from bench.trial.scenario import Scenario, trial_seed
 
 RUNAWAY_EVENTS = 20_000  # after this many events, a simulated trial counts as non-terminating
@@ -67,6 +69,8 @@ def replay_command(scenario: Scenario, engine: str) -> str:
         words += ["--latency", scenario.latency]
     if scenario.node_class.model.is_on_graph:
         words += ["--topology", choose_graph(scenario.node_class.model, scenario.topology)]
+    if scenario.node_properties:
+        words += ["--property", format_properties(scenario.node_properties)]
     for key, value in scenario.parameters.items():
         words += ["--param", f"{name}.{key}={value}"]
     return format_command("run", *words)
@@ -195,6 +199,7 @@ def relabel_ports(scenario: Scenario) -> Simulation:
     """Build a fault-free simulation whose ports have random labels, in another order."""
     simulation = CheckedSimulation(scenario)
     rng = random.Random(f"{scenario.seed}/labels")
+    around = NetworkView(scenario, scenario.node_class)
     nodes = {position: node for position, node in enumerate(simulation.nodes) if node is not None}
     labels = dict[Position, dict[Port, Port]]()  # by position and original label
     for position, node in nodes.items():
@@ -207,8 +212,9 @@ def relabel_ports(scenario: Scenario) -> Simulation:
             peer, port_there = node.links[port]
             # A node that is down has no labels, and receives nothing
             links[label] = (peer, labels[peer][port_there] if peer in labels else port_there)
-        view = msgspec.structs.replace(node.view, ports=tuple(links))
-        other = simulation.node_class(view, **scenario.values)
+        surroundings = around.surroundings_of(position, links)
+        view = msgspec.structs.replace(node.view, ports=tuple(links), surroundings=surroundings)
+        other = simulation.node_class(view, **around.add_properties(scenario.values, position))
         other.links = links
         other.suspected = frozenset(labels[position][port] for port in node.suspected)
         other.key = node.key

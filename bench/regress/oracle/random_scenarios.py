@@ -8,6 +8,7 @@ from itertools import cycle
 import msgspec
 
 from algorithms.model import Id, Position
+from bench.regress.oracle.property_values import Pattern, draw_properties
 from bench.regress.oracle.theorem_check import delta_of, variants
 from bench.trial.faults.parser import parse_joined
 from bench.trial.faults.plan import Crash
@@ -30,7 +31,7 @@ def draw_scenarios(  # noqa: PLR0913
 ) -> Iterator[Scenario]:
     """Draw at least `count` scenarios, and yield those with at least `alive` live nodes.
 
-    Ids, initiators, dead nodes and faults are random, and the algorithm's variants take turns.
+    Ids, properties, initiators, dead nodes and faults are random, and variants take turns.
     Algorithms with the same model get scenarios that differ only in parameters.
     """
     # All draws share one generator, so their order matters
@@ -58,6 +59,9 @@ def draw_scenarios(  # noqa: PLR0913
                 dead=dead,
                 faults=parse_joined(fault),
             )
+            pattern = random.Random(scenario.seed).choice(list(Pattern))
+            properties = draw_properties(node_class, ids, scenario.seed, pattern)
+            scenario = msgspec.structs.replace(scenario, properties=properties)
             if len(dead) + count_planned_crashes(scenario) > model.spares(n):
                 scenario = msgspec.structs.replace(scenario, faults=parse_joined("none"))
             if scenario.may_disconnect(count_planned_crashes(scenario)):

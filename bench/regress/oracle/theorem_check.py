@@ -4,8 +4,10 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, TypeAlias
 
 import msgspec
+from msgspec.structs import replace
 
 from algorithms.model import Arrangement, Claims, Node, Periodic, Position
+from algorithms.parameter import declared_properties
 from bench.engines.simulate.run_trial import Simulate
 from bench.regress.oracle.stalls import StalledError, run_watched
 from bench.trial.execution_record import EventKind, Execution, StopReason, TrialVerdict
@@ -69,7 +71,7 @@ def arrangement_of(scenario: Scenario, execution: Execution | None = None) -> Ar
         initiators = execution.initiators
         crashed = {fired.position for fired in execution.fired if fired.what == EventKind.CRASH}
         draws = execution.draws
-    return make_arrangement(
+    arrangement = make_arrangement(
         scenario.node_class,
         ids=scenario.ids,
         initiators=initiators,
@@ -80,6 +82,8 @@ def arrangement_of(scenario: Scenario, execution: Execution | None = None) -> Ar
         seed=scenario.seed,
         draws=draws,
     )
+    values = {name: scenario.values_of(name) for name in declared_properties(scenario.node_class)}
+    return replace(arrangement, properties=values) if values else arrangement
 
 
 def measure_graph(scenario: Scenario) -> tuple[int, int]:

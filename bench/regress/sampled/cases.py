@@ -1,6 +1,6 @@
 """Define sampled cases: elections that are simulated with many seeds, and their names.
 
-The seed of a trial draws its ids, its link delays and the times of its faults, as in `run`.
+The seed of a trial draws its ids, properties, link delays and the times of its faults, as in `run`.
 """
 
 import random
@@ -12,6 +12,7 @@ import msgspec
 
 from algorithms.model import Id, ascending
 from bench.regress.oracle.checked_simulation import RUNAWAY_EVENTS
+from bench.regress.oracle.property_values import Pattern, draw_properties
 from bench.trial.failure_detector import Detector
 from bench.trial.faults.parser import parse_joined
 from bench.trial.faults.planner import is_covered
@@ -36,12 +37,18 @@ class Variation(NamedTuple):
 
     fields: Mapping[str, Any]  # of the scenario
     description: str
+    pattern: Pattern = Pattern.DISTINCT  # of the properties that the algorithm declares
 
 
 SHAPES = {  # the graphs with the longest path, the busiest node and the most links
     "path": format_links(pairwise(range(VARIATION_NODES))),
     "star": format_links((0, leaf) for leaf in range(1, VARIATION_NODES)),
     "complete": format_links(combinations(range(VARIATION_NODES), 2)),
+}
+PROPERTY_VARIATIONS = {
+    f"properties={pattern}": Variation({}, f"with {pattern} properties", pattern)
+    for pattern in Pattern
+    if pattern != Pattern.DISTINCT
 }
 VARIATIONS = {  # by their words in the name of a case
     "initiators=one": Variation({"initiators": "one"}, "with one initiator"),
@@ -50,6 +57,7 @@ VARIATIONS = {  # by their words in the name of a case
     "ids=descending": Variation({"ids": ascending(VARIATION_NODES)[::-1]}, "with descending ids"),
     "ids=large": Variation({}, "with large ids"),
     "ids=fixed": Variation({}, "with the same ids in each trial"),
+    **PROPERTY_VARIATIONS,
     "dead=1": Variation({"dead": (1,)}, "with one node down from the start"),
     "dead=second-lowest": Variation(
         {"dead": (1,), "ids": ascending(VARIATION_NODES)}, "with the second lowest id down"
@@ -165,7 +173,15 @@ class SampledCase(msgspec.Struct, frozen=True):
         )
         fields = VARIATIONS[self.variation].fields if self.variation else {}
         horizon = SAMPLED_HORIZON if self.has_fixed_ids else choose_horizon(scenario)
-        return msgspec.structs.replace(scenario, horizon=horizon, **fields)
+        scenario = msgspec.structs.replace(scenario, horizon=horizon, **fields)
+        return self.add_properties(scenario)
+
+    def add_properties(self, scenario: Scenario) -> Scenario:
+        """Return a trial with values of the declared properties. With fixed ids they are fixed."""
+        pattern = VARIATIONS[self.variation].pattern if self.variation else Pattern.DISTINCT
+        seed = self.n if self.variation == "ids=fixed" else scenario.seed
+        properties = draw_properties(find_algorithm(self.algorithm), scenario.ids, seed, pattern)
+        return msgspec.structs.replace(scenario, properties=properties)
 
     def __str__(self) -> str:
         """Describe the case, as a phrase that follows "in"."""

@@ -11,6 +11,7 @@ from itertools import chain, product
 from msgspec.structs import replace
 
 from algorithms.model import Model, Node, Parameter, Periodic
+from algorithms.parameter import declared_properties
 from bench.engines.base.validate_grid import (
     LINK_FAULT_NAMES,
     needs_perfect_detector,
@@ -18,6 +19,7 @@ from bench.engines.base.validate_grid import (
 )
 from bench.regress.sampled.cases import (
     HEARTBEATS,
+    PROPERTY_VARIATIONS,
     SAMPLED_FAULTS,
     SAMPLED_PARTITIONS,
     SHAPES,
@@ -54,6 +56,7 @@ def list_cases(algorithm: str) -> list[SampledCase]:
         list_follower_crashes(algorithm),
         list_variations(algorithm),
         list_parameter_cases(algorithm),
+        list_property_cases(algorithm),
     )
     return [add_window(case) for case in cases if is_allowed(case, node_class)]
 
@@ -206,6 +209,13 @@ def list_parameter_cases(algorithm: str) -> Iterator[SampledCase]:
             timing = case.scenario(0).own_heartbeat
             if timing is None or timing.period < timing.timeout:
                 yield case
+
+
+def list_property_cases(algorithm: str) -> Iterator[SampledCase]:
+    """Yield ties and orders of declared properties; all other cases draw distinct values."""
+    if declared_properties(find_algorithm(algorithm)):
+        for variation, fault in product(PROPERTY_VARIATIONS, SERIES_FAULTS):
+            yield SampledCase(algorithm, FAULT_NODES, fault, variation=variation)
 
 
 def other_values(parameter: Parameter) -> list[str]:

@@ -24,7 +24,14 @@ def note_states(system: StateSpace, activity: str, states: Sized) -> None:
 
 
 def format_heading(system: StateSpace) -> str:
-    """Format what was examined: the algorithm, the size and the ids."""
+    """Format what was examined: the algorithm, the size, the ids and the properties."""
+    properties = system.scenario.node_properties.items()
+    values = [f"{name} {'/'.join(f'{it:g}' for it in own)}" for name, own in properties]
+    return "  ".join([format_arrangement(system), *values])
+
+
+def format_arrangement(system: StateSpace) -> str:
+    """Format the algorithm, the size and the ids."""
     scenario = system.scenario
     links = f"  links {scenario.topology}" if LINKS.fullmatch(scenario.topology) else ""
     return f"{scenario.algorithm}  n={system.n}{links}  ids {','.join(map(str, system.ids))}"
