@@ -16,6 +16,7 @@ import msgspec
 
 from algorithms import ALGORITHMS
 from algorithms.model import Bounds
+from algorithms.parameter import declared_properties
 from bench.regress.exact_cases import (
     CASE_SIZES,
     SEED,
@@ -26,6 +27,7 @@ from bench.regress.exact_cases import (
     make_cases,
 )
 from bench.regress.oracle.checked_simulation import RUNAWAY_EVENTS, CheckedSimulator
+from bench.regress.oracle.property_values import Pattern, draw_properties
 from bench.regress.oracle.theorem_check import (
     arrangement_of,
     check_trial,
@@ -72,6 +74,7 @@ CASE_DESCRIPTIONS = {  # by the word in the case name
     "some": "two nodes start",
     "strongest-dead": "the strongest node is down",
     "leader-crash": "the leader crashes",
+    "tied": "values of the node properties tie",
     "best": "ids and initiators are the best possible",
     "worst": "ids and initiators are the worst possible",
 }
@@ -223,13 +226,17 @@ def check_mean(algorithm: str) -> Iterator[CaseResult]:
 
 def check_bounds(algorithm: str) -> Iterator[CaseResult]:
     """Check that fault-free elections elect a leader and stay within the bounds."""
-    model = find_algorithm(algorithm).model
+    node_class = find_algorithm(algorithm)
+    model = node_class.model
     initiators = ["all", "one"] if model.start == "any" else ["all"]
-    for n, starts in product(model.possible_sizes(BOUND_SIZES), initiators):
-        yield check_elections(algorithm, n, starts)
+    patterns = list(Pattern) if declared_properties(node_class) else [Pattern.DISTINCT]
+    for n, starts, pattern in product(model.possible_sizes(BOUND_SIZES), initiators, patterns):
+        yield check_elections(algorithm, n, starts, pattern)
 
 
-def check_elections(algorithm: str, n: int, starts: str) -> CaseResult:
+def check_elections(
+    algorithm: str, n: int, starts: str, pattern: Pattern = Pattern.DISTINCT
+) -> CaseResult:
     """Run fault-free elections of `n` nodes, started by all nodes or by one."""
     node_class = find_algorithm(algorithm)
     is_implicit = node_class.model.election == "implicit"
@@ -239,8 +246,10 @@ def check_elections(algorithm: str, n: int, starts: str) -> CaseResult:
     false_claims = list[str]()
     for rep in range(BOUND_TRIALS):
         scenario = make_case_scenario(algorithm, n, rep, initiators=starts)
+        properties = draw_properties(node_class, scenario.ids, scenario.seed, pattern)
         limit = max(scenario.limit, RUNAWAY_EVENTS)
-        execution = CheckedSimulator().run(msgspec.structs.replace(scenario, limit=limit))
+        scenario = msgspec.structs.replace(scenario, limit=limit, properties=properties)
+        execution = CheckedSimulator().run(scenario)
         totals.append(count_by_kind(execution).total())
         verdicts.append(compute_outcome(execution, scenario.ids, is_implicit).verdict)
         violations += execution.monitor.violations
@@ -265,7 +274,8 @@ def check_elections(algorithm: str, n: int, starts: str) -> CaseResult:
     graph = measure_graph(scenario)
     bounds = Bounds(bounds.best.on_graph(*graph), worst=bounds.worst.on_graph(*graph))
     wrong += compare_with_bounds(bounds, n, totals, is_own_bound and elected == BOUND_TRIALS)
-    result = CaseResult(f" within bounds {starts} n={n}", max(totals), wrong, varies=True)
+    varied = "" if pattern == Pattern.DISTINCT else f" with properties={pattern}"
+    result = CaseResult(f" within bounds {starts}{varied} n={n}", max(totals), wrong, varies=True)
     if bounds.worst.limit is None:
         result.agreement = "no limit is declared"
     return result

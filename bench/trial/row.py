@@ -468,7 +468,7 @@ def read_leader_values(scenario: Scenario, leader: Id | None) -> dict[str, float
     position = scenario.position_of(leader) if properties else None
     if position is None:
         return {}
-    return {leader_column(name): values[position] for name, values in properties.items()}
+    return {leader_column(name): float(it[position]) for name, it in properties.items()}
 
 
 # The last four arguments say where the row belongs, and are columns of it

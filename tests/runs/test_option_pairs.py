@@ -30,6 +30,7 @@ OPTION_VALUES = {
     "delta": ("20ms", "30ms"),
     "horizon": ("90s", "80s"),
     "cores": ("1", "2"),
+    "properties": ("battery=1", "battery=2"),
     "param": ("bully.coordinator=lower", "bully.coordinator=all"),
 }
 # These choose which trials run, or need a stored run

@@ -388,6 +388,7 @@ def a_server_loses_a_write() -> tuple[Columns, Columns]:
 @written
 def conditions_from_the_grid():
     options = {"ids": "worst", "initiators": "0,2", "latency": "5ms", "detector": "heartbeat", "delta": "9ms"}
+    options["properties"] = "battery=20/90/50"
     row = make_trial(0)
     add_conditions(row, Settings(algorithms=(), nodes=(), section="tables", **options))
     return asdict(row), {f"option_{name}": text for name, text in options.items()} | {"section": "tables"}

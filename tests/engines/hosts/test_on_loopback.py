@@ -181,3 +181,13 @@ def test_what_hosts_cannot_do_is_refused_in_one_line(words, reason, tmp_path):
     ).stderr.splitlines()
     assert reason in line
     assert not (tmp_path / "run").exists()
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("engine", ["simulate", "hosts"])
+def test_node_properties_reach_other_machines(cluster, tmp_path, engine):
+    address, _ = cluster
+    words = ["-a", "tests.helpers.fittest:Informed,bully", "-n", "3", "--ids", "ascending", "-f", "none", "-t", "1"]
+    words += ["-e", engine, "--delta", "200ms", "--cluster", address, "--no-report", "-o", str(tmp_path / "run")]
+    printed = bench("run", *words, "--property", "battery=20/90/50", "--json").stdout
+    assert sorted(json.loads(line)["leader_battery"] for line in printed.splitlines()) == [50, 90]

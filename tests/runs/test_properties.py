@@ -1,0 +1,232 @@
+"""Nodes have properties, which belong to the trial, and each winner is scored by them."""
+
+import csv
+import json
+
+import election_bench as eb
+import pytest
+
+from algorithms.model import Node, Replica, View, number, per_node
+from bench.engines.base.node_factory import node_maker
+from bench.errors import BadInputError
+from bench.runs.merge import store_joined
+from bench.runs.plan.trial_numbering import Schedule
+from bench.runs.settings import check_resumed, choose_settings
+from bench.runs.single_trial import rerun_trial, run_one
+from bench.runs.storage.reader import read_rows
+from bench.trial.network.latency import use_measurements
+from bench.trial.network.measurements import GivenGraph, Matrix
+from bench.trial.properties import TAKEN_COLUMNS, choose_values
+from bench.trial.scenario import Scenario
+from tests.helpers import fittest
+from tests.helpers.commands import bench
+
+FITTEST, INFORMED, SURVIVOR, EMPTIER, CHANGING, ON_RING = (
+    f"tests.helpers.fittest:{name}" for name in ("Fittest", "Informed", "Survivor", "Emptier", "Changing", "OnRing")
+)
+BASE = {
+    "algorithms": f"{FITTEST},bully",
+    "nodes": "3",
+    "faults": "none",
+    "trials": "1",
+    "engine": "simulate",
+    "ids": "ascending",
+    "properties": "battery=20/90/50",
+}
+
+
+def run(folder, **options):
+    return eb.run(**BASE | options, out=folder)
+
+
+def list_scenarios(**options):
+    return [it.scenario for it in Schedule(choose_settings(BASE | options, ""), {})]
+
+
+def make_scenario(algorithm, **given):
+    values = {"battery": (20, 90, 50)}
+    return Scenario(algorithm=algorithm, ids=(7, 8, 9), seed=1, delta=0.01, horizon=1, properties=values, **given)
+
+
+# -- what a node reads -------------------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("engine", ["simulate", pytest.param("processes", marks=pytest.mark.costly)])
+def test_each_winner_is_scored_by_its_value_also_in_a_rerun(tmp_path, engine):
+    algorithms = [FITTEST, INFORMED, ON_RING, "bully"]
+    results = run(tmp_path / "run", engine=engine, algorithms=algorithms, faults="none,leader-crash", delta="200ms")
+    assert results.list_property_columns() == ["leader_battery"]
+    assert list(results.trials.leader_battery) == [90, 90, 90, 50, 50, 50, 50, 90]
+    with (tmp_path / "run" / "trials.csv").open() as file:
+        assert [row["leader_battery"] for row in csv.DictReader(file)][:4] == ["90.0", "90.0", "90.0", "50.0"]
+
+
+def test_a_recovered_node_has_its_value_and_those_of_its_neighbours():
+    node = node_maker(make_scenario(SURVIVOR))(2, 1)
+    assert (node.battery, node.view.of_neighbours("battery")) == (50, {7: 20, 8: 90})
+
+
+def test_a_node_without_values_has_the_default():
+    assert fittest.Fittest(View(1, (), 1, "")).heard == {1: 100}
+
+
+def test_a_node_reads_the_delays_of_its_links_in_delta():
+    use_measurements({"three": Matrix(round_trip_ms=((0, 10, 40), (10, 0, 20), (40, 20, 0)))})
+    scenario = make_scenario(INFORMED, latency="three")
+    assert node_maker(scenario, steady=True)(0, 0).view.delays == {8: 0.5, 9: 2}
+    assert node_maker(make_scenario(INFORMED))(0, 0).inner.view.delays == {8: 1, 9: 1}
+
+    ring = node_maker(make_scenario(ON_RING, latency="three"))(0, 0)
+    assert ring.inner.view.delays == {0: 0.5}
+    ring.enter((2, (1,)))  # the ring closes round its neighbour
+    assert ring.inner.view.delays == {0: 2}
+
+
+def test_a_node_reads_only_what_its_model_declares():
+    with pytest.raises(ValueError, match='add "delays" to `knows`'):
+        _ = node_maker(make_scenario(SURVIVOR))(0, 0).view.delays
+    with pytest.raises(ValueError, match='add "neighbours" to `knows`'):
+        node_maker(make_scenario(ON_RING), steady=True)(0, 0).view.of_neighbours("battery")
+
+
+def test_a_class_that_declares_nothing_gets_nothing():
+    node = node_maker(make_scenario("bully"))(0, 0)
+    assert (hasattr(node, "battery"), node.view.surroundings) == (False, None)
+
+
+class Timed(Node):
+    timeout = number(5, 1, "")
+
+
+@pytest.mark.parametrize(("base", "name"), [(Node, "id"), (Node, "term"), (Replica, "wait"), (Timed, "timeout")])
+def test_a_property_may_hide_nothing(base, name):
+    with pytest.raises(TypeError, match=f"Mine.{name} cannot be a property"):
+        type("Mine", (base,), {name: per_node(1, "")})
+
+
+# -- where the values come from ----------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("ids", ["random", pytest.param("worst", marks=pytest.mark.costly)])
+def test_the_seed_draws_the_same_values_for_every_algorithm(ids):
+    options = {"algorithms": f"{FITTEST},bully,randomized", "properties": "battery=uniform:10:100"}
+    values = [it.properties["battery"] for it in list_scenarios(**options, trials="2", ids=ids)]
+    assert values == [values[0]] * 3 + [values[3]] * 3
+    assert len({*values[0], *values[3]}) == 6
+    assert all(10 <= value <= 100 for value in values[0])
+
+
+def test_a_default_holds_for_all_algorithms_of_a_run_in_any_grid():
+    scenarios = list_scenarios(properties="", param="bully.coordinator=lower,all")
+    assert [it.properties for it in scenarios] == [{"battery": (100, 100, 100)}] * len(scenarios)
+
+
+def test_an_attribute_of_the_graph_counts_if_it_is_declared_or_named():
+    attributes = {"battery": (1.0, 2.5), "lon": (8.0, 9.0), "lat": (4.0, 5.0)}
+    use_measurements({"pair": GivenGraph(("a", "b"), ((0, 1),), attributes=attributes)})
+
+    def choose(text):
+        return choose_values(text, {"battery": 100}, "pair", 2, 1)
+
+    assert choose("") == {"battery": (1, 2.5)}
+    assert choose("lon") == {"battery": (1, 2.5), "lon": (8, 9)}
+    assert choose("battery=7") == {"battery": (7, 7)}
+    with pytest.raises(ValueError, match="no number 'long' at every node; choose from battery, lon, lat"):
+        choose("long")
+
+
+@pytest.mark.parametrize(
+    ("options", "says"),
+    [
+        ({"properties": "battery=1/2"}, "battery has 2 values for 3 nodes"),
+        ({"properties": "battery=1/x/3"}, "'x' is not a finite number"),
+        ({"properties": "battery=1/nan/3"}, "'nan' is not a finite number"),
+        ({"properties": "battery=uniform:9:1"}, "is not a range"),
+        ({"properties": "battery=1,battery=2"}, "battery is given twice"),
+        ({"properties": "battery"}, "battery has no values"),
+        ({"properties": "20/90/50"}, "is not the name of a property"),
+        ({"properties": "batery=1/2/3"}, "did you mean 'battery'"),
+        ({"properties": "Battery=1,battery=2"}, "would share leader_battery"),
+        ({"properties": "changes=1"}, "already have a column leader_changes"),
+        ({"properties": "id=1"}, "every node has something else called id"),
+        ({"properties": "coordinator=1"}, "is a parameter of bully"),
+        ({"properties": "", "algorithms": f"{FITTEST},{EMPTIER}"}, "declare battery as 100 and as 50"),
+        ({"algorithms": CHANGING}, "already have a column leader_changes"),
+    ],
+)
+def test_bad_input_is_refused(options, says):
+    with pytest.raises(BadInputError, match=says):
+        choose_settings(BASE | options, "")
+
+
+def test_no_property_can_take_a_column_that_a_run_has(tmp_path):
+    trials = run(tmp_path / "run", algorithms="bully", properties="").trials
+    assert {name for name in trials if name.startswith("leader_")} <= {*TAKEN_COLUMNS}
+
+
+# -- stored runs -------------------------------------------------------------------------------------------------------
+
+
+def test_built_ins_are_scored_by_a_property_that_nothing_declares(tmp_path):
+    results = run(tmp_path / "run", algorithms="bully", properties={"battery": [20, 90, 50], "CPU": -1.5})
+    assert results.trials[["leader_battery", "leader_cpu"]].to_numpy().tolist() == [[50, -1.5]]
+    assert eb.table(results, "leader_battery")["value"].tolist() == [50]
+
+
+def test_a_run_without_a_leader_has_an_empty_column(tmp_path):
+    trials = run(tmp_path / "run", algorithms="raft", dead="0,1", horizon="50ms").trials
+    assert trials.leader_battery.isna().tolist() == [True]
+
+
+def test_a_trial_replays_with_its_values(tmp_path):
+    run(tmp_path / "run", algorithms="bully", properties="battery=uniform:0:1")
+    (stored,) = read_rows(tmp_path / "run")
+    assert rerun_trial(tmp_path / "run", 0, "")[0] == stored
+    assert 0 < stored.leader_values["leader_battery"] < 1
+
+
+def test_a_run_resumes_only_with_its_values():
+    settings = choose_settings(BASE, "")
+    check_resumed(settings, {"properties": "battery=20.0,90,50"}, None)
+    with pytest.raises(BadInputError, match="--properties: it differs"):
+        check_resumed(settings, {"properties": "battery=20/90/51"}, None)
+
+
+def test_a_profile_gives_values(tmp_path):
+    (tmp_path / "mine.toml").write_text('properties = ["speed=2", "battery=1/2/3"]')
+    options = {name: value for name, value in BASE.items() if name != "properties"}
+    assert choose_settings(options, str(tmp_path / "mine.toml")).properties == "battery=1/2/3,speed=2"
+
+
+@pytest.mark.costly
+def test_merged_runs_keep_different_values_apart(tmp_path):
+    values = ["battery=20/90/50", "battery=90/20/50", "speed=3", ""]
+    folders = [run(tmp_path / str(it), algorithms="bully", properties=text).folder for it, text in enumerate(values)]
+    store_joined(folders, str(tmp_path / "all"), "").close()
+    for results in (eb.read(*folders), eb.read(tmp_path / "all")):
+        assert results.trials.fault.nunique() == 4
+        assert results.trials[["leader_battery", "leader_speed"]].fillna(0).to_numpy().tolist() == [
+            [50, 0],
+            [50, 0],
+            [0, 3],
+            [0, 0],
+        ]
+
+
+@pytest.mark.costly
+def test_a_trace_shows_the_values():
+    log, _ = run_one(BASE | {"algorithms": FITTEST})
+    assert log.scenario.properties == {"battery": (20, 90, 50)}
+    assert "battery" in str(log.states)
+
+
+@pytest.mark.costly
+def test_the_command_prints_and_resumes_the_column(tmp_path):
+    words = ["run", "-a", "bully", "-n", "3", "-f", "none", "-t", "2", "-e", "simulate", "--no-report", "-o", "run"]
+    printed = bench(*words, "--property", "a=7", "--property", "b=8", "--json", cwd=tmp_path).stdout
+    assert [(row["leader_a"], row["leader_b"]) for row in map(json.loads, printed.splitlines())] == [(7, 8)] * 2
+    table = tmp_path / "run" / "trials.csv"
+    whole = table.read_text()
+    table.write_text("".join(whole.splitlines(keepends=True)[:-1]))
+    bench("run", "--resume", "--no-report", "-o", "run", cwd=tmp_path)
+    assert table.read_text() == whole
