@@ -139,9 +139,13 @@ def per_node(default: float, meaning: str) -> Any:
     return NodeProperty(default, meaning)
 
 
-@lru_cache(maxsize=256)
 def declared_properties(node_class: type) -> Mapping[str, NodeProperty]:
     """Return the properties that a class declares or inherits, by name."""
+    return _collect_properties(node_class)
+
+
+@lru_cache(maxsize=256)
+def _collect_properties(node_class: type) -> Mapping[str, NodeProperty]:
     attributes = dict[str, object]()
     for base in reversed(node_class.__mro__):
         attributes |= vars(base)
