@@ -38,6 +38,11 @@ References   D. Ongaro and J. Ousterhout, In Search of an Understandable Consens
              only with CheckQuorum.
 """
 
+from functools import cache
+from typing import Any, ClassVar, get_type_hints
+
+import msgspec
+
 from algorithms.model import *
 
 
@@ -74,6 +79,22 @@ class Voted(Message, frozen=True):
 
     epoch: int  # the term
     voted: Id  # for whom this server voted in it; 0: for no server
+
+
+# The messages to which a subclass can add a payload, with the method that returns it
+_PAYLOAD_HOOKS: dict[type[Message], str] = {
+    RequestVote: "payload_for_voter",
+    RequestPreVote: "payload_for_voter",
+    AppendEntries: "payload_for_follower",
+    Heartbeat: "payload_for_follower",
+}
+
+
+@cache
+def _add_payload(kind: type[Message], payload_type: Any) -> Any:
+    """Return a message type with the name and the fields of `kind`, and then a `payload`."""
+    field = ("payload", payload_type)
+    return msgspec.defstruct(kind.__name__, [field], bases=(kind,), module=__name__, frozen=True)
 
 
 def _messages(arrangement: Arrangement) -> dict[str, int]:
@@ -127,6 +148,14 @@ _PULSE = Pulse(
 
 
 class Raft(Replica):
+    """Raft's leader election, with PreVote, CheckQuorum and recovery, as a base for variants.
+
+    Public are its parameters, and six methods to override: `time_until_candidacy`,
+    `wants_candidacy`, `supports_candidate`, `heard_from_leader`, `payload_for_voter` and
+    `payload_for_follower`. Whatever they return, a term has at most one leader. All else that it
+    adds to `Replica` is internal.
+    """
+
     model = replace(Replica.model, pulse=_PULSE)
     messages = (RequestVote, Vote, RequestPreVote, PreVote, AppendEntries, Heartbeat, Appended)
     record = Voted
@@ -165,6 +194,24 @@ class Raft(Replica):
         best_case=lambda n: (ascending(n), (0,)),
     )
 
+    # What a subclass with payloads sends in place of each message type. Raft itself sends no empty
+    # field, which would count as bytes
+    _with_payload: ClassVar[dict[type[Message], Any]] = {}
+
+    def __init_subclass__(cls) -> None:
+        """Add a field to the messages whose payload the class defines, of the hook's return type."""
+        plain = {longer: kind for kind, longer in cls._with_payload.items()}
+        with_payload = {}
+        for kind, name in _PAYLOAD_HOOKS.items():
+            hook = getattr(cls, name)
+            if hook is not getattr(Raft, name):
+                with_payload[kind] = _add_payload(kind, get_type_hints(hook).get("return", Any))
+        if with_payload:
+            kinds = [plain.get(kind, kind) for kind in cls.messages]
+            cls.messages = tuple(with_payload.get(kind, kind) for kind in kinds)  # type: ignore[assignment]
+            cls._with_payload = with_payload
+        super().__init_subclass__()
+
     def init(self) -> None:
         # The term, and who got this server's vote in it
         self.epoch = 0
@@ -180,11 +227,47 @@ class Raft(Replica):
         rank = sum(port < self.id for port in self.ports)
         self.log = (0, 2) if rank < self.behind else (1, 1)
 
+    # -- to override -------------------------------------------------------------------------------
+
+    def time_until_candidacy(self) -> float:
+        """Return the election timeout, in delta; called whenever the timer restarts."""
+        return self.timeout + self.spread * self.rng.random()
+
+    def wants_candidacy(self) -> bool:
+        """Return whether to become a candidate now, or else to wait for another timeout.
+
+        It is called once at each election timeout, and when a leader resigns without a quorum.
+        """
+        return True
+
+    def supports_candidate(self, candidate: Id, payload: Any) -> bool:
+        """Return whether to grant a vote or a pre-vote; called only if Raft's rules allow it."""
+        return True
+
+    def heard_from_leader(self, leader: Id, payload: Any) -> None:
+        """Handle the current leader's announcement or heartbeat, before the timer restarts."""
+
+    def payload_for_voter(self, voter: Id) -> Any:
+        """Return what a request carries to the `supports_candidate` of `voter`."""
+
+    def payload_for_follower(self, follower: Id) -> Any:
+        """Return what an announcement or heartbeat carries to `heard_from_leader` there."""
+
+    def _send_to_all(self, msg: Message) -> None:
+        """Broadcast a message, with each receiver's payload if the class defines one."""
+        longer = self._with_payload.get(type(msg))
+        if longer is None:
+            self.broadcast(msg)
+            return
+        payload_for = getattr(self, _PAYLOAD_HOOKS[type(msg)])
+        for port in self.ports:
+            self.send(port, longer(*msgspec.structs.astuple(msg), payload_for(port)))
+
     # -- candidates --------------------------------------------------------------------------------
 
     def on_start(self) -> None:
         """Become a candidate after a random timeout, unless a leader is heard before."""
-        self.set_timer("election", self.timeout + self.spread * self.rng.random())
+        self.set_timer("election", self.time_until_candidacy())
 
     wait = on_start
 
@@ -195,7 +278,17 @@ class Raft(Replica):
             self.send_heartbeats()
             return
         # It hears no leader, or leads without a majority
-        self.stand("pre-candidate" if self.pre_vote else "candidate")
+        if self.wants_candidacy():
+            self.stand("pre-candidate" if self.pre_vote else "candidate")
+        else:
+            self._abstain()
+
+    def _abstain(self) -> None:
+        """Wait for another timeout, as a follower without a leader."""
+        self.doubt()
+        self.awaited = None
+        self.role = "follower"
+        self.wait()
 
     def stand(self, role: str) -> None:
         """Ask all others for their votes in the next term, or whether they would vote.
@@ -206,11 +299,11 @@ class Raft(Replica):
         self.role = role
         self.heard = set()
         if role == "candidate":
-            self.broadcast(RequestVote(self.epoch + 1, *self.log))
+            self._send_to_all(RequestVote(self.epoch + 1, *self.log))
             self.save(Voted(self.epoch + 1, self.id))
             self.awaited = Vote(self.epoch, True)
         else:
-            self.broadcast(RequestPreVote(self.epoch, *self.log))
+            self._send_to_all(RequestPreVote(self.epoch, *self.log))
             self.awaited = PreVote(self.epoch, True)
         self.wait()
         self.count()
@@ -241,7 +334,7 @@ class Raft(Replica):
             self.observe_term(msg.term)
         current = msg.term == self.epoch
         free = self.voted in (0, port)
-        granted = current and free and self.is_up_to_date(msg)
+        granted = current and free and self.is_up_to_date(msg) and self._consents(port, msg)
         if granted:
             self.save(Voted(self.epoch, port))
             self.wait()
@@ -251,9 +344,19 @@ class Raft(Replica):
         # The candidate asks for the term after its own, in which this server may be already
         voting = msg.term + 1 == self.epoch and self.voted in (0, port)
         could_vote = msg.term >= self.epoch or voting
-        granted = could_vote and not self.is_led and self.is_up_to_date(msg)
+        allowed = could_vote and not self.is_led and self.is_up_to_date(msg)
+        granted = allowed and self._consents(port, msg)
         term = msg.term if granted else self.epoch
         self.send(port, PreVote(term, granted))
+
+    def _consents(self, port: Port, msg: RequestVote) -> bool:
+        """Ask `supports_candidate` about a request that Raft's rules would grant."""
+        if self.supports_candidate(port, getattr(msg, "payload", None)):
+            return True
+        # A server that is no initiator has no timer yet, and would neither vote nor ever stand
+        if "election" not in self.armed:
+            self.wait()
+        return False
 
     def is_up_to_date(self, msg: RequestVote) -> bool:
         """Return whether the candidate's log is at least as recent as this server's."""
@@ -284,7 +387,7 @@ class Raft(Replica):
         self.awaited = Appended(self.epoch)
         self.cancel_timer("election")
         self.elect(self.id, self.epoch)
-        self.broadcast(AppendEntries(self.epoch))
+        self._send_to_all(AppendEntries(self.epoch))
         self.set_timer("heartbeat", self.heartbeat or self.timeout / 2)
 
     def send_heartbeats(self) -> None:
@@ -296,7 +399,7 @@ class Raft(Replica):
             window = self.quorum_window or self.timeout / 2
             if self.check_quorum and (self.heartbeat or self.timeout / 2) < window:
                 self.set_timer("window", window)
-        self.broadcast(Heartbeat(self.epoch))
+        self._send_to_all(Heartbeat(self.epoch))
         self.set_timer("heartbeat", self.heartbeat or self.timeout / 2)
 
     @property
@@ -308,6 +411,7 @@ class Raft(Replica):
         self.observe_term(msg.term)
         if msg.term == self.epoch:
             self.role = "follower"
+            self.heard_from_leader(port, getattr(msg, "payload", None))
             self.awaited = None
             self.wait()
             if self.pre_vote or self.check_quorum:

@@ -1,9 +1,9 @@
 """The public Python API of election-bench, a benchmark suite for leader election.
 
 Public are the names in `__all__`: `run`, `read`, `plot`, `table`, `figures`, `draw`, `try_service`
-and `benchmark_election` with their results, the model in which algorithms are written, the base
-classes of adapters for real systems, and the errors. All modules below this package or `bench` are
-internal.
+and `benchmark_election` with their results, the model in which algorithms are written, `Raft` as a
+base for its variants, the base classes of adapters for real systems, and the errors. All modules
+below this package or `bench` are internal.
 
 This package loads `bench` and `algorithms` from the installation, even if the working directory has
 modules of those names. Your own `algorithms` keeps working; import your own `bench` first.
@@ -48,6 +48,7 @@ from bench._compat.finder import using_our_algorithms  # noqa: E402
 with using_our_algorithms():
     from algorithms import model
     from algorithms.model import *  # noqa: F403
+    from algorithms.quorum.raft import Raft
 
 from bench.errors import (  # noqa: E402
     AlgorithmError,
@@ -89,6 +90,7 @@ __all__ = [
     "ElectionBenchError",
     "ElectionBenchWarning",
     "HarnessError",
+    "Raft",
     "Recipe",
     "Results",
     "Server",

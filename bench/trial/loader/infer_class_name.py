@@ -1,13 +1,20 @@
 """Find the algorithm in a file that was named without `:Class`, without running the file."""
 
 import ast
+import builtins
 import os
 import re
+import sys
 from pathlib import Path
 
 from bench._support.host.platforms import HAS_FORK
 
 IMPORTS_SUITE = re.compile(rb"^(from|import) (election_bench|algorithms\.model)\b", re.MULTILINE)
+# The base classes of the suite that are no algorithms
+OTHER_BASES = (
+    *("Message", "Announcement", "Periodic", "Struct"),
+    *("Adapter", "ClockedRecipe", "Recipe", "Server", "System"),
+)
 
 
 def has_directory(name: str) -> bool:
@@ -60,7 +67,10 @@ def list_algorithm_classes(path: str) -> list[str]:
 
 
 def parse_algorithm_classes(source: bytes) -> list[str]:
-    """List the classes in Python source that look like nodes; none if it cannot be parsed."""
+    """List the classes in Python source that look like nodes; none if it cannot be parsed.
+
+    If no class plainly is one, list those that may inherit an algorithm from another file.
+    """
     try:
         module = ast.parse(source)
     except (SyntaxError, ValueError, RecursionError):
@@ -69,7 +79,38 @@ def parse_algorithm_classes(source: bytes) -> list[str]:
     for statement in module.body:
         if isinstance(statement, ast.ClassDef) and is_node(statement, found):
             found.append(statement.name)
+    return found or list_subclasses(module)
+
+
+def list_subclasses(module: ast.Module) -> list[str]:
+    """List the classes that derive from an imported class, unless that cannot be a node."""
+    no_nodes = {*dir(builtins), *OTHER_BASES, *list_standard_imports(module)}
+    found = list[str]()
+    for statement in module.body:
+        if not isinstance(statement, ast.ClassDef):
+            continue
+        # Such as `abc.ABC` and `Generic[T]`
+        bases = [ast.unparse(base).partition("[")[0].split(".") for base in statement.bases]
+        is_message = any(keyword.arg == "frozen" for keyword in statement.keywords)
+        if not is_message and any(map(no_nodes.isdisjoint, bases)):
+            found.append(statement.name)
+        else:
+            no_nodes.add(statement.name)
     return found
+
+
+def list_standard_imports(module: ast.Module) -> list[str]:
+    """List the names that a module imports from the standard library."""
+    names = list[str]()
+    for statement in ast.walk(module):
+        if not isinstance(statement, (ast.Import, ast.ImportFrom)):
+            continue
+        for alias in statement.names:
+            source = getattr(statement, "module", None) or alias.name
+            is_relative = getattr(statement, "level", 0) > 0
+            if source.partition(".")[0] in sys.stdlib_module_names and not is_relative:
+                names.append(alias.asname or alias.name.partition(".")[0])
+    return names
 
 
 def is_node(definition: ast.ClassDef, known: list[str]) -> bool:
