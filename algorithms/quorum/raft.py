@@ -199,7 +199,7 @@ class Raft(Replica):
     _with_payload: ClassVar[dict[type[Message], Any]] = {}
 
     def __init_subclass__(cls) -> None:
-        """Add a field to the messages whose payload the class defines, of the hook's return type."""
+        """Add a field to the messages whose payload the class defines, typed as its hook is."""
         plain = {longer: kind for kind, longer in cls._with_payload.items()}
         with_payload = {}
         for kind, name in _PAYLOAD_HOOKS.items():
