@@ -9,7 +9,7 @@ from statistics import median
 import msgspec
 import pytest
 
-from algorithms.model import Effect, Node, Save, Send, View
+from algorithms.model import Node, Save, Send, View
 from algorithms.quorum.raft import PreVote, Raft
 from bench.engines.base.grid_scenario import make_grid_scenario
 from bench.engines.processes.launcher_client import LauncherClient
@@ -17,39 +17,9 @@ from bench.engines.simulate.run_trial import Simulate
 from bench.runs.settings import make_settings, read_profile
 from bench.trial.execution_record import Execution
 from bench.trial.row import Trial, make_row
+from tests.helpers.raft_steps import grants, hear, server, take
 from tests.tools.mutants.catalogue import plant
 from tests.tools.studies.raft_paper import PUBLISHED, split_probability
-
-
-def hear(node: Node, port: int, kind: str, *fields: object) -> None:
-    """A message of that kind arrives; a mutated algorithm has its own classes of messages."""
-    (message,) = (it for it in node.messages if it.__name__ == kind)
-    node.deliver(0, port, (0, ()), message(*fields))
-
-
-def server(node_class: type[Node] = Raft, term: int = 0, voted: int = 0, **parameters: object) -> Node:
-    """Server 2 of five, started or recovered."""
-    values = {
-        name: parameter.parse(parameter.default) for name, parameter in node_class.parameters.items()
-    } | parameters
-    node = node_class(View(2, (1, 3, 4, 5), 5, "test"), **values)
-    node.on_recover(node_class.record(term, voted)) if term and node_class.record else node.on_start()
-    take(node)
-    return node
-
-
-def take(node: Node) -> list[Effect]:
-    """The effects of a node since the last call."""
-    effects = list(node.effects)
-    node.effects.clear()
-    return effects
-
-
-def grants(node: Node, port: int, term: int, log: tuple[int, int] = (1, 1)) -> bool:
-    """Whether the server gives its vote to the server behind `port`."""
-    hear(node, port, "RequestVote", term, *log)
-    (vote,) = (it.msg for it in take(node) if isinstance(it, Send))
-    return "granted=True" in str(vote)
 
 
 def votes_once_through_a_crash(node_class: type[Node]) -> bool:

@@ -11,6 +11,7 @@ from bench.errors import BadInputError, LoadError
 from bench.regress.oracle.checked_simulation import CheckedSimulator, NonconformingError
 from bench.runs.settings import check_resumed, make_settings, settings_of
 from bench.runs.storage.manifest import Manifest
+from bench.trial.loader.infer_class_name import parse_algorithm_classes
 from bench.trial.resolve import find_algorithm
 from bench.verify.conformance import grade_submissions
 from bench.verify.conformance.schedule_checks import check_order
@@ -83,3 +84,35 @@ def test_heartbeats_without_a_pulse_are_refused_on_loading(file: Path) -> None:
     file.write_text("from election_bench import Periodic\n" + ROLL_CALL.replace("Call(Message", "Call(Periodic"))
     with pytest.raises(LoadError, match=r"Call is periodic.*pulse=Pulse\("):
         find_algorithm(f"{file}:RollCall")
+
+
+@pytest.mark.parametrize(
+    ("source", "found"),
+    [
+        ("from election_bench import Raft\nclass Mine(Raft): ...", ["Mine"]),
+        ("import election_bench as eb\nclass Raft(eb.Raft): ...", ["Raft"]),
+        ("from .types import Base as B\nclass Mine(B): ...", ["Mine"]),
+        ("from base import *\nclass Mixin: ...\nclass Mine(Mixin, Base): ...", ["Mine"]),
+        ("class Note(Message): ...\nclass More(Note): ...\nclass Mine(Raft): ...", ["Mine"]),
+        ("class Note(Won, frozen=True): ...\nclass Bad(ValueError): ...\nclass Mine(Raft): ...", ["Mine"]),
+        ("import enum as e\nfrom typing import Generic\nclass A(e.Enum): ...\nclass B(Generic[T]): ...", []),
+        ("from election_bench import Raft, System\nclass Mine(System): ...", []),
+        ("from election_bench import Raft\nclass Mine(Node): ...", ["Mine"]),
+        ("class A(Raft): ...\nclass B(A): ...", ["A", "B"]),
+        # This file has always run as Mine
+        ("class Helper(Raft): ...\nclass Mine(Helper):\n def on_start(self): ...", ["Mine"]),
+    ],
+)
+def test_a_class_may_inherit_its_algorithm(source: str, found: list[str]) -> None:
+    assert parse_algorithm_classes(source.encode()) == found
+
+
+def test_a_file_that_only_subclasses_runs_by_its_name_and_takes_parameters(file: Path) -> None:
+    Path(f"base_{file}").write_text(
+        "from election_bench import Raft, number\nclass Base(Raft): pause = number(1, 0, '')"
+    )
+    file.write_text(f"from base_{file.stem} import Base\nclass Mine(Base):\n def wants_candidacy(self): return True")
+    param = [f"{file}.pause=2", f"{file}.pre_vote=on"]
+    for name in (str(file), f"{file}:Mine"):
+        settings = make_settings({"algorithms": name, "param": param, "nodes": 3, "faults": "none"}, "")
+        assert settings.parameters == {f"{file}:Mine": {"pause": "2", "pre_vote": "on"}}
