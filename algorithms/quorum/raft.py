@@ -208,7 +208,7 @@ class Raft(Replica):
                 with_payload[kind] = _add_payload(kind, get_type_hints(hook).get("return", Any))
         if with_payload:
             kinds = [plain.get(kind, kind) for kind in cls.messages]
-            cls.messages = tuple(with_payload.get(kind, kind) for kind in kinds)  # type: ignore[assignment]
+            cls.messages = tuple(with_payload.get(kind, kind) for kind in kinds)
             cls._with_payload = with_payload
         super().__init_subclass__()
 
