@@ -11,6 +11,7 @@ from algorithms.quorum.raft import Heartbeat, PreVote, RequestVote, Vote, Voted
 from bench.engines.base.grid_scenario import make_grid_scenario
 from bench.engines.simulate.run_trial import Simulate
 from bench.runs.settings import make_settings
+from bench.trial.resolve import find_algorithm
 from bench.trial.row import make_row
 from tests import ROOT
 from tests.helpers.raft_steps import grants, hear, server, take
@@ -141,6 +142,12 @@ def test_only_messages_with_a_payload_grow():
     assert "Extra" in fields
     assert Picky.messages == Raft.messages
     assert (RequestVote.__struct_fields__[-1], Heartbeat.__struct_fields__) == ("log_index", ("term",))
+
+
+def test_a_payload_of_another_type_is_named():
+    node = server(find_algorithm(RANKED), rank=Rank(0, "late"))
+    with pytest.raises(TypeError, match=r"RequestVote\.payload cannot be sent: expected `int`"):
+        node.fire("election")
 
 
 def test_the_follower_with_the_shortest_assigned_timeout_takes_over():

@@ -116,3 +116,10 @@ def test_a_file_that_only_subclasses_runs_by_its_name_and_takes_parameters(file:
     for name in (str(file), f"{file}:Mine"):
         settings = make_settings({"algorithms": name, "param": param, "nodes": 3, "faults": "none"}, "")
         assert settings.parameters == {f"{file}:Mine": {"pause": "2", "pre_vote": "on"}}
+
+
+def test_the_hooks_of_raft_may_not_share_state(file: Path) -> None:
+    hook = "def wants_candidacy(self): Mine.tries = 1"
+    file.write_text(f"from election_bench import Raft\nclass Mine(Raft):\n {hook}")
+    with pytest.raises(LoadError, match="line 3: two nodes share tries"):
+        find_algorithm(f"{file}:Mine")
