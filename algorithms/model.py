@@ -5,7 +5,7 @@ clock, no I/O and no global randomness, so the same class runs on real processes
 and through every interleaving. Times are in units of delta, the bound on one hop.
 
 The module of an algorithm imports everything from here; `__all__` is what it needs, and the other
-names are for engines.
+names are for engines, or for Raft's payloads.
 """
 
 from msgspec.structs import replace
@@ -40,6 +40,7 @@ from algorithms.parameter import (
     sides,
     switch,
 )
+from algorithms.payload import Payload, add_payload, attach_payload
 from algorithms.theorem import (
     Arrangement,
     Claims,

@@ -38,12 +38,8 @@ References   D. Ongaro and J. Ousterhout, In Search of an Understandable Consens
              only with CheckQuorum.
 """
 
-from functools import cache
-from typing import Any, ClassVar, get_type_hints
-
-import msgspec
-
 from algorithms.model import *
+from algorithms.model import Payload, add_payload, attach_payload
 
 
 class RequestVote(Message, frozen=True):
@@ -88,13 +84,6 @@ _PAYLOAD_HOOKS: dict[type[Message], str] = {
     AppendEntries: "payload_for_follower",
     Heartbeat: "payload_for_follower",
 }
-
-
-@cache
-def _add_payload(kind: type[Message], payload_type: Any) -> Any:
-    """Return a message type with the name and the fields of `kind`, and then a `payload`."""
-    field = ("payload", payload_type)
-    return msgspec.defstruct(kind.__name__, [field], bases=(kind,), module=__name__, frozen=True)
 
 
 def _messages(arrangement: Arrangement) -> dict[str, int]:
@@ -196,7 +185,7 @@ class Raft(Replica):
 
     # What a subclass with payloads sends in place of each message type. Raft itself sends no empty
     # field, which would count as bytes
-    _with_payload: ClassVar[dict[type[Message], Any]] = {}
+    _with_payload = dict[type[Message], type[Message]]()
 
     def __init_subclass__(cls) -> None:
         """Add a field to the messages whose payload the class defines, typed as its hook is."""
@@ -205,7 +194,7 @@ class Raft(Replica):
         for kind, name in _PAYLOAD_HOOKS.items():
             hook = getattr(cls, name)
             if hook is not getattr(Raft, name):
-                with_payload[kind] = _add_payload(kind, get_type_hints(hook).get("return", Any))
+                with_payload[kind] = add_payload(kind, hook)
         if with_payload:
             kinds = [plain.get(kind, kind) for kind in cls.messages]
             cls.messages = tuple(with_payload.get(kind, kind) for kind in kinds)
@@ -240,17 +229,17 @@ class Raft(Replica):
         """
         return True
 
-    def supports_candidate(self, candidate: Id, payload: Any) -> bool:
+    def supports_candidate(self, candidate: Id, payload: Payload) -> bool:
         """Return whether to grant a vote or a pre-vote; called only if Raft's rules allow it."""
         return True
 
-    def heard_from_leader(self, leader: Id, payload: Any) -> None:
+    def heard_from_leader(self, leader: Id, payload: Payload) -> None:
         """Handle the current leader's announcement or heartbeat, before the timer restarts."""
 
-    def payload_for_voter(self, voter: Id) -> Any:
+    def payload_for_voter(self, voter: Id) -> Payload:
         """Return what a request carries to the `supports_candidate` of `voter`."""
 
-    def payload_for_follower(self, follower: Id) -> Any:
+    def payload_for_follower(self, follower: Id) -> Payload:
         """Return what an announcement or heartbeat carries to `heard_from_leader` there."""
 
     def _send_to_all(self, msg: Message) -> None:
@@ -261,7 +250,7 @@ class Raft(Replica):
             return
         payload_for = getattr(self, _PAYLOAD_HOOKS[type(msg)])
         for port in self.ports:
-            self.send(port, longer(*msgspec.structs.astuple(msg), payload_for(port)))
+            self.send(port, attach_payload(msg, longer, payload_for(port)))
 
     # -- candidates --------------------------------------------------------------------------------
 
