@@ -13,7 +13,8 @@ Payload: TypeAlias = Any  # the subclass declares its type
 
 def add_payload(kind: type[Message], source: Callable[..., Payload]) -> type[Message]:
     """Return a type with the name and fields of `kind`, and a `payload` that `source` returns."""
-    return _derive(kind, get_type_hints(source).get("return", Any))
+    longer: type[Message] = _derive(kind, get_type_hints(source).get("return", Any))
+    return longer
 
 
 # Cached, so that a class has the same message types as a parent with the same payload

@@ -197,7 +197,7 @@ class Raft(Replica):
                 with_payload[kind] = add_payload(kind, hook)
         if with_payload:
             kinds = [plain.get(kind, kind) for kind in cls.messages]
-            cls.messages = tuple(with_payload.get(kind, kind) for kind in kinds)
+            cls.messages = tuple(with_payload.get(kind, kind) for kind in kinds)  # type: ignore[assignment]
             cls._with_payload = with_payload
         super().__init_subclass__()
 
