@@ -25,6 +25,7 @@ from bench.runs.engine_registry import (
     get_engine,
     select_engine,
 )
+from bench.runs.graph_checks import check_against_graphs
 from bench.runs.parse_options import (
     is_algorithm,
     known_names,
@@ -116,9 +117,7 @@ def choose_settings(options: dict[str, Any], profile: str, spread: bool = False)
     forget_measurements()
     options = register_objects(options)
     settings = share_properties(fit_to_links(options, profile))
-    check_sizes_used(settings, options)
-    warn_of_slow_paths(settings)
-    warn_of_unused_latency(settings, options)
+    check_against_graphs(settings, options)
     if spread:
         # Report what can never work before what is merely not installed
         check_distributable(settings)
@@ -144,39 +143,6 @@ def fit_to_links(options: dict[str, Any], profile: str) -> Settings:
         outcome = f"each link takes {OVERLAY_LATENCY}; --latency sets another delay"
         print(f"election-bench: the graph has no delays, so {outcome}", file=sys.stderr)
     return fit_delta(settings, options, profile)
-
-
-def warn_of_slow_paths(settings: Settings) -> None:
-    """Warn if a δ that was given may suit the links of a graph, but not its paths."""
-    for grid in settings.grids:
-        if grid.delta == "auto" or not list_overlays(grid):
-            continue
-        if get_engine(grid.engine).takes_latency and not grid.cores:
-            grid = msgspec.structs.replace(grid, latency=grid.latency or grid.delta)
-        if (slowest := bound_messages(grid)) > seconds(grid.delta):
-            problem = f"a path of {shorten(grid.topology)} takes up to {1e3 * slowest:g} ms"
-            outcome = f"with δ = {grid.delta}, timeouts will expire too early"
-            print(f"election-bench: {problem}, so {outcome}", file=sys.stderr)
-            return
-
-
-def warn_of_unused_latency(settings: Settings, options: Mapping[str, Any]) -> None:
-    """Warn if `--latency` was given, but every graph has its own delays."""
-    if "latency" in options and all(it.link_latency == it.topology for it in settings.grids):
-        problem = f"{shorten(settings.topology)} has its own delays"
-        print(f"election-bench: {problem}, so --latency has no effect", file=sys.stderr)
-
-
-def check_sizes_used(settings: Settings, options: Mapping[str, Any]) -> None:
-    """Refuse a size that was asked for, if the graphs of the run have others."""
-    if "nodes" not in options or not settings.routed:
-        return
-    (expanded,) = expand_options({"nodes": options["nodes"]})
-    sizes = {n for grid in settings.grids for n in grid.nodes}
-    for n in parse_options(expanded)["nodes"]:
-        if n not in sizes:
-            problem = f"{shorten(settings.topology)} has {settings.nodes[0]:,} nodes, not {n:,}"
-            raise BadInputError(f"--nodes: {problem}; leave this option out")
 
 
 def fit_delta(settings: Settings, options: dict[str, Any], profile: str) -> Settings:

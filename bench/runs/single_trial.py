@@ -11,11 +11,12 @@ from bench.engines.base.interface import Job, Settings
 from bench.engines.base.node_state_history import replay_states
 from bench.errors import BadInputError
 from bench.runs.engine_registry import get_engine
+from bench.runs.graph_checks import check_against_graphs
 from bench.runs.plan.trial_numbering import Schedule, add_conditions
 from bench.runs.plan.value_sweep import expand_options
 from bench.runs.python_objects import register_objects
 from bench.runs.run_warnings import explain_horizon
-from bench.runs.settings import check_sizes_used, make_settings, settings_of, share_properties
+from bench.runs.settings import make_settings, settings_of, share_properties
 from bench.runs.storage.reader import read_manifest, read_rows
 from bench.trial.events import Log
 from bench.trial.failure_detector import split_detectors
@@ -56,7 +57,7 @@ def single_trial_settings(options: Mapping[str, Any]) -> Settings:
     options = register_objects(options)
     usual = {"nodes": "5", "faults": "none", "trials": "1"}
     settings = make_settings({**usual, **options}, "")
-    check_sizes_used(settings, options)
+    check_against_graphs(settings, options)
     for option, value in options.items():
         if len(expand_options({option: value})) > 1:
             raise BadInputError(f"--{option}: only one trial is shown; give one value")

@@ -31,7 +31,8 @@ from bench.trial.labels import (
     list_with_pulse,
 )
 from bench.trial.loader.checksums import Checksums, find_changed, hash_sources
-from bench.trial.network.latency import collect_measurements, get_measurement, read_file
+from bench.trial.network.latency import collect_measurements, read_file
+from bench.trial.network.measurements import GivenGraph, Measurement
 from bench.trial.resolve import list_origins
 
 PACKAGES = ("msgspec", "pandas", "matplotlib", "psutil")  # whose versions matter
@@ -135,13 +136,22 @@ def has_all_checksums(now: Checksums, before: Checksums) -> bool:
 
 
 def warn_of_changed_files(run: Run) -> None:
-    """Warn if a latency file no longer holds what the run has stored of it."""
-    for name in run.manifest.measurements:
+    """Warn if a file of latencies or of a graph no longer holds what the run has stored of it."""
+    for name, stored in run.manifest.measurements.items():
         with suppress(ValueError):
-            if Path(name).is_file() and read_file(name).measurement != get_measurement(name):
+            if Path(name).is_file() and read_again(name, stored) != stored:
                 kept = "the run continues with what it held then"
                 changed = f"{name!r} has changed since this run began"
                 print(f"election-bench: {changed}; {kept}", file=sys.stderr)
+
+
+def read_again(name: str, stored: Measurement) -> Measurement:
+    """Read a file as what it was when a run stored it."""
+    if isinstance(stored, GivenGraph):
+        from bench.trial.network.graph_reader import read_graph  # most runs need no networkx
+
+        return read_graph(name)
+    return read_file(name).measurement
 
 
 def warn_of_other_machine(run: Run, settings: Settings) -> None:

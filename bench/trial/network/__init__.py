@@ -1,1 +1,1 @@
-"""The network of a trial: its topology, the latency of its links, and which links are cut."""
+"""The network of a trial: its graph and paths, the latency of its links, and which are cut."""
