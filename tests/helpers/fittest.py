@@ -130,3 +130,8 @@ class Unnamed(OnRing):
         self.tokens.append(msg)
         if len(self.tokens) == len(self.ports):
             self.elect(max([*self.tokens, self.make_token()], key=lambda it: (it.battery, it.id)).id)
+
+
+class OnGraph(Node):
+    model = Model("any", "asynchronous", "reliable", "none")
+    battery = per_node(100, "charge in percent")

@@ -118,6 +118,11 @@ def test_exact_claims_are_checked_with_ties():
     assert [name for name, it in cases if check_case(name, it).wrong] == [" tied n=4"]
 
 
+def test_the_gate_puts_the_likely_leaders_where_their_crash_leaves_a_graph_connected():
+    case = parse_case_name(f"{HOME}:OnGraph", " under leader-crash n=5")
+    assert {tuple(sorted(case.scenario(rep).values_of("battery")[-2:])) for rep in range(9)} == {(20, 100)}
+
+
 def test_checks_pass_the_values_to_nodes_claims_and_commands():
     for scenario in draw_scenarios(f"{HOME}:Fittest", 10, 1, "simulate", faults=("none",), alive=2):
         values = arrangement_of(scenario).properties["battery"]

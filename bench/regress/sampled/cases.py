@@ -6,7 +6,7 @@ The seed of a trial draws its ids, properties, link delays and the times of its 
 import random
 from collections.abc import Mapping
 from itertools import combinations, pairwise
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeVar
 
 import msgspec
 
@@ -30,6 +30,8 @@ SAMPLED_PARTITIONS = ("halves", "leader-alone", "bridge", "one-way")
 VARIATION_NODES = 7
 LATE_FAULTS = ("slow", "delay", "write")  # they make a hop take longer than delta
 LARGE_IDS = range(10**6, 10**7)  # they take several bytes
+
+Ordered = TypeVar("Ordered", bound=float)
 
 
 class Variation(NamedTuple):
@@ -154,7 +156,7 @@ class SampledCase(msgspec.Struct, frozen=True):
         if self.fault == "none" or not find_algorithm(self.algorithm).model.is_on_graph:
             return ids
         # The likely leaders take the last positions, whose crash leaves a grid or a tree connected
-        return tuple(sorted(ids, key=lambda id_: id_ in (1, self.n)))
+        return move_extremes_last(ids)
 
     def scenario(self, rep: int) -> Scenario:
         """Build the scenario of trial `rep`; `run -s` takes the same number as its seed."""
@@ -180,7 +182,12 @@ class SampledCase(msgspec.Struct, frozen=True):
         """Return a trial with values of the declared properties. With fixed ids they are fixed."""
         pattern = VARIATIONS[self.variation].pattern if self.variation else Pattern.DISTINCT
         seed = self.n if self.variation == "ids=fixed" else scenario.seed
-        properties = draw_properties(find_algorithm(self.algorithm), scenario.ids, seed, pattern)
+        node_class = find_algorithm(self.algorithm)
+        properties = draw_properties(node_class, scenario.ids, seed, pattern)
+        may_disconnect = self.fault != "none" and node_class.model.is_on_graph
+        if properties is not msgspec.UNSET and may_disconnect and pattern == Pattern.DISTINCT:
+            # As in `draw_ids`, the likely leaders take the last positions
+            properties = {name: move_extremes_last(it) for name, it in properties.items()}
         return msgspec.structs.replace(scenario, properties=properties)
 
     def __str__(self) -> str:
@@ -195,6 +202,12 @@ class SampledCase(msgspec.Struct, frozen=True):
             return words
         chosen = ", ".join(f"{name}={text}" for name, text in self.parameters)
         return f"{words}, with {chosen}"
+
+
+def move_extremes_last(values: tuple[Ordered, ...]) -> tuple[Ordered, ...]:
+    """Return the values with the lowest and the highest at the end."""
+    extremes = (min(values), max(values))
+    return tuple(sorted(values, key=lambda value: value in extremes))
 
 
 def choose_horizon(scenario: Scenario) -> float:
