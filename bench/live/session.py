@@ -9,6 +9,7 @@ import msgspec
 
 from algorithms.model import Model, Position
 from bench.engines.base.interface import Finished, LiveTrial, Settings
+from bench.engines.base.validate_grid import needs_perfect_detector
 from bench.live.view_model import LiveViewModel
 from bench.runs.engine_registry import get_engine
 from bench.runs.single_trial import single_trial_settings
@@ -204,7 +205,7 @@ def choose_paces(model: Model, n: int, options: Mapping[str, Any]) -> dict[str, 
     usual = {}
     # Use a heartbeat detector, so that crashes are detected as late as in practice. Exceptions: an
     # algorithm with its own heartbeats, and one whose simultaneous start needs the perfect detector
-    if model.pulse is None and model.start != "all":
+    if model.pulse is None and not needs_perfect_detector(model):
         usual["detector"] = Detector.HEARTBEAT
     delta = max(50, 4 * n)  # ms; many nodes delay one another
     paces = PACES | {"real": {"delta": f"{delta}ms"}}

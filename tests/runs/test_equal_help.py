@@ -30,6 +30,17 @@ class Highest(Node):
             self.elect(msg.id)
 """
 
+BULLY_STARTED_BY_ALL = """
+from msgspec.structs import replace
+from algorithms.complete.bully import Bully
+
+class Together(Bully):
+    model = replace(Bully.model, start="all")
+
+    def on_start(self):
+        super().on_start()
+"""
+
 
 @pytest.fixture
 def run(tmp_path):
@@ -88,3 +99,13 @@ def test_what_runs_alone_also_runs_beside_an_algorithm_that_needs_the_detector(r
     (tmp_path / "highest.py").write_text(OWN_HEARTBEATS)
     trials = run(algorithms=f"{tmp_path}/highest.py,bully", faults="partition:leader-alone,for=100ms", trials=1)
     assert trials["algorithm"].nunique() == 2
+
+
+def test_a_simultaneous_start_is_no_reason_to_leave_out_what_is_never_rerun(run, tmp_path):
+    file = tmp_path / "together.py"
+    file.write_text(BULLY_STARTED_BY_ALL)
+    trials = run(algorithms=[file, "bully", "sublinear"], nodes=4, trials=2)
+    own = trials[trials["algorithm"] == f"{file}:Together"]
+    assert own["verdict"].tolist() == ["elected"] * 2
+    assert own["detector"].str.startswith("heartbeat").all()
+    assert "sublinear" not in {*trials["algorithm"]}

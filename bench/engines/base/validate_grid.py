@@ -61,8 +61,11 @@ def exclusion_reason(settings: Settings, node_class: type[Node], faults: Faults)
 
 
 def needs_perfect_detector(model: Model) -> bool:
-    """Return whether all nodes must start together, and rely on the suite's detector for that."""
-    return model.start == "all" and model.pulse is None
+    """Return whether the suite reruns an algorithm after a crash, and must start all nodes at once.
+
+    Heartbeats tell the survivors of a crash at different times.
+    """
+    return model.start == "all" and model.failures == "none" and model.pulse is None
 
 
 def check_start(settings: Settings) -> None:
