@@ -19,6 +19,9 @@ from bench.trial.row import Trial
 
 # Columns whose medians go into `extra_info`
 COUNTS = ("messages", "announcements", "bytes", "causal_depth")
+# Seconds: one tick of the engines' clocks. pytest-benchmark reads any change from 0 as infinite,
+# even that to 0
+MIN_TIME = 1e-9
 
 
 def benchmark_trials(benchmark: Any, options: dict[str, str]) -> list[Trial]:
@@ -39,7 +42,7 @@ def benchmark_trials(benchmark: Any, options: dict[str, str]) -> list[Trial]:
         info[column] = median_low(getattr(row, column) for row in rows)
     info["messages_min"] = min(row.messages for row in rows)
     info["messages_max"] = max(row.messages for row in rows)
-    record_times(benchmark, [measure_election(row) for row in rows])
+    record_times(benchmark, [max(MIN_TIME, measure_election(row)) for row in rows])
     return rows
 
 

@@ -110,3 +110,8 @@ def test_a_fault_that_causes_no_election_fails_the_test() -> None:
 def test_cores_cost_cpu_time() -> None:
     (took,) = record("ring", nodes=16, cores=1, costs=ROOT / "results/reference", trials=1)
     assert took > 16 * 16 * 1e-6, "each of the messages takes at least a microsecond"
+
+
+def test_an_election_that_takes_no_time_is_recorded_as_one_nanosecond() -> None:
+    """pytest-benchmark fails every comparison with a stored 0."""
+    assert record("omega", delta="50ms", trials=2) == [1e-9, 1e-9]
