@@ -5,8 +5,12 @@ There is one function for each format. For shell commands see `shell_commands.fo
 
 import html
 import re
+import unicodedata
+import warnings
 
+from bench._support.latex_characters import COMMANDS, UNSUPPORTED
 from bench._support.text_files import escape_controls
+from bench.errors import ElectionBenchWarning
 
 # What spreadsheets take for a formula (OWASP, "CSV Injection"), also behind apostrophes
 FORMULA = re.compile(r"'*\s*[=+\-@]")
@@ -15,7 +19,7 @@ LATEX = {letter: f"\\{letter}" for letter in "&%$#_{}"}
 LATEX |= {"~": r"\textasciitilde{}", "^": r"\textasciicircum{}", "\\": r"\textbackslash{}"}
 LATEX |= {"<": r"\textless{}", ">": r"\textgreater{}", "|": r"\textbar{}"}
 LATEX |= {"`": r"\textasciigrave{}", '"': r"\texttt{\char34}"}
-LATEX |= {"–": "--", "—": "---", "·": r"$\cdot$", "δ": r"$\delta$", "✗": r"$\times$"}
+LATEX |= {"–": "--", "—": "---"} | COMMANDS
 LATEX_TABLE = {ord(letter): command for letter, command in LATEX.items()}
 # Inside a ligature, and before what the `\\` of the previous row would take for its argument
 LATEX_BREAK = re.compile(r"(?<=[-–—',])(?=[-–—',])|^(?=[\[*])")
@@ -46,9 +50,18 @@ def escape_xml(text: str) -> str:
 
 
 def escape_latex(text: str) -> str:
-    """Escape text so that LaTeX prints it literally, on one line."""
-    parts = LATEX_BREAK.split(_one_line(text))
-    return "{}".join(part.translate(LATEX_TABLE) for part in parts)
+    """Escape text so that LaTeX prints it literally, on one line.
+
+    A character that needs a package stays as it is, with a warning.
+    """
+    # An accent that follows its letter, as in the file names of macOS, joins it
+    composed = unicodedata.normalize("NFC", _one_line(text))
+    escaped = "{}".join(part.translate(LATEX_TABLE) for part in LATEX_BREAK.split(composed))
+    if unsupported := " ".join(sorted(set(UNSUPPORTED.findall(escaped)))):
+        hint = "load a package or a font that has them, or use other characters"
+        what = f"pdflatex needs more than plain LaTeX for: {unsupported}"
+        warnings.warn(f"{what}; {hint}", ElectionBenchWarning, 1)
+    return escaped
 
 
 def escape_markdown(text: str) -> str:

@@ -11,7 +11,9 @@ from matplotlib.colors import to_rgb
 from matplotlib.text import Text
 
 from algorithms import ALGORITHMS
-from bench._support.escaping import escape_latex
+from bench._support.escaping import LATEX, escape_latex
+from bench._support.latex_characters import UNSUPPORTED
+from bench.errors import ElectionBenchWarning
 from bench.report.data.load import load_results
 from bench.report.plots.paper import COLUMN_STYLE, choose_styles, plot_column, write_paper
 from tests import ROOT
@@ -104,3 +106,33 @@ def test_the_axis_shows_each_error_bar_to_its_end(tmp_path: Path) -> None:
     rows = [make_trial(k, elect_s=0.2 if k == 5 else 0.1, agree_s=0.0) for k in range(6)]
     (axis,) = plot_column(load_results(write_run(tmp_path / "run", rows)).textbook, "none", "latency").axes
     assert axis.get_xlim()[1] >= 200
+
+
+@pytest.mark.parametrize(
+    ("label", "written"),
+    [
+        ("Ω-ring, α ≤ 2", r"$\Omega$-ring, $\alpha$ $\leq$ 2"),
+        ("\N{OHM SIGN}₂ ◇P", r"$\Omega$$_2$ $\diamondsuit$P"),
+        ("Zu\N{COMBINING DIAERESIS}rich, 5 µs", "Zürich, 5 µs"),
+    ],
+)
+@pytest.mark.filterwarnings("error")
+def test_greek_letters_and_signs_become_commands(label: str, written: str) -> None:
+    assert escape_latex(label) == written
+
+
+def test_letters_that_need_a_package_stay_and_are_named() -> None:
+    with pytest.warns(ElectionBenchWarning, match="pdflatex .*: ą Ж 環; "):
+        assert escape_latex("Ж 環 ą é") == "Ж 環 ą é"
+
+
+@pytest.mark.costly
+def test_every_character_without_a_warning_compiles(tmp_path: Path) -> None:
+    need("pdflatex")
+    letters = [it for it in map(chr, range(0x20, 0x3000)) if it in LATEX or not UNSUPPORTED.match(it)]
+    texts = [escape_latex(" ".join(letters[first : first + 40])) for first in range(0, len(letters), 40)]
+    body = [rf"\begin{{table}}[h]\caption{{{it}}}\textbf{{{it}}}\end{{table}}\clearpage" for it in texts]
+    (tmp_path / "paper.tex").write_text("\n".join([PAPER, *body, r"\end{document}"]), encoding="utf-8")
+    command = ["pdflatex", "-interaction=nonstopmode", "-halt-on-error", "paper.tex"]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, errors="replace", check=False)
+    assert done.returncode == 0, done.stdout[-2000:]

@@ -348,7 +348,8 @@ def _format_line(line: TableLine, columns: Sequence[Column]) -> str:
             span = line.get(column.interval) or EMPTY_CELL
             cells.append("" if span == EMPTY_CELL else rf"{{\scriptsize[{escape_latex(span)}]}}")
     if BELOW in line:
-        note = rf"\multicolumn{{{len(cells) - 1}}}{{r@{{}}}}{{\scriptsize {line[BELOW]}}}"
+        below = escape_latex(line[BELOW])
+        note = rf"\multicolumn{{{len(cells) - 1}}}{{r@{{}}}}{{\scriptsize {below}}}"
         return "\n".join([_format_row(cells), _format_row(["", note])])
     return _format_row(cells)
 
