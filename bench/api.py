@@ -19,7 +19,7 @@ from matplotlib.figure import Figure
 
 from bench._support.text_files import expand_home
 from bench.commands.pytest_benchmark_helper import benchmark_trials
-from bench.errors import BadInputError, ElectionBenchWarning
+from bench.errors import BadInputError, ElectionBenchWarning, reading
 from bench.report.data.load import load_results
 from bench.report.data.measures import Compute
 from bench.report.data.results import Results
@@ -40,6 +40,7 @@ from bench.runs.parse_options import OPTIONS
 from bench.runs.plan.time_budget import parse_time_budget
 from bench.runs.settings import choose_settings
 from bench.runs.start_or_resume import start_run
+from bench.runs.storage.python_call import format_call
 from bench.runs.storage.reader import find_run
 from bench.runs.sweep import store_projections, sweep
 from bench.services import probe_program
@@ -145,11 +146,12 @@ def run(  # noqa: PLR0913 (the options of the command)
     if isinstance(algorithms, Iterator):
         given["algorithms"] = list(algorithms)
     words = format_options(given | options)
+    call = format_call(given | {"profile": profile or None, "for_": for_ or None})
     budget = parse_time_budget(for_, words, report=False)
     added = budget.options if budget else {}
     with loading_anew(_list_classes(given["algorithms"])):
         settings = choose_settings(words | added, profile)
-        started = start_run(settings, expand_home(str(out)), "bench.run")
+        started = start_run(settings, expand_home(str(out)), call)
         with closing(started), preserve_global_rng(settings.names):
             for _ in sweep(started, settings, lambda missing: None, None, budget):
                 pass
@@ -356,5 +358,6 @@ def try_service(  # noqa: PLR0913 (the options of the command)
         BadInputError: if an option is wrong, or the program could not be tested.
     """
     options = dict(locals())
-    words = shlex.split(command) if isinstance(command, str) else command
+    with reading("command"):
+        words = shlex.split(command) if isinstance(command, str) else command
     return probe_program(**options | {"command": tuple(words)})

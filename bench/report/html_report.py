@@ -20,6 +20,7 @@ from bench.report.embedded_traces import pack_traces
 from bench.report.narrative.cluster_projection import describe_projections, list_projection_tables
 from bench.report.narrative.hosts_network import describe_network
 from bench.report.narrative.run_metadata import (
+    format_repeat,
     format_run_path,
     list_facts,
     list_left_out,
@@ -143,7 +144,7 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
         "reasons": list_reasons(results.systems),
         "meanings": list_meanings(results),
         "facts": list_facts(results),
-        "command": results.metadata.command,
+        "command": format_repeat(results),
         "rebuild": f"{format_invocation()} report {format_run_path(results.folder)}",
         "calibration": _list_calibration(results),
     }

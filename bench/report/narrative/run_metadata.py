@@ -8,11 +8,12 @@ import pandas as pd
 from msgspec.structs import replace
 
 import bench.services as services
-from bench._support.shell_commands import format_argument
+from bench._support.shell_commands import format_argument, format_arguments, format_invocation
 from bench.engines.base.interface import Settings
 from bench.report.data.grouping import depends_on_delta, has_heartbeats, read_schedule
 from bench.report.data.results import Results
 from bench.report.narrative.hosts_network import format_busy_hosts, list_host_facts
+from bench.runs.storage.python_call import UNKNOWN_CALL
 from bench.trial.failure_detector import Detector
 from bench.trial.faults.catalogue import FAULTS
 from bench.trial.format_names_and_units import (
@@ -24,6 +25,7 @@ from bench.trial.format_names_and_units import (
     join_names,
 )
 from bench.trial.ids_initiators_seed import SPREAD
+from bench.trial.loader.checksums import has_constants
 from bench.trial.parameter_units import split_parameters
 
 MAX_OTHER_LOAD = 0.25  # cores that other processes may use before a machine counts as busy
@@ -40,6 +42,24 @@ def format_run_path(folder: Path) -> str:
     if folder.is_relative_to(here):
         folder = folder.relative_to(here)
     return format_argument(folder)
+
+
+def format_repeat(results: Results) -> str | None:
+    """Return the command or the call that repeats a run, or None if none would."""
+    manifest = results.metadata
+    if has_constants(manifest.sources):
+        return None
+    if manifest.command != UNKNOWN_CALL:
+        return manifest.command
+    settings = manifest.settings
+    if settings is None:
+        return None
+    # `replay` runs the trials that were planned, and a time budget decides on others
+    planned = max(grid.trials for grid in settings.grids)
+    if results.trials["rep"].max() + 1 != planned:
+        return None
+    own = format_arguments(*settings.algorithm_arguments)
+    return f"{format_invocation()} replay {format_run_path(results.folder)} {own}".rstrip()
 
 
 def list_facts(results: Results) -> list[tuple[str, str]]:

@@ -13,6 +13,7 @@ from bench.trial.loader.origin import find_origin, hash_content, origins, read_c
 
 Checksums = Mapping[str, Mapping[str, str]]  # by algorithm and file
 MAX_SHOWN = 60  # characters of a constant's value
+EQUALS = " = "  # between a constant's label and its value, in place of a file's path
 
 
 def find_sources(algorithm: str) -> dict[str, Path]:
@@ -34,8 +35,13 @@ def hash_sources(algorithm: str) -> dict[str, str]:
     contents = {name: read_content(path) for name, path in find_sources(algorithm).items()}
     if algorithm in origins:
         for label, literal in origins[algorithm].constants.items():
-            contents[f"{label} = {literal[:MAX_SHOWN]}"] = literal.encode()
+            contents[f"{label}{EQUALS}{literal[:MAX_SHOWN]}"] = literal.encode()
     return {name: hash_content(content) for name, content in contents.items()}
+
+
+def has_constants(checksums: Checksums) -> bool:
+    """Return whether a calling program had changed constants, which no file holds."""
+    return any(EQUALS in name for names in checksums.values() for name in names)
 
 
 def find_changed(before: Checksums, now: Checksums) -> list[str]:
