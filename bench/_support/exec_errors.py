@@ -5,8 +5,12 @@ Its own error often says that a file is missing, and means the interpreter.
 
 import os
 from errno import ENOEXEC
+from typing import TYPE_CHECKING
 
 from bench._support.host.platforms import IS_LINUX
+
+if TYPE_CHECKING:
+    from subprocess import CalledProcessError
 
 BYTE_ORDER_MARK = b"\xef\xbb\xbf"  # some editors put it before the text
 LINE_ENDING_HINT = "save it with Unix line ends"
@@ -73,3 +77,11 @@ def explain_exec_error(path: str, error: OSError) -> str:
             return "it was built for another system; build it here"
         return f"it has no first line that names its language, such as {EXAMPLE_SHEBANG}"
     return str(error.strerror)
+
+
+def explain_command_error(error: "OSError | CalledProcessError") -> str:
+    """Say how a command failed, with its last line on standard error, which was read as text."""
+    if isinstance(error, OSError):
+        return f"does not start: {error.strerror}"
+    last = error.stderr.strip().splitlines()[-1:]
+    return ": ".join([f"exits with code {error.returncode}", *last])

@@ -13,10 +13,15 @@ def call_git(folder: Path, *words: str, **variables: str) -> bytes:
     """Run git in `folder` and return its output; raise OSError with its message if it fails."""
     inherited = {name: value for name, value in os.environ.items() if name not in SET_IN_HOOKS}
     command = ["git", "--no-optional-locks", "--literal-pathspecs", "-C", str(folder), *words]
-    done = subprocess.run(command, capture_output=True, check=False, env=inherited | variables)
+    try:
+        done = subprocess.run(command, capture_output=True, check=False, env=inherited | variables)
+    except FileNotFoundError:
+        raise OSError("git is not on PATH; install it") from None
     if done.returncode:
-        first, _, _ = done.stderr.decode(errors="replace").partition("\n")
-        raise OSError(first.removeprefix("fatal: "))
+        # A warning may precede the reason, and the remedy may follow it
+        lines = done.stderr.decode(errors="replace").splitlines()
+        said = "; ".join(line.strip().removeprefix("fatal: ") for line in lines if line.strip())
+        raise OSError(said.replace(":; ", ": ") or f"git exited with code {done.returncode}")
     return done.stdout
 
 
@@ -33,10 +38,10 @@ def git_text(folder: Path, *words: str) -> str:
     return os.fsdecode(git_output(folder, *words)).rstrip("\n")
 
 
-def find_repository(folder: Path) -> Path | None:
-    """Return the top of the working tree that holds `folder`, if any."""
-    top = git_text(folder, "rev-parse", "--show-toplevel")
-    return Path(top).resolve() if top else None
+def get_repository(folder: Path) -> Path:
+    """Return the top of the working tree that holds `folder`; raise OSError with git's reason."""
+    top = call_git(folder, "rev-parse", "--show-toplevel")
+    return Path(os.fsdecode(top).rstrip("\n")).resolve()
 
 
 def is_shallow_boundary(folder: Path, revision: str) -> bool:
@@ -50,9 +55,10 @@ def describe_revision(files: Sequence[Path]) -> str | None:
 
     Return None if git does not track the first file.
     """
-    top = find_repository(files[0].parent)
-    if top is None or not git_text(top, "ls-files", "--", str(files[0])):
+    folder = files[0].parent
+    if not git_text(folder, "ls-files", "--", files[0].name):
         return None
+    top = get_repository(folder)
     head = git_text(top, "rev-parse", "--short=12", "HEAD")
     if not head:
         return None

@@ -6,9 +6,10 @@ import re
 from pathlib import Path
 from typing import Any
 
-from bench.errors import BadInputError
+from bench.errors import BadInputError, LoadError
 
 MAX_FILE_BYTES = 50_000_000
+MAX_COMMAS = 4  # in one path of a list
 MAX_NESTING = 100  # the parsers of TOML and JSON recurse
 # The tokens of TOML and JSON that decide how deep a value is
 NESTING_TOKEN = re.compile(
@@ -108,14 +109,71 @@ def expand_home(text: str) -> str:
     return re.sub(r"(?<![^,:=])~[^/,:=]*", lambda found: os.path.expanduser(found[0]), text)
 
 
+def split_list(text: str) -> list[str]:
+    """Split a list into stripped words at its commas, except those of a path that exists."""
+    words = list[str]()
+    for word in text.split(","):
+        words.append(word)
+        if "." not in word and not os.path.dirname(word):
+            continue  # no path ends so
+        for count in range(2, min(len(words), MAX_COMMAS + 1) + 1):
+            if _continues_path(",".join(words[-count:-1]), word):
+                words[-count:] = [",".join(words[-count:])]
+                break
+    return [word.strip() for word in words]
+
+
+def _continues_path(begun: str, word: str) -> bool:
+    """Return whether the comma before `word` lies in the name of a directory or a file."""
+    # The rest of that name, up to a separator of directories or a `:Class`
+    rest = re.split(r"[/\\]|:(?=[\w.]+$)", word)[0]
+    path = os.path.expanduser(f"{begun.lstrip()},{rest}")
+    if os.path.dirname(word):
+        return os.path.isdir(path) and not os.path.isdir(rest.strip())
+    return os.path.isfile(path) and not os.path.isfile(rest.strip())
+
+
+def explain_unreadable(path: str | Path, error: OSError) -> str:
+    """Return why a file that the user named could not be opened."""
+    name = repr(str(path))
+    if os.path.isdir(path):
+        return f"{name} is a directory; name a file"
+    if not isinstance(error, FileNotFoundError):
+        return f"cannot read {name}: {error.strerror}"
+    if os.path.islink(path):
+        return f"{name} is a link to {os.readlink(path)!r}, which does not exist"
+    return f"there is no file {name}"
+
+
+def check_exists(path: str | Path) -> None:
+    """Raise a LoadError with the reason if a path leads nowhere."""
+    try:
+        os.stat(path)
+    except OSError as error:
+        raise LoadError(explain_unreadable(path, error)) from None
+
+
+def check_reachable(option: str, path: Path) -> None:
+    """Refuse a path of which the system cannot tell whether it exists."""
+    try:
+        path.stat()
+    except (FileNotFoundError, NotADirectoryError):
+        return
+    except OSError as error:
+        raise BadInputError(f"--{option}: cannot access {str(path)!r}: {error.strerror}") from None
+
+
 def check_writable(option: str, path: Path) -> None:
     """Check that `path` is writable, before a command does the work that it will store."""
+    check_reachable(option, path)
     folder = path.absolute().parent
     if not folder.is_dir():
         where = f"there is no folder {str(path.parent)!r}"
         raise BadInputError(f"--{option}: {where} to write {str(path)!r} into")
+    if path.is_dir():
+        raise BadInputError(f"--{option}: {str(path)!r} is a directory; name a file")
     changed = path if path.exists() else folder
-    if path.is_dir() or not os.access(changed, os.W_OK):
+    if not os.access(changed, os.W_OK):
         hint = "name a file where you may write"
         raise BadInputError(f"--{option}: {str(path)!r} cannot be written; {hint}")
 

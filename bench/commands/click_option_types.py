@@ -13,7 +13,7 @@ from typing import Any, TextIO
 import click
 from click.core import ParameterSource
 
-from bench._support.text_files import expand_home
+from bench._support.text_files import expand_home, split_list
 from bench.commands.completion import COMPLETERS
 from bench.errors import BadInputError
 
@@ -79,8 +79,7 @@ def list_option(*names: str, **rest: Any) -> Decorator:
     """Create a list option. If it is repeated, the lists are concatenated."""
 
     def take(_name: str, typed: list[str]) -> str:
-        words = ",".join(typed).split(",")
-        return expand_home(",".join(word.strip() for word in words))
+        return expand_home(",".join(split_list(",".join(typed))))
 
     return _make_option(take, names, **rest)
 

@@ -114,11 +114,11 @@ def _refuse_given(options: dict[str, Any], reason: str) -> None:
 
 def _export(runs: list[Path], files: str, choice: dict[str, Any]) -> None:
     """Write the chosen measure into each file, and print its caption."""
-    from bench._support.text_files import escape_controls, expand_home
+    from bench._support.text_files import escape_controls, expand_home, split_list
     from bench.report.export import PLOT_SUFFIXES, check_export, export, parse_size, parse_where
     from bench.report.table.query import CDF, LINE, Question
 
-    paths = [Path(expand_home(file)) for file in files.split(",")]
+    paths = [Path(expand_home(file)) for file in split_list(files)]
     for path in paths:
         check_export(path)
     size = parse_size(choice["size"]) if choice["size"] else None

@@ -1,5 +1,6 @@
 """Store the trials of a live session as an ordinary run."""
 
+import os
 from pathlib import Path
 
 import msgspec
@@ -19,7 +20,7 @@ class RunRecorder:
     """
 
     def __init__(self, out: str) -> None:
-        if (Path(out) / "manifest.json").exists():
+        if os.path.exists(Path(out, "manifest.json")):
             raise BadInputError(f"--out: {out!r} already holds a run; choose another directory")
         Run.check_new(Path(out))
         self.out = out

@@ -14,7 +14,7 @@ import msgspec
 
 from bench._support.atomic_write import replace_file
 from bench._support.shell_commands import format_command
-from bench._support.text_files import check_nesting, explain_json, read_text
+from bench._support.text_files import check_nesting, explain_json, explain_unreadable, read_text
 from bench.errors import BadInputError
 from bench.regress.exact_cases import WorstFound
 from bench.regress.sampled.cases import parse_case_name
@@ -143,7 +143,9 @@ def read_baseline(path: Path) -> Baseline:
     except EntryError as error:
         hint = "correct that line, or delete it and run with --update"
         raise BadInputError(f"--baseline: {str(path)!r}, {error}; {hint}") from None
-    except (OSError, ValueError) as error:
+    except OSError as error:
+        raise BadInputError(f"--baseline: {explain_unreadable(path, error)}") from None
+    except ValueError as error:
         reason = explain_json(text.encode(), error)
         hint = "restore it, or delete it and run with --update"
         raise BadInputError(

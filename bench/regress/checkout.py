@@ -4,14 +4,14 @@ import os
 import re
 import sys
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from shutil import rmtree
 from tempfile import TemporaryDirectory
 from typing import Any, NamedTuple, TypeVar, cast
 
 from bench._support import import_path
-from bench._support.git import call_git, find_repository, git_text
+from bench._support.git import call_git, get_repository, git_text
 from bench._support.git_lfs import WITHOUT_LFS_FILTER, fill_lfs_pointer, find_lfs_store
 from bench._support.host.fork import die_with_parent
 from bench._support.host.fresh_interpreter import Connection, SpawnedProcess
@@ -41,15 +41,26 @@ class Tracked(NamedTuple):
 
 
 def find_tracked(algorithm: str) -> Tracked | None:
-    """Return an algorithm's place in its repository, or None if it lies in none."""
+    """Return an algorithm's place in its repository, or None if git names none."""
+    with suppress(CannotRunError):
+        return track(algorithm)
+    return None
+
+
+def track(algorithm: str) -> Tracked:
+    """Return an algorithm's place in its repository, or raise CannotRunError with git's reason."""
     origin = find_origin(algorithm)
-    top = find_repository(Path(origin.file).parent) if origin else None
-    if origin is None or top is None:
-        return None
+    if origin is None:
+        raise CannotRunError(f"{algorithm} has no source file")
+    file = Path(origin.file)
+    try:
+        top = get_repository(file.parent)
+    except OSError as error:
+        raise CannotRunError(f"git has no history of {file.name}: {error}") from None
     class_name = origin.class_name
     if not class_name and not is_program(algorithm):
         class_name = find_algorithm(algorithm).__name__
-    path = Path(origin.file).relative_to(top).as_posix()
+    path = file.relative_to(top).as_posix()
     return Tracked(top, origin, Location(path, class_name))
 
 

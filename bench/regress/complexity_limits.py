@@ -72,7 +72,11 @@ def parse_budget(text: str) -> Budget:
     try:
         formula = compile_formula(text)
         limits = {n: float(formula(n=n)) for n in SCALING_SIZES}
-    except (ValueError, ArithmeticError, NameError, TypeError):
+    except ArithmeticError as error:
+        sizes = ", ".join(map(str, SCALING_SIZES))
+        reason = f"{text!r} must have a value for n = {sizes}: {error.args[-1]}"
+        raise BadInputError(f"--max-messages: {reason}") from None
+    except (ValueError, NameError, TypeError):
         example = "write for example '3n log n', 'n(n-1)' or 500"
         raise BadInputError(f"--max-messages: {text!r} is not a formula in n; {example}") from None
     return Budget(text, limits)

@@ -13,7 +13,7 @@ from typing import TextIO
 import click
 
 from algorithms import ALGORITHMS
-from bench._support.text_files import check_writable, escape_controls
+from bench._support.text_files import check_reachable, check_writable, escape_controls
 from bench._support.verdict import Verdict
 from bench.errors import BadInputError
 from bench.regress.baseline import (
@@ -143,6 +143,7 @@ def write_gate_files(files: Sequence[tuple[Writer, Path]], results: Sequence[Cas
 
 def check_baseline_path(path: Path, is_given: bool, update: bool) -> None:
     """Reject a baseline path that cannot be written, or whose directory is missing."""
+    check_reachable("baseline", path)
     is_lost = is_given and not path.absolute().parent.is_dir()
     if not update and not is_lost:
         return
@@ -255,9 +256,10 @@ def show_case(case: str, algorithms: str | None, path: Path) -> int:
     worst = stored_worst_cases(label, stored.entries)
     algorithm = next((name for name, theirs in labels.items() if theirs == label), "")
     try:
-        for line in format_side_by_side(algorithm, case.removeprefix(label), path, worst):
-            click.echo(line)
+        lines = format_side_by_side(algorithm, case.removeprefix(label), path, worst)
     except ValueError:
         unknown = f"there is no case {case!r}; write one as the gate prints it"
         raise BadInputError(f"--show: {unknown}") from None
+    for line in lines:
+        click.echo(line)
     return 0

@@ -14,7 +14,7 @@ import msgspec
 from bench._support.git import git_text, has_uncommitted, is_shallow_boundary
 from bench._support.plural import pluralize
 from bench.engines.simulate.recording import record
-from bench.regress.checkout import CannotRunError, find_tracked, temporary_checkout
+from bench.regress.checkout import CannotRunError, find_tracked, temporary_checkout, track
 from bench.regress.exact_cases import WorstFound, count_by_kind, make_cases
 from bench.regress.exact_checks import check_detection, check_recovery
 from bench.regress.follow_renames import follow_back
@@ -75,7 +75,7 @@ class Election(NamedTuple):
 def format_side_by_side(
     algorithm: str, case: str, baseline: Path, worst: Mapping[str, WorstFound] = {}
 ) -> Iterator[str]:
-    """Yield an election of a case in two columns: at the baseline's revision, and now.
+    """Format an election of a case in two columns: at the baseline's revision, and now.
 
     It begins at their first difference. Of a sampled case, the election is shown whose count rose
     most. If git has no earlier version, only the current election is shown. `worst` holds the
@@ -88,6 +88,11 @@ def format_side_by_side(
         scenarios = [worst_scenario(WorstCaseJob(algorithm, worst, search=False), case)]
     else:
         scenarios = case_scenarios(algorithm, case)
+    return compare_elections(scenarios, baseline)
+
+
+def compare_elections(scenarios: list[Scenario], baseline: Path) -> Iterator[str]:
+    """Simulate a case's scenarios with both versions, and yield the lines of one election."""
     revision = find_baseline_revision(baseline)
     try:
         former = run_baseline_version(scenarios, baseline, revision)
@@ -123,10 +128,10 @@ def run_baseline_version(
 ) -> list[Election]:
     """Simulate scenarios with the code of the baseline's `revision`, or raise CannotRunError."""
     algorithm = scenarios[0].algorithm
-    tracked = find_tracked(algorithm)
+    tracked = track(algorithm)
     name = source_file(algorithm).name
     missing = CannotRunError(f"git has no {name} of the time when {str(baseline)!r} was written")
-    if tracked is None or revision is None:
+    if revision is None:
         raise missing
     location = follow_back(tracked.top, tracked.location, [revision]).get(revision)
     if location is None:

@@ -12,6 +12,7 @@ from typing import Any, NamedTuple, cast
 import bench.services as services
 from algorithms import ALGORITHMS
 from algorithms.model import Node
+from bench._support.text_files import split_list
 from bench.engines.base.options import Assignment, Options, check_assignments, check_topology
 from bench.errors import BadInputError, reading
 from bench.runs.engine_registry import ENGINES
@@ -30,7 +31,7 @@ from bench.trial.resolve import Configurable
 
 def split_words(value: Any) -> list[str]:
     """Split a list or a comma-separated string into stripped words."""
-    words = value if isinstance(value, (list, tuple)) else str(value).split(",")
+    words = value if isinstance(value, (list, tuple)) else split_list(str(value))
     return [str(word).strip() for word in words]
 
 

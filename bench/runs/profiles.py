@@ -13,7 +13,7 @@ from typing import Annotated, Any
 import msgspec
 
 from algorithms import ALGORITHMS
-from bench._support.text_files import expand_home, read_toml
+from bench._support.text_files import expand_home, explain_unreadable, read_toml
 from bench.engines.base.interface import PageSection
 from bench.engines.base.options import Assignment
 from bench.errors import BadInputError
@@ -71,9 +71,11 @@ def read_profile(name: str) -> dict[str, Any]:
     path = Path(name) if is_path else PROFILES / f"{name}.toml"
     try:
         options = read_toml(path)
-    except OSError:
+    except OSError as error:
+        if is_path:
+            raise BadInputError(f"--profile: {explain_unreadable(name, error)}") from None
         choice = f"choose from {', '.join(list_profiles())}, or give the path of a file"
-        raise BadInputError(f"--profile: cannot read {name!r}; {choice}") from None
+        raise BadInputError(f"--profile: no built-in profile {name!r}; {choice}") from None
     except ValueError as error:
         raise BadInputError(f"--profile: {name!r} is not valid TOML: {error}") from None
     also = options.get("also", [])

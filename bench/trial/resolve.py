@@ -15,7 +15,7 @@ from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
 from bench.errors import LoadError
 from bench.trial.loader.infer_class_name import has_directory, list_algorithm_classes, split_name
 from bench.trial.loader.origin import Origin, find_origin, is_built_in, origins
-from bench.trial.loader.user_classes import forget_changed, load_class
+from bench.trial.loader.user_classes import check_source, forget_changed, load_class
 
 # What a user's algorithm draws from beside `rng`, such as `random`; by the name of the algorithm
 SHARED_RNGS: dict[str, list[Any]] = {}
@@ -55,6 +55,7 @@ def find_algorithm(name: str) -> type[Node]:
         return program
     if ":" not in name or is_program(name):
         if name.endswith(".py"):
+            check_source(name)
             example, *_ = *list_algorithm_classes(name), "MyRing"
             raise ValueError(f"{name} is a file; name its class, too, such as {name}:{example}")
         if is_program(name):

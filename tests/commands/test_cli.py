@@ -279,7 +279,10 @@ BAD = [
     (("--param", "bully.colour=red"), "--param: bully: no parameter 'colour'"),
     (("--param", "bully.victory=never"), "--param: bully: victory cannot be 'never'; it accepts immediate or wait"),
     (("--param", "victory"), "--param: 'victory' is not of the form algorithm.name=value"),
-    (("--profile", "fastest"), "--profile: cannot read 'fastest'; choose from default, families, faults, full, quick"),
+    (
+        ("--profile", "fastest"),
+        "--profile: no built-in profile 'fastest'; choose from default, families, faults, full, quick",
+    ),
     (("-n", "60000"), "--nodes: "),
     (("-n", "4,5000000"), "--nodes: 5,000,000 nodes are too many"),
     (("-n", ""), "--nodes: nothing is given; write for example 4,8"),

@@ -22,6 +22,8 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import Any, NoReturn
 
+from bench._support.exec_errors import explain_command_error
+
 # The cost of a fork grows with the parent's memory, so this process must match the launcher
 from bench.engines.processes.control import launcher  # noqa: F401
 from bench.errors import ElectionBenchError
@@ -39,7 +41,10 @@ def measure_command(*command: str | Path) -> list[float]:
     """Run a command, and return the numbers that it prints."""
     try:
         done = subprocess.run(command, check=True, capture_output=True, text=True, timeout=TIMEOUT)
-    except (OSError, subprocess.SubprocessError) as error:
+    except (OSError, subprocess.CalledProcessError) as error:
+        reason = explain_command_error(error)
+        raise ReferenceUnavailableError(f"{Path(command[0]).name} {reason}") from None
+    except subprocess.TimeoutExpired as error:
         raise ReferenceUnavailableError(f"{Path(command[0]).name} failed: {error}") from None
     return [float(word) for word in done.stdout.split()]
 

@@ -127,9 +127,11 @@ class Cluster:
     def __init__(self, address: str, algorithms: Iterable[str]) -> None:
         try:
             from distributed import Client
-        except ImportError:
+        except ImportError as error:
             install = format_install_command("distributed")
-            raise BadInputError(f"--cluster needs Dask; install it with: {install}") from None
+            raise BadInputError(
+                f"--cluster needs Dask ({error}); install it with: {install}"
+            ) from None
         logging.getLogger("distributed").setLevel(logging.CRITICAL)  # what matters is raised
         self.address = address
         algorithms = tuple(algorithms)
@@ -300,6 +302,7 @@ class Cluster:
         """Submit batches, at most `most` at a time, and yield the results in order."""
         from distributed import KilledWorker
         from distributed.client import FutureCancelledError
+        from distributed.comm import CommClosedError
 
         waiting = deque(batches)
         futures = deque[Any]()
@@ -308,8 +311,11 @@ class Cluster:
                 while waiting and len(futures) < most:
                     futures.append(self.submit(work, waiting.popleft(), **options))
                 yield from futures.popleft().result()
-        except (OSError, FutureCancelledError):
+        except (CommClosedError, FutureCancelledError):
             raise HarnessError("the Dask scheduler is gone") from None
+        except OSError as error:  # of a task, unless the connection is lost
+            self.check_scheduler()
+            raise HarnessError(f"a task on the cluster failed: {error}") from None
         except KilledWorker:
             reason = "workers died repeatedly; do they have enough memory?"
             raise HarnessError(reason) from None

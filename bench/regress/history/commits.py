@@ -32,10 +32,10 @@ def list_commits(top: Path, span: str) -> list[Commit]:
         raise BadInputError(f"--history: cannot follow {span!r}; {EXAMPLE}")
     try:
         commits = read_log(top, span)
-    except OSError:
+    except OSError as error:
         is_shallow = git_text(top, "rev-parse", "--is-shallow-repository") == "true"
         hint = UNSHALLOW if is_shallow else EXAMPLE
-        raise BadInputError(f"--history: git does not know {span!r}; {hint}") from None
+        raise BadInputError(f"--history: git cannot list {span!r}: {error}; {hint}") from None
     if not commits:
         raise BadInputError(f"--history: there is no commit in {span!r}; {EXAMPLE}")
     excluded = [it[1:] for it in git_text(top, "rev-parse", span).split() if it.startswith("^")]

@@ -14,7 +14,7 @@ from bench._support.plural import pluralize
 from bench._support.text_files import check_writable, escape_controls
 from bench._support.text_tables import as_markdown, print_table
 from bench.errors import BadInputError
-from bench.regress.checkout import Tracked, find_tracked, temporary_checkout
+from bench.regress.checkout import CannotRunError, Tracked, temporary_checkout, track
 from bench.regress.complexity_limits import parse_budget
 from bench.regress.follow_renames import follow_back
 from bench.regress.history.commits import UNSHALLOW, Commit, list_commits
@@ -94,11 +94,10 @@ def choose_algorithm(algorithms: str | None) -> Tracked:
     name, *more = read_names(algorithms)
     if more:
         raise BadInputError("--history: this follows one algorithm; name it, as in -a mine.py")
-    tracked = find_tracked(name)
-    if tracked is None:
-        hint = "install git, and name a file in a clone"
-        raise BadInputError(f"--history: found no git repository around {name}; {hint}")
-    return tracked
+    try:
+        return track(name)
+    except CannotRunError as error:
+        raise BadInputError(f"--history: {error}") from None
 
 
 def collect_steps(

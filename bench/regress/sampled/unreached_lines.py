@@ -11,6 +11,7 @@ from pathlib import Path
 from types import FrameType
 from typing import Any
 
+from bench._support.text_files import read_text
 from bench.regress.sampled.cases import VARIATION_NODES, SampledCase
 from bench.regress.sampled.mean_comparison import simulate_trials
 from bench.trial.loader.origin import find_origin, is_built_in
@@ -32,7 +33,8 @@ def list_users_files(algorithm: str) -> list[str]:
 
 def list_unreached(algorithm: str, cases: Sequence[SampledCase]) -> list[str]:
     """List the unreached lines of each file, as in `elect.py:12-14, 31`."""
-    trees = {file: ast.parse(Path(file).read_bytes()) for file in list_users_files(algorithm)}
+    files = list_users_files(algorithm)
+    trees = {file: ast.parse(read_text(Path(file), fallback="latin-1")) for file in files}
     classes = {base.__name__ for base in find_algorithm(algorithm).__mro__}
     reached = {file: set[int]() for file in trees}
     unreached = list[str]()

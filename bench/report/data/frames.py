@@ -6,6 +6,7 @@ which repairs or explains it.
 """
 
 import csv
+import os
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import islice
@@ -62,7 +63,7 @@ class Frames(NamedTuple):
 def count_stored_bytes(folder: Path) -> int:
     """Return the size of the two tables of a run."""
     tables = [folder / "trials.csv", folder / "kinds.csv"]
-    return sum(path.stat().st_size for path in tables if path.is_file())
+    return sum(path.stat().st_size for path in tables if os.path.isfile(path))
 
 
 def check_memory(folders: Iterable[Path]) -> None:
@@ -97,7 +98,7 @@ def stream_frames(folder: Path, finished: bool, compact: bool) -> Frames | None:
 def _stream_rows(path: Path, layout: Layout[Item], finished: bool) -> Iterator[Item]:
     """Yield the rows of a table; raise IrregularTableError at the first line that is not one."""
     csv.field_size_limit(MAX_CELL_CHARS)
-    if not path.is_file():
+    if not os.path.isfile(path):
         raise IrregularTableError
     try:
         with path.open("rb") as file:

@@ -1,5 +1,6 @@
 """Read and validate the files of a run, which may be damaged or untrusted."""
 
+import os
 import re
 from operator import attrgetter
 from pathlib import Path
@@ -40,7 +41,7 @@ MAX_LISTED_TRIALS = 12  # trials that a message names
 def find_run(path: str | Path) -> Path:
     """Return the directory of a run, given it, a link to it, or a file in it."""
     found = Path(path).expanduser().resolve()
-    if not found.is_file():
+    if not os.path.isfile(found):
         return found
     return follow_pointer(found) or found.parent
 
@@ -251,10 +252,13 @@ def read_manifest(folder: Path) -> Manifest:
             raise BadInputError(f"{str(folder)!r} has schema {schema}; {known}")
         return Manifest.parse(found)
     except FileNotFoundError:
+        why = "it has no manifest.json" if folder.is_dir() else "there is no such directory"
         raise BadInputError(
-            f"{str(folder)!r} is not a run, because it has no manifest.json; {_name_runs(folder)}"
+            f"{str(folder)!r} is not a run, because {why}; {_name_runs(folder)}"
         ) from None
-    except (OSError, ValueError, msgspec.DecodeError) as error:
+    except OSError as error:
+        raise BadInputError(f"cannot read {str(path)!r}: {error.strerror}") from None
+    except (ValueError, msgspec.DecodeError) as error:
         reason = explain_json(data, error)
         raise BadInputError(f"cannot read {str(path)!r}: {reason}") from None
 

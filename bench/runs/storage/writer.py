@@ -16,6 +16,7 @@ import msgspec
 from bench._support.atomic_write import append_to_file, make_folder, move_to_backup, replace_file
 from bench._support.escaping import escape_csv
 from bench._support.host.platforms import IS_WINDOWS
+from bench._support.text_files import check_reachable
 from bench.engines.base.node_state_history import replay_states
 from bench.errors import BadInputError
 from bench.runs.storage.latest import point_latest
@@ -117,10 +118,12 @@ class Run:
         self.done: dict[int, None] = {}
         try:
             self.lock = _open_lock(folder)
-        except OSError:
+        except FileNotFoundError:
             raise BadInputError(
                 f"{str(folder)!r} is not a run: there is no such directory"
             ) from None
+        except OSError as error:
+            raise BadInputError(f"cannot open {str(folder)!r}: {error.strerror}") from None
         _locks.add(self.lock)
         try:
             if fcntl:
@@ -147,6 +150,7 @@ class Run:
     @staticmethod
     def check_new(folder: Path) -> None:
         """Check that a run can be created at `folder`, without creating anything."""
+        check_reachable("out", folder / "manifest.json")
         if (folder / "manifest.json").exists():
             raise BadInputError(
                 f"--out: {str(folder)!r} holds a run already; "
@@ -160,7 +164,9 @@ class Run:
         places = (folder, *folder.absolute().parents)
         parent = next(place for place in places if place.exists())
         if not parent.is_dir() or not os.access(parent, os.W_OK):
-            raise BadInputError(f"--out: cannot write to {str(parent)!r}; choose another directory")
+            why = "it is read-only for you" if parent.is_dir() else "it is a file"
+            refused = f"cannot write to {str(parent)!r}: {why}"
+            raise BadInputError(f"--out: {refused}; choose another directory")
 
     @classmethod
     def create(cls, folder: Path, manifest: Mapping[str, Any]) -> "Run":

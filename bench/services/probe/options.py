@@ -8,6 +8,7 @@ from typing import Any
 
 import msgspec
 
+from bench._support.text_files import explain_unreadable, read_text, split_list
 from bench.errors import BadInputError, reading
 from bench.services.probe.at_requests.parallel_runner import ProbeSettings
 from bench.services.probe.failover_measurements import SkippedFault
@@ -147,13 +148,14 @@ def read_command(command: Sequence[str]) -> tuple[Sequence[str], Mapping[str, An
 def read_config_files(paths: str | None) -> dict[str, str]:
     """Return the name and the text of each file of `--config`."""
     files = {}
-    for path in map(Path, paths.split(",") if paths else []):
+    for path in map(Path, split_list(paths) if paths else []):
         if path.name in files:
             raise BadInputError(f"--config: two files are named {path.name!r}; rename one")
         try:
-            files[path.name] = path.read_text(encoding="utf-8")
-        except (OSError, UnicodeError):
-            raise BadInputError(f"--config: {str(path)!r} is not a readable text file") from None
+            with reading(f"--config: {str(path)!r}"):
+                files[path.name] = read_text(path)
+        except OSError as error:
+            raise BadInputError(f"--config: {explain_unreadable(path, error)}") from None
     return files
 
 
@@ -206,8 +208,5 @@ def parse_backends(through: str, program: Program) -> dict[str, str]:
 
 def read_seconds(option: str, text: str) -> float:
     """Parse the duration that an option gives, in seconds."""
-    try:
+    with reading(f"--{option}"):
         return seconds(text)
-    except ValueError:
-        how = "write for example 30s"
-        raise BadInputError(f"--{option}: {text!r} is not a duration; {how}") from None

@@ -4,7 +4,6 @@ import os
 import re
 import socket
 from collections.abc import Mapping
-from contextlib import suppress
 from pathlib import Path
 
 from bench.services.adapters.servers.kubernetes import ACCOUNT_VARIABLE
@@ -83,13 +82,17 @@ class Endpoint:
 
     def unreachable_reason(self) -> str | None:
         """Return an error message if no server accepts a connection, or None if one does."""
+        reasons = list[str]()
         for server in self.servers:
-            with suppress(OSError):
+            try:
                 socket.create_connection(server, timeout=3).close()
                 return None
+            except OSError as error:
+                reasons.append(error.strerror or str(error))
         where = ", ".join(f"{host}:{port}" for host, port in self.servers)
+        why = ", ".join(dict.fromkeys(reasons))
         how = f"start it{suggest_backend(self.name)}"
-        return f"no server answers at {where}, as {self.name} says; {how}"
+        return f"no server answers at {where}, as {self.name} says ({why}); {how}"
 
 
 class HostPortEndpoint(Endpoint):
@@ -121,7 +124,10 @@ class FileEndpoint(Endpoint):
     """
 
     def __init__(self, name: str, path: Path, folder: Path) -> None:
-        self.text = path.read_text(errors="replace")
+        try:
+            self.text = path.read_text(errors="replace")
+        except OSError as error:
+            raise ValueError(f"{name} names a file that cannot be read: {error.strerror}") from None
         self.folder = folder
         found = {*SERVER_LINE.findall(self.text)}
         if len(found) != 1:
@@ -189,8 +195,19 @@ def make_endpoint(name: str, environment: Mapping[str, str], folder: Path) -> En
         is_ours = environment.get(ACCOUNT_VARIABLE) == str(path.with_name("serviceaccount"))
         return (PodEndpoint if is_ours else FileEndpoint)(name, path, folder)
     if value.startswith(("/", "./", "~/")):
-        raise ValueError(f"{name} names a file that is not there")
+        raise ValueError(f"{name} names {explain_no_file(path)}")
     return Endpoint(name, value)
+
+
+def explain_no_file(path: Path) -> str:
+    """Say what a path is instead of a file, without repeating the value of its variable."""
+    try:
+        path.stat()
+    except FileNotFoundError:
+        return "a file that is not there"
+    except OSError as error:
+        return f"a file that cannot be read: {error.strerror}"
+    return "a directory, not a file" if path.is_dir() else "a socket or a device, not a file"
 
 
 def endpoint_variables(name: str, url: str) -> dict[str, str]:

@@ -1,10 +1,10 @@
 """Describe a program under test: its command, and how to see whether it leads."""
 
+import os
 import re
 import shlex
 import shutil
 from collections.abc import Mapping, Sequence
-from pathlib import Path
 
 import msgspec
 
@@ -174,9 +174,11 @@ class Program(msgspec.Struct, frozen=True, kw_only=True):
             how = "write the command of one replica, and name its backend with --through"
             return f"{self.command[0]!r} is a compose file or a manifest, not a program; {how}"
         if shutil.which(self.command[0], path=self.environment.get("PATH")) is None:
-            if Path(self.command[0]).is_file():
+            if os.path.isfile(self.command[0]):
                 how = f"chmod +x {shlex.quote(self.command[0])}"
                 return f"{self.command[0]!r} is not executable; allow it with {how}"
+            if "/" in self.command[0] and os.path.isdir(self.command[0]):
+                return f"{self.command[0]!r} is a directory; name a program"
             return f"there is no program {self.command[0]!r} that you may run"
         if not self.needs_addresses:
             return None

@@ -15,7 +15,8 @@ from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal
 import msgspec
 from msgspec import Meta
 
-from bench._support.text_files import read_toml
+from bench._support.exec_errors import explain_command_error
+from bench._support.text_files import explain_unreadable, read_toml
 from bench._support.toml_schema import convert_table
 from bench.errors import LoadError
 from bench.services.catalogue import get_backend
@@ -148,8 +149,8 @@ class Service(Recipe):
             return reason
         try:
             cls.release_version()
-        except (OSError, subprocess.CalledProcessError):
-            return f"version: {shlex.join(cls.asks_version)!r} does not print one"
+        except (OSError, subprocess.CalledProcessError) as error:
+            return f"version: {shlex.join(cls.asks_version)!r} {explain_command_error(error)}"
         return None
 
     @classmethod
@@ -191,7 +192,9 @@ def load_service(path: str) -> type[Service]:
     """Return the recipe that a file describes; raise ValueError if the file is invalid."""
     try:
         keys = read_toml(Path(path))
-    except (OSError, ValueError) as error:
+    except OSError as error:
+        raise LoadError(explain_unreadable(path, error)) from None
+    except ValueError as error:
         raise LoadError(f"cannot load {path!r}: {error}") from None
     try:
         file = convert_table(keys, ServiceFile)

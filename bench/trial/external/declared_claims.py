@@ -100,7 +100,10 @@ def count_function(text: str) -> Callable[[Arrangement], int]:
     try:
         formula = compile_formula(text)
         formula(n=5, f=1, k=2, m=7, D=3)
-    except (ValueError, ArithmeticError, TypeError):
+    except ArithmeticError as error:
+        where = "for n = 5, f = 1, k = 2, m = 7 and D = 3"
+        raise ValueError(f"{text!r} has no value {where}: {error.args[-1]}") from None
+    except (ValueError, TypeError):
         raise ValueError(
             f"{text!r} is not a formula in n, f, k, m and D, such as 'n(n-1)'"
         ) from None

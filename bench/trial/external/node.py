@@ -7,6 +7,7 @@ import msgspec
 
 from algorithms.model import Message, Node, Port
 from bench._support.exec_errors import explain_exec_error, explain_format, is_on_noexec_mount
+from bench._support.text_files import check_exists
 from bench.trial.external.declaration import Value, make_claims, make_parameter
 from bench.trial.external.multiplexer import (
     DeclaredProgram,
@@ -16,6 +17,7 @@ from bench.trial.external.multiplexer import (
 )
 from bench.trial.external.reaper import UNSTARTED
 from bench.trial.external.replies import NO_STATE
+from bench.trial.loader.user_classes import check_source
 
 loaded: dict[str, "type[ProgramNode] | str"] = {}  # each program's algorithm, or why there is none
 
@@ -158,8 +160,7 @@ def forget() -> None:
 
 def check_executable(path: str) -> None:
     """Raise a ValueError if a file is not a program that may be started."""
-    if not os.path.exists(path):
-        raise ValueError(f"there is no file {path!r}")
+    check_exists(path)
     is_file = os.path.isfile(path)
     if is_file and os.access(path, os.X_OK):
         return
@@ -171,6 +172,7 @@ def check_executable(path: str) -> None:
         raise ValueError(unfit)
     hint = f"if it is a program: chmod +x {path}"
     if path.endswith(".py"):
+        check_source(path)
         hint += f"; if it holds a class: {path}:Class"
     raise ValueError(f"{path!r} is not an executable file; {hint}")
 

@@ -6,6 +6,7 @@ import re
 from pathlib import Path
 
 from bench._support.host.platforms import HAS_FORK
+from bench._support.text_files import to_utf8
 
 IMPORTS_SUITE = re.compile(rb"^(from|import) (election_bench|algorithms\.model)\b", re.MULTILINE)
 
@@ -22,7 +23,7 @@ def split_name(name: str) -> tuple[str, str]:
     count.
     """
     place, _, attribute = name.rpartition(":")
-    if not place or has_directory(attribute):
+    if not place or has_directory(attribute) or "\\" in attribute:
         return name, ""
     return place, attribute
 
@@ -62,7 +63,7 @@ def list_algorithm_classes(path: str) -> list[str]:
 def parse_algorithm_classes(source: bytes) -> list[str]:
     """List the classes in Python source that look like nodes; none if it cannot be parsed."""
     try:
-        module = ast.parse(source)
+        module = ast.parse(to_utf8(source))
     except (SyntaxError, ValueError, RecursionError):
         return []
     found = list[str]()

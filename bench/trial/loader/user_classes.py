@@ -1,5 +1,6 @@
 """Load a user's class from a file or a package, reporting errors with file and line."""
 
+import ast
 import importlib
 import os
 import sys
@@ -10,6 +11,7 @@ from types import FunctionType, ModuleType
 
 from msgspec.structs import replace
 
+from bench._support.text_files import check_exists, explain_unreadable, read_text
 from bench.errors import LoadError
 from bench.trial.loader.import_graph import INIT
 from bench.trial.loader.infer_class_name import has_directory, split_name
@@ -93,10 +95,22 @@ def read_annotations(module: ModuleType) -> None:
 
 def check_file(path: str) -> None:
     """Refuse a path that leads to no file."""
-    if not os.path.exists(path):
-        raise LoadError(f"there is no file {path!r}")
+    check_exists(path)
     if os.path.isdir(path):
         raise LoadError(f"{path} is a folder; name a .py file in it")
+
+
+def check_source(path: str) -> None:
+    """Refuse a Python file that is missing, cannot be read or has a syntax error."""
+    check_file(path)
+    try:
+        ast.parse(read_text(Path(path), fallback="latin-1"))
+    except OSError as error:
+        raise LoadError(explain_unreadable(path, error)) from None
+    except SyntaxError as error:
+        raise LoadError(f"cannot load {path}, line {error.lineno or 1}: {error.msg}") from None
+    except (ValueError, RecursionError) as error:
+        raise LoadError(f"cannot load {path}: {error}") from None
 
 
 @cache

@@ -54,8 +54,12 @@ def grade(pattern: str, engine: str, find_failure: FailureFinder) -> dict[str, s
     """
     files, name = split_name(pattern)
     suffix = f":{name}" if name else ""
-    found = sorted(glob(files))
+    # Brackets may also be part of a directory's name
+    found = sorted(glob(files) or glob(files.replace("[", "[[]")))
     if not found:
+        folder = os.path.dirname(files.partition("*")[0])
+        if os.path.isdir(folder) and not os.access(folder, os.R_OK):
+            raise ValueError(f"you may not read the directory {folder!r}")
         raise ValueError(f"no file matches {files!r}")
 
     duplicates = find_duplicates(found)

@@ -21,6 +21,8 @@ import psutil
 import pytest
 
 from bench import BadInputError
+from bench.engines.base.run_on_dask import Cluster
+from bench.errors import HarnessError
 from bench.services.infra.netns import OUTSIDE, VirtualNetwork
 from tests import ROOT
 from tests.helpers.commands import COMMAND, bench
@@ -279,3 +281,11 @@ def test_real_processes_run_on_two_hosts_one_trial_at_a_time_on_each(tmp_path: P
     spans = sorted((host, min(times), max(times)) for (host, _), times in notes.items())
     assert all(a[2] < b[1] for a, b in pairwise(spans) if a[0] == b[0]), "never two groups at once on one host"
     assert any(a[1] < b[2] and b[1] < a[2] for a in spans for b in spans if a[0] < b[0]), "but both hosts at once"
+
+
+@pytest.mark.slow
+def test_the_error_of_a_task_is_not_called_a_lost_scheduler(machines: Machines) -> None:
+    machines.add_worker("worker")
+    cluster = Cluster(machines.address, ())
+    with cluster.client, pytest.raises(HarnessError, match=r"a task on the cluster failed: .*gone.csv"):
+        list(cluster.map_in_order(os.stat, ["gone.csv"]))

@@ -70,7 +70,7 @@ def test_a_range_begins_with_its_start_and_has_a_merge_as_one_commit(tmp_path: P
 @pytest.mark.parametrize(
     ("options", "says"),
     [
-        ({"history": "v9..HEAD"}, "git does not know 'v9..HEAD'"),
+        ({"history": "v9..HEAD"}, "git cannot list 'v9..HEAD': .*v9"),
         ({"history": "HEAD..HEAD"}, "there is no commit"),
         ({"history": "--all"}, "cannot follow"),
         ({"update": True}, "--update: this does not apply"),

@@ -371,7 +371,7 @@ def test_bad_input_is_refused_before_anything_starts() -> None:
         "-n 1 --leads x -- true": "--replicas: with 1",
         "--leads x -- ./nothing": "COMMAND: there is no program './nothing' that you may run",
         "--leads ( -- true": "--leads: '(' is not a regular expression: missing )",
-        "--leads x --patience 5 -- true": "--timeout: '5' is not a duration; write for example 30s",
+        "--leads x --patience 5 -- true": "--timeout: '5' is not a duration; write for example 5ms, 1.5s, 200us or 1m30s",
         "--leads x --at-most 5 -- true": "--max-failover: '5'",
         "--stops x -- true": "--stops: it needs leads",
         "--leads x --stops y --ask http://{address}/ -- true": "--stops: with ask",

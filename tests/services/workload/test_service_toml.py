@@ -39,7 +39,7 @@ def test_a_file_says_how_to_ask_for_the_version(tmp_path: Path) -> None:
     assert (load_adapter(str(path)).skip_reason(), load_adapter(str(path)).release_version()) == (None, "worker 7.1")
     broken = tmp_path / "broken.toml"
     broken.write_text(described.format("false --version"))
-    assert load_adapter(str(broken)).skip_reason() == "version: 'false --version' does not print one"
+    assert load_adapter(str(broken)).skip_reason() == "version: 'false --version' exits with code 1"
 
 
 def test_a_file_is_read_however_an_editor_saved_it(tmp_path: Path) -> None:
