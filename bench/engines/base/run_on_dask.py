@@ -302,7 +302,7 @@ class Cluster:
         """Submit batches, at most `most` at a time, and yield the results in order."""
         from distributed import KilledWorker
         from distributed.client import FutureCancelledError
-        from distributed.comm import CommClosedError
+        from distributed.comm.core import CommClosedError
 
         waiting = deque(batches)
         futures = deque[Any]()
