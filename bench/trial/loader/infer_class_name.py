@@ -8,6 +8,7 @@ import sys
 from pathlib import Path
 
 from bench._support.host.platforms import HAS_FORK
+from bench._support.text_files import to_utf8
 
 IMPORTS_SUITE = re.compile(rb"^(from|import) (election_bench|algorithms\.model)\b", re.MULTILINE)
 # The base classes of the suite that are no algorithms
@@ -29,7 +30,7 @@ def split_name(name: str) -> tuple[str, str]:
     count.
     """
     place, _, attribute = name.rpartition(":")
-    if not place or has_directory(attribute):
+    if not place or has_directory(attribute) or "\\" in attribute:
         return name, ""
     return place, attribute
 
@@ -72,7 +73,7 @@ def parse_algorithm_classes(source: bytes) -> list[str]:
     If no class plainly is one, list those that may inherit an algorithm from another file.
     """
     try:
-        module = ast.parse(source)
+        module = ast.parse(to_utf8(source))
     except (SyntaxError, ValueError, RecursionError):
         return []
     found = list[str]()
