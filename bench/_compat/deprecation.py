@@ -7,7 +7,7 @@ RETIRED = "bench._compat.retired."
 # A retired function has no successor with its arguments, so the warning names the public API
 TRY_REPLACEMENT = "election_bench.try_service"
 REPORT_REPLACEMENT = "election_bench.read(RUN).summary or `election-bench report RUN`"
-IMPORT_MACHINERY = ("importlib", "_frozen_importlib", "bench._compat.")
+IMPORT_MACHINERY = ("importlib", "_frozen_importlib", "pkgutil", "bench._compat.")
 
 warned: set[str] = set()
 
@@ -18,6 +18,8 @@ def name_replacement(target: str) -> str:
         return TRY_REPLACEMENT
     if target.startswith(f"{RETIRED}start_up"):
         return "election_bench.run"
+    if target.startswith(f"{RETIRED}verify_calls"):
+        return "`election-bench verify`"
     if target.startswith(RETIRED):
         return REPORT_REPLACEMENT
     return target.replace(":", ".")

@@ -5,7 +5,7 @@ import os
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from functools import partial
+from functools import partial, wraps
 from importlib import import_module
 from importlib.abc import Loader
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
@@ -21,6 +21,14 @@ ROOT = os.path.abspath(os.path.join(__file__, os.pardir, os.pardir, os.pardir))
 # A checkout keeps `election_bench` in `bench/package`; an installation has it beside `bench`
 HOMES = {"election_bench": os.path.join(ROOT, "bench", "package"), "algorithms": ROOT}
 our_algorithms: dict[str, ModuleType] = {}  # by name, if the user has a package of that name, too
+# Functions of `calls.tsv` that kept both their module and their name. Today's code calls them
+# through a wrapper, so none may be in a hot path or in a node process
+WRAPPED = {
+    "bench.runs.settings": ("group_names",),
+    "bench.runs.sweep": ("sweep",),
+    "bench.services.probe.result": ("list_tried_faults",),
+    "bench.trace.diagram": ("draw_space_time",),
+}
 
 
 class Finder:
@@ -109,6 +117,32 @@ def find_current(name: str, path: Sequence[str] | None) -> ModuleSpec | None:
     return spec
 
 
+def load_old_calls() -> ModuleType:
+    """Import the adapter and its table, which a program without old names never loads."""
+    return import_module("bench._compat.old_calls")
+
+
+def accept_old_call(old: str, current: Callable[..., Any]) -> Callable[..., Any]:
+    """Wrap today's function, so that a call that it refuses goes to the adapter."""
+
+    @wraps(current)
+    def call(*arguments: Any, **keywords: Any) -> Any:
+        try:
+            return current(*arguments, **keywords)
+        except TypeError as error:
+            has_started = error.__traceback__ and error.__traceback__.tb_next
+            if has_started:
+                raise
+        result = load_old_calls().adapt(old, current)(*arguments, **keywords)
+        parameters = ", ".join(import_module("inspect").signature(current).parameters)
+        warn_once(f"{old.replace(':', '.')} with its old arguments", f"{old}({parameters})")
+        return result
+
+    del call.__wrapped__  # it has two signatures, and `inspect` would show only today's
+    vars(call)["current"] = current
+    return call
+
+
 def old_attribute(module: str, name: str, fallback: Callable[[str], Any] | None = None) -> Any:
     """Return what `module.name` used to be: a renamed definition or a moved submodule.
 
@@ -117,7 +151,7 @@ def old_attribute(module: str, name: str, fallback: Callable[[str], Any] | None 
     if target := lookup(f"{module}:{name}"):
         warn_once(f"{module}.{name}", target)
         home, _, path = target.partition(":")
-        return attrgetter(path)(import_module(home))
+        return load_old_calls().adapt(f"{module}:{name}", attrgetter(path)(import_module(home)))
     if lookup(f"{module}.{name}"):
         return import_module(f"{module}.{name}")
     if fallback is not None:
@@ -130,6 +164,8 @@ def add_old_names(module: ModuleType) -> None:
     own = vars(module).get("__getattr__")
     vars(module)["__getattr__"] = partial(old_attribute, module.__name__, fallback=own)
     restore_members(module)
+    for name in WRAPPED.get(module.__name__, ()):
+        vars(module)[name] = accept_old_call(f"{module.__name__}:{name}", vars(module)[name])
 
 
 def install() -> None:
@@ -183,5 +219,7 @@ class OldModule(Alias):
     """Serves a module under a name that it used to have."""
 
     def exec_module(self, module: ModuleType) -> None:
-        warn_once(module.__name__, self.present)
+        old = module.__name__
+        warn_once(old, self.present)
         super().exec_module(module)
+        sys.modules[old] = load_old_calls().adapt_module(old, sys.modules[old])
