@@ -3,6 +3,7 @@
 import pickle
 import subprocess
 import sys
+from functools import cache
 from importlib import import_module
 from inspect import signature
 from pathlib import Path
@@ -20,6 +21,7 @@ from bench._compat.renames_lookup import lookup
 # `name=` has a default; `/`, `*`, `*name` and `**name` are as in Python
 LINES = Path(__file__).with_name("parameters.list").read_text().splitlines()
 OLD_PARAMETERS = {old: words for old, *words in map(str.split, LINES)}
+cached_signature = cache(signature)
 
 
 def list_calls(words):
@@ -45,7 +47,7 @@ def bind(old, arguments, keywords):
             function = adapt(old, function)
     while isinstance(function, OldFunction):
         function, keywords = function.route(arguments, keywords)
-    bound = signature(function).bind(*arguments, **keywords)
+    bound = cached_signature(function).bind(*arguments, **keywords)
     return {value: parameter for parameter, value in bound.arguments.items() if isinstance(value, str)}
 
 
@@ -112,12 +114,12 @@ def test_every_row_is_of_an_old_function_and_its_parameters():
     ("planted", "refusal", "rule"),
     [
         (lambda process: None, "missing a required argument", "pid=process\n"),
-        (lambda: None, "too many positional arguments", "bench._compat.retired.MODULE:kill_child\n"),
-        (lambda pid, how: None, "missing a required argument: 'how'", "bench._compat.retired.MODULE:kill_child\n"),
+        (lambda: None, "too many positional arguments", "bench._compat.retired.MODULE:end_child\n"),
+        (lambda pid, how: None, "missing a required argument: 'how'", "bench._compat.retired.MODULE:end_child\n"),
     ],
 )
 def test_a_changed_parameter_fails_and_names_its_row(planted, refusal, rule, monkeypatch):
-    old = "bench.children:kill_child"
+    old = "bench.children:end_child"
     assert list_failures([old]) == []
     monkeypatch.setattr("bench._support.host.children.kill_child", planted)
     (failure,) = list_failures([old])
