@@ -46,8 +46,10 @@ def test_every_old_module_imports_in_both_forms_in_a_fresh_interpreter(statement
 
 
 def test_an_old_and_a_new_path_give_the_same_module():
+    assert import_module("bench.checks.growth") is import_module("bench.regress.growth")
+    # A path with rows in calls.tsv gives a view of the module
     module = import_module("bench.engines.director")
-    assert module is import_module("bench.engines.base.fault_injector")
+    assert vars(module) is vars(import_module("bench.engines.base.fault_injector"))
     assert module is import_module("election_bench.engines.director")
     assert module.__spec__.name == "bench.engines.base.fault_injector"
 

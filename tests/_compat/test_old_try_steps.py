@@ -48,7 +48,10 @@ def make_program(folder: Path) -> Program:
     ],
 )
 def test_a_step_has_its_old_parameters(module: object, name: str, parameters: str) -> None:
-    assert " ".join(inspect.signature(getattr(module, name)).parameters).startswith(parameters)
+    step = getattr(module, name)
+    # An adapter shows the still older names, and passes these on
+    step = getattr(step, "current", step)
+    assert " ".join(inspect.signature(step).parameters).startswith(parameters)
 
 
 def test_old_findings_are_judged() -> None:

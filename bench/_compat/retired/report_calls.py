@@ -17,10 +17,10 @@ from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.storage.manifest import Manifest
 from bench.runs.storage.reader import read_events, stored_events
 from bench.trace import figure_style_and_save
-from bench.trace.narration import EVENT_TEMPLATES, DescribedEvent, describe_events
+from bench.trace.narration import DescribedEvent, describe_events
 from bench.trace.player import format_player
 from bench.trial import format_names_and_units as names_and_units
-from bench.trial.events import Event
+from bench.trial.events import EVENT_TEMPLATES, Event
 from bench.trial.execution_record import EventKind
 from bench.trial.format_names_and_units import algorithm_label, fault_label
 
