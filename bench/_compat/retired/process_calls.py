@@ -31,8 +31,8 @@ def await_child(pid: int, options: int = 0) -> bool:
 
 
 def close_all_but(*kept: int) -> None:
-    assert sys.platform != "win32"
-    local_nodes.close_all_but(*kept, last=os.sysconf("SC_OPEN_MAX") - 1)
+    if sys.platform != "win32":
+        local_nodes.close_all_but(*kept, last=os.sysconf("SC_OPEN_MAX") - 1)
 
 
 def die_with_keeper() -> None:
@@ -67,7 +67,7 @@ def begin() -> None:
 
 
 def do_batches(
-    pipe: Connection, work: Callable[[Any], Any], batch: Sequence[Any], parent: int, path: list[str]
+    pipe: Any, work: Callable[[Any], Any], batch: Sequence[Any], parent: int, path: list[str]
 ) -> None:
     sys.path[:] = path
     worker_main(pipe, work, batch, parent)
