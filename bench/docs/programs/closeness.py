@@ -1,8 +1,7 @@
 # closeness.py: the node with the shortest paths to all others leads
-from itertools import product
-from math import inf
+from heapq import heappop, heappush
 
-from election_bench import Message, Model, Node, Port
+from election_bench import Announcement, Message, Model, Node, Port
 
 
 class Links(Message, frozen=True):
@@ -10,9 +9,13 @@ class Links(Message, frozen=True):
     delays: tuple[tuple[int, float], ...]  # each neighbour's id, and the delay of the link
 
 
+class Winner(Announcement, frozen=True):
+    id: int
+
+
 class Closeness(Node):
     model = Model("any", "asynchronous", "reliable", "none", knows=("n", "neighbours", "delays"))
-    messages = (Links,)
+    messages = (Links, Winner)
 
     def init(self) -> None:
         self.known = {}  # the links of each node that it has heard of
@@ -28,16 +31,27 @@ class Closeness(Node):
         if msg.node in self.known:
             return
         self.known[msg.node] = msg.delays
+        self.flood(source, msg)
+        if len(self.known) == self.n and self.id == max(self.known):  # one node decides
+            self.on_winner(None, Winner(min(sorted(self.known), key=self.sum_paths)))
+
+    def on_winner(self, port: Port | None, msg: Winner) -> None:
+        if self.leader is None:
+            self.elect(msg.id)
+            self.flood(port, msg)
+
+    def flood(self, source: Port | None, msg: Message) -> None:
         for port in self.ports:
             if port != source:
                 self.send(port, msg)
-        if len(self.known) == self.n:
-            self.elect(self.find_centre())
 
-    def find_centre(self) -> int:
-        ids = sorted(self.known)
-        path = {(a, b): 0 if a == b else inf for a, b in product(ids, ids)}
-        path |= {(a, b): delay for a in ids for b, delay in self.known[a]}
-        for via, a, b in product(ids, ids, ids):  # Floyd and Warshall
-            path[a, b] = min(path[a, b], path[a, via] + path[via, b])
-        return min(ids, key=lambda a: sum(path[a, b] for b in ids))
+    def sum_paths(self, start: int) -> float:
+        """Add up the shortest paths from a node to all others, by Dijkstra's method."""
+        lengths, queue = {}, [(0.0, start)]
+        while queue:
+            length, node = heappop(queue)
+            if node not in lengths:
+                lengths[node] = length
+                for neighbour, delay in self.known[node]:
+                    heappush(queue, (length + delay, neighbour))
+        return sum(lengths.values())
