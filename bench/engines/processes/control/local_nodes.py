@@ -159,6 +159,9 @@ class LocalNodes(Nodes):
                 # Fewer preemptions: a hop costs a third less
                 os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
         os.close(self.parent.fileno())
+        first = self.positions[0]
+        if position != first:
+            os.close(self.inboxes[first])  # frees a low descriptor for the node's own inbox
         worker = self.make_worker(position)
         self.acknowledged[position] = self.command_number
         worker.run()

@@ -142,7 +142,8 @@ class EventLoop(Journal, ABC):
         io: pipe_frames.FrameIO = pipe_frames.PIPES,
     ) -> None:
         super().__init__(position, memory)
-        self.inbox = inbox
+        # `wait` needs a low descriptor, and `dup` returns the lowest that is free
+        self.inbox = inbox if inbox < FD_SETSIZE else os.dup(inbox)
         self.claim = claim
         self.clock = memory.clock
         self.read = io.read
@@ -154,7 +155,7 @@ class EventLoop(Journal, ABC):
         self.delayed = DelayQueue()
         self.is_ending = False
         self.poll = select.poll()
-        self.poll.register(inbox, select.POLLIN)
+        self.poll.register(self.inbox, select.POLLIN)
         self.transport = Transport(position, outboxes, self.poll, io)
         self.detector: HeartbeatDetector | None = None
 
@@ -217,9 +218,11 @@ class EventLoop(Journal, ABC):
     def wait(self) -> dict[int, int]:
         """Wait for input or the next deadline, and return the ready descriptors."""
         timeout = self.next_timeout_ms()
-        if timeout is None or self.inbox >= FD_SETSIZE or self.transport.queues:
+        if timeout is None or self.inbox >= FD_SETSIZE:
             return dict(self.poll.poll(timeout))
-        # `select` waits for fractions of a millisecond, `poll` does not
+        # Only `poll` watches full inboxes, but it would round a fraction of a millisecond up
+        if self.transport.queues and timeout >= 1:
+            return dict(self.poll.poll(int(timeout)))
         select.select([self.inbox], [], [], timeout / 1e3)
         return dict(self.poll.poll(0))
 
