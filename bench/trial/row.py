@@ -23,6 +23,7 @@ from typing import Any
 import msgspec
 
 from algorithms.model import Id, Model, Node
+from bench._support.host.stalls import MACHINE_STALLED
 from bench.trial.availability import measure_availability
 from bench.trial.execution_record import (
     COMPLETE,
@@ -46,7 +47,6 @@ NEW_RULES_SCHEMA = 6  # what is older ran under `Scenario.old_rules`
 CLASSES = ("election", "announcement", "detector")
 # Prefixes of the error of a trial that the machine disturbed
 CLOCK_SET = "the clock of this machine was set"
-MACHINE_STALLED = "this machine stood still"
 DISTURBANCES = (CLOCK_SET, MACHINE_STALLED)
 
 
@@ -114,7 +114,8 @@ class Row(msgspec.Struct, kw_only=True):
         An election that failed before its fault could be injected failed by itself, and is valid.
         """
         if self.stop == StopReason.KILLED:
-            return "killed from outside"
+            is_stalled = self.error.startswith(MACHINE_STALLED)
+            return f"in which {MACHINE_STALLED}" if is_stalled else "killed from outside"
         succeeded = self.is_elected and not self.violations
         if succeeded and self.faults_fired < self.faults_planned:
             return "whose fault found no target"

@@ -150,7 +150,7 @@ class HostGroup(LocalNodes):
                     if time.monotonic() > deadline:
                         raise TimeoutError("timed out")
                     self.drain()  # the other host may be waiting for that
-                    time.sleep(FLUSH_POLL_INTERVAL)
+                    self.stalls.sleep(FLUSH_POLL_INTERVAL)
 
     def run_script(self, script: Script) -> Status:
         """Run a script up to its end, or until the trial is aborted."""
@@ -159,7 +159,7 @@ class HostGroup(LocalNodes):
         try:
             for moment in script.moments:
                 if moment.time is not None:
-                    time.sleep(max(0, moment.time - self.clock.now()) / 1e9)
+                    self.stalls.sleep((moment.time - self.clock.now()) / 1e9)
                 began = self.clock.now()
                 for step in moment.steps:
                     self.run_step(step, moment.time or began)
@@ -169,6 +169,7 @@ class HostGroup(LocalNodes):
         except TrialAbortedError as error:
             abort = error
         self.drain()
+        self.stalls.tick()
         logged = self.positions if script.wants_logs else ()
         return Status(
             spans,
@@ -179,12 +180,14 @@ class HostGroup(LocalNodes):
             load=os.getloadavg()[0],
             error=str(abort or ""),
             is_external=isinstance(abort, ExternalKillError),
+            stall=self.stalls.longest,
         )
 
     def run_step(self, step: Step, planned: int) -> None:
         """Run one step, whose moment was `planned` for that time (ns)."""
         match step:
             case Load(scenario, generation, offsets):
+                self.stalls.reset()
                 self.clock.offset[0] = offsets[self.index]
                 self.load(scenario)
                 self.generation = generation  # also if this host has missed a trial
@@ -237,6 +240,7 @@ class Agent:
         while True:
             while not self.controller.poll(DRAIN_INTERVAL):
                 if self.nodes is not None:
+                    self.nodes.stalls.tick(DRAIN_INTERVAL)
                     self.nodes.drain()
             data = self.controller.recv_bytes(MAX_REQUEST_BYTES)
             try:

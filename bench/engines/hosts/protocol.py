@@ -126,6 +126,7 @@ class Status(msgspec.Struct, tag=True):
     load: float
     error: str  # why the trial was aborted, if it was
     is_external: bool  # whether something outside the suite did that
+    stall: float = 0.0  # the longest time (s) for which the host did not run during the trial
 
 
 class HostFailure(msgspec.Struct, tag=True):

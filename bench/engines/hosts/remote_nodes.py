@@ -86,8 +86,11 @@ class RemoteNodes(Nodes):
         """Let the hosts run the script, and copy the state of their nodes."""
         moments = self.script
         self.script = []
+        self.stalls.tick()
         self.statuses = call_all(self.hosts, Script(moments, wants_logs))
-        self.reset_sleep_clock()
+        # A script may take long, so the hosts say whether they stalled meanwhile
+        self.stalls.skip()
+        self.stalls.longest = max(self.stalls.longest, *(it.stall for it in self.statuses))
         self.pids.clear()
         self.drained = sum(status.drained for status in self.statuses)
         for status in self.statuses:
@@ -106,6 +109,7 @@ class RemoteNodes(Nodes):
 
     def load(self, scenario: Scenario) -> None:
         self.offsets = measure_offsets(self.hosts)
+        self.stalls.skip()
         self.round_trip = max(offset.round_trip for offset in self.offsets)
         self.lateness = 0
         self.ended.clear()

@@ -29,7 +29,7 @@ def list_warnings(results: Results, counts_failures: bool = True) -> Iterator[Ru
     book = results.textbook
     if book.trials["broken"].any():
         yield RunWarning(f"{describe_violations(book)}.", is_error=True)
-    errors = [error for error in book.trials["error"].unique() if error]
+    errors = [error for error in book.valid["error"].unique() if error]
     for error in errors[:MAX_NAMED_CELLS]:
         yield RunWarning(f"A node raised an exception: {error}")
     failures = explain_no_leader(results) or (counts_failures and describe_failures(results))

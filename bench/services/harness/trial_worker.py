@@ -19,6 +19,7 @@ from typing import Any
 
 import msgspec
 
+from bench._support.host.stalls import MAX_STALL, describe_stall, watch_stalls
 from bench.engines.base.fault_injector import FaultInjector
 from bench.services.harness.cluster_control import (
     FIRST_ELECTION_TIMEOUT,
@@ -49,10 +50,9 @@ from bench.trial.execution_record import EventKind, FiredFault, StopReason
 from bench.trial.faults.plan import Plan
 from bench.trial.network.latency import collect_measurements, use_measurements
 from bench.trial.network.measurements import Measurement
-from bench.trial.row import CLOCK_SET, MACHINE_STALLED
+from bench.trial.row import CLOCK_SET
 from bench.trial.scenario import Scenario
 
-MAX_STALL = 1.0  # seconds between two leader polls that invalidate a trial; usually about 10 ms
 IDLE_SAMPLE_TIME = 3.0  # seconds without clients in which the backend's idle cost is measured
 
 
@@ -152,13 +152,16 @@ class Fixture:
         Raises:
             SetupError: if the backend does not start, or dies again.
         """
-        try:
-            return self.attempt(request)
-        except ServerDiedError as death:
-            self.close()
-            result = self.attempt(request)
-            result.error = result.error or f"{death}; this trial is the second attempt"
-            return result
+        with watch_stalls() as stalls:
+            try:
+                result = self.attempt(request)
+            except ServerDiedError as death:
+                self.close()
+                result = self.attempt(request)
+                result.error = result.error or f"{death}; this trial is the second attempt"
+        if stalls.longest > MAX_STALL:
+            result.error = describe_stall(stalls.longest)
+        return result
 
     def attempt(self, request: TrialRequest) -> TrialResult:
         """Run one trial, without a retry."""
@@ -285,7 +288,7 @@ class Fixture:
         if abs(moved) > 0.02:
             return f"{CLOCK_SET} by {moved:.2f} s"
         if control.max_stall_ns > MAX_STALL * 1e9:
-            return f"{MACHINE_STALLED} for {control.max_stall_ns / 1e9:.1f} s"
+            return describe_stall(control.max_stall_ns / 1e9)
         if len(control.leaders) > 1:
             who = ", ".join(map(str, sorted(control.leaders)))
             return f"{len(control.leaders)} leaders at the end: {who}"

@@ -16,6 +16,7 @@ from typing import Any
 import msgspec
 
 import bench.services.probe.fault_names as faults
+from bench._support.host.stalls import MAX_STALL, describe_stall, watch_stalls
 from bench.errors import BadInputError
 from bench.services.harness.trial_worker import scrub_environment
 from bench.services.infra.process_groups import Servers, SetupError
@@ -65,6 +66,7 @@ NO_BACKEND = "--through names no backend"
 ASSUMED_FAILOVER = 3.0  # seconds, if none has been measured
 EXIT_RERUNS = 2
 CONTROL_FACTOR = 1.5  # a run without faults lasts this many times as long as a standby did
+STALL_RERUNS = 2  # of an attempt during which the machine stalled
 JOB_RERUNS = 2  # of a fault that came between two jobs
 LEAD_IN = 1.0  # seconds for which the replicas run before a fault
 MIN_LONG_LEAD_IN = 15.0  # the same before a late crash
@@ -258,7 +260,7 @@ class FaultRunner:
         """
         attempt = Attempt(fault, lead_in, self.ttl, bool(self.tried), self.pace)
         try:
-            [(found, evidence)] = self.receive(partial(probe, self.trial, attempt))
+            [(found, evidence)] = self.receive_unstalled(partial(probe, self.trial, attempt))
         except BadInputError as error:
             if not attempt.has_ever_led:
                 raise
@@ -273,6 +275,19 @@ class FaultRunner:
         if finding.fault == fault and finding.failover:
             self.failovers[fault] = finding
         return finding
+
+    def receive_unstalled(self, work: Work) -> list[Any]:
+        """Return what some work sends, and rerun it if the machine stalls meanwhile.
+
+        Raises:
+            FaultNotInjectedError: if the machine stalled every time.
+        """
+        for _ in range(1 + STALL_RERUNS):
+            with watch_stalls() as stalls:
+                sent = list(self.receive(work))
+            if stalls.longest <= MAX_STALL:
+                return sent
+        raise FaultNotInjectedError(f"{describe_stall(stalls.longest)}, also in every rerun")
 
     def separate_exits(self, finding: FaultFinding) -> FaultFinding:
         """Set apart the exits of standbys that also exit in a control run, which has no fault."""

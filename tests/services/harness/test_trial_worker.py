@@ -9,12 +9,13 @@ from collections.abc import Callable, Iterator
 from itertools import product
 from pathlib import Path
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
 from bench.services.catalogue import RECIPES
 from bench.services.harness.options_and_rows import read_parameters
-from bench.services.harness.trial_worker import TrialRequest, TrialResult, TrialWorker
+from bench.services.harness.trial_worker import Fixture, TrialRequest, TrialResult, TrialWorker
 from bench.services.infra.process_groups import wait_until
 from bench.services.infra.supervisor import Supervisor
 from bench.trial.faults.plan import Action, Crash, Cut, Injection, Leader, Leave, Pause, Plan, Recover, SameNode, end_of
@@ -271,3 +272,15 @@ def test_a_directory_is_removed_although_a_dying_server_wrote_to_it(tmp_path, mo
         patch.setattr("shutil.rmtree", lambda path, **_: next(attempts)(path))
         supervisor.close()
     assert not supervisor.folder.exists()
+
+
+@pytest.mark.parametrize(("lost_s", "error"), [(3.1, "this machine stood still for 3.0 s"), (0.5, "")])
+def test_a_stall_at_any_moment_of_a_trial_disturbs_it(monkeypatch, lost_s, error):
+    clock = Mock(return_value=0)
+    monkeypatch.setattr("bench._support.host.stalls.read_clock", clock)
+
+    def attempt(_request):
+        clock.return_value = lost_s
+        return Mock(error="")
+
+    assert Fixture.run(Mock(attempt=attempt), None).error == error

@@ -6,6 +6,7 @@ import signal
 import subprocess
 import sys
 from collections.abc import Iterator
+from contextlib import nullcontext
 from functools import partial
 from types import SimpleNamespace
 
@@ -241,3 +242,13 @@ def test_an_interrupted_run_explains_its_rows() -> None:
     assert harness.returncode == 130
     assert "Not tested: late-crash; the run was interrupted" in told
     assert told.splitlines()[-1].startswith("FAIL: partition: split brain")
+
+
+def test_an_attempt_during_which_the_machine_stood_still_is_rerun_or_not_judged(monkeypatch):
+    stalls = iter([3, 0, 3, 3, 3])
+    watch = lambda: nullcontext(SimpleNamespace(longest=next(stalls)))  # noqa: E731
+    monkeypatch.setattr("bench.services.probe.fault_sequence.watch_stalls", watch)
+    runner, attempts = make_runner(NO_LEADER, *[SOUND] * 4, faults=(SOUND.fault,))
+    assert runner.attempt(SOUND.fault, 1).gap == SOUND.gap
+    (skipped,) = run_all_faults(runner)
+    assert (len(attempts), skipped.reason) == (5, "this machine stood still for 3.0 s, also in every rerun")

@@ -137,6 +137,7 @@ class LocalNodes(Nodes):
 
     def fork(self, position: Position) -> None:
         """Start the node process of `position`."""
+        self.stalls.tick()
         self.acknowledged[position] = 0
         launcher = os.getpid()
         pid = _fork()
@@ -181,6 +182,7 @@ class LocalNodes(Nodes):
         os.kill(pid, signal.SIGKILL)
         os.waitpid(pid, 0)
         self.mark_dead(position)
+        self.stalls.tick()
 
     def mark_dead(self, position: Position) -> None:
         """Note that a node is dead."""
@@ -302,7 +304,7 @@ class LocalNodes(Nodes):
     def write(self, position: Position, frame: bytes) -> None:
         """Write a frame to an inbox, which may be full for a while."""
         deadline = time.monotonic() + ACK_TIMEOUT
-        self.reset_sleep_clock()
+        self.stalls.tick()
         while True:
             try:
                 os.write(self.outboxes[position], frame)
@@ -313,7 +315,7 @@ class LocalNodes(Nodes):
                 self.sleep(0.0005)
 
     def wait(self, of: Collection[Position], timeout: float = ACK_TIMEOUT) -> None:
-        self.reset_sleep_clock()
+        self.stalls.tick()
         triggered = time.monotonic()
         deadline = triggered + timeout + 0.01 * self.n
         pause = 2e-5

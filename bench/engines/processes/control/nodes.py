@@ -1,10 +1,10 @@
 """Define how a trial controls its nodes, on this machine (`LocalNodes`) or on other hosts."""
 
-import time
 from abc import ABC, abstractmethod
 from collections.abc import Collection, Iterable
 
 from algorithms.model import Position
+from bench._support.host.stalls import MAX_STALL, StallMeter, describe_stall
 from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.ipc.pipe_frames import NodeCommand
 from bench.engines.processes.ipc.shared_memory import SharedMemory
@@ -12,10 +12,6 @@ from bench.errors import ElectionBenchError
 from bench.trial.scenario import Scenario
 
 ACK_TIMEOUT = 10.0  # seconds that a node may take to acknowledge a command
-# Seconds that the launcher may oversleep; each node adds a thousandth of this
-MAX_OVERSLEEP = 1.0
-# This clock keeps running while the machine is suspended; on macOS, CLOCK_MONOTONIC does
-BOOTTIME = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
 
 
 class TrialAbortedError(ElectionBenchError):
@@ -39,6 +35,7 @@ class Nodes(ABC):
         self_crashed: nodes that reached their crash point and are not yet reported.
         drained: election messages of the last trial found in the inboxes of dead nodes.
         waits: seconds that the last wait for quiescence took, by algorithm and fault.
+        stalls: of the launcher since the trial began. Work that grows with n ticks it on the way.
     """
 
     def __init__(self, n: int, capacity: int) -> None:
@@ -50,6 +47,7 @@ class Nodes(ABC):
         self.self_crashed: list[Position] = []
         self.drained = 0
         self.waits: dict[tuple[str, str], float] = {}
+        self.stalls = StallMeter()
 
     @abstractmethod
     def load(self, scenario: Scenario) -> None:
@@ -111,19 +109,17 @@ class Nodes(ABC):
         self.send_command(command, to, number=number, flags=flags)
         self.wait(to)
 
-    def reset_sleep_clock(self) -> None:
-        """Record that the launcher is running; call this before a series of `sleep` calls."""
-        self.awake = time.clock_gettime(BOOTTIME)
+    @property
+    def max_stall(self) -> float:
+        """Return the seconds for which the launcher may not run; many nodes delay it longer."""
+        return MAX_STALL * (1 + self.n / 1000)
 
     def sleep(self, pause: float) -> None:
         """Sleep for `pause` seconds.
 
         Raises:
-            SuspendedError: if far more time has passed.
+            SuspendedError: if far more time has passed since the last tick of `stalls`.
         """
-        time.sleep(pause)
-        before = self.awake
-        self.reset_sleep_clock()
-        halted = self.awake - before - pause
-        if halted > MAX_OVERSLEEP * (1 + self.n / 1000):
-            raise SuspendedError(f"the run stood still for {halted:.1f} s")
+        stall = self.stalls.sleep(pause)
+        if stall > self.max_stall:
+            raise SuspendedError(describe_stall(stall))

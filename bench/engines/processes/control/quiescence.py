@@ -141,7 +141,7 @@ class QuiescenceDetector:
             return False
         if self.dirty:
             self.nodes.run_command(NodeCommand.MARKER, tuple(self.pids))
-            self.nodes.reset_sleep_clock()
+            self.nodes.stalls.tick()
         elif first.in_flight:
             return False
         second = self.read_counters()
@@ -158,7 +158,7 @@ class QuiescenceDetector:
             quiescent or settled; horizon; due at `until`; self-crashed at a crash point.
         """
         wait = QuiescenceWait(self, until, for_quiet)
-        self.nodes.reset_sleep_clock()
+        self.nodes.stalls.tick()
         while True:
             wait.sleep()
             now = time.monotonic()
@@ -170,7 +170,7 @@ class QuiescenceDetector:
 
     def await_held_messages(self) -> None:
         """Wait until no node holds a delayed message, once heartbeats have stopped."""
-        self.nodes.reset_sleep_clock()
+        self.nodes.stalls.tick()
         while self.read_counters().pending == shm.WORKING and time.monotonic() < self.deadline:
             if self.paused:  # it would hold its messages forever
                 return

@@ -8,6 +8,7 @@ from collections.abc import Collection
 from msgspec import UNSET
 
 from algorithms.model import Position
+from bench._support.host.stalls import describe_stall
 from bench.engines.base.fault_injector import FaultInjector, InteractiveInput
 from bench.engines.processes.control.nodes import (
     ACK_TIMEOUT,
@@ -56,6 +57,8 @@ class TrialRunner:
 
     def run(self, user: InteractiveInput | None = None) -> Observation:
         """Run the trial and return its observation; a `user` replaces the fault plan."""
+        stalls = self.nodes.stalls
+        stalls.reset()
         stop = StopReason.ERROR
         error = ""
         try:
@@ -70,7 +73,12 @@ class TrialRunner:
         if stop not in COMPLETE:  # kill all nodes, so that nothing changes while it is read
             for position in alive:
                 self.nodes.kill(position)
-        return self.observe(stop, error, alive)
+        seen = self.observe(stop, error, alive)
+        is_stalled = stalls.longest > self.nodes.max_stall
+        if is_stalled and user is None and stop != StopReason.HANGS:
+            seen.stop = StopReason.KILLED
+            seen.error = describe_stall(stalls.longest)
+        return seen
 
     def execute(self, user: InteractiveInput | None) -> StopReason:
         """Run the trial and return its stop reason, or raise TrialAbortedError."""
@@ -95,6 +103,7 @@ class TrialRunner:
 
     def observe(self, stop: StopReason, error: str, alive: Collection[Position]) -> Observation:
         """Return the observation of the trial so far."""
+        self.nodes.stalls.tick()
         injector = self.injector
         settles = self.scenario.own_heartbeat is not None and stop == StopReason.SETTLED
         return Observation(
@@ -163,7 +172,7 @@ class TrialRunner:
         self.nodes.run_command(NodeCommand.BEGIN, self.scenario.live)
         # Only now, because on a busy machine the nodes take most of a period to answer
         if self.scenario.phase is not UNSET and self.scenario.plan.crash_point is None:
-            time.sleep(max(0, self.next_heartbeat() - self.clock) / 1e9)
+            self.nodes.stalls.sleep((self.next_heartbeat() - self.clock) / 1e9)
         self.quiescence.measuring = True
         self.quiet = True
         return self.count_from_now()
