@@ -19,7 +19,7 @@ MAX_EXPLAINED = 5  # non-terminating cells that are diagnosed; each takes up to 
 def explain_horizon(row: Row, scenario: Scenario) -> str | None:
     """Explain in one line why a trial did not terminate.
 
-    Return None if it did, or would with a longer horizon.
+    Return None if it did.
     """
     if not isinstance(row, Trial):
         return None
@@ -29,10 +29,9 @@ def explain_horizon(row: Row, scenario: Scenario) -> str | None:
         return f"{row.algorithm}, n={row.n}, {row.fault}: no quorum: {why}"
     if row.stop != StopReason.HORIZON:
         return None
-    reason = diagnose_nontermination(scenario)
-    if reason:
-        return f"{row.algorithm}, n={row.n}, {row.fault}: {reason}"
-    return None
+    cut_off = f"stopped at the horizon of {scenario.horizon:.4g} s; allow more time with --horizon"
+    reason = diagnose_nontermination(scenario) or cut_off
+    return f"{row.algorithm}, n={row.n}, {row.fault}: {reason}"
 
 
 def format_exclusions(exclusions: Iterable[Excluded]) -> Iterator[str]:
@@ -64,7 +63,7 @@ def describe_failure(row: Row) -> str:
         return row.verdict
     if row.stop == StopReason.HORIZON:
         progress = f"{pluralize(row.messages, 'message')} in {pluralize(row.epochs, 'election')}"
-        return f"it does not end: {progress} when the trial was stopped"
+        return f"it does not end: {progress} when the horizon stopped the trial"
     if row.verdict == TrialVerdict.SPLIT:
         return "nothing more happens, and not all have the same live leader"
     if row.verdict == TrialVerdict.NO_LEADER:

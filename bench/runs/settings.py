@@ -191,8 +191,8 @@ def join_grids(grids: Sequence[Settings], project: bool, brief: bool = False) ->
 
 
 def without_layout(settings: Settings) -> Settings:
-    """Return settings without the keys that arrange the report, and change no trial."""
-    grids = [msgspec.structs.replace(grid, section="") for grid in settings.grids]
+    """Return settings without the keys that no option sets, and that a resumed run keeps."""
+    grids = [msgspec.structs.replace(it, section="", old_horizon=False) for it in settings.grids]
     return join_grids(grids, settings.project)
 
 
@@ -408,7 +408,7 @@ def settings_of(manifest: Manifest, named: str) -> Settings:
 def options_of(settings: Settings) -> dict[str, Any]:
     """Return the options that `make_settings` turns into `settings`."""
     options: dict[str, Any] = msgspec.to_builtins(settings)
-    del options["profile"], options["old_rules"]
+    del options["profile"], options["old_rules"], options["old_horizon"]
     # The best and the worst ids bring their own initiators, unless the option is given
     if not options.pop("all_start") and settings.initiators == "all" and settings.ids in EXTREMES:
         del options["initiators"]

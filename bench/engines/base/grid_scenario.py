@@ -5,13 +5,13 @@ from random import Random
 import msgspec
 
 from bench.engines.base.extreme_ids import proven_extreme
+from bench.engines.base.horizon import choose_horizon
 from bench.engines.base.interface import Settings
 from bench.trial.failure_detector import Detector, parse_detector, parse_old_detector
 from bench.trial.faults.parser import list_delays, parse_joined
 from bench.trial.faults.plan import Crash
 from bench.trial.ids_initiators_seed import EXTREMES, SPREAD, choose_by_rank, fault_seed
 from bench.trial.network.latency import collect_measurements, read_matrix, seconds
-from bench.trial.parameter_units import durations
 from bench.trial.scenario import (
     Scenario,
     check_ids,
@@ -77,12 +77,7 @@ def make_grid_scenario(  # noqa: PLR0913
     choose_initiators(initiators, scenario.live, seed)
     if settings.horizon != "auto":
         return scenario
-    # Enough for n² messages and many timeouts after the last fault
-    horizon = 20 + 40 * delta + 2e-4 * n * n
-    timeouts = durations(scenario.node_class.parameters, scenario.parameters)
-    horizon += 40 * max(timeouts.values(), default=0)
-    if scenario.plan.injections:
-        horizon += scenario.plan.injections[-1].at
+    horizon = choose_horizon(scenario, settings.old_horizon)
     return msgspec.structs.replace(scenario, horizon=horizon, quorum=quorum_at_risk(scenario))
 
 

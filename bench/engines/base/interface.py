@@ -69,6 +69,7 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True):
     section: str = ""  # a `PageSection`, if the profile names one
     brief: bool = False  # whether the terminal shows only the main columns of the report
     old_rules: bool = False  # whether it was stored before schema 6: see `Scenario.old_rules`
+    old_horizon: bool = False  # whether it was stored when only times with a unit extended `auto`
     also: tuple["Settings", ...] = ()  # more grids of the same run
 
     @property

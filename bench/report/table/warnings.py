@@ -65,7 +65,10 @@ def describe_failures(results: Results) -> str | None:
             parts.append(f"{len(failed):,} {words} ({_list_some(faults)})")
     if not parts:
         return None
-    return f"Of the run's {pluralize(len(valid), 'trial')}, {', and '.join(parts)}"
+    text = f"Of the run's {pluralize(len(valid), 'trial')}, {', and '.join(parts)}"
+    if cut_off := (valid["stop"] == StopReason.HORIZON).sum():
+        text += f"; the horizon stopped {cut_off:,}"
+    return text
 
 
 def _list_some(texts: list[str]) -> str:
@@ -109,23 +112,30 @@ def explain_no_leader(results: Results) -> str:
 def describe_violations(results: Results) -> str:
     """Say which trials violated a property although their algorithm's assumptions held."""
     broken = results.trials[results.trials["broken"]]
-    if not broken.empty:
-        culprit = _format_culprit(results, broken)
-        error = f"violated a safety or liveness property, which is a bug {culprit}"
-        if _may_lack_time(results, broken):
-            error = "did not terminate within --horizon, which may be too short"
-        cells = _format_broken_cells(results, broken)
-        return f"{pluralize(len(broken), 'trial')} {error}: {cells}"
-    return "No property was violated"
-
-
-def _may_lack_time(results: Results, broken: pd.DataFrame) -> bool:
-    """Return whether all broken trials were safe, and reached a horizon that the user chose."""
-    settings = results.metadata.settings
-    if settings is None or settings.horizon == "auto":
-        return False
     is_cut_off = (broken["stop"] == StopReason.HORIZON) & (broken["violations"] == 0)
-    return bool(is_cut_off.all())
+    parts = []
+    for trials, describe in (
+        (broken[~is_cut_off], _describe_bug),
+        (broken[is_cut_off], _describe_cut_off),
+    ):
+        if not trials.empty:
+            what = f"{pluralize(len(trials), 'trial')} {describe(results, trials)}"
+            parts.append(f"{what}: {_format_broken_cells(results, trials)}")
+    return ". ".join(parts) or "No property was violated"
+
+
+def _describe_bug(results: Results, broken: pd.DataFrame) -> str:
+    culprit = _format_culprit(results, broken)
+    return f"violated a safety or liveness property, which is a bug {culprit}"
+
+
+def _describe_cut_off(results: Results, broken: pd.DataFrame) -> str:
+    """Say that the horizon ended these trials, which were safe until then."""
+    settings = results.metadata.settings
+    if settings and settings.horizon != "auto":
+        return "did not terminate within --horizon, which may be too short"
+    causes = f"--horizon must be longer, or there is a bug {_format_culprit(results, broken)}"
+    return f"did not terminate within the automatic horizon, so {causes}"
 
 
 def _format_culprit(results: Results, broken: pd.DataFrame) -> str:

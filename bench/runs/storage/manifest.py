@@ -100,6 +100,8 @@ class Manifest(Struct):
     continued: int = 0
     other_load: float | None = None  # cores
     trials: int | None = None  # of a finished run
+    maxima: dict[str, float] = {}  # of the float columns of `trials.csv`, once it is finished
+    repeats: list[int] = []  # simulations of a merged run that are left out, as another is equal
     messages_per_s: float | None = None
     pace: dict[str, float] = {}  # see `read_pace`
     earlier: list[Earlier] = []
@@ -115,6 +117,8 @@ class Manifest(Struct):
             manifest.settings = _with_old_rules(manifest.settings)
         if manifest.settings and "brief" not in stored["settings"]:
             manifest.settings = _with_brief(manifest.settings)
+        if manifest.settings and "old_horizon" not in stored["settings"]:
+            manifest.settings = _with_old_horizon(manifest.settings)
         # Earlier versions did not call a run finished if it skipped trials, but counted its trials
         if manifest.skipped and manifest.trials is not None:
             manifest.finished = True
@@ -163,3 +167,9 @@ def _with_brief(settings: Settings) -> Settings:
 def _with_old_rules(settings: Settings) -> Settings:
     """Return the settings of an earlier version, whose trials replay and resume as they ran."""
     return replace(settings, old_rules=True, also=tuple(map(_with_old_rules, settings.also)))
+
+
+def _with_old_horizon(settings: Settings) -> Settings:
+    """Return the settings of an earlier version, whose trials keep their automatic horizon."""
+    also = tuple(map(_with_old_horizon, settings.also))
+    return replace(settings, old_horizon=settings.horizon == "auto", also=also)

@@ -232,6 +232,12 @@ def test_a_short_horizon_is_not_called_a_bug(tmp_path):
     assert error.text.startswith("5 trials did not terminate within --horizon, which may be too short")
 
 
+def test_the_automatic_horizon_is_named_if_it_ended_a_trial(tmp_path):
+    results = simulate(tmp_path, algorithms="ring", latency="10s", delta="1ms").results
+    error, *_ = list_warnings(results)
+    assert error.text.startswith("5 trials did not terminate within the automatic horizon, so --horizon must be longer")
+
+
 def test_every_algorithm_says_how_it_works():
     assert IDEAS.keys() == ALGORITHMS.keys()
 

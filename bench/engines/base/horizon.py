@@ -1,0 +1,41 @@
+"""Choose the time limit of a trial that has no `--horizon`."""
+
+from collections.abc import Iterator
+
+from bench.trial.parameter_units import durations
+from bench.trial.scenario import Scenario
+
+MIN_HORIZON = 20  # seconds
+ROUNDS = 40  # hops, and timeouts of the algorithm, for which a trial has time
+SUSPICIONS = 20  # the same for heartbeat timeouts
+SECONDS_PER_MESSAGE = 2e-4
+
+
+def choose_horizon(scenario: Scenario, only_durations: bool) -> float:
+    """Return seconds that suffice for n² messages and many timeouts after the last fault.
+
+    With `only_durations`, only the timeouts that are given with a unit count, as in older runs.
+    """
+    if only_durations:
+        timeouts = list(durations(scenario.node_class.parameters, scenario.parameters).values())
+    else:
+        timeouts = list(list_timeouts(scenario))
+    horizon = MIN_HORIZON + ROUNDS * scenario.delta + SECONDS_PER_MESSAGE * scenario.n * scenario.n
+    horizon += ROUNDS * max(timeouts, default=0)
+    if scenario.heartbeats and not only_durations:
+        horizon = max(horizon, SUSPICIONS * scenario.heartbeats.timeout)
+    if scenario.plan.injections:
+        horizon += scenario.plan.injections[-1].at
+    return horizon
+
+
+def list_timeouts(scenario: Scenario) -> Iterator[float]:
+    """Yield the seconds of each parameter that may be a timeout: a number, read as so many delta.
+
+    Defaults for which `MIN_HORIZON` has room are left out.
+    """
+    for name, value in scenario.values.items():
+        if isinstance(value, float):
+            timeout = round(value * scenario.delta, 9)
+            if name in scenario.parameters or ROUNDS * timeout > MIN_HORIZON:
+                yield timeout
