@@ -14,8 +14,8 @@ import msgspec
 
 from bench.engines.base.interface import Settings
 from bench.errors import BadInputError
-from bench.runs.engine_registry import get_engine
 from bench.runs.plan.trial_numbering import Schedule
+from bench.runs.repeated_trials import Part, drop_repeated
 from bench.runs.start_or_resume import choose_folder
 from bench.runs.storage.manifest import Manifest
 from bench.runs.storage.reader import (
@@ -29,10 +29,7 @@ from bench.runs.storage.reader import (
 from bench.runs.storage.writer import Run
 from bench.trial.events import Log
 from bench.trial.loader.checksums import find_changed
-from bench.trial.row import GRID_COLUMNS, SCHEMA, KindCount, Row, SystemTrial, Trial
-
-# Columns in which equal simulations of two runs may differ
-RUN_SPECIFIC_COLUMNS = ("run", "trial", "rep", "load", *GRID_COLUMNS.values())
+from bench.trial.row import SCHEMA, KindCount, SystemTrial, Trial
 
 
 class Joined(NamedTuple):
@@ -44,17 +41,11 @@ class Joined(NamedTuple):
     logs: Iterator[Log]
 
 
-class Part(NamedTuple):
-    """One of the runs."""
-
-    folder: Path
-    manifest: Manifest
-    rows: list[Trial | SystemTrial]
-
-
 def join_runs(folders: Sequence[Path]) -> Joined:
-    """Read several runs as one; raise BadInputError if they are incompatible."""
+    """Read several runs as one, each trial once; raise BadInputError if they are incompatible."""
     parts = [Part(path, read_manifest(path), read_rows(path)) for path in dict.fromkeys(folders)]
+    join_manifests(parts)  # also a run that adds no trial must have the same code
+    parts = drop_repeated(parts)
     settings = list[Settings]()
     for part in parts:
         if part.manifest.settings is None:
@@ -62,8 +53,8 @@ def join_runs(folders: Sequence[Path]) -> Joined:
         settings.append(part.manifest.settings)
     sizes = [Schedule(one, {}).total for one in settings]
     manifest = join_manifests(parts)
-    check_no_duplicates(parts)
     manifest.settings = join_settings(settings)
+    manifest.repeats = []
 
     rows = list[Trial | SystemTrial]()
     kinds = list[KindCount]()
@@ -73,8 +64,10 @@ def join_runs(folders: Sequence[Path]) -> Joined:
         there = {row.trial for row in part.rows}
         rows += renumber_all(part.rows, there, renumber)
         kinds += renumber_all(read_kinds(part.folder), there, renumber)
+        manifest.repeats += map(renumber, part.manifest.repeats)
         events = [trial for trial in stored_events(part.folder) if trial in there]
         kept += [(part.folder, trial, renumber(trial)) for trial in events]
+    manifest.trials = len(rows) if manifest.finished else None
     return Joined(manifest, rows, kinds, read_logs(kept))
 
 
@@ -141,29 +134,7 @@ def join_manifests(parts: Sequence[Part]) -> Manifest:
         joined.not_applicable = list(dict.fromkeys(joined.not_applicable + manifest.not_applicable))
     joined.schema = SCHEMA
     joined.finished = all(part.manifest.finished for part in parts)
-    if not joined.finished:
-        joined.trials = None
     return joined
-
-
-def check_no_duplicates(parts: Iterable[Part]) -> None:
-    """Refuse runs that contain the same simulation, which would count twice."""
-    seen = dict[tuple[Any, ...], Path]()
-    for folder, _, rows in parts:
-        for row in rows:
-            if not get_engine(row.engine).repeatable:
-                continue
-            what = simulation_key(row)
-            if seen.setdefault(what, folder) != folder:
-                hint = "run each part with a seed of its own: -s"
-                raise BadInputError(f"{folder} repeats simulations of {seen[what]}; {hint}")
-
-
-def simulation_key(row: Row) -> tuple[Any, ...]:
-    """Return a key that is equal for the same simulation in different runs."""
-    return tuple(
-        getattr(row, name) for name in row.__struct_fields__ if name not in RUN_SPECIFIC_COLUMNS
-    )
 
 
 def read_logs(kept: Iterable[tuple[Path, int, int]]) -> Iterator[Log]:

@@ -43,8 +43,6 @@ def test_a_joined_run_has_all_trials_and_can_run_them_again(parts: list[Path], t
 
 def test_what_does_not_belong_together_is_refused(parts: list[Path], tmp_path: Path) -> None:
     copy = shutil.copytree(parts[0], tmp_path / "copy")
-    with pytest.raises(BadInputError, match=r"repeats simulations of .*; run each part with a seed of its own: -s"):
-        api.read(parts[0], copy)
     manifest = (copy / "manifest.json").read_text()
     checksum = read_manifest(copy)["sources"]["bully"]["complete/bully.py"]
     (copy / "manifest.json").write_text(manifest.replace(checksum, "0" * 64))

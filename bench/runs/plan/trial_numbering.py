@@ -141,7 +141,12 @@ class Schedule(Sequence[Planned]):
                 reasons = cycle(block.exclusion_reasons())
                 pairs = zip(block.numbers, reasons, strict=False)
                 numbers += [number for number, reason in pairs if reason is None]
-        return self.pick(numbers)
+        return self.pick(numbers).without(self.repeats)
+
+    @property
+    def repeats(self) -> frozenset[int]:
+        """Return the simulations that a merge left out, because another of its grids has them."""
+        return frozenset(self.manifest.get("repeats", ()))
 
     def list_exclusions(self) -> list[Excluded]:
         """List the algorithms that are left out under some fault, once for all sizes."""
@@ -197,7 +202,8 @@ class Schedule(Sequence[Planned]):
     def list_numbers(self, cell: CellIndex) -> Iterator[int]:
         """Yield the trial numbers of a cell without end, repeating the schedule."""
         numbers, grid, _, _ = self.blocks[cell.block]
-        own = numbers[cell.algorithm :: len(grid.algorithms)]
+        repeats = self.repeats
+        own = [it for it in numbers[cell.algorithm :: len(grid.algorithms)] if it not in repeats]
         for again in count():
             for number in own:
                 yield again * self.total + number

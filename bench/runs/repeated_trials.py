@@ -1,0 +1,92 @@
+"""Find the trials that several runs share, so that each counts once.
+
+A measured trial is in two runs if one is a copy or a merge of the other; with the same seed, two
+real runs still have other times. A simulation is the same trial whichever run computed it.
+"""
+
+import warnings
+from collections import Counter, defaultdict
+from collections.abc import Hashable, Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from bench._support.plural import pluralize
+from bench.errors import ElectionBenchWarning
+from bench.runs.engine_registry import get_engine
+from bench.runs.storage.manifest import Manifest
+from bench.trial.row import GRID_COLUMNS, Row, SystemTrial, Trial
+
+# Columns in which equal simulations of two runs may differ
+RUN_SPECIFIC_COLUMNS = ("run", "trial", "rep", "load", *GRID_COLUMNS.values())
+DECIMALS = 6  # that a copy keeps even if a spreadsheet has saved it
+
+
+class Part(NamedTuple):
+    """One of the runs."""
+
+    folder: Path
+    manifest: Manifest
+    rows: list[Trial | SystemTrial]
+
+
+def is_simulated(row: Row) -> bool:
+    return get_engine(row.engine).repeatable
+
+
+def trial_key(row: Row) -> Hashable:
+    """Return a key that is equal for the same trial in different runs."""
+    ignored = RUN_SPECIFIC_COLUMNS if is_simulated(row) else ("trial",)
+    values = (getattr(row, name) for name in row.__struct_fields__ if name not in ignored)
+    return tuple(round(it, DECIMALS) if type(it) is float else it for it in values)
+
+
+def drop_repeated(parts: Sequence[Part]) -> list[Part]:
+    """Return the runs with each trial once, and warn of what is left out."""
+    keys = {part.folder: [trial_key(row) for row in part.rows] for part in parts}
+    needed = find_needed(parts, keys)
+    owners = dict[Hashable, Path]()
+    kept = dict[Path, Part]()
+    for part in sorted(parts, key=lambda it: (it.folder not in needed, -len(it.rows))):
+        rows = []
+        repeated = defaultdict[Path, list[Row]](list)  # by the run in which they count
+        for key, row in zip(keys[part.folder], part.rows, strict=True):
+            # Within a run, the trials of a searched worst case may be one simulation on purpose
+            if key not in owners or (owners[key] == part.folder and is_simulated(row)):
+                owners[key] = part.folder
+                rows.append(row)
+            else:
+                repeated[owners[key]].append(row)
+        for owner, left_out in repeated.items():
+            warnings.warn(describe_repeated(part, owner, left_out), ElectionBenchWarning, 2)
+        repeats = [row.trial for some in repeated.values() for row in some if is_simulated(row)]
+        manifest = replace(part.manifest, repeats=part.manifest.repeats + repeats)
+        kept[part.folder] = Part(part.folder, manifest, rows)
+    return [kept[part.folder] for part in parts if part.folder in needed]
+
+
+def find_needed(parts: Sequence[Part], keys: dict[Path, list[Hashable]]) -> set[Path]:
+    """Return the directories of the runs, without those whose trials are all in the others."""
+    holders = Counter(key for own in keys.values() for key in set(own))
+    needed = set(keys)
+    # Merges go before their parts, and renamed copies before their originals
+    for part in sorted(parts, key=lambda it: (len(it.rows), is_renamed(it)))[::-1]:
+        own = set(keys[part.folder])
+        if own and all(holders[key] > 1 for key in own):
+            holders.subtract(own)
+            needed.remove(part.folder)
+    return needed
+
+
+def is_renamed(part: Part) -> bool:
+    return part.folder.name != part.manifest.run
+
+
+def describe_repeated(part: Part, owner: Path, rows: Sequence[Row]) -> str:
+    """Say which `rows` of a run are left out, because they count in the run `owner`."""
+    which = f"{len(rows):,} of {pluralize(len(part.rows), 'trial')} of {part.folder}"
+    text = f"left out {which}: the same as in {owner}"
+    if all(map(is_simulated, rows)):
+        return f"{text}; for further simulations, run with another seed: -s"
+    return text
