@@ -10,6 +10,8 @@ from bench._support.text_files import escape_controls
 
 # What spreadsheets take for a formula (OWASP, "CSV Injection"), also behind apostrophes
 FORMULA = re.compile(r"'*\s*[=+\-@]")
+# What a spreadsheet takes for a whole number where the point separates thousands
+THREE_DECIMALS = re.compile(r"-?\d{1,3}\.\d{3}")
 
 LATEX = {letter: f"\\{letter}" for letter in "&%$#_{}"}
 LATEX |= {"~": r"\textasciitilde{}", "^": r"\textasciicircum{}", "\\": r"\textbackslash{}"}
@@ -33,6 +35,11 @@ MARKDOWN_SYNTAX = re.compile(
 def escape_csv(text: str) -> str:
     """Put an apostrophe before a cell that a spreadsheet would evaluate."""
     return f"'{text}" if FORMULA.match(text) else text
+
+
+def pad_decimals(number: str) -> str:
+    """Add a zero to a number such as 0.035, which a German spreadsheet would read as 35."""
+    return f"{number}0" if THREE_DECIMALS.fullmatch(number) else number
 
 
 def unescape_csv(cell: str) -> str:

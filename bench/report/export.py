@@ -8,7 +8,7 @@ import matplotlib as mpl
 from matplotlib.figure import Figure
 
 from bench._support.atomic_write import replace_file
-from bench._support.escaping import escape_csv, escape_markdown
+from bench._support.escaping import escape_csv, escape_markdown, pad_decimals
 from bench._support.text_files import check_writable
 from bench.errors import BadInputError
 from bench.report.data.load import load_results
@@ -117,11 +117,17 @@ def _plot_with_heading(table: AxisTable, kind: str) -> Figure:
     return figure
 
 
+def _format_cell(value: object) -> object:
+    if isinstance(value, float):
+        return pad_decimals(f"{value:.10g}")
+    return escape_csv(value) if isinstance(value, str) else value
+
+
 def _format_table(table: AxisTable, path: Path) -> str:
     match path.suffix:
         case ".csv":
-            frame = make_frame(table).map(lambda it: escape_csv(it) if isinstance(it, str) else it)
-            return frame.to_csv(index=False, float_format="%.10g", lineterminator="\n")
+            frame = make_frame(table).map(_format_cell, na_action="ignore")
+            return frame.to_csv(index=False, lineterminator="\n")
         case ".md":
             grids = [format_grid(make_axis_grid(table, panel)) for panel in table.panels]
             return "\n\n".join([*grids, escape_markdown(format_caption(table))]) + "\n"

@@ -17,7 +17,7 @@ import pandas as pd
 import bench.services as services
 from bench._support.host.info import read_memory
 from bench.errors import BadInputError, ElectionBenchError
-from bench.runs.storage.reader import KINDS_TABLE, TRIALS_TABLE
+from bench.runs.storage.reader import KINDS_TABLE, trials_layout
 from bench.runs.storage.tolerant_csv_reader import (
     MAX_CELL_CHARS,
     Item,
@@ -84,7 +84,7 @@ def stream_frames(folder: Path, finished: bool, compact: bool) -> Frames | None:
     """
     is_large = count_stored_bytes(folder) >= MIN_COMPACT_BYTES
     try:
-        rows = _stream_rows(folder / "trials.csv", TRIALS_TABLE, finished)
+        rows = _stream_rows(folder / "trials.csv", trials_layout(folder), finished)
         counts = _stream_rows(folder / "kinds.csv", KINDS_TABLE, finished)
         frames = make_frames(rows, counts, compact and is_large)
     except IrregularTableError:

@@ -12,6 +12,7 @@ from bench._support.shell_commands import format_command
 from bench._support.text_files import check_nesting, explain_json, to_utf8
 from bench.errors import BadInputError, reading
 from bench.runs.storage.csv_values import InvalidCellError, cell_type
+from bench.runs.storage.lost_points import list_maxima
 from bench.runs.storage.manifest import Manifest
 from bench.runs.storage.rerun_commands import format_resume
 from bench.runs.storage.rounded_seeds import may_be_rounded, restore_seeds
@@ -117,6 +118,7 @@ TRIALS_TABLE = Layout(
     optional=OPTIONAL_COLUMNS,
     convert=_convert_row,
     identify=attrgetter("trial", "run", "algorithm", "n", "fault", "seed"),
+    floats=dict.fromkeys(name for name, kind in ROW_KINDS.items() if kind is float),
 )
 KINDS_TABLE = Layout(
     kinds=_list_kinds(KindCount),
@@ -134,6 +136,11 @@ def _read_manifest_or_empty(folder: Path) -> Manifest:
         return Manifest()
 
 
+def trials_layout(folder: Path) -> Layout[Trial | SystemTrial]:
+    """Return the layout of a run's `trials.csv`, with what its manifest says about the numbers."""
+    return TRIALS_TABLE._replace(maxima=list_maxima(_read_manifest_or_empty(folder)))
+
+
 def _count_finished(folder: Path) -> int:
     """Return how many trials a finished run had, or 0 if it is unfinished.
 
@@ -146,7 +153,7 @@ def _count_finished(folder: Path) -> int:
 def read_rows(folder: Path) -> list[Trial | SystemTrial]:
     """Read the finished trials of a run in stored order."""
     path = folder / "trials.csv"
-    rows = read_table(path, TRIALS_TABLE, whole=_count_finished(folder) > 0)
+    rows = read_table(path, trials_layout(folder), whole=_count_finished(folder) > 0)
     if any(may_be_rounded(row.seed) for row in rows):
         with reading(f"cannot read {str(path)!r}"):
             rows = restore_seeds(rows, _read_manifest_or_empty(folder))
@@ -176,7 +183,7 @@ def check_readable(folder: Path, every_cell: bool = False) -> None:
     """
     there = _count_finished(folder)
     whole = there > 0
-    trials = scan_table(folder / "trials.csv", TRIALS_TABLE, whole)
+    trials = scan_table(folder / "trials.csv", trials_layout(folder), whole)
     # To run its trials again loses nothing, but a page with fewer would replace one with all
     if len(trials.rows) + len(trials.problems) < there and not every_cell:
         again = format_resume(folder, read_manifest(folder))

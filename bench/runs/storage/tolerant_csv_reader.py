@@ -17,6 +17,7 @@ from bench._support.escaping import unescape_csv
 from bench._support.text_files import to_utf8
 from bench.errors import BadInputError
 from bench.runs.storage.csv_values import KIND_NAMES, InvalidCellError, parse_cell
+from bench.runs.storage.lost_points import LostPointError, check_maxima, check_notation
 
 Item = TypeVar("Item", bound=msgspec.Struct)
 NOWAIT = getattr(os, "O_NONBLOCK", 0)  # Windows has no pipes among its files
@@ -34,6 +35,8 @@ class Layout(NamedTuple, Generic[Item]):
     optional: Collection[str]
     convert: Callable[[dict[str, Any]], Item]  # from cells by column, without the empty ones
     identify: Callable[[Item], Hashable]  # rows with equal keys count once
+    floats: Collection[str] = ()  # the columns of that type
+    maxima: Mapping[str, float] = {}  # of some of those, as the manifest has them
 
 
 class Header(NamedTuple):
@@ -123,6 +126,8 @@ def scan_table(path: Path, layout: Layout[Item], whole: bool) -> StoredTable[Ite
     for number, line in lines:
         try:
             row, wrong = parse_line(line, header, layout)
+        except LostPointError as error:
+            raise BadInputError(f"cannot read {str(path)!r}: line {number}: {error}") from None
         except (ValueError, csv.Error) as error:
             # Half of a line that an editor has closed
             is_half = not has_end and (number, line) == lines[-1]
@@ -183,7 +188,7 @@ def parse_line(
 ) -> tuple[Item, list[InvalidCellError]]:
     """Parse one line into a row, and list the optional cells that were invalid.
 
-    An unreadable line raises ValueError or `csv.Error`.
+    An unreadable line raises ValueError or `csv.Error`, and one with a wrong scale LostPointError.
     """
     (texts,) = csv.reader(
         [line.decode()], delimiter=header.delimiter, strict=True, skipinitialspace=True
@@ -195,6 +200,16 @@ def parse_line(
         text = text.strip()
         if name and text:
             cells[name] = unescape_csv(text) if text[0] == "'" else text
+    check_notation(cells, (name for name in layout.floats if name not in layout.maxima))
+    row, wrong = convert_cells(cells, header, layout)
+    check_maxima(row, layout.maxima)
+    return row, wrong
+
+
+def convert_cells(
+    cells: dict[str, Any], header: Header, layout: Layout[Item]
+) -> tuple[Item, list[InvalidCellError]]:
+    """Convert the non-empty cells of a line into a row, and list the invalid optional ones."""
     # Fast path for a line as this suite wrote it
     if header.delimiter == ",":
         try:

@@ -5,6 +5,7 @@ Rows are appended as trials finish, so a crash loses none that were written.
 
 import csv
 import io
+import math
 import os
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
@@ -14,7 +15,7 @@ from typing import Any
 import msgspec
 
 from bench._support.atomic_write import append_to_file, make_folder, move_to_backup, replace_file
-from bench._support.escaping import escape_csv
+from bench._support.escaping import escape_csv, pad_decimals
 from bench._support.host.platforms import IS_WINDOWS
 from bench.engines.base.node_state_history import replay_states
 from bench.errors import BadInputError
@@ -23,6 +24,7 @@ from bench.runs.storage.manifest import Manifest
 from bench.runs.storage.reader import (
     KIND_COLUMNS,
     LIST_COLUMNS,
+    TRIALS_TABLE,
     check_readable,
     events_path,
     read_kinds,
@@ -59,6 +61,8 @@ def _row_line(row: Row) -> bytes:
         if cell and column in LIST_COLUMNS:
             # Spreadsheets would take 1,234 for one number
             cell = cell.replace(",", ", ")
+        elif cell is not None and column in TRIALS_TABLE.floats:
+            cell = pad_decimals(str(float(cell)))
         cells.append(cell)
     return _line(cells)
 
@@ -223,14 +227,25 @@ class Run:
         """Replace both tables."""
         kind_lines = [_line(KIND_COLUMNS), *map(_kind_line, kinds)]
         _replace_table(self.folder / "kinds.csv", kind_lines)
-        row_lines = [_line(COLUMNS), *map(_row_line, rows)]
+        self.manifest.maxima = {}
+        row_lines = [_line(COLUMNS), *map(self.encode_row, rows)]
         _replace_table(self.folder / "trials.csv", row_lines)
+
+    def encode_row(self, row: Row) -> bytes:
+        """Return the line of a row, and note its numbers in the manifest."""
+        maxima = self.manifest.maxima
+        for column in TRIALS_TABLE.floats:
+            value = getattr(row, column, None)
+            if value is not None and maxima.get(column, -math.inf) < value < math.inf:
+                maxima[column] = float(value)
+        return _row_line(row)
 
     def fill(self, rows: Iterable[Row], kinds: Iterable[KindCount], logs: Iterable[Log]) -> None:
         """Store what other runs hold, in a new one."""
         for log in logs:
             replace_file(events_path(self.folder, log.trial), encode_events(log))
         self.write_tables(rows, kinds)
+        self.write_manifest()
 
     def append(self, row: Row, kinds: list[KindCount], log: Log | None = None) -> None:
         """Store a finished trial, with its events if they are kept."""
@@ -239,7 +254,7 @@ class Run:
         kind_lines = b"".join(map(_kind_line, kinds))
         append_to_file(self.folder / "kinds.csv", kind_lines)
         # Last, because this makes the trial count
-        append_to_file(self.folder / "trials.csv", _row_line(row))
+        append_to_file(self.folder / "trials.csv", self.encode_row(row))
         self.done[row.trial] = None
 
     def store_events(self, log: Log) -> None:

@@ -11,6 +11,7 @@ from typing import Any
 import msgspec
 
 import bench._support.ci_output as ci
+from bench._support.escaping import pad_decimals
 from bench._support.text_tables import as_markdown, make_table
 from bench._support.verdict import Decision, Verdict
 from bench.services.probe.failover_measurements import FaultFinding
@@ -106,7 +107,7 @@ def write_timeline(path: Path, named: Sequence[tuple[str, FaultFinding]]) -> Non
                 if it.end is not None:
                     events.append((it.end, it.who, "stop", it.term))
             for when, who, event, term in sorted(events, key=lambda event: event[0]):
-                writer.writerow((name, f"{when:.3f}", who + 1, event, term))
+                writer.writerow((name, pad_decimals(f"{when:.3f}"), who + 1, event, term))
 
 
 def write_junit(path: Path, entries: Sequence[Entry], notes: Sequence[str] = ()) -> None:
