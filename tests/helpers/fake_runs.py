@@ -13,6 +13,7 @@ import msgspec
 from algorithms import ALGORITHMS
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
+from bench.runs.storage.reader import TRIALS_TABLE
 from bench.trial.row import COLUMNS, SCHEMA, SystemTrial, Trial
 
 KINDS = {
@@ -40,6 +41,12 @@ def make_trial(number: int, algorithm: str = "bully", n: int = 8, fault: str = "
     return msgspec.structs.replace(row, **changes)
 
 
+def get_cell(row: Trial | SystemTrial, column: str) -> Any:
+    """A value as a run stores it: a time of 3 s is 3.0."""
+    value = getattr(row, column, None)
+    return float(value) if type(value) is int and column in TRIALS_TABLE.floats else value
+
+
 def write_run(folder: Path, rows: Sequence[Trial | SystemTrial], **manifest: Any) -> Path:
     """A run's folder, written with plain csv and json."""
     folder.mkdir(parents=True)
@@ -47,7 +54,7 @@ def write_run(folder: Path, rows: Sequence[Trial | SystemTrial], **manifest: Any
     with (folder / "trials.csv").open("w", newline="") as file:
         writer = csv.writer(file)
         writer.writerow(COLUMNS)
-        writer.writerows([getattr(row, column, None) for column in COLUMNS] for row in rows)
+        writer.writerows([get_cell(row, column) for column in COLUMNS] for row in rows)
     with (folder / "kinds.csv").open("w", newline="") as file:
         writer = csv.writer(file)
         writer.writerow(("trial", "kind", "class", "count", "bytes"))
