@@ -91,7 +91,8 @@ class Markdown:
         parts = [re.sub(r"\\(.)", r"\1", part.replace("**", "<b>")) for part in list_markdown_parts(results)[1:]]
         self.findings = [line[2:] for part in parts if part.startswith("- ") for line in part.splitlines()]
         self.warnings = "" if parts[0].startswith(("- ", "| ")) else parts[0]
-        self.alarms = re.sub(r"Of the run's .*?\)\.", "", self.warnings)  # without the tally of failed trials
+        tally = r"Of the run's .*?\)(; the horizon stopped [\d,]+)?\."  # of failed trials
+        self.alarms = re.sub(tally, "", self.warnings)
         self.tables = [part for part in parts if part.startswith("| ")]
         self.notes = parts[-1]
         # The tables of one size; a sweep may have only those along its axis
