@@ -216,8 +216,8 @@ def join_grids(grids: Sequence[Settings], project: bool, brief: bool = False) ->
 
 
 def without_layout(settings: Settings) -> Settings:
-    """Return settings without the keys that arrange the report, or that no option sets."""
-    unset: dict[str, Any] = {"section": "", "routed": False, "declared": {}}
+    """Return settings without the keys that no option sets, and that a resumed run keeps."""
+    unset: dict[str, Any] = {"section": "", "routed": False, "declared": {}, "old_horizon": False}
     grids = [msgspec.structs.replace(grid, **unset) for grid in settings.grids]
     return join_grids(grids, settings.project)
 
@@ -447,7 +447,7 @@ def settings_of(manifest: Manifest, named: str) -> Settings:
 def options_of(settings: Settings) -> dict[str, Any]:
     """Return the options that `make_settings` turns into `settings`."""
     options: dict[str, Any] = msgspec.to_builtins(settings)
-    del options["profile"], options["old_rules"], options["declared"]
+    del options["profile"], options["old_rules"], options["old_horizon"], options["declared"]
     if not options.pop("routed") and settings.topology == "grid":
         del options["topology"]
     # The best and the worst ids bring their own initiators, unless the option is given

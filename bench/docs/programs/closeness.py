@@ -1,7 +1,7 @@
 # closeness.py: the node with the shortest paths to all others leads
 from heapq import heappop, heappush
 
-from election_bench import Announcement, Message, Model, Node, Port
+from election_bench import Message, Model, Node, Port
 
 
 class Links(Message, frozen=True):
@@ -9,16 +9,12 @@ class Links(Message, frozen=True):
     delays: tuple[tuple[int, float], ...]  # each neighbour's id, and the delay of the link
 
 
-class Winner(Announcement, frozen=True):
-    id: int
-
-
 class Closeness(Node):
     model = Model("any", "asynchronous", "reliable", "none", knows=("n", "neighbours", "delays"))
-    messages = (Links, Winner)
+    messages = (Links,)
 
     def init(self) -> None:
-        self.known = {}  # the links of each node that it has heard of
+        self.known: set[Links] = set()
 
     def on_start(self) -> None:
         self.learn(None, Links(self.id, tuple(self.view.delays.items())))
@@ -28,30 +24,24 @@ class Closeness(Node):
         self.learn(port, msg)
 
     def learn(self, source: Port | None, msg: Links) -> None:
-        if msg.node in self.known:
+        if msg in self.known:
             return
-        self.known[msg.node] = msg.delays
-        self.flood(source, msg)
-        if len(self.known) == self.n and self.id == max(self.known):  # one node decides
-            self.on_winner(None, Winner(min(sorted(self.known), key=self.sum_paths)))
-
-    def on_winner(self, port: Port | None, msg: Winner) -> None:
-        if self.leader is None:
-            self.elect(msg.id)
-            self.flood(port, msg)
-
-    def flood(self, source: Port | None, msg: Message) -> None:
+        self.known.add(msg)
         for port in self.ports:
             if port != source:
                 self.send(port, msg)
+        if len(self.known) == self.n:
+            graph = {links.node: links.delays for links in self.known}
+            self.elect(min(sorted(graph), key=lambda node: sum_paths(graph, node)))
 
-    def sum_paths(self, start: int) -> float:
-        """Add up the shortest paths from a node to all others, by Dijkstra's method."""
-        lengths, queue = {}, [(0.0, start)]
-        while queue:
-            length, node = heappop(queue)
-            if node not in lengths:
-                lengths[node] = length
-                for neighbour, delay in self.known[node]:
-                    heappush(queue, (length + delay, neighbour))
-        return sum(lengths.values())
+
+def sum_paths(graph: dict, start: int) -> float:
+    """Add up the shortest paths from a node to all others, by Dijkstra's method."""
+    lengths, queue = {}, [(0.0, start)]
+    while queue:
+        length, node = heappop(queue)
+        if node not in lengths:
+            lengths[node] = length
+            for neighbour, delay in graph[node]:
+                heappush(queue, (length + delay, neighbour))
+    return sum(lengths.values())

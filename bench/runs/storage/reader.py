@@ -15,6 +15,7 @@ from bench._support.shell_commands import format_command
 from bench._support.text_files import check_nesting, explain_json, to_utf8
 from bench.errors import BadInputError, reading
 from bench.runs.storage.csv_values import InvalidCellError, cell_type
+from bench.runs.storage.lost_points import list_maxima
 from bench.runs.storage.manifest import Manifest
 from bench.runs.storage.rerun_commands import format_resume
 from bench.runs.storage.rounded_seeds import may_be_rounded, restore_seeds
@@ -121,6 +122,7 @@ TRIALS_TABLE = Layout(
     optional=OPTIONAL_COLUMNS,
     convert=_convert_row,
     identify=attrgetter("trial", "run", "algorithm", "n", "fault", "seed"),
+    floats=dict.fromkeys(name for name, kind in ROW_KINDS.items() if kind is float),
 )
 KINDS_TABLE = Layout(
     kinds=_list_kinds(KindCount),
@@ -139,12 +141,14 @@ def _read_manifest_or_empty(folder: Path) -> Manifest:
 
 
 def read_trials_layout(folder: Path) -> Layout[Trial | SystemTrial]:
-    """Return the layout of a run's `trials.csv`, which has a column for each node property."""
-    columns = _read_manifest_or_empty(folder).list_property_columns()
+    """Return the layout of a run's `trials.csv`, with the manifest's maxima and node properties."""
+    manifest = _read_manifest_or_empty(folder)
+    layout = TRIALS_TABLE._replace(maxima=list_maxima(manifest))
+    columns = manifest.list_property_columns()
     if not columns:
-        return TRIALS_TABLE
+        return layout
     kinds = ROW_KINDS | dict.fromkeys(columns, float)
-    return TRIALS_TABLE._replace(kinds=kinds, convert=partial(_convert_with_values, columns))
+    return layout._replace(kinds=kinds, convert=partial(_convert_with_values, columns))
 
 
 def _convert_with_values(columns: Iterable[str], cells: dict[str, Any]) -> Trial | SystemTrial:
