@@ -4,15 +4,12 @@ The work only notes where it is. A thread prints that, if the command has asked 
 """
 
 import os
-import signal
-import threading
 import time
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from typing import TypeVar
 
-from bench._support.host.fork import HARMLESS_THREADS
-from bench._support.host.platforms import IS_WINDOWS
+from bench._support.host.background_thread import repeating
 
 Item = TypeVar("Item")
 PROGRESS_INTERVAL = 20.0  # seconds between two lines
@@ -38,25 +35,12 @@ def progress_by_clock() -> Iterator[None]:
     """Print the latest note every `PROGRESS_INTERVAL`."""
     note_progress("working")
     began = time.monotonic()
-    ended = threading.Event()
 
-    def keep_printing() -> None:
-        # Otherwise this thread would take the signals that the main one holds back
-        if not IS_WINDOWS:
-            signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())
-        while not ended.wait(PROGRESS_INTERVAL):
-            line = f"after {time.monotonic() - began:.0f} s: {_latest}\n"
-            # Not through sys.stderr, whose lock a forked process could inherit while it is held
-            with suppress(OSError):
-                os.write(2, line.encode())
+    def print_note() -> None:
+        line = f"after {time.monotonic() - began:.0f} s: {_latest}\n"
+        # Not through sys.stderr, whose lock a forked process could inherit while it is held
+        with suppress(OSError):
+            os.write(2, line.encode())
 
-    thread = threading.Thread(target=keep_printing, daemon=True)
-    thread.start()
-    assert thread.ident is not None
-    HARMLESS_THREADS.add(thread.ident)
-    try:
+    with repeating(print_note, PROGRESS_INTERVAL):
         yield
-    finally:
-        ended.set()
-        thread.join()
-        HARMLESS_THREADS.discard(thread.ident)

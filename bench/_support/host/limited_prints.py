@@ -4,15 +4,12 @@ A check runs each handler thousands of times, so one `print` would bury its verd
 """
 
 import os
-import signal
 import sys
-import threading
 from collections.abc import Iterator
 from contextlib import contextmanager, redirect_stderr, redirect_stdout, suppress
 from typing import Any, TextIO, cast
 
-from bench._support.host.fork import HARMLESS_THREADS
-from bench._support.host.platforms import IS_WINDOWS
+from bench._support.host.background_thread import BackgroundThread
 
 SHOWN_LINES = 20
 MAX_LINE_BYTES = 2000  # what follows is the next line
@@ -29,14 +26,9 @@ class PrintLimiter:
         self.reader = os.fdopen(read_end, "rb")
         self.writer = os.fdopen(write_end, "w", 1, encoding="utf-8", errors="backslashreplace")
         self.lines = 0
-        self.thread = threading.Thread(target=self.copy_first_lines, daemon=True)
-        self.thread.start()
-        HARMLESS_THREADS.add(cast(int, self.thread.ident))
+        self.thread = BackgroundThread(self.copy_first_lines)
 
     def copy_first_lines(self) -> None:
-        # Otherwise this thread would take the signals that the main one holds back
-        if not IS_WINDOWS:
-            signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())
         while line := self.reader.readline(MAX_LINE_BYTES):
             if line == END_MARK:
                 return
@@ -51,7 +43,6 @@ class PrintLimiter:
         self.writer.flush()
         os.write(self.writer.fileno(), b"\n" + END_MARK)
         self.thread.join()
-        HARMLESS_THREADS.discard(cast(int, self.thread.ident))
         self.writer.close()
         self.reader.close()
         if self.lines > SHOWN_LINES:

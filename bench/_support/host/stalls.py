@@ -1,11 +1,9 @@
 """Measure for how long this process did not run, as in a paused container or virtual machine."""
 
-import signal
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from bench._support.host.fork import HARMLESS_THREADS
 from bench._support.host.platforms import IS_LINUX, IS_WINDOWS
 
 MACHINE_STALLED = "this machine stood still"
@@ -67,26 +65,11 @@ class StallMeter:
 @contextmanager
 def watch_stalls() -> Iterator[StallMeter]:
     """Yield a meter that a thread keeps ticking, so that the caller may block."""
-    import threading  # node processes never need it
+    from bench._support.host.background_thread import repeating  # node processes never need it
 
     meter = StallMeter()
-    ended = threading.Event()
-
-    def keep_ticking() -> None:
-        # Otherwise this thread would take the signals that the main one holds back
-        if not IS_WINDOWS:
-            signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())
-        while not ended.wait(TICK):
-            meter.tick(TICK)
-        meter.tick(TICK)
-
-    thread = threading.Thread(target=keep_ticking, daemon=True)
-    thread.start()
-    assert thread.ident is not None
-    HARMLESS_THREADS.add(thread.ident)
     try:
-        yield meter
+        with repeating(lambda: meter.tick(TICK), TICK):
+            yield meter
     finally:
-        ended.set()
-        thread.join()
-        HARMLESS_THREADS.discard(thread.ident)
+        meter.tick(TICK)
