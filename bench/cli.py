@@ -107,20 +107,14 @@ def list_(what: str, markdown: bool, as_json: bool) -> None:
 
 SEED_HELP = "Seed of all randomness.  [default: 1]"
 IDS_HELP = (
-    "ascending, descending, best (fewest messages), worst, or 3,1,2. "
-    "Best and worst are searched, unless the algorithm declares them. "
-    "A run also takes several, such as best,worst.  [default: random]"
+    "ascending, descending, best (fewest messages), worst, 3,1,2, or a list such as best,worst. "
+    "Extremes are searched unless declared.  [default: random]"
 )
 TOPOLOGY_HELP = (
-    "The network: a GraphML, GML or CSV file, links such as 0-1/1-2, or grid, torus, hypercube, "
-    "tree, line, star, ring, random regular, geometric:R, erdos-renyi:P, barabasi-albert:M. "
-    "Algorithms for rings or complete graphs run on it as overlays.  "
-    "[default: their own links, and a grid for the others]"
+    "A GraphML, GML or CSV file, 0-1/1-2, or a family such as torus or geometric:0.35. "
+    "If given, all run on it.  [default: grid]"
 )
-PROPERTY_HELP = (
-    "A number that each node has: battery=20/90/50 by position, battery=uniform:10:100, or battery "
-    "for that node attribute of the graph. Adds the column leader_battery. May be repeated."
-)
+PROPERTY_HELP = "A number for each node: battery=20/90/50 or battery=uniform:10:100."
 RESULTS_HELP = "Directory of the results.  [default: results/<time>]"
 port_option = one_option(
     "--port", type=click.IntRange(1, 65535), help="Port of the page.  [default: any free one]"
@@ -170,7 +164,7 @@ no_browser_option = click.option("--no-browser", is_flag=True, help="Only print 
 @one_option(
     "--cores",
     metavar="N",
-    help="Simulate CPU time on N shared cores, or on one core per node with `each`.",
+    help="Simulate CPU time on N shared cores, or one per node with `each`.",
 )
 @one_option("--costs", metavar="RUN", help="With --cores, take the CPU costs from this run.")
 @click.option("--project", is_flag=True, help="Also estimate the latency on real clusters.")

@@ -112,7 +112,7 @@ def param_option(example: str) -> Decorator:
 
 def property_option(help: str) -> Decorator:
     """Create `--property`, which gives the nodes their values of a property."""
-    return list_option("--property", "--properties", "properties", metavar="NAME=VALUES", help=help)
+    return list_option("--property", "properties", metavar="NAME=VALUES", help=help)
 
 
 def json_option(help: str) -> Decorator:

@@ -259,11 +259,16 @@ OPTIONS = {
 }
 
 
+def name_flag(option: str) -> str:
+    """Return the flag of an option. Each `--property` gives one of the `properties`."""
+    return "--property" if option == "properties" else f"--{option}"
+
+
 def parse_options(given: Mapping[str, Any]) -> Options:
     """Validate and convert options, keyed by long name, each a string, a number or a list."""
     parsed = {}
     for name, value in given.items():
-        with reading(f"--{name}"):
+        with reading(name_flag(name)):
             parsed[name] = OPTIONS[name].parse(value)
     return cast(Options, parsed)
 

@@ -29,6 +29,7 @@ from bench.runs.graph_checks import check_against_graphs
 from bench.runs.parse_options import (
     is_algorithm,
     known_names,
+    name_flag,
     parse_assignments,
     parse_options,
     read_algorithms,
@@ -345,7 +346,7 @@ def check_supported(options: Options, name: str, engines: Iterable[Engine]) -> N
                 raise BadInputError(
                     f"--{option}: it applies only to the simulator; add -e simulate"
                 )
-            raise BadInputError(f"--{option}: {name} has no such option; leave it out")
+            raise BadInputError(f"{name_flag(option)}: {name} has no such option; leave it out")
 
 
 def check_faults_apply(plans: Iterable[Faults], kinds: Collection[str]) -> None:
@@ -507,4 +508,4 @@ def check_resumed(settings: Settings, options: dict[str, Any], profile: str | No
             # These fields are no options
             is_derived = field in ("also", "parameters")
             option = next(iter(options), "profile") if is_derived else field
-            raise BadInputError(f"--{option}: {differs}")
+            raise BadInputError(f"{name_flag(option)}: {differs}")

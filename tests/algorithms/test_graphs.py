@@ -15,7 +15,7 @@ from bench.regress.oracle.theorem_check import check_trial
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import make_settings
 from bench.trial.network.graph import Graph
-from bench.trial.network.graph_families import GRAPHS
+from bench.trial.network.graph_families import GRAPHS, build_graph
 from bench.trial.network.topology import get_graph, graphs_of
 from bench.trial.row import make_row
 from bench.trial.scenario import Scenario
@@ -48,8 +48,7 @@ def test_a_random_regular_graph_comes_from_its_seed(n: int) -> None:
         assert {len(peers) for peers in neighbours} == {4}
         assert all(position not in peers for position, peers in enumerate(neighbours))
         assert len(Graph(n, [(p, q) for p in range(n) for q in neighbours[p]]).reach(0)) == n
-    get_graph.cache_clear()
-    assert graphs == [get_graph("random regular", n, seed).neighbours for seed in range(20)]
+    assert graphs == [build_graph("random regular", n, seed).neighbours for seed in range(20)]
     assert n == 5 or any(graph != graphs[0] for graph in graphs)
 
 
@@ -147,7 +146,7 @@ def test_the_topology_of_a_run() -> None:
         ({"topology": "torus", "nodes": "16,14"}, "a torus cannot have 14 nodes; it has"),
         ({"topology": "hypercube", "nodes": "12"}, "a hypercube cannot have 12 nodes; it has a power of two"),
         ({"topology": "random regular", "nodes": "4"}, "a 4-regular graph cannot have 4 nodes; it has at least 5"),
-        ({"algorithms": "bully", "topology": "torus"}, "bully has its own topology"),
+        ({"algorithms": "bully", "topology": "torus", "nodes": "14"}, "a torus cannot have 14 nodes"),
     ):
         with pytest.raises(BadInputError, match=f"^--topology: {says}"):
             make_settings(options(**given), "")

@@ -34,6 +34,7 @@ VALUES = {
     "--initiators": ("one", "0"),
     "--dead": ("1", "2"),
     "--topology": ("torus", "hypercube"),
+    "--property": ("battery=20", "battery=uniform:10:100"),
     "--port": ("8000", "8001"),
     "--param": ("bully.coordinator=lower", "bully.coordinator=all"),
     "--detector": ("heartbeat:period=90ms,timeout=1s", "heartbeat"),
@@ -136,7 +137,7 @@ OPTIONS = {
     if (name, option.opts[-1]) != ("tune", "--param")  # which is merged later, by the code of `run`
 }
 LISTS = ("--algorithms", "--nodes", "--faults", "--ids", "--initiators", "--dead", "--timeouts", "--pauses")
-LISTS += ("--export", "--where")
+LISTS += ("--export", "--where", "--property")
 
 
 @pytest.fixture
@@ -217,7 +218,8 @@ def test_each_form_of_an_option_means_the_same_or_is_refused_in_a_line(understan
         assert " given twice, as " in both
         assert both.startswith(name)
     loud = understand(command, name, one.upper())
-    assert isinstance(loud, str) or loud == meant or one.upper() in repr(loud)
+    own_word = one.partition("=")[0] if name == "--property" else one  # the name of an attribute has a case
+    assert isinstance(loud, str) or loud == meant or own_word.upper() in repr(loud)
     if name in PATHS and name not in ("--profile", "--conformance"):
         assert f"{os.environ['HOME']}/x.svg" in repr(understand(command, f"{name}=~/x.svg"))
     assert isinstance(understand(command, name, ""), str) or name in EMPTY or command in ("verify", "play")

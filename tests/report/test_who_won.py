@@ -9,9 +9,11 @@ from bench.report.data.winners import count_wins, select_one_graph
 from bench.report.plots.drawing.graph_layout import lay_out
 from bench.report.plots.render import list_figures
 from bench.report.plots.who_won import plot_wins_by_node
+from bench.report.table.findings import list_findings
 from bench.report.table.questions import list_sweep_tables
 from bench.report.table.sheets import list_sheets
 from bench.report.text_blocks import list_blocks
+from bench.trial.network.topology import get_graph
 
 SIMULATED = {"engine": "simulate", "faults": "none", "algorithms": "flood_max,bully,raft"}
 
@@ -40,7 +42,15 @@ def test_the_scorecard_has_the_winners_measures_beside_the_messages(star):
     assert not any(cell.is_best for cell in section.columns[battery].values())
     assert "graph star" in sheet.conditions
     for text in (sheet.conditions, read_texts(star)):
-        assert "Bully and Raft (complete graph) run as overlays" in text
+        assert "Bully and Raft need a complete graph, so they run as overlays" in text
+
+
+def test_the_first_finding_names_the_winner_and_the_yardsticks(star):
+    topic, text = list_findings(star.textbook)[0]
+    assert topic == "Who won"
+    assert "Bully elected node 0 in 12 of 12 trials" in text
+    # A leaf is 6, 12 and 12 ms from the others, so the mean of all four nodes is (6 + 3 * 10) / 4
+    assert "6.00 ms (node 0), and a random node has 9.00 ms" in text
 
 
 def test_the_plots_begin_with_them(star):
@@ -81,6 +91,7 @@ def test_graphs_of_many_links_have_short_names_and_stay_apart(tmp_path):
 
 @pytest.mark.parametrize(("name", "n"), [("line", 2), ("ring", 8), ("grid", 9), ("star", 6)])
 def test_a_layout_draws_links_of_about_one_length(name, n):
-    graph = lay_out(name, n)
-    lengths = [np.linalg.norm(graph.points[a] - graph.points[b]) for a, b in graph.links]
+    graph = get_graph(name, n, 0)
+    points = lay_out(graph, None)
+    lengths = [np.linalg.norm(points[a] - points[b]) for a, peers in enumerate(graph.neighbours) for b in peers]
     assert lengths == pytest.approx([1] * len(lengths), abs=0.2)

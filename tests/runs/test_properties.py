@@ -188,7 +188,7 @@ def test_a_trial_replays_with_its_values(tmp_path):
 def test_a_run_resumes_only_with_its_values():
     settings = choose_settings(BASE, "")
     check_resumed(settings, {"properties": "battery=20.0,90,50"}, None)
-    with pytest.raises(BadInputError, match="--properties: it differs"):
+    with pytest.raises(BadInputError, match="--property: it differs"):
         check_resumed(settings, {"properties": "battery=20/90/51"}, None)
 
 

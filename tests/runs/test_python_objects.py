@@ -10,8 +10,9 @@ import pytest
 from bench.api import format_options
 from bench.runs.python_objects import register_objects
 from bench.runs.single_trial import single_trial_settings
+from bench.trial.network.graph_families import is_family
 from bench.trial.network.latency import forget_measurements, get_given_graph, get_measurement, is_model
-from bench.trial.network.topology import names_graph
+from bench.trial.network.topology import LINKS
 from tests.helpers.commands import bench
 
 TRIPS = ((0, 40, 240), (40, 0, 220), (240, 220, 0))
@@ -61,7 +62,8 @@ def test_a_name_is_no_model_and_no_family(title, stem):
     forget_measurements()
     assert re.fullmatch(stem + "-[0-9a-f]{8}", name)
     assert not is_model(name)
-    assert not names_graph(name)
+    assert not is_family(name)
+    assert not LINKS.fullmatch(name)
 
 
 @pytest.mark.parametrize(

@@ -305,6 +305,14 @@ def the_highest_id_goes_around_a_ring() -> tuple[Columns, Columns]:
 
 
 @written
+def bully_runs_as_an_overlay_on_a_line() -> tuple[Columns, Columns]:
+    given = {"topology": "line", "routed": True, "latency": "6ms"}
+    scenario = Scenario(algorithm="bully", ids=(1, 4, 2, 3), seed=1, delta=0.02, horizon=9, **given)
+    row, _ = make_row(Simulate().run(scenario), scenario, "written", 0, 0, "simulate")
+    return asdict(row), {"overlay": "complete", "leader_position": 1, "leader_distance_s": (6 + 6 + 12) / 3e3}
+
+
+@written
 def two_hosts_answer_a_probe_of_their_clocks() -> tuple[Columns, Columns]:
     offsets = [Offset(0, 2 * MS), Offset(50 * MS, 56 * MS)]  # each estimate is off by at most half of its span
     return {"clock_error_s": bound_error(offsets, offsets) / 1e9}, {"clock_error_s": 0.001 + 0.003}

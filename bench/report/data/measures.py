@@ -47,7 +47,8 @@ class Measure:
     counts_failures: bool = False  # whether a trial that failed has it, too; it may be infinite
     compute: Compute | None = None  # if it is no column
     is_user_defined: bool = False  # then it may be a time in any unit
-    is_cost: bool = True  # whether less is better; otherwise no cell is marked as the best
+    # Those of its `stages` in which no cell is marked as the best
+    unranked: tuple[Stage, ...] = ()
 
     @property
     def key(self) -> str:
@@ -220,8 +221,10 @@ LEADER_DISTANCE = Measure(
     name="Leader distance",
     column="leader_distance_s",
     unit="ms",
-    note="The mean one-way delay of the shortest paths from the leader to the other live nodes.",
+    note="The mean one-way delay of the shortest paths from the leader to the other live nodes. A "
+    "crash removes each algorithm's own leader, so each is left with another graph.",
     stages=MESSAGES.stages,
+    unranked=(Stage.LEADER_CRASH,),
 )
 
 OUTAGE = Measure(
@@ -329,7 +332,7 @@ def measure_property(column: str) -> Measure:
         unit=f"leader {name}",
         note=f"The {name} of the node that won, whether or not the algorithm reads it.",
         stages=MESSAGES.stages,
-        is_cost=False,
+        unranked=MESSAGES.stages,  # more of it may be better or worse
     )
 
 

@@ -1,6 +1,6 @@
 """Plot who won: a measure of the leader, and the graph with each node's fraction of wins."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 import numpy as np
@@ -12,12 +12,11 @@ from matplotlib.patheffects import withStroke
 
 from bench.report.data.measures import Measure
 from bench.report.data.results import Results
-from bench.report.data.winners import count_wins, list_winner_measures
-from bench.report.plots.drawing.graph_layout import DrawnGraph, lay_out
+from bench.report.data.winners import count_wins, get_one_graph, label_nodes, list_winner_measures
+from bench.report.plots.drawing.graph_layout import Points, lay_out
 from bench.report.plots.drawing.layout import (
     Margins,
     add_tooltips,
-    describe_conditions,
     make_panel_figure,
 )
 from bench.report.plots.drawing.page_figure import CAPTION, MAX_PANELS, plot_table
@@ -27,15 +26,17 @@ from bench.report.plots.drawing.style import (
     in_report_style,
     report_figure,
 )
+from bench.report.table.captions import format_caption
 from bench.report.table.questions import tabulate_by_size
 from bench.report.table.sections import order_algorithms
 from bench.trace.figure_style_and_save import GREY
-from bench.trial.network.measurements import GivenGraph
+from bench.trial.format_names_and_units import format_trial_counts
+from bench.trial.network.graph import Graph
 from bench.trial.network.topology import shorten
 
 PANEL = (4.6, 3.2)
 MARGINS = Margins(left=0.2, below=0.1, right=0.2, above=0.36)
-WINNER_AREA = 700  # square points, of a node that wins every trial
+WINNER_AREA = 500  # square points, of a node that wins every trial
 MAX_LABELLED_NODES = 12  # of a larger graph, only those that win most often have a label
 MAX_LABELLED_WINNERS = 5
 MAX_LABEL_LENGTH = 18
@@ -49,9 +50,15 @@ def list_winner_figures(results: Results) -> Iterator[FigureSpec]:
 
 
 def _make_spec(measure: Measure) -> FigureSpec:
-    plot = in_report_style(lambda results: plot_table(tabulate_by_size(results, [measure])))
+    def plot_measure(results: Results) -> Figure:
+        table = tabulate_by_size(results, [measure])
+        figure = plot_table(table, subtitle=f"{measure.note} {CAPTION} {format_caption(table)}")
+        figure.key.append(f"{measure.name}: {measure.note}")
+        return figure
+
+    plot = in_report_style(plot_measure)
     plot.__name__ = f"plot_{measure.column.removesuffix('_s')}_by_n"
-    return FigureSpec(plot, "main", f"{measure.note} {CAPTION}", "", rank=1)
+    return FigureSpec(plot, "main", CAPTION, "", rank=1)
 
 
 @report_figure(
@@ -60,50 +67,54 @@ def _make_spec(measure: Measure) -> FigureSpec:
 def plot_wins_by_node(results: Results) -> Figure:
     """Draw the graph once for each algorithm, with the fraction of trials that each node won."""
     first = results.trials.iloc[0]
-    given = results.metadata.measurements.get(first["topology"])
-    graph = lay_out(given if isinstance(given, GivenGraph) else first["topology"], int(first["n"]))
+    graph, given = get_one_graph(results)
+    points = lay_out(graph, given)
+    labels = label_nodes(results)
     names = order_algorithms(results)[:MAX_PANELS]
     title = f"Who won on {shorten(first['topology'])}: {results.conditions(first['fault']).heading}"
-    subtitle = describe_conditions(results, "fraction of trials that each node won", count="valid")
+    trials = format_trial_counts(results.valid["algorithm"].value_counts())
+    subtitle = f"The fraction of {trials} that each node won; by chance, {1 / len(labels):.0%}."
     figure, axes = make_panel_figure(title, subtitle, names, PANEL, margins=MARGINS)
     for name, axis in zip(names, axes, strict=True):
-        _draw_graph(axis, graph)
-        _draw_wins(axis, graph, name, count_wins(results, name))
+        _draw_graph(axis, graph, points)
+        _draw_wins(axis, points, labels, name, count_wins(results, name))
         axis.set_title(results.variant(name).label)
     return figure
 
 
-def _draw_graph(axis: Axes, graph: DrawnGraph) -> None:
-    ends = [graph.points[[one, other]] for one, other in graph.links]
+def _draw_graph(axis: Axes, graph: Graph, points: Points) -> None:
+    ends = [points[[a, b]] for a, peers in enumerate(graph.neighbours) for b in peers if a < b]
     axis.add_collection(LineCollection(ends, color="0.8", linewidth=0.8, zorder=1))
-    axis.scatter(*graph.points.T, s=9, color=GREY, zorder=3)
+    axis.scatter(points[:, 0], points[:, 1], s=9, color=GREY, zorder=3)
     axis.margins(0.13)
     axis.set_aspect("equal", "datalim")
     axis.set_axis_off()
 
 
-def _draw_wins(axis: Axes, graph: DrawnGraph, name: str, wins: "pd.Series[float]") -> None:
+def _draw_wins(
+    axis: Axes, points: Points, labels: Sequence[str], name: str, wins: "pd.Series[float]"
+) -> None:
     """Draw a disc on each node that won. `wins` has the fractions, the largest first."""
     colour, _, _ = algorithm_style(name)
-    xs, ys = graph.points[wins.index].T
+    xs, ys = points[wins.index].T
     areas = WINNER_AREA * wins.to_numpy()
     axis.scatter(xs, ys, s=areas, color=colour, alpha=0.6, linewidth=0, zorder=2)
-    texts = [f"{graph.labels[position]}: {wins[position]:.0%}" for position in wins.index]
+    texts = [f"{labels[position]}: {wins[position]:.0%}" for position in wins.index]
     add_tooltips(axis, xs, ys, texts, name)
 
-    is_small = len(graph.labels) <= MAX_LABELLED_NODES
+    is_small = len(labels) <= MAX_LABELLED_NODES
     look: Any = {
         "size": 8,
         "ha": "center",
         "path_effects": [withStroke(linewidth=2, foreground="w")],
     }
-    for position in range(len(graph.labels)) if is_small else wins.index[:MAX_LABELLED_WINNERS]:
+    for position in range(len(labels)) if is_small else wins.index[:MAX_LABELLED_WINNERS]:
         fraction = wins.get(position, 0.0)
-        label = graph.labels[position][:MAX_LABEL_LENGTH]
+        label = labels[position][:MAX_LABEL_LENGTH]
         above = 3 + np.sqrt(WINNER_AREA * fraction) / 2
         axis.annotate(
             f"{label}: {fraction:.0%}" if fraction else label,
-            tuple(graph.points[position]),
+            tuple(points[position]),
             (0, max(4, above)),
             textcoords="offset points",
             color="black" if fraction else GREY,

@@ -9,6 +9,7 @@ The page, the terminal, Markdown, LaTeX, the notebook and the main plots only re
     condition_phrases   under which conditions they ran
     sheets      all of that for one size
     findings    what was seen of uniqueness, fault tolerance and termination, at any size
+    winner_sentences    which node of a graph was elected
 
 The same cells along an axis of the run:
 

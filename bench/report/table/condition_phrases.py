@@ -193,12 +193,15 @@ def describe_overlays(results: Results) -> str:
     """Say which algorithms ran as an overlay, or return an empty string."""
     trials = results.trials
     overlays = trials[trials["overlay"] != ""]
-    parts = []
+    needs = []
     for topology, own in overlays.groupby("overlay", sort=False)["algorithm"]:
         labels = [results.variant(name).label for name in own.unique()]
-        parts.append(f"{name_some(labels)} ({str(topology).replace('complete', 'complete graph')})")
-    if not parts:
+        graph = "complete graph" if topology == "complete" else str(topology)
+        needs.append(f"{name_some(labels)} need{'' if labels[1:] else 's'} a {graph}")
+    if not needs:
         return ""
-    verb = "run as overlays" if overlays["algorithm"].nunique() > 1 else "runs as an overlay"
-    rule = "a message counts once, and takes the delay of the shortest path"
-    return f"{join_names(parts)} {verb}: {rule}"
+    runs = (
+        "they run as overlays" if overlays["algorithm"].nunique() > 1 else "it runs as an overlay"
+    )
+    rule = "a message takes the shortest path, and counts once"
+    return f"{', '.join(needs)}, so {runs}: {rule}"

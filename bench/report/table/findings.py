@@ -1,6 +1,6 @@
 """Say what a run has seen of each property of an election, from fixed templates.
 
-The sentences name no winner. They count trials, since "not in 5 trials" is not "never".
+The sentences name no best algorithm. They count trials, since "not in 5 trials" is not "never".
 """
 
 from collections import defaultdict
@@ -16,6 +16,7 @@ from bench.report.data.measures import Caveat
 from bench.report.data.results import Results
 from bench.report.table.sections import Section
 from bench.report.table.sheets import default_sheet, list_sheets
+from bench.report.table.winner_sentences import describe_winners
 from bench.trial.execution_record import TrialVerdict
 from bench.trial.faults.spec import FaultSpec
 from bench.trial.format_names_and_units import (
@@ -65,6 +66,8 @@ def list_findings(book: Results) -> list[Finding]:
         "Fault tolerance": _describe_fault_tolerance(book, trials),
         "Termination": _describe_termination(book, trials),
     }
+    if winners := describe_winners(book):
+        sentences = {"Who won": iter(winners)} | sentences
     return [Finding(topic, " ".join(map(capitalize, own))) for topic, own in sentences.items()]
 
 

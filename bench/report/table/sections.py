@@ -169,7 +169,7 @@ def _make_column(
     # Caveats come first, since a cell that has one does not compete
     if not conditions.is_first:
         column = _mark_other_detectors(column)
-    is_ranked = is_scored and measure.is_cost and conditions.stage in measure.stages
+    is_ranked = is_scored and conditions.stage in set(measure.stages) - set(measure.unranked)
     return _mark_best(column) if is_ranked else column
 
 

@@ -12,7 +12,7 @@ from xml.etree.ElementTree import ParseError
 import networkx as nx
 
 from bench._support.plural import pluralize
-from bench._support.text_files import MAX_FILE_BYTES, read_text
+from bench._support.text_files import MAX_FILE_BYTES, explain_unreadable, read_text
 from bench.errors import LoadError
 from bench.trial.network.edge_list_reader import parse_edge_list
 from bench.trial.network.file_formats import GML_START, Format, detect_format
@@ -48,7 +48,9 @@ def read_graph(name: str | Path) -> GivenGraph:
         return parse_graph(read_text(path, fallback="latin-1"), path.suffix)
     except FileNotFoundError:
         raise LoadError(f"unknown topology {str(name)!r}: no such file; give {FORMATS}") from None
-    except (OSError, ValueError) as error:
+    except OSError as error:
+        raise ValueError(explain_unreadable(name, error)) from None
+    except ValueError as error:
         raise ValueError(f"cannot read a graph from {str(name)!r}: {error}") from None
 
 

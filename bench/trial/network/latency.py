@@ -14,7 +14,7 @@ from typing import Annotated
 from msgspec import Meta, Struct
 
 from algorithms.model import Position
-from bench._support.text_files import read_text, read_toml
+from bench._support.text_files import explain_unreadable, read_text, read_toml
 from bench._support.toml_schema import convert_table
 from bench.errors import LoadError
 from bench.trial.network.measurements import GivenGraph, Matrix, Measurement, Reading, RoundTrips
@@ -199,7 +199,9 @@ def read_file(name: str) -> Reading:
         return parse_ping(text) if found is Format.PING else parse_table(text)
     except FileNotFoundError:
         raise LoadError(f"unknown latency {name!r}: no such file; {suggest_latency()}") from None
-    except (OSError, ValueError) as error:
+    except OSError as error:
+        raise ValueError(explain_unreadable(name, error)) from None
+    except ValueError as error:
         raise ValueError(f"cannot read {what} from {name!r}: {error}") from None
 
 

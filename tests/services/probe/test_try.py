@@ -380,7 +380,7 @@ def test_bad_input_is_refused_before_anything_starts() -> None:
         "--ask true -- true": "the same for every replica",
         "--leads x -f hung -- true": "--faults: 'hung' is not a fault; choose from crash, pause",
         "--leads x -f requests -- true": "--faults: requests does not apply",
-        "--leads x --config none.conf -- true": "--config: 'none.conf' is not a readable",
+        "--leads x --config none.conf -- true": "--config: there is no file 'none.conf'",
         "--leads x -o no/where -- true": "--out: ",
         "compose.yaml": "'compose.yaml' is a compose file",
         "none.toml": "cannot load 'none.toml'",

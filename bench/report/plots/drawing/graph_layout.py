@@ -1,41 +1,25 @@
 """Place the nodes of a graph in a plane."""
 
-from collections.abc import Sequence
-from typing import Any, NamedTuple
+from typing import Any
 
 import numpy as np
 
-from algorithms.model import Position
 from bench.trial.network.graph import Graph
 from bench.trial.network.measurements import GivenGraph
 from bench.trial.network.routes import Routes
-from bench.trial.network.topology import get_graph
 
 Points = np.ndarray[Any, Any]  # a row of x and y for each position
 COORDINATES = (("lon", "lat"), ("longitude", "latitude"), ("x", "y"))  # as node attributes
 ITERATIONS = 200
 
 
-class DrawnGraph(NamedTuple):
-    """What a picture of a graph needs."""
-
-    labels: Sequence[str]
-    links: Sequence[tuple[Position, Position]]
-    points: Points
-
-
-def lay_out(topology: GivenGraph | str, n: int) -> DrawnGraph:
-    """Place a user's graph at its own coordinates, and any other by its links."""
-    if isinstance(topology, str):
-        graph = get_graph(topology, n, 0)
-        links = [(a, b) for a, peers in enumerate(graph.neighbours) for b in peers if a < b]
-        return DrawnGraph([f"node {it}" for it in range(n)], links, _minimise_stress(graph))
-    attributes = {name.lower(): values for name, values in topology.attributes.items()}
+def lay_out(graph: Graph, given: GivenGraph | None) -> Points:
+    """Place the nodes of a user's graph at their own coordinates, and any others by their links."""
+    attributes = {name.lower(): it for name, it in given.attributes.items()} if given else {}
     for x, y in COORDINATES:
         if x in attributes and y in attributes:
-            points = np.column_stack([attributes[x], attributes[y]])
-            return DrawnGraph(topology.labels, topology.links, points)
-    return DrawnGraph(topology.labels, topology.links, _minimise_stress(Graph(n, topology.links)))
+            return np.column_stack([attributes[x], attributes[y]])
+    return _minimise_stress(graph)
 
 
 def _minimise_stress(graph: Graph) -> Points:
