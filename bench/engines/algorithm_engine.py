@@ -36,9 +36,9 @@ from bench.trial.faults.planner import with_default_duration
 from bench.trial.ids_initiators_seed import EXTREMES
 from bench.trial.network.latency import choose_delta, seconds
 from bench.trial.parameter_units import max_delta, resolve_units
-from bench.trial.resolve import find_variant
+from bench.trial.resolve import find_variant, parse_parameters
 from bench.trial.row import Trial, make_row
-from bench.trial.scenario import Scenario, find_algorithm, parse_parameters
+from bench.trial.scenario import Scenario, find_algorithm
 
 if TYPE_CHECKING:
     from bench.engines.base.run_on_dask import Cluster

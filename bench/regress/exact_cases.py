@@ -33,8 +33,9 @@ from bench.regress.sampled.mean_comparison import (
 from bench.regress.sampled.payload import PAYLOAD
 from bench.trial.execution_record import Execution, classify
 from bench.trial.faults.parser import Fault
+from bench.trial.ids_initiators_seed import choose_ids
 from bench.trial.network.topology import graphs_of
-from bench.trial.scenario import Scenario, choose_ids, find_algorithm, trial_seed
+from bench.trial.scenario import Scenario, find_algorithm, trial_seed
 
 CASE_SIZES = (2, 3, 4, 5, 8, 16, 32)  # in simulation and on real processes
 ODD_SIZES = (7, 37)  # in simulation

@@ -45,7 +45,8 @@ from bench.regress.sampled.mean_comparison import (
 )
 from bench.regress.sampled.new_samples import LeftOut, sample_new_case
 from bench.regress.worst_cases import WorstCaseJob, check_worst_cases
-from bench.trial.scenario import Scenario, check_ids, find_algorithm, parse_parameters
+from bench.trial.resolve import parse_parameters
+from bench.trial.scenario import Scenario, check_ids, find_algorithm
 
 TRIALS_PER_JOB = 50  # of one sampled case, in one worker
 

@@ -25,12 +25,12 @@ from bench.runs.parse_options import (
     read_topology,
     split_words,
 )
+from bench.trial.ids_initiators_seed import choose_ids
 from bench.trial.properties import Values, choose_values, format_properties
 from bench.trial.scenario import (
     Scenario,
     allows_recovery,
     check_ids,
-    choose_ids,
     find_algorithm,
     find_variant,
     trial_seed,

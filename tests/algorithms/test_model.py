@@ -26,7 +26,7 @@ from algorithms.model import (
     number,
     switch,
 )
-from bench.trial.scenario import parse_parameters
+from bench.trial.resolve import parse_parameters
 
 pytestmark = pytest.mark.quick
 

@@ -11,7 +11,7 @@ import pytest
 from algorithms import ALGORITHMS
 from algorithms.formula import Formula
 from algorithms.model import Arrangement
-from bench.trial.scenario import parse_parameters
+from bench.trial.resolve import parse_parameters
 
 
 def cost(

@@ -6,7 +6,7 @@ from bench import BadInputError
 from bench.engines.simulate.run_trial import Simulate
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import make_settings
-from bench.trial import scenario
+from bench.trial import resolve, scenario
 from bench.trial.execution_record import Monitor
 from bench.trial.failure_detector import HeartbeatTiming, parse_detector
 from bench.trial.faults import parser as faults
@@ -30,8 +30,8 @@ def test_a_plan_of_two_faults_is_read_once_from_its_options_to_its_trials(monkey
 
 def test_the_parameters_of_a_trial_are_read_once(monkeypatch):
     read = []
-    parse = scenario.parse_parameters
-    monkeypatch.setattr(scenario, "parse_parameters", lambda node, texts: read.append(texts) or parse(node, texts))
+    parse = resolve.parse_parameters
+    monkeypatch.setattr(resolve, "parse_parameters", lambda node, texts: read.append(texts) or parse(node, texts))
     faults = parse_joined("leader-crash")
     trial = scenario.Scenario(algorithm="omega", ids=(2, 3, 1), seed=1, delta=0.001, horizon=1.0, faults=faults)
     assert Simulate().run(trial).stop == "settled"

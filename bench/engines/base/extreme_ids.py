@@ -11,7 +11,8 @@ from bench.engines.base.interface import Settings
 from bench.trial.failure_detector import Detector
 from bench.trial.faults.parser import parse_joined
 from bench.trial.ids_initiators_seed import EXTREMES, SPREAD, choose_initiators, declared_extreme
-from bench.trial.scenario import find_variant, parse_parameters
+from bench.trial.resolve import parse_parameters
+from bench.trial.scenario import find_variant
 
 
 def needs_search(grid: Settings, algorithm: str, n: int, fault: str) -> bool:

@@ -10,17 +10,10 @@ from bench.engines.base.interface import Settings
 from bench.trial.failure_detector import Detector, parse_detector, parse_old_detector
 from bench.trial.faults.parser import list_delays, parse_joined
 from bench.trial.faults.plan import Crash
-from bench.trial.ids_initiators_seed import EXTREMES, SPREAD, choose_by_rank, fault_seed
+from bench.trial.ids_initiators_seed import EXTREMES, SPREAD, choose_by_rank, choose_ids, fault_seed
 from bench.trial.network.latency import collect_measurements, get_given_graph, read_matrix, seconds
 from bench.trial.properties import choose_values
-from bench.trial.scenario import (
-    Scenario,
-    check_ids,
-    choose_ids,
-    choose_initiators,
-    find_algorithm,
-    trial_seed,
-)
+from bench.trial.scenario import Scenario, check_ids, choose_initiators, find_algorithm, trial_seed
 
 
 # The place of a trial in its grid has so many coordinates

@@ -12,8 +12,7 @@ from bench.trial.faults.parser import (
     format_joined,
 )
 from bench.trial.network.topology import is_overlay
-from bench.trial.resolve import Configurable
-from bench.trial.scenario import parse_parameters
+from bench.trial.resolve import Configurable, parse_parameters
 
 
 class Assignment(NamedTuple):

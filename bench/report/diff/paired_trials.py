@@ -14,7 +14,8 @@ from bench.trial.execution_record import EventKind
 from bench.trial.fault_log import list_targets
 from bench.trial.network.topology import make_arrangement
 from bench.trial.parameter_units import resolve_units, split_parameters
-from bench.trial.scenario import find_variant, parse_parameters
+from bench.trial.resolve import parse_parameters
+from bench.trial.scenario import find_variant
 
 Counts = dict[str, dict[Any, int]]  # of messages, by type and pair of trials
 

@@ -29,8 +29,9 @@ from bench.trial.faults.plan import (
     Rest,
 )
 from bench.trial.faults.planner import make_plan
+from bench.trial.resolve import parse_parameters
 from bench.trial.row import SystemTrial
-from bench.trial.scenario import Scenario, parse_parameters
+from bench.trial.scenario import Scenario
 
 INFINITE_TTL_SUBSTITUTE = 10.0  # seconds assumed for an infinite TTL, since a trial must end
 

@@ -11,7 +11,8 @@ from bench.regress.oracle.theorem_check import Runner, delta_of
 from bench.trial.failure_detector import Detector, parse_detector
 from bench.trial.faults.parser import parse_joined
 from bench.trial.faults.planner import is_covered
-from bench.trial.scenario import allows_recovery, find_algorithm, parse_parameters
+from bench.trial.resolve import parse_parameters
+from bench.trial.scenario import allows_recovery, find_algorithm
 from bench.verify.conformance.invariants import make_check_scenario, reruns_last, run_and_check
 
 CRASH_TRIALS = 400  # simulated trials with crashes at random times
