@@ -62,7 +62,7 @@ def list_blocks(results: Results, is_brief: bool = False) -> list[Block]:
 def _explain_graph(results: Results) -> Iterator[str]:
     """Yield what the measures of the winners mean, and who ran as an overlay."""
     for measure in list_winner_measures(results):
-        yield f"{measure.name}: {measure.note[0].lower()}{measure.note[1:]}"
+        yield measure.definition
     if overlays := describe_overlays(results):
         yield f"{overlays}."
 

@@ -78,6 +78,11 @@ class Measure:
         """Return the heading of its column."""
         return f"{self.name}, ms" if self.is_time else self.name
 
+    @property
+    def definition(self) -> str:
+        """Return its name and its note, for a reader who has not met it."""
+        return f"{self.name}: {self.note[0].lower()}{self.note[1:]}"
+
     def evaluate(self, trials: pd.DataFrame) -> "pd.Series[float]":
         """Return its value in each trial that counts for it, and NaN in the others."""
         values: Any = trials.get(self.column)

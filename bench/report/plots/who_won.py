@@ -53,7 +53,8 @@ def _make_spec(measure: Measure) -> FigureSpec:
     def plot_measure(results: Results) -> Figure:
         table = tabulate_by_size(results, [measure])
         figure = plot_table(table, subtitle=f"{measure.note} {CAPTION} {format_caption(table)}")
-        figure.key.append(f"{measure.name}: {measure.note}")
+        for notes in (figure.notes, *figure.notes_by_fault.values()):
+            notes.append(measure.definition)
         return figure
 
     plot = in_report_style(plot_measure)
@@ -61,9 +62,7 @@ def _make_spec(measure: Measure) -> FigureSpec:
     return FigureSpec(plot, "main", CAPTION, "", rank=1)
 
 
-@report_figure(
-    "one_graph", "The area of a disc is the fraction of trials that its node won.", rank=3
-)
+@report_figure("one_graph", "A disc has that area.", rank=2)
 def plot_wins_by_node(results: Results) -> Figure:
     """Draw the graph once for each algorithm, with the fraction of trials that each node won."""
     first = results.trials.iloc[0]

@@ -41,6 +41,7 @@ from bench.report.table.captions import (
     format_caption,
     format_title,
 )
+from bench.report.table.condition_phrases import describe_overlays
 from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY
 from bench.trial.network.topology import shorten
 
@@ -126,7 +127,9 @@ def plot_table(
 
 
 def _explain_values(table: AxisTable) -> list[str]:
-    return [*describe_timeouts(table), *describe_caveats(table)]
+    notes = [*describe_timeouts(table), *describe_caveats(table)]
+    overlays = describe_overlays(table.results)
+    return [*notes, f"{overlays}."] if overlays else notes
 
 
 def _name_fault(panel: Panel) -> str:
