@@ -205,6 +205,7 @@ class Trial(Row, kw_only=True):
     section: str = ""  # the `PageSection` that its grid names
     option_properties: str = ""
     overlay: str = ""  # the algorithm's own topology, if its messages take paths of `topology`
+    disconnected: bool = False  # whether the algorithm's graph fell apart, without the nodes down
     # Where the leader is, and its mean shortest path to the other live nodes
     leader_position: int | None = None
     leader_distance_s: float | None = None
@@ -374,6 +375,11 @@ def was_disconnected(execution: Execution, scenario: Scenario) -> bool:
     is_rerun = model.failures == "none" and not scenario.old_rules
     if is_rerun and execution.dropped and execution.false_suspicions:
         return True
+    return has_fallen_apart(execution, scenario)
+
+
+def has_fallen_apart(execution: Execution, scenario: Scenario) -> bool:
+    """Return whether the faults ever left the other nodes of a graph in several parts."""
     down = set(scenario.dead)
     for fired, following in zip_longest(execution.fired, execution.fired[1:]):
         if fired.what in (EventKind.CRASH, EventKind.PAUSE, EventKind.SUSPECT):
@@ -529,6 +535,7 @@ def make_row(  # noqa: PLR0913
         algorithm=scenario.algorithm,
         parameters=join_parameters(scenario.parameters),
         topology=scenario.topology if is_on_graph else model.topology,
+        disconnected=not within and has_fallen_apart(execution, scenario),
         overlay=model.topology if scenario.is_overlay else "",
         n=scenario.n,
         ids=_join(scenario.ids),

@@ -168,6 +168,8 @@ def test_the_example_elects_the_centre_also_after_a_crash(tmp_path):
         ("--topology rign", "no topology 'rign'; choose from grid"),
         ("--topology torus -n 7", "--topology: a torus cannot have 7 nodes"),
         ("--topology 0-1/2-3", "do not connect all 4 nodes"),
+        ("--topology geometric:0.5 -n 8 --ids worst", "no single worst case if each trial draws a graph"),
+        ("--property load=uniform:0:1 -n 8 --ids best", "no single best case if each trial draws its properties"),
         ("--topology line -n 3000", "too many for bully as an overlay; the limit is 2,000"),
     ],
 )

@@ -107,10 +107,9 @@ def test_a_property_may_hide_nothing(base, name):
 # -- where the values come from ----------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("ids", ["random", pytest.param("worst", marks=pytest.mark.costly)])
-def test_the_seed_draws_the_same_values_for_every_algorithm(ids):
+def test_the_seed_draws_the_same_values_for_every_algorithm():
     options = {"algorithms": f"{FITTEST},bully,randomized", "properties": "battery=uniform:10:100"}
-    values = [it.properties["battery"] for it in list_scenarios(**options, trials="2", ids=ids)]
+    values = [it.properties["battery"] for it in list_scenarios(**options, trials="2")]
     assert values == [values[0]] * 3 + [values[3]] * 3
     assert len({*values[0], *values[3]}) == 6
     assert all(10 <= value <= 100 for value in values[0])

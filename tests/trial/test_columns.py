@@ -313,6 +313,13 @@ def bully_runs_as_an_overlay_on_a_line() -> tuple[Columns, Columns]:
 
 
 @written
+def the_middle_of_a_line_is_dead() -> tuple[Columns, Columns]:
+    scenario = Scenario(algorithm="flood_max", ids=(1, 2, 3), seed=1, delta=0.02, horizon=9, topology="line", dead=(1,))
+    row, _ = make_row(Simulate().run(scenario), scenario, "written", 0, 0, "simulate")
+    return asdict(row), {"disconnected": True, "within_model": False}
+
+
+@written
 def two_hosts_answer_a_probe_of_their_clocks() -> tuple[Columns, Columns]:
     offsets = [Offset(0, 2 * MS), Offset(50 * MS, 56 * MS)]  # each estimate is off by at most half of its span
     return {"clock_error_s": bound_error(offsets, offsets) / 1e9}, {"clock_error_s": 0.001 + 0.003}

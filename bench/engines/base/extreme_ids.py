@@ -11,6 +11,8 @@ from bench.engines.base.interface import Settings
 from bench.trial.failure_detector import Detector
 from bench.trial.faults.parser import parse_joined
 from bench.trial.ids_initiators_seed import EXTREMES, SPREAD, choose_initiators, declared_extreme
+from bench.trial.network.graph_families import RANDOM_FAMILIES
+from bench.trial.properties import Uniform, parse_properties
 from bench.trial.resolve import parse_parameters
 from bench.trial.scenario import find_variant
 
@@ -25,6 +27,11 @@ def check_extreme(grid: Settings) -> None:
     unknown = f"there is no single {grid.ids} case"
     if grid.initiators == SPREAD:
         raise ValueError(f"{unknown} with --initiators {SPREAD}; write one or all")
+    # A search would vary these, too, and end with other ones for each algorithm
+    if grid.topology.partition(":")[0] in RANDOM_FAMILIES:
+        raise ValueError(f"{unknown} if each trial draws a graph {grid.topology}; give one graph")
+    if any(isinstance(it, Uniform) for it in parse_properties(grid.properties).values()):
+        raise ValueError(f"{unknown} if each trial draws its properties; list their values")
     for fault in grid.faults:
         if _list_failures(fault) not in ([], ["leader-crash"]):
             raise ValueError(f"{unknown} under {fault}; write -f none or -f leader-crash")

@@ -30,9 +30,9 @@ def make_searched_scenario(  # noqa: PLR0913
     found, needs_seed = _search(
         msgspec.json.encode(first), id(first.node_class), grid.ids, any_initiators
     )
-    own = make_grid_scenario(plain, algorithm, n, fault, rep, delta)
     if needs_seed:
-        return replace(found.apply_to(first), properties=own.properties)
+        return found.apply_to(first)
+    own = make_grid_scenario(plain, algorithm, n, fault, rep, delta)
     return replace(own, ids=found.ids, initiators=found.initiators)
 
 

@@ -12,7 +12,7 @@ from functools import partial
 import numpy as np
 import pandas as pd
 
-from bench.report.data.condition_columns import USUAL_CONDITIONS, read_conditions
+from bench.report.data.condition_columns import DEFAULTS, USUAL_CONDITIONS, read_conditions
 from bench.report.data.grouping import has_heartbeats, mark_delayed, mark_measured
 from bench.trial.faults.spec import FaultSpec, read_fault
 from bench.trial.format_names_and_units import BASELINE_FAULTS, fault_label, fault_title
@@ -178,6 +178,9 @@ def distinguishing_conditions(trials: pd.DataFrame, conditions: pd.DataFrame) ->
             keys.append(beats)
         if values.groupby(keys, sort=False).nunique().max() > 1:
             described[name] = values.map(partial(_describe_condition, str(name)))
+    if "topology" in described and (trials["overlay"] != "").any():
+        # An overlay on the grid is not the default, in which that algorithm has its own links
+        described.loc[conditions["topology"] == DEFAULTS.topology, "topology"] = "topology grid"
     return described
 
 

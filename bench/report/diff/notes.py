@@ -1,5 +1,6 @@
 """Name the differences between two runs that may explain a change, such as the machine."""
 
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -8,10 +9,15 @@ import numpy as np
 from algorithms import ALGORITHMS
 from bench.report.data.grouping import CELL_COLUMNS, CellKey
 from bench.report.data.results import Results
+from bench.report.data.statistic import MEDIAN
+from bench.report.data.winners import list_winner_measures
 from bench.report.diff.samples import MARGIN_IF_BUSY, slowdown_margin
 from bench.report.narrative.hosts_network import list_hosts
+from bench.report.table.cells import list_cells
 from bench.trial.format_names_and_units import format_ms
 from bench.trial.loader.checksums import find_changed
+from bench.trial.network.measurements import GivenGraph, Measurement
+from bench.trial.network.topology import shorten
 
 
 def note_conditions(before: Results, after: Results, aliases: dict[str, str]) -> list[str]:
@@ -22,12 +28,12 @@ def note_conditions(before: Results, after: Results, aliases: dict[str, str]) ->
         notes.append(f"other machines: {'; '.join(machines)}")
     if changed := _find_changed(before, after, aliases):
         notes.append(f"other code: {', '.join(changed)}")
-    if files := before.metadata.list_changed_files(after.metadata):
+    if files := _list_other_networks(before, after):
         notes.append(f"another network under the same name: {', '.join(files)}")
     if slowdown_margin(before, after) == MARGIN_IF_BUSY:
         factor = f"a factor of {MARGIN_IF_BUSY:g}"
         notes.append(f"the machine was busy: only times that differ by more than {factor} count")
-    return notes + _describe_delta(before, after)
+    return [*notes, *_describe_delta(before, after), *_describe_winners(before, after, aliases)]
 
 
 def note_renames(aliases: dict[str, str]) -> list[str]:
@@ -40,6 +46,32 @@ def list_edited(before: Results, after: Results, aliases: dict[str, str]) -> set
     """Return the users' algorithms whose files differ, by their names in the first run."""
     pairs = [(new, old) for new, old in aliases.items() if old not in ALGORITHMS]
     return {old for new, old in pairs if _find_changed(before, after, {new: old})}
+
+
+def _list_other_networks(before: Results, after: Results) -> list[str]:
+    """List the files that differ under one name. Outputs name a graph without its directory."""
+
+    def by_name(results: Results) -> dict[str, Measurement]:
+        stored = results.metadata.measurements.items()
+        return {shorten(name) if isinstance(it, GivenGraph) else name: it for name, it in stored}
+
+    theirs = by_name(after)
+    return [name for name, it in by_name(before).items() if theirs.get(name, it) != it]
+
+
+def _describe_winners(before: Results, after: Results, aliases: dict[str, str]) -> Iterator[str]:
+    """Yield how each measure of the winners changed, in the cells whose intervals lie apart."""
+    before, after = before.textbook, after.textbook
+    for measure in list_winner_measures(after):
+        if measure not in list_winner_measures(before):
+            continue
+        old = list_cells(before, measure, MEDIAN)
+        for key, new in list_cells(after, measure, MEDIAN).items():
+            was = old.get(key._replace(algorithm=aliases.get(key.algorithm, key.algorithm)))
+            if was and (was.high < new.low or new.high < was.low) and was.text != new.text:
+                cell = f"{after.variant(key.algorithm).label}, {key.fault}, n = {key.n}"
+                unit = " ms" if measure.is_time else ""
+                yield f"other winners: {cell}: {measure.name.lower()} {was.text} → {new.text}{unit}"
 
 
 def _describe_machine(results: Results) -> str:

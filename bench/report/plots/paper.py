@@ -21,6 +21,7 @@ from bench._support.atomic_write import make_folder, replace_file
 from bench.report.data.figure_subsets import select_by_size
 from bench.report.data.measures import FAILOVER, LATENCY, MESSAGES, TIME
 from bench.report.data.results import Results
+from bench.report.data.winners import list_winner_measures
 from bench.report.plots.drawing.panel import Look
 from bench.report.plots.drawing.plain_figure import fill_figure
 from bench.report.plots.drawing.style import LINE_STYLES, MARKERS, Style, distinct_styles
@@ -119,10 +120,13 @@ def _list_figures(book: Results, sweeps: Iterable[AxisTable]) -> Iterator[tuple[
         for number, panel in enumerate(table.panels, 1):
             stem = f"{table.stem}-{number}" if number > 1 else table.stem
             yield _file_stem(stem), table.keep([panel])
-    for fault, measure in product(select_by_size(book).ran, DRAWN_MEASURES):
+    by_size = select_by_size(book)
+    of_winners = {_file_stem(it.name): it for it in list_winner_measures(book)}
+    for fault, (stem, measure) in product(by_size.ran, (DRAWN_MEASURES | of_winners).items()):
         # Papers include the first election by this name
         name = "cold-start" if read_fault(fault).is_none else _file_stem(fault)
-        yield f"{measure}-{name}", tabulate_fault(select_by_size(book), fault, measure)
+        part = by_size.select(by_size.trials["fault"] == fault)
+        yield f"{stem}-{name}", tabulate_by_size(part, [measure])
 
 
 def _describe_scales(figure: Figure) -> str:

@@ -76,8 +76,9 @@ def plot_wins_by_node(results: Results) -> Figure:
     figure, axes = make_panel_figure(title, subtitle, names, PANEL, margins=MARGINS)
     for name, axis in zip(names, axes, strict=True):
         _draw_graph(axis, graph, points)
-        _draw_wins(axis, points, labels, name, count_wins(results, name))
-        axis.set_title(results.variant(name).label)
+        wins = count_wins(results, name)
+        _draw_wins(axis, points, labels, name, wins)
+        axis.set_title(results.variant(name).label + (": no winner" if wins.empty else ""))
     return figure
 
 

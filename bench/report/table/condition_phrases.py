@@ -182,7 +182,8 @@ def _describe_graphs(graphs: Sequence[str], results: Results) -> str:
 
     words = f"graph{'s' if graphs[1:] else ''} {name_some(graphs)}"
     if any(map(is_random, graphs)):
-        words += ", drawn for each trial"
+        which = "" if all(map(is_random, graphs)) else "the random ones "
+        words += f", {which}drawn for each trial"
     is_on_graph = is_graph(trials["topology"])
     if not is_on_graph.all():
         return f"{words} for {name_algorithms(is_on_graph)}, and their own links for the others"

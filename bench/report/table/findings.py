@@ -14,6 +14,7 @@ from bench.report.data.classification import Outcome, mark_outcome, mark_served
 from bench.report.data.grouping import map_faults
 from bench.report.data.measures import Caveat
 from bench.report.data.results import Results
+from bench.report.table.outcomes import mark_lasting
 from bench.report.table.sections import Section
 from bench.report.table.sheets import default_sheet, list_sheets
 from bench.report.table.winner_sentences import describe_winners
@@ -33,6 +34,7 @@ from bench.trial.format_names_and_units import (
 NO_FAULT = "without a fault"
 CRASH = "after a crash"
 PARTITION = "in a partition"
+DISCONNECTED = "on a graph that fell apart"
 NO_MAJORITY = f"with {Caveat.NO_MAJORITY.value}"
 CRASHES = {"leader-crash", "winner-crash", "cascade", "crash", "crash-at"}
 # A failure is told where it is gravest. Other situations follow in the order in which they ran
@@ -58,6 +60,7 @@ def list_findings(book: Results) -> list[Finding]:
     if trials.empty:
         return []
     situations = map_faults(trials, _name_situation).mask(trials["no_majority"], NO_MAJORITY)
+    situations = situations.mask(trials["disconnected"].isin([True]), DISCONNECTED)
     cells = [trials[key] for key in ("algorithm", "fault", "n")]
     is_untested = mark_outcome(trials, Outcome.NOT_TESTED).groupby(cells).transform("all")
     trials = trials.assign(situation=situations, in_untested_cell=is_untested)
@@ -124,6 +127,8 @@ def _describe_length(trials: pd.DataFrame) -> str:
     longest = trials["overlap_anywhere"].max()
     if not longest > 0:
         return ""
+    if mark_lasting(trials).all():
+        return ", until the trial ended"
     return f", for {'up to ' if len(trials) > 1 else ''}{format_time(longest)}"
 
 
@@ -148,7 +153,7 @@ def _describe_fault_tolerance(book: Results, trials: pd.DataFrame) -> Iterator[s
     if _is_leader_crash(sections[0]):
         recovered &= shown["failover_time_s"].notna()
         what = "replaced a crashed leader"
-        hardship = " or ".join(sorted(set(shown["situation"]) - {CRASH}))
+        hardship = " or ".join(sorted(set(shown["situation"]) - {CRASH, DISCONNECTED}))
     where = f"among {pluralize(sheet.n, 'node')} {hardship}".strip() + ", "
     always = recovered.groupby(shown["algorithm"]).transform("all")
     for own in (shown[always], shown[~always]):

@@ -9,6 +9,7 @@ from bench.report.data.classification import WORST_FIRST as WORST_FIRST
 from bench.report.data.classification import Outcome as Outcome
 from bench.report.data.classification import mark_outcome, mark_served
 from bench.report.data.results import Results
+from bench.trial.execution_record import TrialVerdict
 from bench.trial.format_names_and_units import format_time
 
 MEANINGS = {
@@ -37,6 +38,7 @@ class Ending(NamedTuple):
     disagreements: int = 0
     stale: int = 0
     lacks_majority: bool = False  # whether half of the nodes or more were down in some trial
+    is_lasting: bool = False  # whether every trial with two leaders still had them when it ended
 
     @property
     def phrases(self) -> list[str]:
@@ -66,6 +68,8 @@ class Ending(NamedTuple):
     def details(self) -> list[str]:
         """Return the `phrases`, of which the last says for how long two nodes led, if they did."""
         *others, last = self.phrases
+        if self.duration and self.is_lasting:
+            return [*others, f"{last} until the end"]
         return [*others, f"{last} for {self.duration}" if self.duration else last]
 
     @property
@@ -107,6 +111,11 @@ def name_two_leaders(has_quorum: bool) -> Outcome:
     return Outcome.STALE_LEADER if has_quorum else Outcome.SPLIT_BRAIN
 
 
+def mark_lasting(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the trials whose parts kept their own leaders. Only the trial's end limits that time."""
+    return trials["disconnected"].isin([True]) & (trials["verdict"] == TrialVerdict.SPLIT)
+
+
 def list_endings(results: Results, keys: list[str]) -> dict[object, Ending]:
     """Return the ending of each cell that has valid trials, by the values of `keys`."""
     valid = results.valid
@@ -130,6 +139,7 @@ def list_endings(results: Results, keys: list[str]) -> dict[object, Ending]:
         "disagreements": is_served & ~valid["elected"] & ~is_unstable,
         "stale": is_timed & (valid["overlap_anywhere"] > 0),
         "no_majority": valid["no_majority"],
+        "lasting": mark_lasting(valid) | ~(valid["overlap_anywhere"] > 0),
     }
     found = (
         pd.DataFrame(marks)
@@ -146,6 +156,7 @@ def list_endings(results: Results, keys: list[str]) -> dict[object, Ending]:
             disagreements=("disagreements", "sum"),
             stale=("stale", "sum"),
             lacks_majority=("no_majority", "any"),
+            is_lasting=("lasting", "all"),
         )
     )
     rows = found.itertuples(name=None)

@@ -11,7 +11,7 @@ from bench.report.data.classification import Outcome, mark_outcome
 from bench.report.data.results import Results
 from bench.report.narrative.run_metadata import format_busy_machine, format_unfinished
 from bench.trial.execution_record import StopReason, TrialVerdict
-from bench.trial.format_names_and_units import fault_title
+from bench.trial.format_names_and_units import fault_title, name_some
 
 MAX_NAMED_CELLS = 3
 
@@ -36,10 +36,29 @@ def list_warnings(results: Results, counts_failures: bool = True) -> Iterator[Ru
     for text in (failures, describe_livelocks(book), results.left_out):
         if text:
             yield RunWarning(f"{text}.", is_tally=True)
-    for text in (format_unfinished(results), format_busy_machine(results)):
+    for text in (
+        describe_disconnection(book),
+        format_unfinished(results),
+        format_busy_machine(results),
+    ):
         if text:
             yield RunWarning(text)
     yield from map(RunWarning, describe_searches(results))
+
+
+def describe_disconnection(results: Results) -> str | None:
+    """Say whose graph fell apart, so that its failures are not taken for the algorithm's."""
+    valid = results.valid
+    names = valid.loc[valid["disconnected"].isin([True]), "algorithm"]
+    if names.empty:
+        return None
+    labels = name_some([results.variant(name).label for name in names.unique()])
+    trials = pluralize(int(valid["algorithm"].isin(names).sum()), "trial")
+    cause = "a node that was down was the only way between its parts"
+    text = f"The graph fell apart in {len(names):,} of {trials} of {labels}: {cause}."
+    has_overlay = (valid["overlay"] != "").any()
+    spared = ", while an overlay's messages still cross that node" if has_overlay else ""
+    return f"{text} No algorithm for graphs can elect one leader then{spared}."
 
 
 def describe_searches(results: Results) -> Iterator[str]:

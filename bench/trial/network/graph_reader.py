@@ -70,7 +70,15 @@ def describe_graph(graph: GivenGraph) -> str:
         delays = f"one-way delays of {' to '.join(extremes)} ms"
     size = f"{pluralize(len(graph.labels), 'node')}, {pluralize(len(graph.links), 'link')}"
     attributes = [f"node attributes: {list_names(graph.attributes)}"] if graph.attributes else []
-    return "; ".join([f"{size}, {delays}", *attributes, *graph.notes])
+    return "; ".join([f"{size}, {delays}", *attributes, *graph.notes, *_note_positions(graph)])
+
+
+def _note_positions(graph: GivenGraph) -> list[str]:
+    """Say if nodes have numbers as names that are not their positions, which options take."""
+    if not all(map(str.isdecimal, graph.labels)):
+        return []
+    moved = [(at, label) for at, label in enumerate(graph.labels) if label != str(at)]
+    return [f"names are not positions: position {at} is node {label}" for at, label in moved[:1]]
 
 
 def parse_graph(text: str, suffix: str) -> GivenGraph:
