@@ -38,7 +38,7 @@ def test_an_engine_of_ones_own_works_with_every_command(tmp_path, capsys):
     assert "report: " in command(capsys, "run", *grid, "-t", "3", "-o", run)
     assert {(row["engine"], row["verdict"]) for row in rows(run)} == {("lockstep", "elected")}
     # in rounds, the id of the highest node and its announcement take n hops each, whatever the seed
-    assert {row["elect_s"] for row in rows(run) if row["fault"] == "none"} == {"0.004"}
+    assert {float(row["elect_s"]) for row in rows(run) if row["fault"] == "none"} == {0.004}
     assert (run / "report.html").exists()
     assert "verdict            elected\n" in command(capsys, "replay", run, "1")
     assert "(stored:" not in command(capsys, "replay", run, "1")

@@ -80,7 +80,7 @@ def test_each_module_is_loaded_once_whatever_its_name(tmp_path: Path) -> None:
     code = """
 import election_bench, election_bench.sweep, election_bench.systems.model
 import algorithms.model, bench.runs.sweep, bench.services.model
-assert election_bench.sweep is bench.runs.sweep
+assert vars(election_bench.sweep) is vars(bench.runs.sweep)  # a view, which adapts old calls
 assert election_bench.systems.model is bench.services.model
 assert election_bench.Node is algorithms.model.Node
 assert all(hasattr(election_bench, name) for name in dir(election_bench))

@@ -121,8 +121,8 @@ def test_a_run_gives_a_tree_its_own_graph(tmp_path):
     name = write_edited(tmp_path, "saturation")
     trials = run(algorithms=name, nodes=9, engine="simulate", faults="none", trials=1).trials
     assert (trials["topology"].item(), trials["messages"].item()) == ("tree", 4 * 9 - 4)
-    with pytest.raises(BadInputError, match="has its own topology"):
-        run(algorithms=name, nodes=9, topology="torus")
+    trials = run(algorithms=name, nodes=9, engine="simulate", faults="none", trials=1, topology="torus").trials
+    assert (trials["overlay"].item(), trials["messages"].item()) == ("tree", 4 * 9 - 4)
 
 
 @pytest.mark.parametrize("max_id", [3, "m", 9.5, True])

@@ -17,6 +17,7 @@ from bench.engines.base.run_on_dask import check_transferable
 from bench.runs import parse_options as parser
 from bench.runs import settings as run_settings
 from bench.runs import start_or_resume
+from bench.runs.engine_registry import get_engine
 from bench.runs.plan.time_budget import TimeBudget
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.storage.manifest import Machine, Manifest
@@ -48,7 +49,7 @@ def collect_parameters(words: list[str], algorithms: tuple[str, ...]) -> dict[st
 def read_faults(options: Mapping[str, Any], engine: str) -> list[Faults]:
     given = {name: options[name] for name in ("faults", "loss") if options.get(name)}
     plans = run_settings.read_faults(parser.parse_options(given))
-    if engine == "simulate" or not options.get("latency"):
+    if get_engine(engine).takes_latency or not options.get("latency"):
         return plans
     delay = parse_fault(f"delay:{options['latency']}")
     return [(*(it for it in plan if it.name not in ("none", "delay")), delay) for plan in plans]

@@ -185,6 +185,20 @@ def test_what_hosts_cannot_do_is_refused_in_one_line(words, reason, tmp_path):
 
 @pytest.mark.costly
 @pytest.mark.parametrize("engine", ["simulate", "hosts"])
+def test_a_graph_reaches_other_machines_without_its_file(cluster, tmp_path, engine):
+    address, _ = cluster
+    (tmp_path / "line.csv").write_text("source,target,delay_ms\na,b,10\nb,c,30\n")
+    words = ["-a", "flood_max,bully", "--topology", "line.csv", "--ids", "ascending", "-f", "none", "-t", "1"]
+    words += ["-e", engine, "--delta", "500ms", "--cluster", address, "--no-report", "-o", "run", "--json"]
+    flood_max, bully = sorted(
+        map(json.loads, bench("run", *words, cwd=tmp_path).stdout.splitlines()), key=lambda it: it["trial"]
+    )
+    assert flood_max["leader_distance_s"] == bully["leader_distance_s"] == pytest.approx(0.035)
+    assert bully["max_hop_s"] > 0.035  # only the path from a to c takes more
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("engine", ["simulate", "hosts"])
 def test_node_properties_reach_other_machines(cluster, tmp_path, engine):
     address, _ = cluster
     words = ["-a", "tests.helpers.fittest:Informed,bully", "-n", "3", "--ids", "ascending", "-f", "none", "-t", "1"]
