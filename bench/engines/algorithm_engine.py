@@ -149,24 +149,27 @@ class AlgorithmEngine(Engine):
     ) -> Scenario:
         grid = msgspec.structs.replace(grid, latency=grid.link_latency)
         delta = self.find_delta(grid, n, manifest)
+        is_auto = grid.delta == "auto"
         has_paths = takes_paths(grid, algorithm)
-        if has_paths and self.takes_latency and not grid.latency:
-            # The default delay is that of a link, whatever δ a path needs
-            grid = msgspec.structs.replace(grid, latency=f"uniform:0ms:{delta * 1e3:g}ms")
         delays = [str(it.values[""]) for it in parse_joined(fault) if it.name == "delay"]
-        if grid.delta == "auto" and has_delays(grid) and not self.takes_latency:
-            delta += choose_delta(grid.latency)
-        if grid.delta == "auto" and has_delays(grid) and has_paths:
-            delta = round(delta - choose_delta(grid.latency) + bound_path(grid, n, fault, rep), 9)
-        if grid.delta == "auto" and delays and delays != [grid.latency]:
-            # The default bound does not include these delays
-            if self.takes_latency and not grid.latency:
-                grid = msgspec.structs.replace(grid, latency=f"uniform:0ms:{delta * 1e3:g}ms")
+        adds_delays = is_auto and delays not in ([], [grid.latency])
+        if self.takes_latency and not grid.latency and (has_paths or adds_delays):
+            # The default delay stays that of one link, although δ grows below
+            grid = msgspec.structs.replace(grid, latency=f"uniform:0ms:{delta * 1e3:g}ms")
+
+        if is_auto and has_delays(grid):
+            link = choose_delta(grid.latency)
+            if not self.takes_latency:
+                delta += link
+            if has_paths:
+                delta = round(delta - link + bound_path(grid, n, fault, rep), 9)
+        if adds_delays:
             delta += sum(map(choose_delta, delays))
-        if grid.delta == "auto" and algorithm in grid.parameters:
+        if is_auto and algorithm in grid.parameters:
             # A timeout in real units keeps its length, so δ gives way, and slower hops are late
             limit = max_delta(find_algorithm(algorithm).parameters, grid.parameters[algorithm])
             delta = min(delta, limit)
+
         if needs_search(grid, algorithm, n, fault):
             return make_searched_scenario(grid, algorithm, n, fault, rep, delta)
         return make_grid_scenario(grid, algorithm, n, fault, rep, delta)

@@ -137,7 +137,9 @@ def fit_to_links(options: dict[str, Any], profile: str) -> Settings:
     settings = apply_profile(options, profile)
     undelayed = [grid for grid in settings.grids if list_overlays(grid) and not grid.link_latency]
     is_bare = any(not get_engine(grid.engine).takes_latency for grid in undelayed)
-    if is_bare and not profile and options.keys().isdisjoint({"latency", "project"}):
+    # A profile may compare delayed links with bare pipes, and a projection starts from those
+    is_meant = settings.project or any(grid.latency or grid.section for grid in settings.grids)
+    if is_bare and not is_meant and "latency" not in options:
         # On bare pipes a path would be as fast as a link, and an overlay would ignore the graph
         options = options | {"latency": OVERLAY_LATENCY}
         settings = apply_profile(options, profile)

@@ -112,12 +112,14 @@ def test_options_that_a_graph_overrules_or_outgrows_are_named(line, capsys):
 
 
 @pytest.mark.skipif(not HAS_FORK, reason="needs real processes")
-def test_an_overlay_on_real_processes_gets_a_link_delay():
+def test_an_overlay_on_real_processes_gets_a_link_delay(tmp_path):
     options = {"nodes": "4", "topology": "line"}
     assert plan(algorithms="flood_max", **options)["flood_max"].latency == ""
     both = plan(algorithms="flood_max,bully", **options)
     assert {scenario.latency for scenario in both.values()} == {"5ms"}
     assert plan(algorithms="bully", latency="0", **options)["bully"].latency == "0"
+    (tmp_path / "mine.toml").write_text('algorithms = "bully"\nnodes = 4\ntopology = "line"\n')
+    assert plan(str(tmp_path / "mine.toml"))["bully"].latency == "5ms"
 
 
 def test_each_graph_has_its_own_size(line):
