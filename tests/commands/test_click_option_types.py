@@ -226,6 +226,7 @@ def test_each_form_of_an_option_means_the_same_or_is_refused_in_a_line(understan
 
 
 EMPTY = (
+    "--property",
     "--latency",
     "--markdown",  # the summary file of a job is empty elsewhere
     "--loss",

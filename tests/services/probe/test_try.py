@@ -383,7 +383,7 @@ def test_bad_input_is_refused_before_anything_starts() -> None:
         "--leads x --config none.conf -- true": "--config: there is no file 'none.conf'",
         "--leads x -o no/where -- true": "--out: ",
         "compose.yaml": "'compose.yaml' is a compose file",
-        "none.toml": "cannot load 'none.toml'",
+        "none.toml": "there is no file 'none.toml'",
         "none.toml -f crash": "write options before it",
         "--ask http://127.0.0.1/ -- true": "--ask: 'http://127.0.0.1/' is not like http://{address}:8080/leader",
         "--leads x --junit no/where -- true": "--junit: there is no ",
