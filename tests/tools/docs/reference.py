@@ -13,13 +13,15 @@ from bench import services
 from bench._support.host.node_capacity import MAX_NODES
 from bench._support.text_files import MAX_FILE_BYTES, MAX_NESTING
 from bench.cli import cli
-from bench.engines.base.validate_grid import MAX_DIAMETER_NODES, MAX_GRAPH_NODES, MAX_INJECTIONS
+from bench.engines.base.validate_grid import MAX_DIAMETER_NODES, MAX_GRAPH_NODES, MAX_INJECTIONS, MAX_OVERLAY_NODES
 from bench.engines.simulate.engine import MAX_SIMULATED_NODES
 from bench.runs.plan.parameter_sweep import MAX_COMBINATIONS
 from bench.runs.plan.trial_numbering import MAX_TRIALS
 from bench.trial.events import MAX_EVENTS
 from bench.trial.external.process import MAX_REPLY_BYTES
 from bench.trial.faults.catalogue import MAX_FLAPS, MAX_PAUSES
+from bench.trial.network import measurements
+from bench.trial.network.graph_families import MAX_PAIRWISE_NODES
 from bench.verify.model_check import MAX_MEMORY
 from bench.verify.options import MAX_VERIFIED_NODES
 from tests.helpers.commands import bench
@@ -31,6 +33,10 @@ LIMITS = (
     ("nodes in a simulation", MAX_SIMULATED_NODES, REFUSED),
     ("nodes of an algorithm for any graph", MAX_GRAPH_NODES, REFUSED),
     ("nodes of an algorithm that knows the diameter", MAX_DIAMETER_NODES, REFUSED),
+    ("nodes of an overlay", MAX_OVERLAY_NODES, REFUSED),
+    ("nodes of a graph from a file or from Python", measurements.MAX_GRAPH_NODES, REFUSED),
+    ("links of such a graph", measurements.MAX_GRAPH_LINKS, REFUSED),
+    ("nodes of `geometric` and `erdos-renyi`", MAX_PAIRWISE_NODES, REFUSED),
     ("nodes in `verify` and `play`", MAX_VERIFIED_NODES, REFUSED),
     ("trials of a run", MAX_TRIALS, REFUSED),
     ("combinations of values in one algorithm's `--param` lists", MAX_COMBINATIONS, REFUSED),
