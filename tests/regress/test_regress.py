@@ -89,7 +89,8 @@ def test_a_message_sent_twice_fails_the_gate(tmp_path: Path) -> None:
 
 def test_an_election_is_shown_also_if_git_has_no_earlier_version(tmp_path: Path) -> None:
     shown = list(format_side_by_side("ring", " all n=2", tmp_path / "baseline.json"))
-    assert shown[0].startswith("now (git has no ring.py")
+    # The second holds without git, or outside a clone
+    assert shown[0].startswith(("now (git has no ring.py", "now (git has no history of ring.py"))
     assert any("sends Election" in line for line in shown)
 
 

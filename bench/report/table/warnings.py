@@ -37,7 +37,7 @@ def list_warnings(results: Results, counts_failures: bool = True) -> Iterator[Ru
         if text:
             yield RunWarning(f"{text}.", is_tally=True)
     for text in (
-        describe_disconnection(book),
+        describe_disconnection(book.main),
         format_unfinished(results),
         format_busy_machine(results),
     ):
