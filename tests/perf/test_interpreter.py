@@ -14,7 +14,8 @@ def test_a_node_process_carries_no_heavy_library() -> None:
         [sys.executable, "-c", code], capture_output=True, text=True, check=True, cwd=ROOT
     ).stdout.split()
     assert "bench.engines.processes.node.worker" in loaded
-    assert not {"pandas", "numpy", "matplotlib", "scipy", "click", "rich", "jinja2", "psutil"}.intersection(loaded)
+    large = {"pandas", "numpy", "matplotlib", "scipy", "click", "rich", "jinja2", "psutil", "networkx"}
+    assert not large.intersection(loaded)
     assert not {"hashlib", "tomllib", "difflib", "importlib.metadata"}.intersection(loaded)
 
 

@@ -1,5 +1,7 @@
 """A run on a graph, or with a node property, opens with who won."""
 
+from dataclasses import replace
+
 import election_bench as eb
 import numpy as np
 import pytest
@@ -15,6 +17,7 @@ from bench.report.plots.who_won import plot_wins_by_node
 from bench.report.table.findings import list_findings
 from bench.report.table.questions import list_sweep_tables
 from bench.report.table.sheets import list_sheets
+from bench.report.table.winner_sentences import describe_winners
 from bench.report.text_blocks import list_blocks
 from bench.trial.network.topology import get_graph
 
@@ -54,6 +57,11 @@ def test_the_first_finding_names_the_winner_and_the_yardsticks(star):
     assert "Bully elected node 0 in 12 of 12 trials" in text
     # A leaf is 6, 12 and 12 ms from the others, so the mean of all four nodes is (6 + 3 * 10) / 4
     assert "6.00 ms (node 0), and a random node has 9.00 ms" in text
+
+
+def test_an_invalid_trial_has_no_winner(star):
+    invalid = replace(star, trials=star.trials.assign(invalid=True))
+    assert describe_winners(invalid.textbook) == []
 
 
 def test_the_plots_begin_with_them(star):

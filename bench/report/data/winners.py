@@ -40,7 +40,8 @@ def select_one_graph(results: Results) -> Results:
     topologies = trials["topology"].unique()
     is_given = settings is not None and settings.routed
     has_one = is_given and len(topologies) == 1 and not is_random(topologies[0])
-    drawn = trials[trials["leader_position"].notna() & (trials["n"] <= MAX_DRAWN_NODES)]
+    has_winner = trials["leader_position"].notna() & ~trials["invalid"]
+    drawn = trials[has_winner & (trials["n"] <= MAX_DRAWN_NODES)]
     if not has_one or drawn.empty:
         return results.select(trials["trial"] < 0)
     drawn = drawn[drawn["n"] == drawn["n"].max()]

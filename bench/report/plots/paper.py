@@ -19,7 +19,7 @@ from matplotlib.figure import Figure
 
 from bench._support.atomic_write import make_folder, replace_file
 from bench.report.data.figure_subsets import select_by_size
-from bench.report.data.measures import FAILOVER, LATENCY, MESSAGES, TIME
+from bench.report.data.measures import FAILOVER, LATENCY, MESSAGES, TIME, Measure
 from bench.report.data.results import Results
 from bench.report.data.winners import list_winner_measures
 from bench.report.plots.drawing.panel import Look
@@ -125,8 +125,7 @@ def _list_figures(book: Results, sweeps: Iterable[AxisTable]) -> Iterator[tuple[
     for fault, (stem, measure) in product(by_size.ran, (DRAWN_MEASURES | of_winners).items()):
         # Papers include the first election by this name
         name = "cold-start" if read_fault(fault).is_none else _file_stem(fault)
-        part = by_size.select(by_size.trials["fault"] == fault)
-        yield f"{stem}-{name}", tabulate_by_size(part, [measure])
+        yield f"{stem}-{name}", _tabulate_measure(by_size, fault, measure)
 
 
 def _describe_scales(figure: Figure) -> str:
@@ -172,8 +171,11 @@ def darken(colour: str) -> str:
 
 def tabulate_fault(results: Results, fault: str, measure: str) -> AxisTable:
     """Tabulate one of `DRAWN_MEASURES` under one fault, by size or else by algorithm."""
-    part = results.select(results.trials["fault"] == fault)
-    return tabulate_by_size(part, [DRAWN_MEASURES[measure]])
+    return _tabulate_measure(results, fault, DRAWN_MEASURES[measure])
+
+
+def _tabulate_measure(results: Results, fault: str, measure: Measure) -> AxisTable:
+    return tabulate_by_size(results.select(results.trials["fault"] == fault), [measure])
 
 
 def plot_column(results: Results, fault: str, measure: str) -> Figure:

@@ -15,7 +15,7 @@ from bench.report.data.measures import (
 from bench.report.data.results import Results, once
 from bench.report.data.statistic import MEAN, MEDIAN
 from bench.report.data.winners import list_winner_measures
-from bench.report.table.by_axis import AxisTable, tabulate
+from bench.report.table.by_axis import AxisTable, Panel, tabulate
 from bench.trial.ids_initiators_seed import EXTREMES
 
 
@@ -63,12 +63,12 @@ def tabulate_sweep(results: Results, x: Axis, time: Measure = SHOWN_TIME) -> lis
     of_winners = list_winner_measures(results)
     table = tabulate(results, [ELECTED, SPLIT_BRAIN, time, MESSAGES, *of_winners], x.name)
     panels = [panel for panel in drop_single_values(table).panels if panel.has_values]
-    elected = [panel for panel in panels if panel.measure is ELECTED]
-    split = [panel for panel in panels if panel.measure is SPLIT_BRAIN]
-    messages = [panel for panel in panels if panel.measure is MESSAGES]
-    winners = [[panel for panel in panels if panel.measure is it] for it in of_winners]
-    others = (ELECTED, SPLIT_BRAIN, MESSAGES, *of_winners)
-    times = [panel for panel in panels if panel.measure not in others]
+    # What is left is the time, whose measure depends on each panel's fault
+    named = {it: list[Panel]() for it in (ELECTED, SPLIT_BRAIN, MESSAGES, *of_winners)}
+    times = list[Panel]()
+    for panel in panels:
+        named.get(panel.measure, times).append(panel)
+    elected, split, messages, *winners = named.values()
     # A sweep of a probability asks what an algorithm survives, even if that is everything
     has_failures = any(point.cell.value < 100 for panel in elected for point in panel.points)
     if x.unit != "%" and not has_failures:
