@@ -58,8 +58,8 @@ check: setup # formatting, lint, types and the rules for imports
 	$(BIN)/djlint --check bench/report/templates
 	$(BIN)/ruff check .
 	$(BIN)/mypy
-	$(BIN)/mypy --config-file tests/project/mypy-macos.ini
-	$(BIN)/mypy --config-file tests/project/mypy-windows.ini
+	$(BIN)/mypy --config-file tests/mypy-macos.ini
+	$(BIN)/mypy --config-file tests/mypy-windows.ini
 	$(BIN)/pytest --quiet tests/import_rules
 
 # These tests seldom wait, and each worker needs 10 s of CPU to collect them

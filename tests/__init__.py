@@ -1,4 +1,4 @@
-"""Tests of election-bench; the folders are those of `bench`."""
+"""Tests of election-bench; CONTRIBUTING.md says which directory a test belongs in."""
 
 import os
 import sys

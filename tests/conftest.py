@@ -15,7 +15,6 @@ from algorithms import ALGORITHMS
 from bench._support.host.platforms import IS_LINUX, NEEDS_LINUX
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.trial.faults.catalogue import FAULTS
-from tests.tools.cpu_times import Recorder, mark_costly, read_costly
 
 os.environ.pop("CI", None)  # commands are stricter there; tests of that set it themselves
 os.environ["OPENBLAS_NUM_THREADS"] = "1"  # its idle threads would spin in each process that loads numpy
@@ -46,7 +45,7 @@ OWN = tuple(
     )
 )
 
-collect_ignore = [] if IS_LINUX else ["services", "engines/hosts", "engines/processes/test_limits_of_linux.py"]
+collect_ignore_glob = [] if IS_LINUX else ["*/services*", "*/hosts", "*/test_limits_of_linux.py"]
 
 # Why a test may be skipped where everything is installed, as in CI: each line begins a reason
 MAY_BE_SKIPPED = ("Python reads annotations at once until 3.13",)
@@ -54,12 +53,6 @@ MAY_BE_SKIPPED = ("Python reads annotations at once until 3.13",)
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--complete", action="store_true", help="a test fails if it is skipped for want of something")
-    parser.addoption("--record-cpu", action="store_true", help="update tests/costly.list from the tests that run")
-
-
-def pytest_configure(config: pytest.Config) -> None:
-    if config.option.record_cpu:
-        config.pluginmanager.register(Recorder())
 
 
 @pytest.hookimpl(wrapper=True)
@@ -77,7 +70,6 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestR
 @pytest.hookimpl(tryfirst=True)  # before `-m` chooses
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     defer_further_cases(items)
-    mark_costly(items, read_costly())
 
 
 def defer_further_cases(items: list[pytest.Item]) -> None:
@@ -110,13 +102,13 @@ def timing_mark_problem(item: pytest.Item | pytest.Collector) -> str | None:
         return None
     if not mark.kwargs.get("reason"):
         return 'say why it depends on timing: @pytest.mark.timing(reason="...")'
-    if not uses_mark(item.path, "timing"):
+    if not has_timing_mark(item.path):
         return "write pytest.mark.timing in the test's own file, or `-m timing` will not load it"
     return None
 
 
-def uses_mark(path: Path, mark: str) -> bool:
-    return f"pytest.mark.{mark}" in path.read_text()
+def has_timing_mark(path: Path) -> bool:
+    return "pytest.mark.timing" in path.read_text()
 
 
 gc.disable()  # until all tests are found: modules and tests stay, so there is no garbage yet
@@ -131,11 +123,10 @@ def pytest_collection_finish() -> None:
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """With `-m quick` or `-m 'timing and ...'`, skip files without that mark, which are slow to load."""
-    required = re.fullmatch(r"(quick|timing)( and (not )?\w+)*", config.option.markexpr)
-    if required is None or not collection_path.name.startswith("test_"):
-        return None
-    return not uses_mark(collection_path, required[1]) or None
+    """With `-m timing`, skip the files without that mark, which are slow to load."""
+    if config.option.markexpr == "timing" and collection_path.name.startswith("test_"):
+        return not has_timing_mark(collection_path) or None
+    return None
 
 
 FILLED = {"K": "2", "TIME": "2ms", "KIND": "Election", "POSITION": "1", "FACTOR": "5", "RATE": "10", "SHARE": "0.5"}
@@ -166,3 +157,9 @@ def few_figures(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
         "bench.report.plots.render.FIGURES", [shown for shown in FIGURES if shown.stem == "messages_by_n"]
     )
+
+
+@pytest.fixture
+def no_figures(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Draw no figure, for tests that read the page's text: figures take most of the time."""
+    monkeypatch.setattr("bench.report.plots.render.FIGURES", [])

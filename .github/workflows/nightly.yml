@@ -9,7 +9,7 @@ permissions:
   contents: read
 
 env:
-  RAFT_LIBRARY_TESTS: tests/trial/external/test_raft_libraries.py
+  RAFT_LIBRARY_TESTS: tests/integration/trial/external/test_raft_libraries.py
 
 jobs:
   slow:

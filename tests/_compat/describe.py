@@ -124,7 +124,7 @@ def describe_formats() -> Iterator[str]:
 
 def describe_frames() -> Iterator[str]:
     """The columns of the tables that `read` and `run` return."""
-    stored = Path(__file__).parents[1] / "runs" / "storage" / "schema-1"
+    stored = Path(__file__).parents[1] / "stored_runs" / "schema-1"
     results = find("bench.report.results:load_results")(stored)
     for name in ("trials", "kinds", "summary"):
         yield from (f"column Results.{name} {column}" for column in getattr(results, name).columns)

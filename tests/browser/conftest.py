@@ -76,9 +76,3 @@ class Reports(dict[str, Path]):
 @pytest.fixture(scope="session")
 def reports(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
     return Reports(tmp_path_factory.mktemp("browser"))
-
-
-@pytest.fixture
-def no_figures(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Figures take most of the time, and have nothing to do with what the page says."""
-    monkeypatch.setattr("bench.report.plots.render.FIGURES", [])

@@ -22,7 +22,9 @@ def make_program(folder: Path, name: str) -> str:
         need("node")
         shutil.copy(SOURCES / "chang_roberts.js", path)
     else:
-        source = ROOT / "tests/trial/external" / ("ticking.py" if name.startswith("ticking") else "faulty.py")
+        source = (
+            ROOT / "tests/integration/trial/external" / ("ticking.py" if name.startswith("ticking") else "faulty.py")
+        )
         path.write_text(f"#!{PYTHON} -SE\n{source.read_text()}")
         path.chmod(0o755)
     return str(path)

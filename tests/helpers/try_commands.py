@@ -5,7 +5,7 @@ import psutil
 from bench.services.infra.supervisor import TRIAL_VARIABLE
 from tests import ROOT
 
-PROGRAMS, RECIPES = ROOT / "tests" / "services" / "programs", ROOT / "bench" / "docs" / "recipes"
+PROGRAMS, RECIPES = ROOT / "tests" / "service_programs", ROOT / "bench" / "docs" / "recipes"
 SIGNS = ("--leads", "became leader", "--stops", "lost leadership", "--for", "1s")
 # `basic` without its longest fault
 BRIEF_FAULTS = ("-f", "crash,pause,partition,shutdown,backend-restart,rolling-update")

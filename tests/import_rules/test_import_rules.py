@@ -185,11 +185,16 @@ def test_imports_between_directories_run_one_way() -> None:
         TopologicalSorter(directory_imports(sources)).prepare()
 
 
-def test_test_modules_do_not_import_each_other() -> None:
+# What the tests of a directory may import beside helpers: a higher tier takes the same test to more cases
+LOWER_TIERS = {"integration": {"core"}, "nightly": {"core", "integration", "browser"}}
+
+
+def test_a_test_module_is_imported_only_by_a_higher_tier() -> None:
     for path in (ROOT / "tests").rglob("*.py"):
         # Parsing takes long, and few files can be wrong
         if re.search(r"\.test_|import test_", path.read_text()):
-            assert not {name for name in imports(path) if re.match(r"tests\..*\btest_", name)}, path
+            tiers = {name.split(".")[1] for name in imports(path) if re.match(r"tests\..*\btest_", name)}
+            assert tiers <= LOWER_TIERS.get(path.relative_to(ROOT).parts[1], set()), path
 
 
 def test_no_imports_go_in_a_circle() -> None:

@@ -1,4 +1,4 @@
-"""Programs for maintainers. They are no tests of the product; a `test_*.py` here tests a tool.
+"""Programs for maintainers. They are no tests of the product; `tests/integration/tools` tests them.
 
 What                 Run by               Purpose
 docs/                make docs            write the manual's tables and command output; also `make pictures`, `make pages`
@@ -8,7 +8,6 @@ mutants/             make mutants         plant bugs in the algorithms, to test 
 mutation.py          make mutation        plant bugs in the suite, to test its tests
 fuzz_engines/        make doubt           hold the engines against each other
 fuzz_claims/         make doubt           hold what reports say against their rows
-cpu_times.py         pytest --record-cpu  mark the expensive tests, in `tests/costly.list`
 versions.py          make versions        pin the dependencies, in `tests/constraints.txt`
 wine.py              make test-windows    run the wheel with a Windows Python
 """

@@ -2,7 +2,7 @@
 
     python -m tests.tools.known_bugs [--check verify] [raft.py:HalfIsAQuorum ...]
 
-The bugs are in `tests/regress/known_bugs`. The `Correct` class of each file must pass every check.
+The bugs are in `tests/faulty_algorithms/known_bugs`. The `Correct` class of each file must pass every check.
 """
 
 import re
@@ -14,7 +14,7 @@ from functools import cache
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-BUGS = Path(__file__).parents[1] / "regress" / "known_bugs"
+BUGS = Path(__file__).parents[1] / "faulty_algorithms" / "known_bugs"
 # Per process, to end a check that hangs. The conformance of `lease.py` needs 31 s, and over 40 on busy cores
 MAX_CPU_SECONDS = 200
 FAULTS = ("none", "leader-crash", "crash-recover:after=50ms", "partition:leader-alone,for=50ms")

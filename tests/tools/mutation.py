@@ -16,11 +16,10 @@ from pathlib import Path
 from typing import NamedTuple
 
 from tests import ROOT
-from tests.tools.cpu_times import read_costly
 
 
 class Part(NamedTuple):
-    """Patterns of the files that are mutated, and of their tests."""
+    """Patterns of the files that are mutated, and of their tests within a tier."""
 
     sources: list[str]
     tests: list[str]
@@ -29,10 +28,10 @@ class Part(NamedTuple):
 PARTS = {
     "trial": Part(
         ["bench/trial/row.py", "bench/trial/execution_record.py", "bench/trial/availability.py"],
-        [f"tests/trial/test_{name}.py" for name in ("columns", "row", "execution_record", "availability")],
+        [f"trial/test_{name}.py" for name in ("columns", "row", "execution_record", "availability")],
     ),
-    "data": Part(["bench/report/data/*.py"], ["tests/report/data/test_*.py"]),
-    "diff": Part(["bench/report/diff/*.py"], ["tests/report/diff/test_*.py"]),
+    "data": Part(["bench/report/data/*.py"], ["report/data/test_*.py"]),
+    "diff": Part(["bench/report/diff/*.py"], ["report/diff/test_*.py"]),
 }
 # A string is mutated once, not also to upper and to lower case. pytest's plugins would cost more than the tests
 SETTINGS = """[mutmut]
@@ -44,7 +43,6 @@ pytest_add_cli_args = --noconftest
     -pno:cacheprovider
     -pno:logging
     -pno:unraisableexception
-    {deselected}
 disable_mutation_types = string.lower
     string.upper
 use_git_change_detection = false
@@ -72,9 +70,10 @@ def find_files(patterns: list[str]) -> list[Path]:
     return sorted(path.relative_to(ROOT) for pattern in patterns for path in ROOT.glob(pattern))
 
 
-def stage(part: Part, with_costly: bool) -> None:
+def stage(part: Part, tiers: list[str]) -> None:
     """Fill the current directory with the files to mutate, and `mutants` in it with all others."""
     sources = find_files(part.sources)
+    tests = find_files([f"tests/{tier}/{pattern}" for tier in tiers for pattern in part.tests])
 
     def copy_unless_mutated(source: str, target: str) -> None:
         if Path(source).relative_to(ROOT) not in sources:
@@ -84,17 +83,15 @@ def stage(part: Part, with_costly: bool) -> None:
         ignored = shutil.ignore_patterns("__pycache__")
         shutil.copytree(ROOT / name, f"mutants/{name}", False, ignored, copy_unless_mutated, dirs_exist_ok=True)
     shutil.copy2(ROOT / "pyproject.toml", "pyproject.toml")
-    for path in [*sources, *find_files(part.tests)]:
+    for path in [*sources, *tests]:
         text = (ROOT / path).read_text()
         if path in sources:
             text = expose_decorated(text)
         if not path.exists() or path.read_text() != text:
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_text(text)
-    sources_text, tests_text = ("\n    ".join(map(str, find_files(patterns))) for patterns in part)
-    costly = [test for test in read_costly() if not with_costly and test.partition("::")[0] in tests_text]
-    deselected = "\n    ".join(f"--deselect={test}".replace("%", "%%") for test in costly)
-    Path("setup.cfg").write_text(SETTINGS.format(sources=sources_text, tests=tests_text, deselected=deselected))
+    sources_text, tests_text = ("\n    ".join(map(str, paths)) for paths in (sources, tests))
+    Path("setup.cfg").write_text(SETTINGS.format(sources=sources_text, tests=tests_text))
 
 
 def read_results(part: Part) -> dict[str, tuple[Path, str]]:
@@ -116,7 +113,7 @@ def mutate(title: str, options: argparse.Namespace) -> None:
         shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True, exist_ok=True)
     os.chdir(folder)
-    stage(part, not options.quick)
+    stage(part, ["core"] if options.quick else ["core", "integration"])
 
     # mutmut reads its settings when it is imported
     from mutmut.__main__ import copy_src_dir, create_mutants
@@ -162,7 +159,7 @@ def main() -> None:
     parser.add_argument("--seed", type=int, default=1, help="of the sample")
     parser.add_argument("--resume", action="store_true", help="test only mutants that have no result yet")
     parser.add_argument("--survivors", action="store_true", help="test only mutants that were not killed yet")
-    parser.add_argument("--quick", action="store_true", help="leave out the tests of tests/costly.list")
+    parser.add_argument("--quick", action="store_true", help="use only the tests of `make test`")
     parser.add_argument("--children", default="1", help="how many mutants run at once")
     options = parser.parse_args()
     for title in [options.part] if options.part else PARTS:

@@ -13,7 +13,7 @@ from bench.commands.calibrate.reference_programs import ReferenceUnavailableErro
 from tests import ROOT
 
 NOTHING_WRONG = (0, 3)  # 3: not all was searched
-MODEL = ROOT / "tests" / "verify" / "explorer" / "spin" / "chang_roberts.pml"
+MODEL = ROOT / "tests" / "integration" / "verify" / "explorer" / "spin" / "chang_roberts.pml"
 
 
 def measure_children(command: tuple[str, ...], folder: Path) -> float:

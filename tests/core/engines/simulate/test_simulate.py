@@ -1,0 +1,345 @@
+"""The simulator: exact counts like those of real processes, and the same bytes from the same seed."""
+
+import csv
+import os
+import random
+import subprocess
+import sys
+from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from hashlib import blake2b
+from math import sqrt
+from pathlib import Path
+
+import msgspec
+import pytest
+
+from algorithms.model import Message
+from bench.engines.base.interface import Job, Planned
+from bench.engines.processes.launcher_client import LauncherClient
+from bench.engines.simulate.engine import SimulateEngine
+from bench.engines.simulate.fast_loop import FastSimulation
+from bench.engines.simulate.run_trial import Simulate, make_simulation
+from bench.engines.simulate.simulation import Simulation
+from bench.regress.oracle.random_scenarios import draw_scenarios as draw_any
+from bench.regress.oracle.theorem_check import schedule_dependent_kinds
+from bench.trial.faults.parser import Fault, parse_fault, parse_joined
+from bench.trial.ids_initiators_seed import shuffle_ids
+from bench.trial.network.latency import choose_delta, make_sampler
+from bench.trial.row import Trial, make_row, may_fail, was_disconnected
+from bench.trial.scenario import Scenario, find_algorithm
+from tests import ROOT
+from tests.conftest import SILENT
+from tests.helpers.commands import bench, run_command
+from tests.helpers.exactness import Tally, differences, draw_scenarios
+from tests.helpers.sizes import small_and_full
+
+
+@small_and_full("trials", 150, 1000)
+def test_counts_equal_the_theorem(trials: int) -> None:
+    tally = Tally()
+    for scenario in draw_scenarios(trials, seed=5):
+        wrong = differences(Simulate(), scenario, tally)
+        assert not wrong, f"{'; '.join(wrong)} in {msgspec.json.encode(scenario).decode()}"
+    assert (tally.trials >= trials, tally.outside) == (True, 0)
+
+
+@small_and_full("trials", 32, 100)
+def test_processes_and_simulation_agree_where_the_schedule_decides_nothing(engine: LauncherClient, trials: int) -> None:
+    for scenario in draw_scenarios(trials, seed=6, sizes=(2, 3, 5, 8)):
+        execution = engine.run(scenario)
+        if schedule_dependent_kinds(execution, scenario) != set():
+            continue
+        real, kinds = make_row(execution, scenario, "", 0, 0, "")
+        simulated, same_kinds = make_row(Simulate().run(scenario), scenario, "", 0, 0, "")
+        columns = ["verdict", "leader", "term", "initiators", "messages", "bytes", "sent", "received", "lost", "epochs"]
+        columns += ["causal_depth"] if find_algorithm(scenario.algorithm).claims.depth is not None else []
+        where = msgspec.json.encode(scenario).decode()
+        assert [getattr(real, c) for c in columns] == [getattr(simulated, c) for c in columns], where
+        assert kinds == same_kinds, where
+
+
+def digest(algorithm: str, fault: str, columns: Sequence[str] = Trial.__struct_fields__) -> str:
+    """Digest of everything that is delivered in one simulated trial, and of these columns of its row."""
+    trace = blake2b(digest_size=8)
+
+    def observe(time: int, source: int, target: int, msg: Message, depth: int) -> None:
+        trace.update(
+            f"{time} {source} {target} {type(msg).__name__} {msgspec.json.encode(msg).decode()} {depth}\n".encode()
+        )
+
+    ids = random.Random(9).sample(range(1, 1000), 12)
+    scenario = Scenario(
+        algorithm=algorithm, ids=tuple(ids), seed=42, delta=0.001, horizon=10, faults=parse_joined(fault)
+    )
+    row, kinds = make_row(Simulate().run(scenario, observe), scenario, "", 0, 0, "simulate")
+    trace.update(msgspec.json.encode(([getattr(row, column) for column in columns], kinds)))
+    return trace.hexdigest()
+
+
+def digests() -> dict[str, str]:
+    """All digests, by algorithm and fault."""
+    faults = ("none", "leader-crash", "crash:random=2")
+    return {f"{algorithm} {fault}": digest(algorithm, fault) for algorithm in SILENT for fault in faults}
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("hash_seed", [pytest.param("0", marks=pytest.mark.slow), "12345"])
+def test_the_same_seed_gives_the_same_bytes_in_another_process(hash_seed: str) -> None:
+    code = "from tests.core.engines.simulate.test_simulate import digests; print(digests())"
+    environment = {**os.environ, "PYTHONHASHSEED": hash_seed}
+    said = subprocess.run(
+        [sys.executable, "-c", code], cwd=ROOT, env=environment, capture_output=True, text=True, check=True
+    )
+    assert said.stdout.strip() == str(digests())
+
+
+@pytest.mark.parametrize(
+    ("algorithm", "fault", "bytes_"),
+    [
+        ("chang_roberts", "none", "413188e7e6b3222e"),
+        ("bully", "leader-crash", "88a4005356345a79"),
+        ("randomized", "crash:random=2", "6fa6cad65d3b7d67"),
+    ],
+)
+def test_the_same_seed_gives_the_same_bytes_under_any_python(algorithm: str, fault: str, bytes_: str) -> None:
+    columns = ("verdict", "leader", "fault_log", "elect_s", "agree_s", "quiet_s", "leaderless_s", "causal_depth")
+    assert digest(algorithm, fault, columns) == bytes_  # not of all columns, so that a new one changes nothing
+
+
+def _note(seen: list[object], *delivery: object) -> None:
+    seen.append(delivery)
+
+
+@pytest.mark.parametrize("algorithm", [*SILENT, "tests.faulty_algorithms.search_only_faults:Idles"])
+@small_and_full("trials", 12, 40)
+def test_a_calm_election_comes_out_the_same_whether_anybody_watches_or_not(algorithm: str, trials: int) -> None:
+    calm = 0
+    for scenario in draw_any(algorithm, trials, 11, "simulate", faults=("none",)):
+        seen: list[object] = []
+        alone, watched = make_simulation(scenario), make_simulation(scenario, partial(_note, seen))
+        calm += isinstance(alone, FastSimulation)
+        assert not isinstance(watched, FastSimulation)
+        rows = [make_row(one.run(), scenario, "", 0, 0, "simulate") for one in (alone, watched)]
+        where = msgspec.json.encode(scenario).decode()
+        assert rows[0] == rows[1], where
+        assert alone.monitor.intervals == watched.monitor.intervals, where
+        assert alone.now == watched.now, where
+        assert rows[0][0].received == len(seen), where
+    assert calm > trials / 2
+
+
+@pytest.mark.parametrize(("horizon", "stop"), [(1e9, "quiescent"), (0.0123, "horizon"), (0.0004, "horizon")])
+def test_what_waits_in_slices_comes_out_the_same(horizon: float, stop: str) -> None:
+    for algorithm, n in (("chang_roberts", 1200), ("franklin", 300), ("bully", 60), ("zookeeper_fle", 20)):
+        ids = random.Random(3).sample(range(1, 10 * n), n)
+        scenario = Scenario(algorithm=algorithm, ids=tuple(ids), seed=3, delta=0.001, horizon=horizon)
+        rows = [
+            make_row(kind(scenario).run(), scenario, "", 0, 0, "simulate") for kind in (make_simulation, Simulation)
+        ]
+        assert rows[0] == rows[1]
+        assert rows[0][0].stop == stop or n < 100
+
+
+@pytest.mark.parametrize("name", ["Raises", "RaisesLate"])
+def test_a_trial_ends_when_a_node_raises_in_both_loops(name: str) -> None:
+    scenario = Scenario(algorithm=f"tests.helpers.nodes:{name}", ids=(1, 2, 3), seed=3, delta=0.001, horizon=10)
+    calm, plain = (kind(scenario).run() for kind in (make_simulation, Simulation))
+    assert calm.stop == plain.stop == "error"
+    assert calm.end == plain.end > 0
+
+
+def test_threads_simulate_at_the_same_time() -> None:
+    def elect(seed: int) -> object:
+        scenario = Scenario(algorithm="chang_roberts", ids=shuffle_ids(2000, seed), seed=seed, delta=0.001, horizon=10)
+        return make_row(Simulate().run(scenario), scenario, "", 0, 0, "simulate")
+
+    with ThreadPoolExecutor(2) as threads:
+        together = list(threads.map(elect, range(4)))
+    assert together == list(map(elect, range(4)))
+
+
+def test_another_seed_gives_another_trace() -> None:
+    assert len(set(digests().values())) == len(digests())
+
+
+@small_and_full("trials", 200, 1000)
+def test_every_message_is_accounted_for_whatever_dies(trials: int) -> None:
+    rng, losing = random.Random(7), 0
+    for trial in range(trials):
+        n = rng.choice([2, 3, 5, 8, 16])
+        fault = parse_fault(f"crash:random={rng.choice([1, 2])},within={rng.choice(['1ms', '5ms', '20ms'])}")
+        scenario = Scenario(
+            algorithm=SILENT[trial % len(SILENT)],
+            ids=tuple(rng.sample(range(1, 100), n)),
+            seed=trial,
+            delta=0.001,
+            horizon=10,
+            initiators=rng.choice(["all", "one", "random:2"]),
+            faults=(fault,),
+        )
+        execution = Simulate().run(scenario)
+        row, _ = make_row(execution, scenario, "", 0, 0, "simulate")
+        where = msgspec.json.encode(scenario).decode()
+        assert (row.unaccounted, row.in_flight) == (0, 0), where
+        if was_disconnected(execution, scenario):
+            continue
+        assert row.violations == 0, where
+        spares = find_algorithm(scenario.algorithm).model.spares(n)
+        assert row.stop == "quiescent", where
+        lucky = not may_fail(find_algorithm(scenario.algorithm), row.verdict)
+        assert row.verdict == ("elected" if row.faults_fired <= spares and lucky else "no_leader"), where
+        losing += row.lost > 0
+    assert losing > trials / 10
+
+
+def test_a_horizon_leaves_the_rest_in_flight() -> None:
+    scenario = Scenario(algorithm="ring", ids=tuple(range(1, 9)), seed=1, delta=0.001, horizon=0.004)
+    row, _ = make_row(Simulate().run(scenario), scenario, "", 0, 0, "simulate")
+    assert (row.stop, row.verdict, row.unaccounted) == ("horizon", "unknown", 0)
+    assert row.in_flight > 0
+
+
+def test_late_answers_make_bully_elect_twice_outside_its_model() -> None:
+    scenario = Scenario(
+        algorithm="bully", ids=(1, 2, 3), seed=1, delta=0.001, horizon=10, latency="20ms", initiators="0"
+    )
+    row, _ = make_row(Simulate().run(scenario), scenario, "", 0, 0, "simulate")
+    assert not row.within_model
+    assert row.epochs > 1
+    assert not row.is_broken
+
+
+@pytest.mark.parametrize(
+    ("text", "low", "high"),
+    [
+        ("", 1, 10**6),
+        ("0", 1, 1),
+        ("5ms", 5e6, 5e6),
+        ("uniform:1ms:9ms", 1e6, 9e6),
+        ("exp:5ms", 1, 1e9),
+        ("lognormal:5ms:0.5", 1, 1e9),
+    ],
+)
+def test_latency_models_stay_in_their_range(text: str, low: float, high: float) -> None:
+    sampler = make_sampler(text, 0.001, random.Random(1))
+    drawn = [sampler() for _ in range(2000)]
+    assert low <= min(drawn) <= max(drawn) <= high
+    if text.startswith("exp"):
+        assert sum(drawn) / len(drawn) == pytest.approx(5e6, rel=0.15)
+
+
+@pytest.mark.parametrize(
+    ("text", "delta"),
+    [
+        *[("", 1), ("0", 1), ("5ms", 5), ("uniform:1ms:9ms", 9), ("exp:5ms", 35), ("lognormal:5ms:0.5", 24)],
+        ("five-regions", 123),
+    ],
+)
+def test_delta_follows_the_latency_model(text: str, delta: int) -> None:
+    assert choose_delta(text) == delta / 1000
+
+
+def test_raft_elects_across_five_regions(tmp_path: Path) -> None:
+    words = ("-a", "raft", "-n", "5", "-t", "2", "-f", "leader-crash", "--latency", "five-regions")
+    assert run_cli(tmp_path / "run", *words).returncode == 0
+    with (tmp_path / "run" / "trials.csv").open() as file:
+        assert [row["verdict"] for row in csv.DictReader(file)] == ["elected"] * 2
+
+
+def run_cli(out: Path, *words: str) -> subprocess.CompletedProcess[str]:
+    usual = {"-e": "simulate", "-a": "chang_roberts,randomized,bully", "-n": "4,9", "-t": "8"}
+    grid = [word for option, value in usual.items() if option not in words for word in (option, value)]
+    return run_command("election-bench", "run", *grid, "--no-report", "-o", str(out), *words)
+
+
+@pytest.mark.costly
+def test_a_simulated_run_is_the_same_twice_and_can_be_resumed(tmp_path: Path) -> None:
+    for name in ("one", "two"):
+        done = run_cli(tmp_path / name / "run")
+        assert done.returncode == 0, done.stderr
+    one, two = ((tmp_path / name / "run" / "trials.csv").read_bytes() for name in ("one", "two"))
+    assert one == two
+    lines = one.splitlines(keepends=True)
+    (tmp_path / "two" / "run" / "trials.csv").write_bytes(b"".join(lines[:20]))
+    bench("run", "--resume", "--no-report", "-o", str(tmp_path / "two" / "run"))
+    assert (tmp_path / "two" / "run" / "trials.csv").read_bytes() == one
+    with (tmp_path / "one" / "run" / "trials.csv").open(newline="") as file:
+        rows = list(csv.DictReader(file))
+    of_the_machine = ("wall_s", "cpu_s", "max_rss_kb", "ctx_switches", "host", "load")
+    assert {row[column] for row in rows for column in of_the_machine} == {""}
+
+
+def test_bad_latency_gets_one_line(tmp_path: Path) -> None:
+    for words in (("--latency", "soon"), ("--latency", "soon", "-e", "processes")):
+        done = run_cli(tmp_path / "run", *words)
+        assert done.returncode == 2
+        assert done.stderr.startswith("election-bench: --latency: ")
+        assert len(done.stderr.splitlines()) == 1
+    assert not (tmp_path / "run").exists()
+
+
+def check_chang_roberts_mean(n: int, trials: int) -> None:
+    """Chang-Roberts over random arrangements has mean nH + n and the expected variance, within four sigma."""
+    totals = []
+    for trial in range(trials):
+        ids = list(range(1, n + 1))
+        random.Random(f"arrangement/{n}/{trial}").shuffle(ids)
+        scenario = Scenario(algorithm="chang_roberts", ids=tuple(ids), seed=trial, delta=0.001, horizon=1e6)
+        totals.append(sum(Simulate().run(scenario).sent.values()))
+    harmonic, squares = sum(1 / k for k in range(1, n + 1)), sum(1 / k**2 for k in range(1, n + 1))
+    variance = n * n * (2 - squares) - n * harmonic
+    mean = sum(totals) / trials
+    deviations = [(total - mean) ** 2 for total in totals]
+    measured = sum(deviations) / (trials - 1)
+    error = sqrt(sum((deviation - measured) ** 2 for deviation in deviations) / trials / trials)
+    assert abs(mean - n * harmonic - n) <= 4 * sqrt(variance / trials)
+    assert abs(measured - variance) <= 4 * error
+
+
+def test_chang_roberts_over_random_arrangements() -> None:
+    check_chang_roberts_mean(100, 400)
+
+
+@pytest.mark.slow
+def test_chang_roberts_over_500_arrangements_of_1000() -> None:
+    check_chang_roberts_mean(1000, 500)
+
+
+def test_a_leader_crash_is_simulated_with_one_epoch() -> None:
+    for algorithm in SILENT:
+        scenario = Scenario(
+            algorithm=algorithm,
+            ids=(4, 2, 7, 5),
+            seed=1,
+            delta=0.001,
+            horizon=10,
+            initiators="one" if algorithm == "paxos" else "all",  # several proposers would each prepare a ballot
+            faults=(Fault("leader-crash"),),
+        )
+        row, _ = make_row(Simulate().run(scenario), scenario, "", 0, 0, "simulate")
+        assert (row.verdict, row.epochs, row.faults_fired) == ("elected", 1, 1)
+        assert row.term == 2 or algorithm in ("paxos", "invitation")  # their terms are ballots and groups
+        assert row.leaderless_s > 0
+
+
+def test_only_longer_runs_start_workers(monkeypatch: pytest.MonkeyPatch) -> None:
+    class WorkerStartsError(Exception):
+        pass
+
+    def start(*_: object) -> None:
+        raise WorkerStartsError
+
+    monkeypatch.setattr("bench._support.host.worker_pool.SpawnedProcess", start)
+    job = Job("r", frozenset())
+
+    def run(nodes: int, times: int) -> list[str]:
+        scenario = Scenario(algorithm="bully", ids=tuple(range(1, nodes + 1)), seed=1, delta=0.001, horizon=10)
+        planned = [Planned(trial, trial, scenario) for trial in range(times)]
+        return [row.verdict for row, _, _ in SimulateEngine().run(job, planned)]
+
+    assert run(nodes=5, times=3) == ["elected"] * 3
+    for nodes, times in ((5, 500), (500, 1)):
+        with pytest.raises(WorkerStartsError):
+            run(nodes, times)

@@ -1,0 +1,454 @@
+"""The gate: it passes what is sound, says what is wrong, and keeps its baseline in order."""
+
+import json
+import re
+import shlex
+import subprocess
+import sys
+from pathlib import Path
+from shutil import copytree, ignore_patterns
+from xml.etree import ElementTree
+
+import msgspec
+import pytest
+
+from algorithms import ALGORITHMS
+from bench import BadInputError
+from bench.engines.processes.launcher_client import LauncherClient
+from bench.regress import gate as gates
+from bench.regress import main as regress
+from bench.regress.baseline import Baseline, algorithm_label, read_baseline, write_baseline
+from bench.regress.exact_cases import CaseResult, make_case_scenario, make_cases
+from bench.regress.exact_checks import check_bounds, check_heartbeats, check_mean
+from bench.regress.growth import fit_growth
+from bench.regress.oracle.checked_simulation import CheckedSimulator
+from bench.regress.oracle.theorem_check import Runner, check_trial, max_messages
+from bench.regress.output import (
+    describe_case,
+    format_totals,
+    judge_cases,
+    print_baseline_gaps,
+    write_gate_junit,
+    write_gate_summary,
+)
+from bench.regress.sampled.cases import SAMPLED_FAULTS, SampledCase, parse_case_name
+from bench.regress.sampled.grid import list_cases
+from bench.regress.sampled.mean_comparison import (
+    INITIAL_TRIALS,
+    CountSample,
+    Mean,
+    compare_means,
+    make_sample,
+    select_decisive,
+    simulate_trials,
+    z_threshold,
+)
+from bench.regress.show_side_by_side import format_side_by_side
+from bench.trial.faults.catalogue import FAULTS
+from tests import ROOT
+from tests.helpers.commands import bench, run_command
+from tests.helpers.needs import need
+
+
+def gate(*words: str, folder: Path = ROOT, ci: str = "") -> subprocess.CompletedProcess[str]:
+    return run_command("election-bench", "regress", *words, cwd=folder, environment={"CI": ci})
+
+
+# -- what it says ----------------------------------------------------------------------------------------------------
+
+
+@pytest.mark.slow  # `make regress` is the same gate
+def test_an_algorithm_passes_against_the_committed_baseline(tmp_path: Path) -> None:
+    junit, counts = tmp_path / "gate.xml", tmp_path / "counts.json"
+    done = gate("-a", "chang_roberts", "--junit", str(junit), "--bench-json", str(counts), "-v")
+    assert done.returncode == 0, done.stdout
+    assert "ok   chang_roberts worst n=16: 152 messages" in done.stdout
+    suite = ElementTree.parse(junit).getroot()
+    assert suite.get("failures") == "0"
+    assert int(suite.get("tests", "0")) == len(suite.findall("testcase")) > 90
+    entries = {entry["name"]: entry for entry in json.loads(counts.read_text())}
+    assert entries["chang_roberts best n=16"] == {"name": "chang_roberts best n=16", "unit": "messages", "value": 47}
+
+
+def test_a_message_sent_twice_fails_the_gate(tmp_path: Path) -> None:
+    junit, summary = tmp_path / "gate.xml", tmp_path / "summary.md"
+    done = gate("-a", "tests.helpers.nodes:Doubled", "--junit", str(junit), "--markdown", str(summary), "-qx")
+    assert done.returncode == 1
+    assert (
+        "FAIL tests.helpers.nodes:Doubled all n=2: Election: 6 sent, 3 by the theorem, +100.0 %, "
+        "in an election of 2 nodes in which all nodes start" in done.stdout
+    )
+    assert ElementTree.parse(junit).getroot().get("failures") == "1"
+    see = next(line for line in summary.read_text().splitlines() if line.startswith("See it: "))
+    shown = gate(*shlex.split(see.strip("`").partition(" regress ")[2]))
+    assert "node 1 sends Election" in shown.stdout, "also if the baseline does not have the case"
+    assert (
+        "| tests.helpers.nodes:Doubled all n=2 | — | 10 | Election: 6 sent, 3 by the theorem; " in summary.read_text()
+    )
+
+
+def test_an_election_is_shown_also_if_git_has_no_earlier_version(tmp_path: Path) -> None:
+    shown = list(format_side_by_side("ring", " all n=2", tmp_path / "baseline.json"))
+    # The second holds without git, or outside a clone
+    assert shown[0].startswith(("now (git has no ring.py", "now (git has no history of ring.py"))
+    assert any("sends Election" in line for line in shown)
+
+
+def test_every_case_is_counted_once_and_only_worse_ones_fail(tmp_path: Path) -> None:
+    passing = [
+        CaseResult("ring one n=4", 4, before=8),
+        CaseResult("ring one n=5", 10, before=10),
+        CaseResult("ring one n=6", 12),
+        CaseResult("ring one n=7", None, before=14),
+        CaseResult("ring mean n=16", 99, varies=True),
+    ]
+    assert judge_cases(passing) == "PASS"
+    stalled = CaseResult("ring one n=8", 16, before=16, invalid="the machine stalled")
+    assert judge_cases([*passing, stalled]) == "INCONCLUSIVE"
+    failing = [CaseResult("ring all n=4", 12, before=8), CaseResult("ring all n=5", 12, ["wrong"], before=8)]
+    assert judge_cases([stalled, *failing]) == "FAIL"
+    totals = "7 cases: 1 broken, 1 worse, 1 invalid, 1 better, 1 unchanged, 1 new, 1 gone"
+    assert format_totals([*passing, stalled, *failing]) == totals
+    write_gate_junit(tmp_path / "gate.xml", passing + failing)
+    assert ElementTree.parse(tmp_path / "gate.xml").getroot().get("failures") == "2"
+
+
+def test_the_summary_lists_the_smallest_failures_on_a_new_line(tmp_path: Path) -> None:
+    summary = tmp_path / "summary.md"
+    summary.write_text("an earlier step")
+    worse = [CaseResult(f"ring all n={n}", n**3, before=2 * n, algorithm="ring") for n in range(30, 1, -1)]
+    write_gate_summary(summary, [*worse, CaseResult("ring one n=4", 4, before=8)])
+    earlier, head, first, *_ = summary.read_text(encoding="utf-8").split("\n\n")
+    assert (earlier, head) == ("an earlier step", "❌ Message counts in 30 cases: 29 worse, 1 better")
+    assert first == "Start with ring all n=2: 4 -> 8, +100.0 %"
+    assert re.findall(r"\| ring (\w+ n=\d+)", summary.read_text(encoding="utf-8")) == [
+        *(f"all n={n}" for n in range(2, 7)),
+        "one n=4",
+    ]
+
+
+def test_an_election_is_shown_from_its_first_difference(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    need("git")
+    monkeypatch.setenv("COLUMNS", "160")
+    source = (ROOT / "algorithms/ring/chang_roberts.py").read_text()
+    file, baseline = tmp_path / "shown_ring.py", tmp_path / "baseline.json"
+    file.write_text(source)
+    baseline.write_text("{}")
+    for words in ("init -q", "add .", "-c user.name=a -c user.email=a@example.org commit -qm first"):
+        subprocess.run(["git", *words.split()], cwd=tmp_path, check=True)
+    file.write_text(re.sub(r"( +self.send\(NEXT, Leader\(.*\n)", r"\1\1", source))
+    shown = list(format_side_by_side(f"{file}:ChangRoberts", " all n=32", baseline))
+    assert re.match(r"\.\.\. \d{3} events alike", shown[2])
+    assert len(shown) < 50
+    assert [line[79:].count("sends Leader") - line[:79].count("sends Leader") for line in shown[3:7]] == [0, 0, 0, 1]
+
+
+def test_a_case_of_a_recovery_can_be_shown(tmp_path: Path) -> None:
+    assert "Newer" in list(format_side_by_side("ring", " return n=4", tmp_path / "b.json"))[1]
+
+
+def test_junit_is_well_formed_whatever_an_exception_says(tmp_path: Path) -> None:
+    wrong = CaseResult("x n=2", 1, ["\x1b[31mred & <b>\x00\ud800\x1b[0m\nnext"])
+    write_gate_junit(tmp_path / "gate.xml", [wrong])
+    (failure,) = ElementTree.parse(tmp_path / "gate.xml").iter("failure")
+    assert failure.text == "\\x1b[31mred & <b>\\x00\\ud800\\x1b[0m\nnext"
+    assert describe_case(wrong).count("\n") == 0
+
+
+def test_bad_input_gets_one_line(tmp_path: Path) -> None:
+    broken, missing = tmp_path / "broken.json", tmp_path / "missing.json"
+    broken.write_text("{")
+    for words, ci, says in (
+        (("-a", "rign"), "", "--algorithms: no algorithm 'rign'; did you mean 'ring'?"),
+        (("-a", "ring", "--baseline", str(broken)), "", "--baseline: "),
+        (
+            ("-a", "ring", "--baseline", str(missing)),
+            "",
+            f"--baseline: there is no file {str(missing)!r}; --update writes",
+        ),
+        (
+            ("-a", "tests.helpers.nodes:Doubled"),
+            "true",
+            "has no case of 'tests.helpers.nodes:Doubled'; --update puts them there",
+        ),
+        (("-a", "ring", "--update", "-x"), "", "--update: "),
+        (("-a", "ring", "--because", "so"), "", "--because: "),
+        (("--show", "ring never n=4"), "", "--show: there is no case 'ring never n=4'"),
+    ):
+        done = gate(*words, ci=ci)
+        assert done.returncode == 2, words
+        assert len(done.stderr.splitlines()) == 1
+        assert says in done.stderr
+
+
+def test_without_a_baseline_it_fails_in_ci_alone(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    refused = gate("-a", "omega", "-q", folder=tmp_path, ci="true")
+    assert refused.returncode == 2
+    assert "there is no file 'results/baseline.json'; --update writes one" in refused.stderr
+    assert list(tmp_path.iterdir()) == []
+    regress.check_baseline(Path("none.json"), Baseline(), {"omega": "omega"}, must_fit=False)
+    print_baseline_gaps(Path("none.json"), Baseline(), {}, [CaseResult("omega heartbeats n=5", 200)])
+    assert capsys.readouterr().out.startswith("none.json is out of date in 1 case: 1 new")
+
+
+@pytest.mark.costly
+def test_files_are_written_though_nobody_reads_what_is_printed(tmp_path: Path) -> None:
+    junit = tmp_path / "gate.xml"
+    command = [
+        sys.executable,
+        "-m",
+        "bench",
+        "regress",
+        "-a",
+        "tests.helpers.nodes:Doubled",
+        "-x",
+        "--junit",
+        str(junit),
+    ]
+    with subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as running:
+        assert running.stdout is not None
+        running.stdout.close()
+    assert len(ElementTree.parse(junit).getroot()) == 1
+
+
+# -- the baseline ----------------------------------------------------------------------------------------------------
+
+
+@pytest.mark.costly
+def test_what_got_worse_needs_a_word(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    path = tmp_path / "baseline.json"
+    write_baseline(path, {"omega heartbeats n=5": 160, "omega odd n=7": 3, "ring all n=4": 8})
+    monkeypatch.setattr(gates, "list_cases", lambda name: [SampledCase(name, 5, "none")])
+    words = ("omega", str(path), True, None, None, None, True, False)
+    assert regress.run_and_judge(*words) == 1
+    said = capsys.readouterr().out
+    assert "WORSE omega heartbeats n=5: 160 -> 200, +25.0 %" in said
+    assert re.search("1 case got worse.*--update --because", said)
+    assert regress.run_and_judge(*words, because="each node now says so twice") == 0
+    entries = read_baseline(path).entries
+    assert entries["omega rose because"] == "each node now says so twice"
+    assert entries["omega heartbeats n=5"] == 200
+    assert entries["ring all n=4"] == 8
+    assert "omega odd n=7" not in entries
+    assert isinstance(entries["omega under none n=5"], CountSample)
+
+
+def test_a_baseline_is_never_written_with_less_in_it_unless_a_copy_is_kept(tmp_path: Path) -> None:
+    path = tmp_path / "baseline.json"
+    write_baseline(path, {"ring all n=4": 8, "ring all n=5": 10})
+    write_baseline(path, {"ring all n=4": 7, "ring all n=5": 10})
+    assert [*tmp_path.iterdir()] == [path]
+    write_baseline(path, {"ring all n=4": 7})
+    assert read_baseline(tmp_path / "baseline.json.1").entries == {"ring all n=4": 7, "ring all n=5": 10}
+    assert read_baseline(path).entries == {"ring all n=4": 7}
+    path.write_text('{\n "ring all n=4": 8\n "ring all n=5": 10\n}')
+    with pytest.raises(BadInputError, match="is not a baseline: line 3: "):
+        write_baseline(path, {})
+
+
+def test_a_baseline_that_is_too_high_is_named(capsys: pytest.CaptureFixture[str]) -> None:
+    print_baseline_gaps(Path("b.json"), Baseline(), {}, [CaseResult("ring all n=4", 8, before=99)])
+    assert "b.json is out of date in 1 case: 1 better" in capsys.readouterr().out
+
+
+def test_a_baseline_of_an_earlier_version_still_fits(tmp_path: Path) -> None:
+    old = tmp_path / "old.json"
+    old.write_text('{"omega heartbeats n=5": 160, "omega slow:node=0,factor=20 perfect all n=4": 9, "ring all n=4": 8}')
+    done = gate("-a", "omega", "--baseline", str(old), "-q")
+    assert done.returncode == 1
+    assert "WORSE omega heartbeats n=5: 160 -> 200, +25.0 %" in done.stdout
+    assert "slow:node" not in done.stdout
+    assert "lacks many cases of omega" in done.stdout
+
+
+@pytest.mark.parametrize(
+    "data",
+    [b'\xef\xbb\xbf{"ring all n=4": 8}', '{"ring all n=4": 8}'.encode("utf-16"), b'{"ring all n=4": 8.0}'],
+    ids=["byte-order mark", "utf-16", "with a point"],
+)
+def test_a_baseline_that_an_editor_has_saved_is_read(tmp_path: Path, data: bytes) -> None:
+    (tmp_path / "baseline.json").write_bytes(data)
+    assert read_baseline(tmp_path / "baseline.json").entries == {"ring all n=4": 8}
+
+
+def test_a_merge_conflict_is_named_and_resolved(tmp_path: Path) -> None:
+    path = tmp_path / "baseline.json"
+    write_baseline(path, {"bully all n=4": 15, "ring all n=4": 8, "ring all n=5": 10})
+    lines = path.read_text().splitlines()
+    lines[2:3] = ["<<<<<<< HEAD", ' "ring all n=4": 9,', "=======", lines[2], ">>>>>>> louder"]
+    path.write_text("\n".join(lines) + "\n")
+    torn = read_baseline(path)
+    assert torn.conflicted == ["ring"]
+    assert torn.entries == {"bully all n=4": 15, "ring all n=4": 9, "ring all n=5": 10}  # the higher was accepted
+    with pytest.raises(BadInputError, match=r"merge conflicts; .* -a ring .* --update"):
+        torn.check_no_conflict(path, {"ring": "ring"}, update=False)
+    with pytest.raises(BadInputError, match="also concern ring"):
+        torn.check_no_conflict(path, {"bully": "bully"}, update=True)
+    torn.check_no_conflict(path, {"ring": "ring"}, update=True)
+
+
+def test_the_algorithm_of_a_case() -> None:
+    for label in ("ring", "./my elector", "my lab/rollcall.py:RollCall", "bench.x:Ring"):
+        for case in (" all n=4", "[a=b] worst n=16", " on grid one n=5", " under loss:0.1 n=6", " rose because"):
+            assert algorithm_label(label + case) == label
+
+
+# -- what it compares ------------------------------------------------------------------------------------------------
+
+
+def test_every_fault_and_parameter_is_tried() -> None:
+    faults = {name for name, fault in FAULTS.items() if "algorithms" in fault.applies_to}
+    assert {*SAMPLED_FAULTS, "strike", "cut", "observe", "random-pauses"} == faults, (
+        "see SAMPLED_FAULTS in bench/regress/sampled/cases.py"
+    )
+    for name, node_class in ALGORITHMS.items():
+        candidates = list(list_cases(name))
+        assert {key for it in candidates for key, _ in it.parameters} == set(node_class.parameters), name
+        assert all(parse_case_name(name, it.name) == msgspec.structs.replace(it, window=None) for it in candidates)
+
+
+def test_a_mean_that_moved_shows_and_one_that_did_not_stays_silent() -> None:
+    before = CountSample(400, {"Ok": Mean(10, 1), "bytes": Mean(90, 0), "failed": Mean()}, 1)
+    limit = z_threshold([before] * 100)
+    assert 4 < limit < 5
+    moved = {"Ok": Mean(10.5, 1), "bytes": Mean(90, 0), "failed": Mean(0.01, 0.1)}
+    changes = {it.kind: it for it in compare_means(before, CountSample(400, moved, 2))}
+    assert changes["Ok"].z_score > limit > changes["failed"].z_score
+    assert str(changes["Ok"]) == "10 -> 10.5 Ok, +5.0 %"
+    assert "bytes" not in changes
+    new = CountSample(400, before.counts | {"Nack": Mean(2, 0)}, 2)
+    assert [it.z_score for it in compare_means(before, new)] == [float("inf")]
+
+
+@pytest.mark.parametrize(
+    ("counts", "status"),
+    [
+        ({"Ask": 30720, "Won": 64, "Won after Ask": 64}, "unchanged"),
+        ({"Ask": 30720, "Elected": 64, "Elected after a time-out": 64}, "unchanged"),
+        ({"Ask": 30000, "Won": 128, "Won after Ask": 128}, "better"),
+        ({"Ask": 30720, "Won": 128, "Won after Ask": 64, "Won after a time-out": 64}, "worse"),
+        ({"Ask": 30720, "Won": 64, "payload bytes": 1}, "worse"),
+        ({"Ask": 30720, "failed": 1}, "worse"),
+    ],
+    ids=["other cause", "other type", "fewer in total", "sent twice", "more bytes", "no leader"],
+)
+def test_the_total_decides_and_causes_only_explain(counts: dict[str, int], status: str) -> None:
+    before = make_sample([{"Ask": 30720, "Won": 64, "Won after a time-out": 64}])
+    result = gates.compare_sampled_case("mine", SampledCase("ring", 65, "none"), before, make_sample([counts]), 5)
+    assert result.status == status
+    assert "e+" not in describe_case(result)
+    if "Won after a time-out" in counts:
+        assert str(result.increase) == "Won: 128 sent, 64 in the baseline, +100.0 %, mostly in response to Ask"
+
+
+def test_a_renamed_type_is_not_worse_by_noise() -> None:
+    before = CountSample(500, {"Won": Mean(10, 3)}, 1)
+    assert select_decisive(compare_means(before, CountSample(20, {"Elected": Mean(11, 3)}, 2)), 8) == []
+
+
+def test_parts_of_a_sample_make_the_whole() -> None:
+    situation = SampledCase("raft", 5, "leader-crash")
+    whole = simulate_trials((situation, range(INITIAL_TRIALS + 10)))
+    first, rest = (
+        simulate_trials((situation, range(INITIAL_TRIALS))),
+        simulate_trials((situation, range(INITIAL_TRIALS, INITIAL_TRIALS + 10))),
+    )
+    assert first + rest == whole
+    assert make_sample(first, rest) == make_sample(whole)
+
+
+def test_declared_bounds_hold() -> None:
+    for name, says in (
+        ("Talkative", "132 messages, at most 3 are declared (≤ 3)"),
+        ("Declines", "20 of 20 elections end without a leader, though nothing fails"),
+    ):
+        (wrong,) = {
+            it
+            for result in check_bounds(f"tests.faulty_algorithms.false_claims:{name}")
+            for it in result.wrong
+            if "12" in result.name
+        }
+        assert wrong == says
+    assert not [it for result in check_bounds("hirschberg_sinclair") for it in result.wrong]
+
+
+def test_a_wrong_mean_is_seen() -> None:
+    (right,), (wrong,) = check_mean("chang_roberts"), check_mean("tests.helpers.nodes:Doubled")
+    assert right.wrong == []
+    assert wrong.wrong[0].endswith(" over 200 trials, 70.09 by the theorem")
+
+
+def test_heartbeats_cost_what_the_theorem_says() -> None:
+    found = {
+        result.name: (result.messages, result.wrong) for result in check_heartbeats("omega") if "n=5" in result.name
+    }
+    assert found == {" heartbeats n=5": (200, []), "[senders=leader] heartbeats n=5": (40, [])}
+
+
+def test_growth_is_that_of_the_closed_form() -> None:
+    cases = [(name, it) for name, it in make_cases("ring") if it.n < 64]
+    counts = [
+        CaseResult(name, check_trial(CheckedSimulator(), it).row.messages, algorithm="ring", when="x")
+        for name, it in cases
+    ]
+    growths = {growth.series: growth for growth in fit_growth(counts)}
+    assert growths[" worst"].exponent == pytest.approx(2)
+    assert growths[" one"].exponent == pytest.approx(1)
+    assert growths[" worst"].declared == "2n²"
+    assert growths[" worst"].description == growths[" leader-crash"].description == "found 2n²"
+    assert growths[" worst"].r_squared == pytest.approx(1)
+
+
+@pytest.mark.parametrize("name", ["processes", "simulate"])
+def test_a_flood_is_stopped_and_the_next_trial_goes_on(name: str, engine: LauncherClient) -> None:
+    one: Runner = engine if name == "processes" else CheckedSimulator()
+    flood = msgspec.structs.replace(make_case_scenario("tests.helpers.nodes:Multiplies", 16), delta=0.05)
+    (wrong,) = check_trial(one, flood).wrong
+    assert wrong.startswith("stopped after ")
+    assert wrong.endswith(f" messages, {max_messages(flood)} by the theorem")
+    assert check_trial(one, msgspec.structs.replace(flood, algorithm="chang_roberts")).wrong == []
+
+
+def test_what_an_algorithm_raises_is_reported() -> None:
+    broken = msgspec.structs.replace(make_case_scenario("chang_roberts", 3), algorithm="tests.helpers.nodes:Raises")
+    assert check_trial(CheckedSimulator(), broken).wrong == ["RuntimeError: planted"]
+
+
+def test_draws_that_the_theorem_cannot_replay_fail_the_case() -> None:
+    scenarios = [it for _, it in make_cases("tests.helpers.nodes:SpeaksTwice") if it.n < 33]
+    checked = [check_trial(CheckedSimulator(), scenario).wrong for scenario in scenarios]
+    assert sum(map(bool, checked)) > 60
+    assert any(wrong[0].endswith("and not enough numbers drawn") for wrong in checked if wrong)
+
+
+DOUBLE_NEWS = """
+from msgspec.structs import replace
+from bench.regress.exact_checks import check_recovery
+from bench.regress.process_parity import repeat_on_processes
+from bench.engines.processes.launcher_client import LauncherClient
+
+((result, scenario),) = check_recovery("chang_roberts")
+scenario = replace(scenario, delta=30.0)  # so that a busy machine does not count as stalled
+with LauncherClient(("chang_roberts",)) as engine:
+    print(*repeat_on_processes(engine, scenario, result.counts))
+"""
+
+
+def test_real_nodes_that_hear_of_a_return_twice_are_seen(tmp_path: Path) -> None:
+    for part in ("algorithms", "bench"):
+        copytree(ROOT / part, tmp_path / part, ignore=ignore_patterns("docs", "__pycache__"))
+    attempt = tmp_path / "bench" / "engines" / "processes" / "control" / "trial_runner.py"
+    (line,) = (line for line in attempt.read_text().splitlines(keepends=True) if "NodeCommand.TRUST" in line)
+    attempt.write_text(attempt.read_text().replace(line, line + line))
+    said = subprocess.run([sys.executable, "-c", DOUBLE_NEWS], cwd=tmp_path, capture_output=True, text=True).stdout
+    assert said == "Newer: 2 sent, 1 in simulation\n"
+
+
+@pytest.mark.slow
+def test_the_first_update_prints_one_number_of_cases(tmp_path: Path) -> None:
+    algorithm = ROOT / "bench/docs/programs/lcr.py"
+    command = ("regress", "-a", str(algorithm), "--baseline", str(tmp_path / "baseline.json"))
+    [written] = re.findall(r"(\d+) cases", bench(*command, "--update").stdout)
+    assert bench(*command).stdout.endswith(f"PASS: {written} cases: {written} unchanged\n")

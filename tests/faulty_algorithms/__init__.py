@@ -1,0 +1,1 @@
+"""Algorithms with planted bugs, and their correct twins: the gate and `verify` must tell them apart."""

@@ -1,0 +1,1 @@
+"""`make test-integration`: commands, real processes and real servers, and every area beside the main job."""
