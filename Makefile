@@ -5,6 +5,7 @@ TESTS ?= # more options of pytest, such as -x
 # Only the command line sets these: some systems have a NAME in the environment
 NAME :=
 ARGS :=
+AREA :=
 BIN := .venv/bin
 UV := $(shell command -v uv 2>/dev/null)
 # Packages are installed uncompiled, so each of the many processes would compile them again
@@ -29,19 +30,21 @@ INSTALL = $(BIN)/python -m pip install --no-compile --disable-pip-version-check 
 endif
 
 .PHONY: setup setup-all help package clean bench-quick bench bench-full bench-faults systems systems-full live report
-.PHONY: check test test-costly test-all test-again test-slow test-package test-windows test-browser test-browser-slow test-perf regress
+.PHONY: check test test-integration test-all test-again test-nightly test-package test-windows test-browser test-perf regress
+.PHONY: test-costly test-slow test-browser-slow
 .PHONY: mutants mutation doubt study docs pictures pages versions
 
-PYTEST = $(BIN)/pytest --benchmark-disable --ignore=tests/import_rules --ignore=tests/browser --ignore=tests/package --ignore=tests/perf
+PYTEST = $(BIN)/pytest --benchmark-disable
 # More workers than cores, because many tests wait, most of them for real systems
 CORES = $$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)
 WORKERS ?= $$(($(CORES) * 3 / 2 + 1))
+IN_PARALLEL = -n $(WORKERS) --dist worksteal
 
-# Runs the tests with these markers: in parallel, and then those that depend on timing, alone.
+# Runs the tests of a directory: in parallel, and then those that depend on timing, alone.
 # pytest exits with 5 if there are none of the latter.
 define run_tests
-$(PYTEST) -n $(WORKERS) --dist worksteal -m 'not timing and $(1)' $(TESTS)
-$(PYTEST) -m 'timing and $(1)' $(TESTS) || test $$? = 5
+$(PYTEST) $(1) $(IN_PARALLEL) -m 'not timing' $(TESTS)
+$(PYTEST) $(1) -m timing $(TESTS) || test $$? = 5
 endef
 
 # Prints each `##` heading of a file, and each target that has a comment
@@ -62,10 +65,10 @@ check: setup # formatting, lint, types and the rules for imports
 	$(BIN)/mypy --config-file tests/mypy-windows.ini
 	$(BIN)/pytest --quiet tests/import_rules
 
-# These tests seldom wait, and each worker needs 10 s of CPU to collect them
-test: WORKERS = $$(($(CORES) + 1))
-test: setup # the tests, without the expensive ones; TESTS=-x passes options to pytest
-	$(call run_tests,not slow and not costly)
+# These tests neither wait nor depend on timing
+test: WORKERS = $(CORES)
+test: setup # the tests of the main job, in tests/core; TESTS=-x passes options to pytest
+	$(PYTEST) tests/core $(IN_PARALLEL) $(TESTS)
 
 regress: .venv/installed # the gate: compare all message counts with the theorems and the baseline
 	$(BIN)/election-bench regress --quiet
@@ -142,16 +145,22 @@ report: .venv/installed # write the report of a stored run again: make report RU
 
 ## More tests
 
-test-costly: setup # the expensive tests
-	$(call run_tests,costly and not slow)
+test-integration: setup # commands, real processes, real servers and all other areas, in tests/integration
+	$(call run_tests,tests/integration)
 
-test-all: test test-costly # both, as in CI
+test-all: test test-integration # both, as in CI
 
 test-again: setup # the tests that failed last, one after the other
-	$(PYTEST) --last-failed --last-failed-no-failures none -m 'not slow' $(TESTS)
+	$(PYTEST) tests/core tests/integration --last-failed --last-failed-no-failures none $(TESTS)
 
-test-slow: setup # the exhaustive tests, which CI runs every night
-	$(call run_tests,slow)
+test-nightly: setup # the exhaustive tests, in tests/nightly; AREA=report runs those of one directory
+	$(call run_tests,tests/nightly/$(AREA))
+
+# Older names
+test-costly: test-integration
+test-slow: test-nightly
+test-browser-slow: $(BIN)/playwright
+	$(MAKE) test-nightly AREA=browser
 
 test-package: setup # build the wheel, install it elsewhere and run every command; needs the package index
 	$(BIN)/pytest tests/package $(TESTS)
@@ -160,10 +169,7 @@ test-windows: package # run the commands of the wheel with a Windows Python unde
 	$(BIN)/python -m tests.tools.wine dist/*.whl $(TESTS)
 
 test-browser: $(BIN)/playwright # the web pages in a browser, and a notebook in a Jupyter kernel; needs Chromium
-	$(BIN)/pytest tests/browser -m 'not slow' $(TESTS)
-
-test-browser-slow: $(BIN)/playwright # the exhaustive browser tests, which CI runs every night
-	$(BIN)/pytest tests/browser -m slow $(TESTS)
+	$(BIN)/pytest tests/browser $(TESTS)
 
 test-perf: setup # time elections on real processes with pytest-benchmark, and save them in build/perf.json
 	@mkdir -p build

@@ -1,8 +1,8 @@
 """Turn the execution of a trial into one tidy row of `trials.csv`.
 
 A new column is a field here, with a default, the code that measures it, and a value in
-`tests/core/trial/test_columns.py`. Older runs read it as empty. `SCHEMA` rises when a column changes its
-meaning; `tests/core/runs/` keeps a small run of each schema.
+`tests/core/trial/test_columns.py`. Older runs read it as empty. `SCHEMA` rises when a column
+changes its meaning; `tests/stored_runs/` keeps a small run of each schema.
 
 Schema history
     1  first version

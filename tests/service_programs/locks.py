@@ -1,6 +1,6 @@
 """A worker with a lock of its own making in Redis, which never works beside another one.
 
-`tests/integration/services/probe/test_injection_points.py` changes one line at a time, and makes it careless.
+`test_injection_points.py` changes one line at a time, and makes it careless.
 """
 
 import os

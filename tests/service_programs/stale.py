@@ -1,6 +1,6 @@
 """A worker with a lease in etcd. It asks before each piece of work whether it still leads.
 
-`tests/integration/services/probe/test_injection_points.py` lets it ask any server, which may not know what the others decided.
+`test_injection_points.py` lets it ask any server, which may not know what the others decided.
 """
 
 import base64

@@ -6,6 +6,8 @@ import sys
 
 import pytest
 
+from tests import ROOT
+
 LAST_OPTION = '    option_delta: str = ""\n'
 PROFILE = """
 algorithms = ["bully"]
