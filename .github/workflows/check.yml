@@ -1,4 +1,4 @@
-name: tests # static checks, the gate, the package, and all tests but the slow ones
+name: tests # static checks, the gate, the package, and all tests but the exhaustive ones
 
 on:
   push:

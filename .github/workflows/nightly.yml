@@ -8,13 +8,16 @@ on:
 permissions:
   contents: read
 
-env:
-  RAFT_LIBRARY_TESTS: tests/integration/trial/external/test_raft_libraries.py
-
 jobs:
-  slow:
+  area:
+    name: ${{ matrix.area }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 300
+    timeout-minutes: 30 # the tests of an area should need at most 20
+    strategy:
+      fail-fast: false
+      matrix:
+        area: # the directories of tests/nightly
+          - browser
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-python@v6
@@ -28,7 +31,17 @@ jobs:
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0 # lets replicas have network namespaces
       - run: make setup-all PYTHON=python
       # Some tests need root, and with --complete a skipped test fails
-      - run: sudo -E env "PATH=$PATH:$RUNNER_TEMP/kubernetes/bin" make --keep-going test-slow test-browser-slow test-perf TESTS="--complete --ignore=$RAFT_LIBRARY_TESTS"
+      - run: sudo -E env "PATH=$PATH:$RUNNER_TEMP/kubernetes/bin" make test-nightly AREA=${{ matrix.area }} TESTS=--complete
+
+  perf:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.11"
+      - run: make test-perf PYTHON=python TESTS=--complete
       - uses: actions/upload-artifact@v7
         if: always()
         with:
@@ -47,11 +60,11 @@ jobs:
           go-version: "1.25"
           cache: false
       - run: make setup && .venv/bin/pip install --constraint .venv/constraints.txt pysyncobj
-      - run: .venv/bin/pytest --complete "$RAFT_LIBRARY_TESTS"
+      - run: make test-nightly AREA=raft_libraries TESTS=--complete
 
   bare-machine:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 30
     steps:
       - uses: actions/checkout@v6
       - run: sudo apt-get update && sudo apt-get install -y debian-archive-keyring debootstrap
@@ -59,7 +72,7 @@ jobs:
 
   wine:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 30
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-python@v6

@@ -4,24 +4,27 @@ import re
 import shlex
 import subprocess
 from importlib.util import find_spec
-from itertools import combinations
 from pathlib import Path
 
 import pytest
 
 from tests import ROOT
+from tests.conftest import has_timing_mark
 from tests.helpers.needs import need
 
 CI = ROOT / ".ci" / "run"
 WORKFLOWS = sorted((ROOT / ".github" / "workflows").glob("*.yml"))
 NIGHTLY = ROOT / ".github" / "workflows" / "nightly.yml"
-MARKS = ("costly", "slow", "timing")  # those by which the Makefile selects tests
-MARK_SETS = [set(chosen) for size in range(len(MARKS) + 1) for chosen in combinations(MARKS, size)]
 DIRECTORIES = sorted({path.parent.relative_to(ROOT) for path in (ROOT / "tests").rglob("test_*.py")})
 OLD_STUDY_TARGETS = [
     *("historic-bugs", "rankings", "ttl", "families", "scale", "raft-paper"),
     *("raft-libraries", "papers", "libraries", "endurance", "survivors", "perf"),
 ]
+OLD_TEST_TARGETS = {
+    "test-costly": "test-integration",
+    "test-slow": "test-nightly",
+    "test-browser-slow": "test-nightly AREA=browser",
+}
 
 Call = list[str]  # the arguments of one pytest command
 
@@ -34,27 +37,28 @@ def dry_run(*targets: str) -> str:
 
 def pytest_calls(script: Path) -> list[Call]:
     """Return the pytest commands behind the `make` commands of a script or workflow."""
-    commands = re.findall(r'^(?: *- run: )?(?:sudo -E env "[^"]*" )?make (.*)', script.read_text(), re.MULTILINE)
-    targets = [word for command in commands for word in command.split() if word.startswith(("test", "check"))]
-    # One by one, since make would run a repeated target once
-    output = "".join(map(dry_run, targets))
+    text = script.read_text()
+    output = ""
+    for command in re.findall(r'^(?: *- run: )?(?:sudo -E env "[^"]*" )?make (.*)', text, re.MULTILINE):
+        targets = [word for word in command.split() if word.startswith(("test", "check"))]
+        areas = re.findall(r"AREA=(\w+)", command) or [""]
+        if "matrix.area" in command:
+            areas = re.findall(r"^ +- (\w+)$", text, re.MULTILINE)
+        # One by one, since make would run a repeated target once
+        output += "".join(dry_run(target, f"AREA={area}") for target in targets for area in areas)
     return [shlex.split(words) for words in re.findall(r"^\.venv/bin/pytest ([^|\n]*)", output, re.MULTILINE)]
 
 
-def selects(call: Call, directory: Path, marks: set[str]) -> bool:
-    """Return whether a pytest command runs a test in `directory` that has these marks."""
-    named = [word for word in call if word.startswith("tests/")] or ["tests"]
-    ignored = [word.removeprefix("--ignore=") for word in call if word.startswith("--ignore=")]
-    if not any(map(directory.is_relative_to, named)) or any(map(directory.is_relative_to, ignored)):
+def selects(call: Call, directory: Path, is_timing: bool) -> bool:
+    """Return whether a pytest command runs a test in `directory`, with or without the mark `timing`."""
+    if not any(directory.is_relative_to(word) for word in call if word.startswith("tests/")):
         return False
-    if "-m" not in call:
-        return True
-    return eval(call[call.index("-m") + 1], {mark: mark in marks for mark in MARKS})
+    return "-m" not in call or (call[call.index("-m") + 1] == "timing") == is_timing
 
 
 def run_counts(calls: list[Call]) -> set[int]:
-    """Return how often a test runs, for each directory and each combination of marks."""
-    return {sum(selects(call, directory, marks) for call in calls) for directory in DIRECTORIES for marks in MARK_SETS}
+    """Return how often a test runs, for each directory, with and without the mark `timing`."""
+    return {sum(selects(call, directory, it) for call in calls) for directory in DIRECTORIES for it in (False, True)}
 
 
 @pytest.fixture(scope="module")
@@ -69,9 +73,17 @@ def test_every_test_runs_exactly_once_in_ci_or_nightly(calls: list[Call]) -> Non
 
 
 def test_timing_tests_never_run_in_parallel(calls: list[Call]) -> None:
+    files = (path.relative_to(ROOT) for path in (ROOT / "tests").rglob("test_*.py") if has_timing_mark(path))
+    directories = {path.parent for path in files}
+    assert directories
     for call in calls:
         if "-n" in call:
-            assert not any(selects(call, Path("tests"), marks) for marks in MARK_SETS if "timing" in marks), call
+            assert not [directory for directory in directories if selects(call, directory, is_timing=True)], call
+
+
+@pytest.mark.parametrize(("old", "new"), OLD_TEST_TARGETS.items())
+def test_an_old_target_runs_its_tests(old: str, new: str) -> None:
+    assert dry_run(*new.split()) in dry_run(old)
 
 
 @pytest.mark.parametrize("path", [CI, *WORKFLOWS], ids=lambda path: path.name)
@@ -110,7 +122,7 @@ def test_make_lists_every_target_and_the_daily_ones_first() -> None:
     assert targets[:3] == ["setup", "check", "test"]
     studies = [f"study-{name}" for name in list_targets("study")]
     [phony] = re.findall(r"^\.PHONY: (.*)", dry_run("--print-data-base", "help"), re.MULTILINE)
-    assert sorted(targets + studies + OLD_STUDY_TARGETS) == sorted(phony.split())
+    assert sorted([*targets, *studies, *OLD_STUDY_TARGETS, *OLD_TEST_TARGETS]) == sorted(phony.split())
 
 
 def test_every_study_names_a_program_or_a_profile_that_exists() -> None:
