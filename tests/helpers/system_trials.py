@@ -8,8 +8,6 @@ import psutil
 
 from bench.services.model import wait_until
 
-QUICK = ("etcd-lease", "redis-lock")
-
 
 def remains(session: int, folder: Path) -> list[str]:
     """What is left of a lane; some servers open a session of their own, but stay in their folder."""

@@ -16,7 +16,6 @@ from bench.trial.faults.plan import Crash, Rest
 from bench.trial.row import SystemTrial
 from tests.helpers.fake_system_runs import results_of, systems
 
-pytestmark = pytest.mark.quick
 SPLIT = "service-split:for=8s"
 PAUSE = "pause:leader,for=6s"
 TOO_SHORT = "a failover may take {} s, which is longer than the fault"

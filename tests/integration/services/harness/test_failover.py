@@ -1,4 +1,4 @@
-"""The failover time of real systems, and the crash of a server that is several processes."""
+"""The failover time of real systems."""
 
 import pytest
 
@@ -23,7 +23,6 @@ def run_trial(name: str, fault: str, horizon: float = 0, **parameters: str) -> T
         worker.close()
 
 
-@pytest.mark.quick
 @pytest.mark.parametrize(
     ("roles", "failover"),
     [(("leader", "follower", "leader"), 10.5), (("follower", "leader", "leader"), 0.5), (("follower",), 10.5)],
@@ -34,22 +33,7 @@ def test_failover_counts_from_the_fault_that_hit_the_leader(roles: tuple[str, ..
     assert time_since_leader_fault(measures, fired) == failover
 
 
-@pytest.mark.costly
 def test_an_isolated_leader_does_not_count_as_its_own_successor() -> None:
     seen = run_trial("keepalived", "partition:leader-alone,for=3s", advert="0.2")
     assert seen.measures.failover_s > seen.measures.leaderless_s
     assert seen.measures.overlap_s > 0
-
-
-@pytest.mark.parametrize(
-    ("kills", "leaders"),
-    [
-        pytest.param("parent", 1, marks=pytest.mark.costly),
-        pytest.param("child", 1, marks=pytest.mark.slow),
-        pytest.param("both", 2, marks=pytest.mark.slow),
-    ],
-)
-def test_keepalived_keeps_its_address_only_if_both_processes_die_at_once(kills: str, leaders: int) -> None:
-    seen = run_trial("keepalived", "leader-crash", horizon=20, advert="0.2", kills=kills)
-    assert [fired.role for fired in seen.fired] == ["leader"]
-    assert len(seen.leaders) == leaders

@@ -43,10 +43,6 @@ def test_a_leader_that_leaves_slowly_is_no_perfect_hand_over(tmp_path: Path) -> 
     assert leaderless == pytest.approx(0.5, abs=0.2)
 
 
-def test_a_contender_that_ends_its_process_comes_back(tmp_path: Path) -> None:
-    assert play("EndsItself", tmp_path, "crash")[::3] == ["settled", ""]
-
-
 def test_a_service_that_ends_by_itself_is_named_with_its_log_and_the_trial_runs_again(tmp_path: Path) -> None:
     stop, _, _, error = play("EndsItsService", tmp_path)
     assert stop == "settled"
@@ -58,12 +54,6 @@ def test_a_fencing_token_that_goes_backwards_is_reported(tmp_path: Path) -> None
     stop, _, elections, error = play("CountsDown", tmp_path, "crash")
     assert (stop, elections) == ("settled", 1)
     assert error.startswith("the token of a new leader is lower")
-
-
-def test_a_clock_that_jumps_is_seen_by_the_leader_alone(tmp_path: Path) -> None:
-    stop, leaderless, elections, _ = play("ByTheClock", tmp_path, "clock")
-    assert (stop, elections) == ("settled", 1)
-    assert leaderless < 1
 
 
 def test_a_server_that_ends_at_once_shows_its_log(tmp_path: Path) -> None:

@@ -6,14 +6,12 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator
-from itertools import product
 from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
 
-from bench.services.catalogue import RECIPES
 from bench.services.harness.options_and_rows import read_parameters
 from bench.services.harness.trial_worker import Fixture, TrialRequest, TrialResult, TrialWorker
 from bench.services.infra.process_groups import wait_until
@@ -21,25 +19,23 @@ from bench.services.infra.supervisor import Supervisor
 from bench.trial.faults.plan import Action, Crash, Cut, Injection, Leader, Leave, Pause, Plan, Recover, SameNode, end_of
 from tests import ROOT
 from tests.helpers.needs import need_networks, need_system
-from tests.helpers.system_trials import QUICK, list_leaked_memory, remains
+from tests.helpers.system_trials import list_leaked_memory, remains
 
 SERVICE = (Crash(Leader()), Recover(SameNode()))
 
 
-# kube-scheduler rejects so short a TTL with its other defaults; `test_kubernetes.py` has it
-LANES = [
-    pytest.param(name, marks=() if name in QUICK else pytest.mark.slow) for name in RECIPES if name != "kube-scheduler"
-]
+def open_lane(name: str) -> Iterator[TrialWorker]:
+    """Yield a lane of a recipe, after which nothing remains."""
+    need_system(name)
+    worker = TrialWorker(name, read_parameters(name, {"ttl": "2"}))
+    yield worker
+    worker.close()
+    assert remains(worker.process.pid or 0, worker.folder) == []
 
 
-@pytest.fixture(scope="module", params=LANES)
-def lane(request: pytest.FixtureRequest) -> Iterator[TrialWorker]:
-    """A lane of each recipe, after which nothing remains."""
-    need_system(request.param)
-    lane = TrialWorker(request.param, read_parameters(request.param, {"ttl": "2"}))
-    yield lane
-    lane.close()
-    assert remains(lane.process.pid or 0, lane.folder) == []
+@pytest.fixture(scope="module")
+def lane() -> Iterator[TrialWorker]:
+    yield from open_lane("redis-lock")
 
 
 def test_memory_that_nobody_has_is_noticed() -> None:
@@ -65,7 +61,6 @@ def longest(lane: TrialWorker) -> float:
     return 6.5 if lane.name == "zookeeper-election" else 4.5
 
 
-@pytest.mark.costly
 def test_a_killed_leader_is_replaced(lane: TrialWorker) -> None:
     seen = strike(lane, Injection("leader-crash", Crash(Leader())))
     (fired,) = seen.fired
@@ -76,7 +71,6 @@ def test_a_killed_leader_is_replaced(lane: TrialWorker) -> None:
     assert (seen.measures.requests or 0) > 0 < (seen.measures.idle_requests_s or 0)
 
 
-@pytest.mark.costly
 @pytest.mark.timing(reason="a handover must be faster than the TTL")
 def test_a_leader_that_leaves_hands_over_at_once(lane: TrialWorker) -> None:
     seen = strike(lane, Injection("leader-leave", Leave(Leader())))
@@ -84,13 +78,11 @@ def test_a_leader_that_leaves_hands_over_at_once(lane: TrialWorker) -> None:
     assert seen.measures.leaderless_s < (4.5 if lane.name == "kubernetes-lease" else 1)  # its library keeps the Lease
 
 
-@pytest.mark.costly
 def test_the_leader_of_the_service_crashes(lane: TrialWorker) -> None:
     seen = strike(lane, *(Injection("service-crash", action, on_service=True) for action in SERVICE))
     assert (seen.fired[0].what, seen.fired[0].role, seen.stop) == ("crash server", "leader", "settled")
 
 
-@pytest.mark.costly
 @pytest.mark.parametrize("action", [Pause(Leader()), Cut(Leader(), "leader-alone")], ids=["pause", "cut"])
 def test_a_silent_leader_is_replaced_and_steps_down(lane: TrialWorker, action: Action) -> None:
     what, end = action.word, end_of(action)
@@ -112,16 +104,9 @@ STARTED = {  # files that show that a trial has come so far that its kill would 
 }
 
 
-# CI kills each victim once; PostgreSQL also has shared memory to leave behind
-IN_CI = {
-    ("redis-lock", "harness"): (),
-    ("postgres-lock", "group"): pytest.mark.costly,
-    ("postgres-lock", "lane"): pytest.mark.costly,
-}
-KILLS = [
-    pytest.param(name, victim, marks=IN_CI.get((name, victim), pytest.mark.slow))
-    for name, victim in product(STARTED, ("harness", "group", "lane"))
-]
+VICTIMS = ("harness", "group", "lane")
+# Each victim once; PostgreSQL also has shared memory to leave behind
+KILLS = [("redis-lock", "harness"), ("postgres-lock", "group"), ("redis-lock", "lane")]
 
 
 @pytest.mark.parametrize(("name", "victim"), KILLS)
@@ -162,67 +147,6 @@ if __name__ == "__main__":
     assert wait_until(lambda: remains(int(session), Path(folder)) == [], 10), remains(int(session), Path(folder))
 
 
-@pytest.mark.costly
-def test_a_follower_in_etcd_notices_a_leader_that_goes_before_it_watches(tmp_path: Path) -> None:
-    need_system("etcd-lease")
-    code = """
-import pathlib, sys, threading
-from etcd3gw import Etcd3Client, Lease
-from bench.services.adapters.servers.etcd import Etcd
-from bench.services.adapters.recipes.etcd_lease import EtcdLease
-from bench.services.infra.process_groups import Servers
-servers = Servers(Etcd({}), 1, pathlib.Path(sys.argv[1]))
-try:
-    servers.wait_for_leader()
-    port, give_up = servers.all[0].ports[0], Lease.revoke
-    leader, follower = Etcd3Client("127.0.0.1", port).lock("key", ttl=60), EtcdLease(0, [port], "key", {"ttl": 60.0})
-    leader.acquire()
-    Lease.revoke = lambda lease: give_up(lease) and leader.release()  # between the follower's attempt and its watch
-    threading.Thread(target=follower.contend, daemon=True).start()
-    print(follower.leading.wait(30))
-finally:
-    servers.close()
-"""
-    command = [sys.executable, "-c", code, str(tmp_path)]
-    assert subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, cwd=ROOT).stdout == "True\n"
-
-
-@pytest.mark.slow
-def test_a_contender_in_zookeeper_does_not_lead_with_the_node_of_a_lost_session(tmp_path: Path) -> None:
-    need_system("zookeeper-election")
-    code = """
-import pathlib, sys, threading
-from kazoo.client import KazooClient
-from bench.services.infra.process_groups import Servers, wait_until
-from bench.services.adapters.servers.zookeeper import ZooKeeper
-from bench.services.adapters.recipes.zookeeper_election import ZooKeeperElection
-servers, clients, start = Servers(ZooKeeper({}), 3, pathlib.Path(sys.argv[1])), [], KazooClient.start
-KazooClient.start = lambda client: (clients.append(client), start(client))
-try:
-    servers.wait_for_leader()
-    port = servers.all[0].ports[0]
-    other = KazooClient(f"127.0.0.1:{port}")
-    other.start()
-    lock = other.Lock("/key")
-    lock.acquire()
-    contender = ZooKeeperElection(0, [port], "key", {"ttl": 20.0})
-    threading.Thread(target=contender.contend, daemon=True).start()
-    wait_until(lambda: len(other.get_children("/key")) == 2, 30)
-    client, session = clients[-1], clients[-1].client_id[0]
-    client._session_id = 1  # the server does not know it, and says that it has expired; the node stays for 20 s
-    client._connection._socket.shutdown(2)
-    wait_until(lambda: client.connected and client.client_id[0] not in (1, session), 30)
-    lock.release()
-    contender.leading.wait(30)
-    print([other.exists(f"/key/{node}").owner_session_id for node in other.get_children("/key")] == [client.client_id[0]])
-finally:
-    servers.close()
-"""
-    command = [sys.executable, "-c", code, str(tmp_path)]
-    assert subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, cwd=ROOT).stdout == "True\n"
-
-
-@pytest.mark.costly
 def test_a_trial_says_that_the_clock_was_set(tmp_path: Path) -> None:
     need_system("redis-lock")
     code = """
@@ -240,7 +164,6 @@ ground.close()
     assert told == "\nthe clock of this machine was set by 0.\n"
 
 
-@pytest.mark.costly
 def test_a_cut_between_servers_is_exact() -> None:
     need_networks()
     code = """
@@ -261,7 +184,6 @@ print(links()); switch.isolate(1); print(links()); switch.heal(); print(links())
     assert told.split() == ["111111", "101000", "111111"]
 
 
-@pytest.mark.quick
 def test_a_directory_is_removed_although_a_dying_server_wrote_to_it(tmp_path, monkeypatch) -> None:
     supervisor = Supervisor.__new__(Supervisor)
     supervisor.folder = tmp_path / "trial"

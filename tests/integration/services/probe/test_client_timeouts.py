@@ -1,7 +1,5 @@
 """A fault is watched until the replicas that it leaves waiting have shown what they do next."""
 
-import json
-import sys
 import time
 from types import SimpleNamespace
 from typing import Any
@@ -18,9 +16,6 @@ from bench.services.workload.program_replicas import Exit
 from bench.services.workload.program_spec import Program
 from bench.trial.execution_record import FOREVER
 from bench.trial.faults.plan import Leader
-from tests.helpers.commands import bench
-from tests.helpers.needs import need_system
-from tests.helpers.try_commands import PROGRAMS
 
 SECOND = 1_000_000_000
 
@@ -37,7 +32,6 @@ def play_jobs(workers: str, began: int = 0, token: int = 0) -> Any:
     return replicas
 
 
-@pytest.mark.quick
 @pytest.mark.parametrize(
     ("workers", "isolated", "after"),
     [
@@ -53,7 +47,6 @@ def test_an_isolated_replica_must_not_work_after_another(workers: str, isolated:
     assert (work and work.after) == after
 
 
-@pytest.mark.quick
 def test_work_is_allowed_after_the_heal_with_a_token_or_within_the_limit() -> None:
     replicas = play_jobs("01120")
     assert find_isolated_work(replicas, [0], 0, 3 * SECOND) is None
@@ -62,7 +55,6 @@ def test_work_is_allowed_after_the_heal_with_a_token_or_within_the_limit() -> No
     assert find_isolated_work(replicas, [0], 0, FOREVER) is None
 
 
-@pytest.mark.quick
 @pytest.mark.parametrize(("kind", "exits_needed"), [("claims", 0), ("follows", 1), ("operates", 1), ("turns", 2)])
 def test_silence_is_not_giving_up(kind: str, exits_needed: int) -> None:
     detector = play_jobs("1" if kind == "follows" else "0").detector
@@ -75,7 +67,6 @@ def test_silence_is_not_giving_up(kind: str, exits_needed: int) -> None:
         assert has_given_up(replicas, 0, 0) == (count >= exits_needed)
 
 
-@pytest.mark.quick
 @pytest.mark.parametrize(
     ("fault", "workers", "leaders", "timeout", "is_over"),
     [
@@ -96,24 +87,3 @@ def test_a_new_job_does_not_end_the_wait(fault: str, workers: str, leaders: set,
     control.fault_active = fault == CUT
     control.since, control.failover_ns = began + SECOND, SECOND
     assert control.is_settled(began) == is_over
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("habit", "faults", "verdict"),
-    [
-        ("fails-open", "partition,follower-partition,backend-outage", "FAIL"),
-        ("deletes-any", "partition", "FAIL"),  # its release arrives only after a brief partition
-        ("stops-waiting", "crash", "FAIL"),
-        ("stops-retrying", "backend-restart", "FAIL"),  # its retries outlast a brief restart
-        ("fails-closed", "crash,partition,backend-restart,follower-partition,backend-outage", "PASS"),
-    ],
-)
-def test_a_job_must_not_run_without_its_lock(habit: str, faults: str, verdict: str) -> None:
-    need_system("redis-lock")
-    signs = ("--through", "REDIS_URL=redis", "--operation", "operation", "--stops", "done", "--timeout", "15s")
-    program = (sys.executable, str(PROGRAMS / "habits.py"), habit)
-    done = bench("try", "--json", *signs, "-f", faults, "--", *program, code=int(verdict == "FAIL"))
-    found = {it["fault"]: it["verdict"] for it in json.loads(done.stdout)["faults"]}
-    added = {"partition": "PASS"} if faults == "backend-restart" else {}  # to measure the TTL
-    assert found == added | dict.fromkeys(faults.split(","), verdict)

@@ -5,8 +5,6 @@ import pytest
 from bench.services.probe.failover_measurements import Evidence, SkippedFault, missing_evidence
 from bench.services.probe.judge_findings import format_skipped
 
-pytestmark = pytest.mark.quick
-
 
 @pytest.mark.parametrize(
     ("joined", "says"),

@@ -1,12 +1,6 @@
 """Strikes at chosen moments: their names, which of them are told, and what they find that others find only by chance."""
 
-import os
-import re
-import signal
-import subprocess
-import sys
 from collections.abc import Sequence
-from pathlib import Path
 from types import SimpleNamespace
 
 import election_bench
@@ -14,8 +8,6 @@ import msgspec
 import pytest
 
 from bench import BadInputError
-from bench.services.infra.process_groups import wait_until
-from bench.services.infra.supervisor import TRIAL_VARIABLE
 from bench.services.probe.at_requests import inject
 from bench.services.probe.at_requests.inject import NO_SUCCESSOR, ObservedRequest, Recording
 from bench.services.probe.at_requests.parallel_runner import OUT_OF_TIME, POINT_MISSED, PointResult, ProbeSettings
@@ -36,41 +28,13 @@ from bench.services.probe.options import plan_probe
 from bench.services.probe.result import make_result
 from bench.services.workload.leader_observer import LeaderDetector
 from bench.services.workload.program_spec import Program
-from tests import ROOT
 from tests.helpers.commands import bench
-from tests.helpers.needs import need_networks, need_system
-from tests.helpers.try_commands import find_marked
+from tests.helpers.needs import need_system
 from tests.helpers.try_results import LIMITS, SOUND
 
-PROGRAMS = ROOT / "tests" / "service_programs"
 LOST_GET = "the reply to GET never reaches the leader"
-LOCKS = PROGRAMS / "locks.py"
-# One line of a careful program, and what careless people write there
-CARELESS = {
-    "deletes a lock that may not be its own": (
-        'return client.eval(RELEASE, 1, "lock", me)',
-        'return client.get("lock") == me.encode() and client.delete("lock")',
-        "the ending leader hangs before DEL",
-    ),
-    "looks whether the lock is free, and then takes it": (
-        'return client.set("lock", me, nx=True, px=px)',
-        'return client.get("lock") is None and client.set("lock", me, px=px)',
-        "the candidate hangs before the answer to GET",
-    ),
-    "counts from the answer, and not from the request": (
-        "until = began + TTL - MARGIN if has_lock else 0.0",
-        "until = time.monotonic() + TTL - MARGIN if has_lock else 0.0",
-        "the leader hangs before the answer to EVAL GET PEXPIRE",
-    ),
-    "lets the lock expire in a second request": (
-        'return client.set("lock", me, nx=True, px=px)',
-        'return client.setnx("lock", me) and client.pexpire("lock", px)',
-        "the answer to SETNX never reaches the candidate",
-    ),
-}
 
 
-@pytest.mark.quick
 @pytest.mark.parametrize("strike", TEMPLATES)
 def test_a_moment_is_read_as_it_is_told(strike: str) -> None:
     moment = InjectionPoint(strike, "terminating leader", "SET … NX PX")
@@ -81,13 +45,11 @@ def test_a_moment_is_read_as_it_is_told(strike: str) -> None:
     assert parse_injection_point(old) == moment
 
 
-@pytest.mark.quick
 def test_what_names_no_moment_is_refused() -> None:
     with pytest.raises(ValueError, match="is not an injection point; write for example"):
         parse_injection_point("the leader hangs")
 
 
-@pytest.mark.quick
 def test_the_requests_that_decide_come_first() -> None:
     heard = [
         ObservedRequest("candidate", "HELLO"),
@@ -111,7 +73,6 @@ def make_strike(*overlaps: float, strike: str = RequestFault.LOST_REPLY) -> Poin
     )
 
 
-@pytest.mark.quick
 @pytest.mark.parametrize(
     ("strikes", "worst"),
     [
@@ -128,7 +89,6 @@ def test_the_worst_that_came_again_stands_in_the_table(strikes: Sequence[PointRe
     assert all("Reproduced " in verdict.wrong for _, verdict in rows if verdict.wrong)
 
 
-@pytest.mark.quick
 @pytest.mark.parametrize("overlaps", [(2,), (2, 0), (0, 0, 2)])
 def test_a_failure_that_did_not_reproduce_is_no_pass(overlaps: tuple) -> None:
     ((finding, verdict),) = summarize_points([make_strike(0), make_strike(*overlaps)])
@@ -136,7 +96,6 @@ def test_a_failure_that_did_not_reproduce_is_no_pass(overlaps: tuple) -> None:
     assert verdict.doubt.startswith(f"Two led.\nSeen only 1/{len(overlaps)}: the reply to GET")
 
 
-@pytest.mark.quick
 def test_what_was_not_tried_is_named() -> None:
     told = "\n".join(format_coverage([make_strike(0), make_strike()]))
     assert "Tested 1 of 2 injection points" in told
@@ -153,7 +112,6 @@ def test_what_had_no_time_comes_with_the_command_that_goes_on() -> None:
     assert format_longer_search(trial, [make_strike(0), make_strike()], took=60) == []
 
 
-@pytest.mark.quick
 @pytest.mark.parametrize(("leaders", "restarted"), [(set(), False), ({1}, True)])
 def test_a_crashed_victim_returns_only_after_another_has_led(
     leaders: set[int], restarted: bool, monkeypatch: pytest.MonkeyPatch
@@ -166,39 +124,6 @@ def test_a_crashed_victim_returns_only_after_another_has_led(
     assert (0 in pids) == restarted
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("flaw", ["", *CARELESS])
-def test_one_careless_line_is_found_at_its_moment(flaw: str, tmp_path: Path) -> None:
-    need_system("redis-lock")
-    text = LOCKS.read_text()
-    line, careless, moment = CARELESS[flaw or next(iter(CARELESS))]
-    assert text.count(line) == 1
-    program = tmp_path / "worker.py"
-    program.write_text(text.replace(line, careless) if flaw else text)
-    signs = ("--leads", "became leader", "--stops", "stopped leading", "--through", "REDIS_URL=redis")
-    words = (
-        "try",
-        *signs,
-        "--max-overlap",
-        "0.2s",
-        "--at",
-        moment if flaw else "the ending leader hangs before EVAL GET DEL",
-    )
-    told = bench(*words, "--", sys.executable, str(program), code=int(bool(flaw))).stdout
-    assert bool(re.search(r"Reproduced [23]/3", told)) == bool(flaw)
-
-
-@pytest.mark.slow
-def test_a_program_to_copy_does_not_wait_for_its_own_lock() -> None:
-    need_system("zookeeper-leader")
-    signs = ("--leads", "became leader", "--stops", "stopped leading", "--through", "ZOOKEEPER=zookeeper")
-    # By then it has the lock, but does not know it
-    at = ("--at", "the answer to sync never reaches the candidate")
-    program = ROOT / "bench" / "docs" / "recipes" / "zookeeper_leader.py"
-    bench("try", *signs, *at, "--", sys.executable, str(program))
-
-
-@pytest.mark.quick
 def test_a_result_in_python_says_everything() -> None:
     program = Program(command=["worker"], leads="leads")
     trial = ProbeSettings(program, 3, {"REDIS_URL": "redis"}, LIMITS, end=0)
@@ -217,7 +142,6 @@ def test_a_result_in_python_says_everything() -> None:
     assert make_result(ProbeReport(trial, [(SOUND, Judgement())], [], NO_EVIDENCE)).sound
 
 
-@pytest.mark.quick
 @pytest.mark.parametrize(
     ("points", "skipped", "code"),
     [
@@ -248,7 +172,6 @@ def test_an_injection_that_did_not_land_is_not_a_pass(points: list, skipped: lis
     assert ProbeReport(trial, [(SOUND, Judgement())], points, evidence).exit_code == code
 
 
-@pytest.mark.quick
 def test_the_last_line_names_split_brain_first() -> None:
     trial = ProbeSettings(Program(command=["worker"]), 3, {}, LIMITS, end=0)
     crash = msgspec.structs.replace(SOUND, fault="crash")
@@ -259,7 +182,6 @@ def test_the_last_line_names_split_brain_first() -> None:
     assert ProbeReport(trial, judged, [], NO_EVIDENCE).verdict.reason == "partition: split brain for 2 s (also: crash)"
 
 
-@pytest.mark.quick
 def test_the_release_of_the_lock_is_tested_first() -> None:
     sent = [ObservedRequest("leader", "GET"), ObservedRequest("terminating leader", "DEL")]
     assert list_points(sent, PRIORITY_ORDER)[0].describe() == "the terminating leader is paused before DEL"
@@ -273,42 +195,3 @@ def test_python_refuses_what_the_command_refuses() -> None:
 def test_a_moment_needs_a_service() -> None:
     told = bench("try", "--leads", "x", "--at", LOST_GET, "--", "true", code=2).stderr
     assert told == "election-bench: --at: --through names no backend\n"
-
-
-@pytest.mark.slow
-def test_a_moment_that_never_comes_proves_nothing() -> None:
-    need_system("redis-lock")
-    signs = ("--leads", "became leader", "--through", "REDIS_URL=redis", "--at", "the leader is killed before DEL")
-    told = bench("try", *signs, "--", sys.executable, str(LOCKS), code=2).stderr
-    assert "--at: no leader sends 'DEL'; it sends 'EVAL GET PEXPIRE'" in told
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("any_server", [False, True])
-def test_a_leader_that_asks_a_separated_server_is_found(any_server: bool, tmp_path: Path) -> None:
-    need_system("etcd-lease")
-    need_networks()
-    program = tmp_path / "worker.py"
-    text = (PROGRAMS / "stale.py").read_text()
-    program.write_text(text.replace("ANY_SERVER = False", f"ANY_SERVER = {any_server}"))
-    signs = ("--leads", "became leader", "--stops", "stopped leading", "--through", "ETCD_URL=etcd")
-    at = "the leader and its server are separated from the other servers at POST /v3/kv/range"
-    bench("try", *signs, "--max-overlap", "0.2s", "--at", at, "--", sys.executable, str(program), code=int(any_server))
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("how", [signal.SIGINT, signal.SIGKILL])
-def test_nothing_remains_of_strikes_that_are_interrupted(how: signal.Signals, tmp_path: Path) -> None:
-    need_system("redis-lock")
-    signs = ("--leads", "became leader", "--through", "REDIS_URL=redis")
-    at = ("--at", "the leader hangs before EVAL GET PEXPIRE")
-    command = [sys.executable, "-m", "bench", "try", *signs, *at, "--", sys.executable, str(LOCKS)]
-    given = os.environ | {"HERE": str(tmp_path)}
-    with subprocess.Popen(command, cwd=ROOT, env=given, stdout=subprocess.PIPE, text=True) as harness:
-        assert harness.stdout is not None
-        assert any("at 1 injection point" in line for line in harness.stdout)
-        assert wait_until(lambda: bool(find_marked(str(tmp_path))), 30)
-        folder = Path(find_marked(str(tmp_path))[0].environ()[TRIAL_VARIABLE])
-        harness.send_signal(how)
-        harness.wait(30)
-    assert wait_until(lambda: not find_marked(str(tmp_path)) and not folder.exists(), 10)

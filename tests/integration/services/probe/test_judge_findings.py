@@ -30,8 +30,6 @@ from bench.services.workload.leader_observer import Pace
 from bench.services.workload.program_replicas import Program
 from tests.helpers.try_results import LIMITS, SOUND
 
-pytestmark = pytest.mark.quick
-
 PROGRAM = Program(command=["worker"], leads="leads", stops="lost it")
 
 RIVALS = SplitBrain(old=0, new=1, victim_kept_leading=True, since=3.0, in_partition=True, until=5.0, claimed=2.0)

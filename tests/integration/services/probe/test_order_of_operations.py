@@ -18,7 +18,6 @@ from bench.services.workload.log_capture import Line, Output
 from bench.services.workload.program_spec import Program
 from bench.trial.execution_record import LeadershipInterval, measure_leadership
 
-pytestmark = pytest.mark.quick
 MS = 1_000_000
 STEP = 300 * MS
 BEGAN = STEP // 2  # the fault comes after the first operation

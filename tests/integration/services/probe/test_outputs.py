@@ -19,8 +19,6 @@ from bench.services.workload.program_replicas import Exit
 from bench.services.workload.program_spec import Program
 from tests.helpers.try_results import LIMITS, SOUND
 
-pytestmark = pytest.mark.quick
-
 PROGRAM = Program(command=["./manager"], leads="leads")
 BOTH = SplitBrain(old=0, new=1, since=3.0, until=4.77, claimed=1.77)
 WORKS = replace(SOUND, fault=PAUSE, overlap=1.77, split_brain=BOTH)

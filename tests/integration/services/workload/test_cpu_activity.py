@@ -28,20 +28,17 @@ def reign(begin: float, end: float = FOREVER) -> LeadershipInterval:
     return LeadershipInterval(0, (0, ""), round(begin * S), FOREVER if end == FOREVER else round(end * S))
 
 
-@pytest.mark.quick
 def test_gaps_are_what_no_span_covers() -> None:
     assert find_gaps([(4, 6), (1, 2), (5, 7)], 0, 9) == [(0, 1), (2, 4), (7, 9)]
     assert find_gaps([(0, 9)], 2, 5) == find_gaps([], 3, 3) == []
 
 
-@pytest.mark.quick
 def test_a_leader_that_wakes_only_to_say_that_it_stops_has_waited() -> None:
     wait = make(("main", 0, 3), ("main", 8, 8.02)).final_blocked_interval(reign(1, 8.01))
     assert wait is not None
     assert (wait.begin, wait.end) == (3 * S, 8.01 * S)
 
 
-@pytest.mark.quick
 @pytest.mark.parametrize(
     ("stretches", "end"),
     [
@@ -55,14 +52,12 @@ def test_other_leaders_have_not_waited(stretches: list, end: float) -> None:
     assert make(*stretches).final_blocked_interval(reign(1, end)) is None
 
 
-@pytest.mark.quick
 def test_a_client_that_tries_again_cannot_be_told_from_one_that_works() -> None:
     tries = [("main", second / 2, second / 2 + 0.02) for second in range(20)]
     assert not make(*tries).work_intervals(0, 0, 10 * S, set())
     assert make(*tries, ("main", 5, 5.3)).work_intervals(0, 0, 10 * S, set())
 
 
-@pytest.mark.quick
 def test_what_lies_between_two_looks_is_not_known() -> None:
     still = make(("main", 5, 5.3))
     still.bursts[0][0].samples = 1
@@ -74,7 +69,6 @@ def crowd(still: CpuMonitor, begin: int, end: int) -> None:
     still.bursts[0][0].queued = [(at * S // 100, at * S // 100 + S // 111) for at in range(begin * 100, end * 100)]
 
 
-@pytest.mark.quick
 def test_a_thread_that_waits_for_a_processor_does_nothing() -> None:
     still = make(("main", 5, 6))
     assert still.work_intervals(0, 0, 10 * S, set())
@@ -82,7 +76,6 @@ def test_a_thread_that_waits_for_a_processor_does_nothing() -> None:
     assert not still.work_intervals(0, 0, 10 * S, set())
 
 
-@pytest.mark.quick
 @pytest.mark.parametrize(("queued", "stretches"), [(90, 1), (10, 2)])
 def test_a_thread_that_had_to_wait_for_a_processor_did_not_stand_still(
     queued: int, stretches: int, tmp_path: Path
@@ -94,7 +87,6 @@ def test_a_thread_that_had_to_wait_for_a_processor_did_not_stand_still(
     assert len(still.bursts[0]) == stretches
 
 
-@pytest.mark.quick
 def test_a_leader_that_nobody_saw_wake_up_has_waited(tmp_path: Path) -> None:
     still = CpuMonitor(1, lambda who: [])
     (tmp_path / "comm").write_text("main")
@@ -105,7 +97,6 @@ def test_a_leader_that_nobody_saw_wake_up_has_waited(tmp_path: Path) -> None:
     assert wait.begin == 2 * S
 
 
-@pytest.mark.quick
 def test_a_program_that_ends_slowly_because_others_run_has_waited() -> None:
     still = make(("main", 0, 7.95))
     assert still.final_blocked_interval(reign(1, 8)) is None
@@ -117,7 +108,6 @@ def test_a_program_that_ends_slowly_because_others_run_has_waited() -> None:
     assert still.final_blocked_interval(reign(1, 8)) is None
 
 
-@pytest.mark.quick
 def test_threads_that_also_run_in_copies_that_do_not_lead_say_nothing() -> None:
     still = make(("timer", 0, 10), ("main", 5, 10))
     assert still.background_threads([reign(5)], 10 * S) == {"timer"}

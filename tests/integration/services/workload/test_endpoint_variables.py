@@ -13,8 +13,6 @@ from bench.services.workload.endpoint_variables import (
     parse_through,
 )
 
-pytestmark = pytest.mark.quick
-
 
 @pytest.mark.parametrize(
     ("value", "servers", "written"),

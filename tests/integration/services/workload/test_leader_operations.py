@@ -1,10 +1,6 @@
 """What the marks of leaders say."""
 
-import pytest
-
 from bench.services.workload.leader_operations import Operation, measure
-
-pytestmark = pytest.mark.quick
 
 MS = 1_000_000
 

@@ -3,11 +3,7 @@
 import os
 from threading import Thread
 
-import pytest
-
 from bench.services.workload.log_capture import CHUNK, MAX_LINE_LENGTH, MAX_LINES, Output
-
-pytestmark = pytest.mark.quick
 
 
 def follow(text: bytes) -> tuple[Output, list[bool]]:

@@ -21,7 +21,6 @@ from bench.services.workload.leader_operations import Operation
 from bench.services.workload.program_spec import Program
 from bench.trial.execution_record import FOREVER, FiredFault, LeadershipInterval
 
-pytestmark = pytest.mark.quick
 S = 1_000_000_000  # ns in a second
 OVER = 30 * S
 

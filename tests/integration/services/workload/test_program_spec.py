@@ -8,7 +8,6 @@ from bench.services.workload.program_spec import PLACEHOLDER, Program, fill_comm
 from bench.services.workload.service_toml import load_service
 from tests import ROOT
 
-pytestmark = pytest.mark.quick
 ADDRESSES = ["a", "b", "c"]
 VALUES = {"dir": "/own", "shared": "/all", "env:URL": "redis://x"}
 

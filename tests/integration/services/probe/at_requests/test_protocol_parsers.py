@@ -9,8 +9,6 @@ from hypothesis import strategies as st
 
 from bench.services.probe.at_requests.protocol_parsers import RequestParser
 
-pytestmark = pytest.mark.quick
-
 SCRIPT = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call(\"pexpire\", KEYS[1], 9) end"
 
 

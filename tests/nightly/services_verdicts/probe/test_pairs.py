@@ -35,7 +35,6 @@ def write_twin(text: str) -> str:
     return twin
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("careful", [True, False], ids=["careful", "careless"])
 @pytest.mark.parametrize(
     ("name", "through", "signs", "given"),
@@ -75,7 +74,6 @@ def try_program(program: Path, ledger: Path, *signs: str, **given: str) -> Compl
     return run_command(*words, environment=environment, together=True)
 
 
-@pytest.mark.slow
 def test_nobody_can_tell_whether_a_client_that_tries_again_works(tmp_path: Path) -> None:
     need_system("redis-lock")
     again = "retry=Retry(ConstantBackoff(0.1), 8), retry_on_error=[redis.TimeoutError, redis.ConnectionError]"

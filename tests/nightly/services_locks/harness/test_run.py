@@ -1,4 +1,4 @@
-"""A run through etcd and Redis as users start it: what `.ci/run` demands of real systems."""
+"""A run through etcd and Redis as users start it, after which no process remains."""
 
 import csv
 import os
@@ -9,12 +9,11 @@ from contextlib import suppress
 from pathlib import Path
 
 import psutil
-import pytest
 
 from tests import ROOT
 from tests.helpers.needs import need_networks, need_system
-from tests.helpers.system_trials import QUICK
 
+LOCKS = ("etcd-lease", "redis-lock")
 STRUCK = re.compile(r"(?:leader-crash: crash|pause:leader,for=6s: pause) (\d) \(leader\) after 0\.0")
 
 
@@ -44,11 +43,10 @@ def test_a_process_that_is_left_behind_is_named(tmp_path: Path) -> None:
     assert f"pid={(tmp_path / 'log').read_text().strip()}, " in left[0]
 
 
-@pytest.mark.slow
 def test_a_run_proves_its_strikes_and_leaves_no_process(tmp_path: Path) -> None:
-    for name in QUICK:
+    for name in LOCKS:
         need_system(name)
-    words = ("-a", ",".join(QUICK), "-n", "3", "-f", "leader-crash,pause:leader", "-t", "2", "--no-report")
+    words = ("-a", ",".join(LOCKS), "-n", "3", "-f", "leader-crash,pause:leader", "-t", "2", "--no-report")
     command = [sys.executable, "-m", "bench", "run", *words, "-o", str(tmp_path / "run")]
     code, left = run_to_the_end(command, tmp_path / "log")
     assert not left, "\n".join(left)
@@ -95,7 +93,6 @@ class Gullible(EtcdLease):
 '''
 
 
-@pytest.mark.costly
 def test_who_believes_a_server_that_was_left_behind_leads_beside_the_next_one(tmp_path: Path) -> None:
     need_system("etcd-lease")
     need_networks()
