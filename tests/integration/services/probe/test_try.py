@@ -60,16 +60,6 @@ def try_leases(folder: Path, how: str, code: int, *options: str) -> str:
     return done.stdout
 
 
-def test_a_sound_service_has_always_one_leader_again(tmp_path: Path) -> None:
-    told = try_leases(tmp_path, "", 0, *LOCAL_FAULTS)
-    _, _, table = told.partition("\nfault ")
-    rows = [line for line in table.splitlines() if not line.startswith(("  (", "after "))][1:5]
-    assert [line.split()[0] for line in rows] == ["crash", "pause", "shutdown", "rolling-update"]
-    assert all(line.endswith("—") for line in rows)
-    assert re.search(r"\ncrash .*\n  \(still about \d+ s for 3 faults if a failover takes", told)
-    assert told.splitlines()[-1].startswith("PASS: no split brain in 4 of 4 faults")
-
-
 @pytest.mark.parametrize(
     ("how", "code", "says"),
     [("quits", 2, r"replica \d exited 3 times with exit code 1 before any replica led; .*: no configuration")],

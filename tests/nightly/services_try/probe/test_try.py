@@ -17,7 +17,7 @@ from tests.helpers.commands import bench, run_command
 from tests.helpers.needs import need, need_containers, need_networks, need_system
 from tests.helpers.try_commands import BRIEF_FAULTS, KUBECONFIG, PROGRAMS, RECIPES, SIGNS
 from tests.integration.services.probe import test_try as sample
-from tests.integration.services.probe.test_try import DEAF_CLIENT, WORKER, serve_lock
+from tests.integration.services.probe.test_try import DEAF_CLIENT, LOCAL_FAULTS, WORKER, serve_lock, try_leases
 
 
 @pytest.mark.parametrize(
@@ -224,3 +224,13 @@ def test_a_program_that_misbehaves_gets_a_clear_line(how, code, says, tmp_path):
 @pytest.mark.parametrize("victim", ["harness", "keeper"])
 def test_nothing_remains_of_a_trial_that_is_ended(victim, tmp_path):
     sample.test_nothing_remains_of_a_trial_that_is_ended(victim, tmp_path)
+
+
+def test_a_sound_service_has_always_one_leader_again(tmp_path: Path) -> None:
+    told = try_leases(tmp_path, "", 0, *LOCAL_FAULTS)
+    _, _, table = told.partition("\nfault ")
+    rows = [line for line in table.splitlines() if not line.startswith(("  (", "after "))][1:5]
+    assert [line.split()[0] for line in rows] == ["crash", "pause", "shutdown", "rolling-update"]
+    assert all(line.endswith("—") for line in rows)
+    assert re.search(r"\ncrash .*\n  \(still about \d+ s for 3 faults if a failover takes", told)
+    assert told.splitlines()[-1].startswith("PASS: no split brain in 4 of 4 faults")
