@@ -23,11 +23,11 @@ jobs:
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/kubernetes" --override-channels --channel conda-forge kubernetes-server
           echo "$RUNNER_TEMP/kubernetes/bin" >> "$GITHUB_PATH"
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0 # lets replicas have network namespaces
-      - run: cp -r results/libraries before && make study NAME=libraries ARGS=--complete PYTHON=python
-      - run: .venv/bin/election-bench compare before results/libraries --markdown | tee -a "$GITHUB_STEP_SUMMARY"
+      - run: cp -r results/studies/libraries before && make study NAME=libraries ARGS=--complete PYTHON=python
+      - run: .venv/bin/election-bench compare before results/studies/libraries --markdown | tee -a "$GITHUB_STEP_SUMMARY"
         shell: bash # sets pipefail, so that the exit code is that of compare
       - uses: actions/upload-artifact@v7
         if: always()
         with:
           name: libraries
-          path: results/libraries
+          path: results/studies/libraries

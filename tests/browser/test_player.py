@@ -13,7 +13,7 @@ from tests.browser.readable import find_unreadable
 from tests.helpers.sampling import slow_except
 from tests.helpers.traces import simulated
 
-RUN = ROOT / "results" / "classics"
+RUN = ROOT / "results" / "studies" / "classics"
 TRIAL = 53  # the leader is paused, and two lead at once
 # Pixels of the smallest text by the width of the screen; the widest is that of a lecture hall
 LEAST_LETTERS = {1920: 19, 1280: 12, 844: 10, 390: 10}

@@ -11,7 +11,7 @@ from bench.trial.loader.checksums import hash_sources
 from bench.trial.row import SCHEMA
 from tests import ROOT
 
-RUNS = [*sorted((ROOT / "tests").rglob("schema-[0-9]")), ROOT / "results/reference", ROOT / "results/classics"]
+RUNS = [*sorted((ROOT / "tests").rglob("schema-[0-9]")), ROOT / "results/reference", ROOT / "results/studies/classics"]
 
 
 @pytest.mark.parametrize("run", RUNS, ids=lambda run: run.name)

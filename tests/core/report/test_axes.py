@@ -205,7 +205,7 @@ def test_a_sweep_with_split_brain_opens_with_its_fraction(tmp_path):
 
 def test_a_setting_of_real_systems_is_an_axis_in_its_own_unit():
     frame = api.table(
-        api.read(ROOT / "results" / "ttl"), "failover", "ttl", fault="leader-crash", algorithm="etcd-lease"
+        api.read(ROOT / "results" / "studies" / "ttl"), "failover", "ttl", fault="leader-crash", algorithm="etcd-lease"
     )
     assert list(frame["ttl_ms"]) == [2000, 3000, 5000, 10000, 30000]
     assert list(frame["value"]) == pytest.approx(list(frame["ttl_ms"]), rel=0.25)

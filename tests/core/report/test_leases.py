@@ -18,7 +18,7 @@ def test_runs_at_one_time_to_live_have_no_such_figure() -> None:
 
 @pytest.mark.costly
 def test_the_page_shows_the_whole_figure_and_settings_in_their_order(tmp_path: Path) -> None:
-    results = load_results(Path(shutil.copytree(ROOT / "results" / "ttl", tmp_path / "ttl")))
+    results = load_results(Path(shutil.copytree(ROOT / "results" / "studies" / "ttl", tmp_path / "ttl")))
     page = build_report(results).read_text()
     assert '<figure id="outage_by_ttl"' in page
     assert not re.search(r"<svg[^>]*\d+pt", page), "a drawing in points is cut off"

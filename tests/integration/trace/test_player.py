@@ -19,7 +19,7 @@ def count(play: Playback) -> int:
     return sum(flight.counts for flight in play.flights)
 
 
-@pytest.mark.parametrize("run", ["reference", "classics"])
+@pytest.mark.parametrize("run", ["reference", "studies/classics"])
 def test_it_shows_as_many_messages_as_the_row_says(run: str) -> None:
     folder = ROOT / "results" / run
     trials = stored_events(folder)

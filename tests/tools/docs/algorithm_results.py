@@ -142,7 +142,7 @@ def format_headline() -> str:
 
 def format_classics() -> str:
     """Tabulate how the five classics fared in the run `classics`, whose leader fails."""
-    trials = load_results(ROOT / "results" / "classics").trials
+    trials = load_results(ROOT / "results" / "studies" / "classics").trials
     victims = [list_targets(log, EventKind.CRASH) for log in trials["fault_log"].fillna("")]
     ids = trials["ids"].str.split(",")
     former = [int(own[crashed[0]]) if crashed else 0 for own, crashed in zip(ids, victims, strict=True)]

@@ -1,4 +1,4 @@
-"""Write the table of bench/docs/historic-bugs.md from the stored reports of `try`."""
+"""Write the table of bench/docs/studies/historic-bugs.md from the stored reports of `try`."""
 
 from pathlib import Path
 from statistics import median

@@ -1,4 +1,4 @@
-"""Generate the parts of the page on libraries from `results/libraries` and `bench/docs/libraries`.
+"""Generate the parts of the page on libraries from `results/studies/libraries` and `bench/docs/libraries`.
 
 python -m tests.tools.docs.library_page notes                    a table row for each library
 python -m tests.tools.docs.library_page fencing                  late operations, and what tokens stop
@@ -98,7 +98,7 @@ class Library(NamedTuple):
         """Return a Markdown link to one of its programs."""
         program = self.find_program(stem)
         assert program is not None
-        return f"[{text}](libraries/{self.folder.name}/{program.name})"
+        return f"[{text}](../libraries/{self.folder.name}/{program.name})"
 
 
 def load_libraries(store: Store) -> list[Library]:
@@ -122,7 +122,7 @@ def write_notes(store: Store) -> str:
         rows = [row for it in library.outcomes["example"].values() for row in it.rows]
         versions = dict.fromkeys(part for row in rows for part in row.version.split(", ")[1:])
         links = [library.link(stem, title) for stem, title in titles.items() if library.find_program(stem)]
-        links.append(f"[notes](libraries/{library.folder.name}/library.toml)")
+        links.append(f"[notes](../libraries/{library.folder.name}/library.toml)")
         name = f"[{about['name']}]({about['follows']})<br>{', '.join(versions)}"
         lines.append([name, about["cause"], ", ".join(links)])
     return format_table(["library", "cause", "programs"], lines)
@@ -135,7 +135,7 @@ def write_fencing(store: Store) -> str:
     writes = sum(row.stale_acts or 0 for row in rows)
     accepted = sum(row.stale_accepted or 0 for row in rows)
     return (
-        "[A program](libraries/redis-py-lock/fencing.py) that renews before each job of 1 s wrote after its successor "
+        "[A program](../libraries/redis-py-lock/fencing.py) that renews before each job of 1 s wrote after its successor "
         f"in {late} of {len(rows)} trials. A token check accepts {accepted} of its {writes} late writes."
     )
 

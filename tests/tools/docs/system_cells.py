@@ -34,7 +34,7 @@ class Case(NamedTuple):
 @cache
 def load_trials() -> pd.DataFrame:
     """Return the stored trials of systems and recipes, with the derived columns that the tables use."""
-    runs = [load_results(STORED / name).trials for name in ("systems", "libraries")]
+    runs = [load_results(STORED / name).trials for name in ("systems", "studies/libraries")]
     trials = pd.concat(runs, ignore_index=True)
     return trials.assign(
         verdict=trials["verdict"].mask(mark_ended_leaderless(trials), "no_leader"),

@@ -302,7 +302,7 @@ def format_settings() -> str:
 
 def format_ttl() -> str:
     """Tabulate by TTL the failover time after a crash, and the longest pause that replaced no leader."""
-    trials = load_results(STORED / "ttl").leases.finished
+    trials = load_results(STORED / "studies" / "ttl").leases.finished
     lines = [["TTL", "failover time after a crash", "longest pause that replaced no leader"]]
     for ttl, rows in trials.groupby("ttl"):
         longest = "none"

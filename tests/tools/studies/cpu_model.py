@@ -18,7 +18,7 @@ from typing import NamedTuple
 from bench.runs.projection.projections import CellKey, median_latencies
 from bench.runs.storage.reader import read_manifest, read_rows
 
-PAGE = Path(__file__).parents[3] / "bench/docs/projection.md"
+PAGE = Path(__file__).parents[3] / "bench/docs/studies/accuracy.md"
 GROUPS = {
     "design": "bully,ring,lamport,chang_roberts,randomized",
     "held-out": "hirschberg_sinclair,peterson,franklin,afek_gafni,echo_extinction",

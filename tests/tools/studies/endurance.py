@@ -5,7 +5,7 @@
 
 Each has three replicas. The leader gets SIGTERM after a second, or one in ten SIGKILL, and restarts. Each leader must have
 a higher fencing token than all before it, and the backend must not accumulate the sessions of former leaders. The result
-goes to `results/endurance.md`.
+goes to `results/studies/endurance.md`.
 """
 
 import signal
@@ -30,7 +30,7 @@ from bench.services.model import Server, ask
 from bench.trial.network.latency import seconds
 from tests.helpers.example_programs import PYTHON, TELL_TOKEN, serve, start
 
-FILE = Path("results/endurance.md")
+FILE = Path("results/studies/endurance.md")
 REPLICAS = 3
 KILLED = 10  # one leader in so many
 LEADERSHIP_TIME = 1.0  # seconds for which each leads

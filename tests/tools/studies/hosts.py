@@ -20,7 +20,7 @@ from bench.trial.format_names_and_units import algorithm_label
 from tests import ROOT
 from tests.helpers.dask_cluster import namespace_hosts
 
-PAGE = ROOT / "bench/docs/projection.md"
+PAGE = ROOT / "bench/docs/studies/accuracy.md"
 ALGORITHMS = ("bully", "ring", "lamport", "chang_roberts", "randomized", "raft")
 FAULTS = {"none": "first election", "leader-crash": "after a crash"}
 DELTAS = {"10ms": "30ms", "50ms": "100ms"}  # by the delay of a hop

@@ -4,7 +4,7 @@
     python -m tests.tools.studies.libraries kazoo redis-py    only programs whose name contains one of these
     python -m tests.tools.studies.libraries --for 20m         stops then; cells without rows come first
 
-A cell is one program under one fault. Its rows are added to `results/libraries` as soon as all its trials are done, and a
+A cell is one program under one fault. Its rows are added to `results/studies/libraries` as soon as all its trials are done, and a
 cell that was measured today is skipped, so the command can be interrupted and repeated. Only rows of other versions are
 replaced; after a change to a program, delete its rows.
 
@@ -59,7 +59,7 @@ from bench.trial.scenario import Scenario
 from tests import ROOT
 
 LIBRARIES = ROOT / "bench" / "docs" / "libraries"
-STORED = ROOT / "results" / "libraries"
+STORED = ROOT / "results" / "studies" / "libraries"
 TRIALS = 5
 ATTEMPTS = 3  # for a trial that the machine disturbs
 VARIANTS = ("example", "careful")

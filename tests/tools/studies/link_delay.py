@@ -3,7 +3,7 @@
     python -m tests.tools.studies.link_delay [RUN]
 
 Each trial is repeated with its own ids and seed. Without RUN, this takes the reference run, and rewrites
-its table in bench/docs/methodology.md. It needs an idle machine.
+its table in bench/docs/studies/accuracy.md. It needs an idle machine.
 """
 
 import re
@@ -28,7 +28,7 @@ from tests import ROOT
 from tests.tools.docs.formatting import format_table
 
 REFERENCE = ROOT / "results" / "reference"
-PAGE = ROOT / "bench/docs/methodology.md"
+PAGE = ROOT / "bench/docs/studies/accuracy.md"
 GOAL = 0.05
 Engine = Callable[[Scenario], Execution]
 

@@ -1,6 +1,6 @@
 """Repeat published results on leader election in the simulator, and tabulate both.
 
-python -m tests.tools.studies.papers     rewrites the tables of bench/docs/papers.md, and prints them
+python -m tests.tools.studies.papers     rewrites the tables of bench/docs/studies/papers.md, and prints them
 
 Every trial is seeded, so the tables change only if an algorithm or the simulator does.
 """
@@ -17,7 +17,7 @@ from bench.engines.base.interface import Settings
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.row import Trial, make_row
 
-PAGE = Path(__file__).parents[3] / "bench" / "docs" / "papers.md"
+PAGE = Path(__file__).parents[3] / "bench" / "docs" / "studies" / "papers.md"
 DELTA = 0.001  # s
 WAN_TRIALS = 10_000  # as in the dissertation
 CUT_TRIALS = 20

@@ -1,6 +1,6 @@
 """Measure the speed of the suite against other programs and limits, for `make study NAME=perf`.
 
-python -m tests.tools.studies.perf                   everything, to results/perf.md
+python -m tests.tools.studies.perf                   everything, to results/studies/perf.md
 python -m tests.tools.studies.perf hop trials        only the named rows, printed
 
 It ends with 1 if a ratio that once held is lost.
@@ -170,7 +170,7 @@ def main(names: list[str]) -> int:
 
 
 def write_page(lines: Sequence[Sequence[str]], notes: Sequence[str]) -> None:
-    """Write the table of all rows to `results/perf.md`."""
+    """Write the table of all rows to `results/studies/perf.md`."""
     facts = {"day": time.strftime("%F")} | {name: it for name, it in machine().items() if name not in ("host", "marks")}
     about = ", ".join(f"{name}: {value}" for name, value in facts.items())
     parts = [
@@ -180,7 +180,7 @@ def write_page(lines: Sequence[Sequence[str]], notes: Sequence[str]) -> None:
         WARMTH,
         f"Measured on: {about}",
     ]
-    Path("results/perf.md").write_text("\n\n".join(filter(None, parts)) + "\n")
+    Path("results/studies/perf.md").write_text("\n\n".join(filter(None, parts)) + "\n")
 
 
 if __name__ == "__main__":

@@ -2,7 +2,7 @@
 
 python -m tests.tools.studies.raft_paper RUN     prints a run of the profile `raft-paper` beside the published numbers,
 and writes
-                                           the same to `results/raft-paper.md`, and a figure beside it
+                                           the same to `results/studies/raft-paper.md`, and a figure beside it
 
 Both experiments are from D. Ongaro, Consensus: Bridging Theory and Practice, Stanford, 2014, chapter 9; the first is also
 Figure 16 of the paper.
@@ -97,6 +97,6 @@ if __name__ == "__main__":
     except BadInputError as error:
         print(f"tests.tools.studies.raft_paper: {error}", file=sys.stderr)
         sys.exit(2)
-    Path("results/raft-paper.md").write_text(tables + "\n")
-    save_figure(draw_curves(tables), Path("results/raft-paper.svg"))
+    Path("results/studies/raft-paper.md").write_text(tables + "\n")
+    save_figure(draw_curves(tables), Path("results/studies/raft-paper.svg"))
     print(tables)

@@ -5,7 +5,7 @@ who had split brain in a partition, who always replaced a crashed leader, and wh
 
 A second table simulates the fault matrix with each heartbeat detector and each placement of a cut, and names the cells that
 change. The exit code is also 1 if a cell of the profile depends on the placement.
-Both tables go to results/rankings.md. It takes about eight minutes, and needs an idle machine.
+Both tables go to results/studies/rankings.md. It takes about eight minutes, and needs an idle machine.
 """
 
 import sys
@@ -158,7 +158,7 @@ def main() -> int:
     table, all_hold = tabulate_seeds()
     matrix, cells_hold = tabulate_matrix()
     table += f"\n\n{matrix}"
-    (ROOT / "results" / "rankings.md").write_text(f"{table}\n", encoding="utf-8")
+    (ROOT / "results" / "studies" / "rankings.md").write_text(f"{table}\n", encoding="utf-8")
     print(table)
     return int(not (all_hold and cells_hold))
 

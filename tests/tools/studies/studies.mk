@@ -5,7 +5,7 @@
 study-families: .venv/installed # message complexity of all algorithms for rings and complete graphs
 	$(BIN)/election-bench run --profile families $(ARGS)
 
-study-papers: .venv/installed # three published results; rewrites bench/docs/papers.md
+study-papers: .venv/installed # three published results; rewrites bench/docs/studies/papers.md
 	$(BIN)/python -m tests.tools.studies.papers $(ARGS)
 
 study-raft-paper: .venv/installed # the evaluation in the Raft paper

@@ -6,7 +6,7 @@
 
 In every other trial only one survivor acts on a crash at first. Until the last crash or recovery messages overtake one
 another, and if the algorithm is declared for lossy channels they are also lost and doubled. The first command writes
-`results/survivors.md`.
+`results/studies/survivors.md`.
 """
 
 import random
@@ -27,7 +27,7 @@ from bench.trial.faults.plan import Crash, Injection, LinkFaults, NodeAt, Plan, 
 from bench.trial.row import make_row
 from bench.trial.scenario import Scenario, find_algorithm
 
-FILE = Path("results/survivors.md")
+FILE = Path("results/studies/survivors.md")
 TRIALS = {name: 10_000 for name, algorithm in ALGORITHMS.items() if algorithm.model.failures != "none"}
 TRIALS |= {"chang_roberts": 100_000}  # which `algorithms/reelection.py` runs again after each crash
 DELTA = 0.001  # seconds

@@ -2,7 +2,7 @@
 
     python -m tests.tools.studies.tune_accuracy
 
-It prints the table of bench/docs/timeouts.md, and exits 1 if a prediction is off. It needs etcd and
+It prints the table of bench/docs/studies/tune.md, and exits 1 if a prediction is off. It needs etcd and
 network namespaces. The clusters mostly wait, so they run side by side.
 """
 

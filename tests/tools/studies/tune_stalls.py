@@ -2,7 +2,7 @@
 
     python -m tests.tools.studies.tune_stalls
 
-It prints the table of bench/docs/timeouts.md. It exits 1 if writes stall longer with the recommended flags, and `tune`
+It prints the table of bench/docs/studies/tune.md. It exits 1 if writes stall longer with the recommended flags, and `tune`
 did not say so. It needs etcd and network namespaces.
 """
 

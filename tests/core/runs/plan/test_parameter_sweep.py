@@ -91,7 +91,7 @@ def test_the_swept_parameter_is_the_x_axis(tmp_path):
 
 
 @pytest.mark.costly
-@pytest.mark.parametrize("name", ["ttl", "systems"])
+@pytest.mark.parametrize("name", ["studies/ttl", "systems"])
 def test_comparisons_of_real_systems_keep_their_own_figures(name):
     assert bench.read(ROOT / "results" / name).swept.trials.empty
 

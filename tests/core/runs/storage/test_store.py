@@ -74,7 +74,7 @@ def test_a_real_system_leaves_empty_what_it_cannot_fill(tmp_path: Path, others: 
 
 def test_the_runs_in_the_repository_are_whole() -> None:
     """They are of schema 2: a column without a default would make all of their rows unreadable."""
-    for name in ("reference", "classics"):
+    for name in ("reference", "studies/classics"):
         folder = ROOT / "results" / name
         assert len(read_rows(folder)) == len((folder / "trials.csv").read_bytes().splitlines()) - 1
 

@@ -148,7 +148,7 @@ def mark_large(rows: Path) -> Any:
     return pytest.param(rows.parent, marks=marks, id=rows.parent.name)
 
 
-@pytest.mark.parametrize("folder", [*map(mark_large, sorted((ROOT / "results").glob("*/trials.csv")))])
+@pytest.mark.parametrize("folder", [*map(mark_large, sorted((ROOT / "results").glob("**/trials.csv")))])
 def test_no_claim_about_a_stored_run_is_wrong(folder: Path) -> None:
     rows = read(folder)
     wrong = [(said, claim, reason) for said, claim in list_claims(folder) for reason in doubt(claim, rows)]

@@ -97,11 +97,11 @@ def test_memory_is_measured_on_the_nodes_that_replaced_killed_ones(monkeypatch):
 
 
 def test_the_table_of_all_rows_is_written(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    (tmp_path / "results").mkdir()
+    (tmp_path / "results" / "studies").mkdir(parents=True)
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(perf, "ROWS", {"trials": ROWS["trials"]._replace(repetitions=1, bound=0)})
     assert perf.main([]) == 0
-    *lines, about = (tmp_path / "results" / "perf.md").read_text().splitlines()
+    *lines, about = (tmp_path / "results" / "studies" / "perf.md").read_text().splitlines()
     head, _, row = (line for line in lines if line.startswith("|"))
     assert head.startswith("| what | ours | against |")
     assert row.startswith("| a trial, n = 8, processes reused |")

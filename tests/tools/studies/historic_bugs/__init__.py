@@ -4,7 +4,7 @@
     python -m tests.tools.studies.historic_bugs NAME ...   these, again
 
 Releases are installed into `build/historic-bugs`. What `try --json` printed is stored in
-`results/historic-bugs.json`, from which `make docs` writes the table of bench/docs/historic-bugs.md.
+`results/studies/historic-bugs.json`, from which `make docs` writes the table of bench/docs/studies/historic-bugs.md.
 """
 
 import json
@@ -22,7 +22,7 @@ from tests import BIN, ROOT
 
 HERE = Path(__file__).parent
 INSTALLED = ROOT / "build" / "historic-bugs"
-STORED = ROOT / "results" / "historic-bugs.json"
+STORED = ROOT / "results" / "studies" / "historic-bugs.json"
 OPTIONS = ("--timeout", "15s")
 SIDE_BY_SIDE = 4  # runs mostly wait
 

@@ -103,6 +103,6 @@ def main(seed: str = "1") -> None:
     print(table, "hashicorp/raft without the suite:", sep="\n", flush=True)
     subprocess.run(["./hashicorp_control"], check=True)
     if seed == "1":
-        page = DOCS / "raft-libraries.md"
+        page = DOCS / "studies" / "raft-libraries.md"
         page.write_text(re.sub(r"(?m)(^\|.*\n)+", lambda _: table, page.read_text(), count=1))
         save_figure(draw_failovers(trials, labels), DOCS / "figures" / "raft-libraries.svg")
