@@ -76,7 +76,7 @@ def cli() -> None:
 
     Each command has its own --help.
 
-    Example: election-bench run -a bully,chang_roberts -n 4,8,16 -t 20
+    Example: election-bench run --profile default -a bully,chang_roberts -n 3,5,8 -t 5
     """
 
 
@@ -198,11 +198,11 @@ def run(  # noqa: PLR0913
     **given: Any,
 ) -> None:
     """Run elections under injected faults, and write a row for each trial, figures and a report.
-    The defaults of -a, -n, -f, -t and --delta come from --profile, if it is given.
+    --profile replaces the defaults of the trials, including links, detector and parameters.
     The exit code is 1 if a safety or liveness property was violated, or if no trial was valid.
     A violation under faults that the algorithm's model excludes is reported, but exits 0.
 
-    Example: election-bench run -a bully,ring -n 4,8 -f leader-crash -t 20
+    Example: election-bench run --profile default -a bully,ring -n 3,5 -f leader-crash
     """
     from bench._support.text_files import check_writable
     from bench.commands.progress import forecast

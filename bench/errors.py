@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-__version__ = "0.5.0"
+__version__ = "0.6.0"
 
 
 class ElectionBenchError(Exception):

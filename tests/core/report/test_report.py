@@ -723,7 +723,9 @@ def test_a_trial_in_which_nothing_follows_the_fault_has_an_axis_that_can_be_read
     assert axis.get_xlim()[1] > 0.1
 
 
-SHOWN = sorted(set(re.findall(r"results/reference/figures/(\w+)\.png", (ROOT / "bench/docs/studies/results.md").read_text())))
+SHOWN = sorted(
+    set(re.findall(r"results/reference/figures/(\w+)\.png", (ROOT / "bench/docs/studies/results.md").read_text()))
+)
 
 
 @pytest.mark.costly

@@ -3,8 +3,6 @@
 import ast
 import re
 
-import pytest
-
 from tests import ROOT
 
 # The head of a list of names, and an entry in it: `input, output: what it reads and writes`
@@ -54,7 +52,6 @@ def invented_names(source: str) -> dict[str, set[str]]:
     return found
 
 
-@pytest.mark.quick
 def test_a_docstring_explains_names_that_exist() -> None:
     sources = [path for part in ("algorithms", "bench") for path in (ROOT / part).rglob("*.py")]
     found = {
@@ -63,7 +60,6 @@ def test_a_docstring_explains_names_that_exist() -> None:
     assert {path: names for path, names in found.items() if names} == {}
 
 
-@pytest.mark.quick
 def test_an_invented_name_is_found() -> None:
     source = '''
 class Nodes:

@@ -7,8 +7,6 @@ import pytest
 
 from tests import ROOT
 
-pytestmark = pytest.mark.quick
-
 # Functions that only answer, by the convention of their names or because they are well known
 QUESTION = r"(?:is_\w+|has_\w+|all|any|endswith|startswith|exists|isinstance|inner_text|text_content|approx)"
 # Parsing takes long, and few files have a line that could be wrong

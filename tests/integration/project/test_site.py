@@ -45,6 +45,13 @@ def test_the_site_has_the_pages_their_links_and_a_search_index(tmp_path: Path) -
     assert "ring.html#changroberts" in [entry["location"] for entry in entries if "split brain" in entry["text"]]
 
 
+def test_the_old_address_of_a_study_leads_to_it(tmp_path: Path) -> None:
+    pages = {"index": f"{INDEX}- [Locks](studies/locks.md)\n", "studies/locks": "# Locks"}
+    site = build_site(tmp_path, **pages)
+    assert 'href="studies/locks.html"' in (site / "locks.html").read_text()
+    assert '<h1 id="locks">' in (site / "studies/locks.html").read_text()
+
+
 @pytest.mark.parametrize(
     ("pages", "named"),
     [
@@ -53,8 +60,9 @@ def test_the_site_has_the_pages_their_links_and_a_search_index(tmp_path: Path) -
         ({"ring": "![a](figures/gone.svg)"}, "gone.svg"),
         ({"ring": "[a](index.md#gone)"}, "#gone"),
         ({"orphan": "# Orphan"}, "orphan.md"),
+        ({"studies/orphan": "# Orphan"}, "studies/orphan.md"),
     ],
-    ids=["page", "source", "figure", "heading", "unlisted"],
+    ids=["page", "source", "figure", "heading", "unlisted", "unlisted study"],
 )
 def test_a_broken_link_fails_the_build(
     tmp_path: Path, caplog: pytest.LogCaptureFixture, pages: dict[str, str], named: str

@@ -3,20 +3,16 @@
 import re
 from collections import Counter
 
-import pytest
-
 from bench.trial.row import SystemTrial
 from tests.helpers.fake_system_runs import systems
 from tests.tools.docs.system_pages import write
 from tests.tools.studies.systems import MIN_TRIALS, merge_rows
 
 
-@pytest.mark.quick
 def test_each_piece_of_advice_has_trials() -> None:
     assert not re.search("—|nan|of 0|not tested", write("edges") + write("choices"))
 
 
-@pytest.mark.quick
 def test_a_complete_cell_of_the_real_system_joins_the_stored_one() -> None:
     def cell(name: str, time: float, reps: int, fault: str = "leader-crash", version: str = "1") -> list[SystemTrial]:
         return systems((name, fault, time, 0, 0, 1.0), reps=reps, version=version)
@@ -28,7 +24,6 @@ def test_a_complete_cell_of_the_real_system_joins_the_stored_one() -> None:
     assert merged == {("etcd", 1): 20, ("etcd", 2): 5, ("nats", 1): 20, ("lease", 2): 5, ("other", 1): 5}
 
 
-@pytest.mark.quick
 def test_a_longer_fault_replaces_only_trials_that_found_nothing() -> None:
     short = ("etcd-lease", "service-split:for=2s", 0, 0, 0, 1.0)
     old = [*systems(short), *systems(short, reps=1, overlap_s=0.3)]

@@ -68,12 +68,15 @@ def format_cell(cell: Cell) -> str:
 
 
 def format_method() -> str:
-    """Say when and where the run was recorded, and under which conditions."""
+    """Say how many trials the medians have, and when and where the run was recorded."""
     manifest = reference().manifest
     machine = manifest["machine"]
+    medians, _, _ = sheet().conditions.partition("; ")
     return (
-        f"Recorded with `make bench` on {manifest['created'][:10]}, on {machine['cores']} cores of an {machine['cpu']} "
-        f"with Python {machine['python']}; other programs used {manifest['other_load']} cores. {sheet().conditions}"
+        f"{medians}, under [the conditions of `make bench`](../sweep.md#what-make-bench-runs).\n"
+        f"Recorded on {manifest['created'][:10]} with Python {machine['python']}, "
+        f"on {machine['cores']} cores ({machine['cpu']}), "
+        f"of which other programs used {manifest['other_load']}."
     )
 
 

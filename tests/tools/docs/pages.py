@@ -1,7 +1,7 @@
 """Execute the commands of the documentation, and write their output back into its pages.
 
-Every page is found by its place: README.md, CONTRIBUTING.md and bench/docs/*.md. A page runs from top to bottom in one
-directory, which is empty but for the stored runs. Its name and that of the clone have blanks, as on some readers' machines.
+Every page is found by its place: README.md, CONTRIBUTING.md and all Markdown below bench/docs. A page runs from top to
+bottom in one directory, which is empty but for the reference run. Its name and that of the clone have blanks, as on some readers' machines.
 
     ```python or ```toml, first line `# name.py`
                                             that file is written; the block shows the one in `bench/docs/programs`, if any
@@ -12,8 +12,6 @@ directory, which is empty but for the stored runs. Its name and that of the clon
     ```yaml                                 a workflow, of which the lines `run: election-bench ...` must succeed
     <!-- $ command --> ... <!-- end -->     the output of a command, which is Markdown
     (figures/name.svg), (players/name.html) is replaced if a command of the page writes a file of that name
-    <!-- test: fast -->, costly or slow     `make test`, CI or the nightly workflow runs this page; by default, a page
-                                            with shell blocks is slow, and one with generated parts is costly
 
 Other blocks, such as ```text, are not executed. A generator `python -m tests.tools.docs.NAME ...` runs in this process if
 its module has `write(*words, folder)`, so that stored runs are read only once.
@@ -38,7 +36,7 @@ from tests.helpers import commands
 from tests.helpers.commands import run_command
 
 DOCS = ROOT / "bench" / "docs"
-PAGES = (ROOT / "README.md", ROOT / "CONTRIBUTING.md", *sorted(DOCS.glob("*.md")))
+PAGES = (ROOT / "README.md", ROOT / "CONTRIBUTING.md", *sorted(DOCS.rglob("*.md")))
 PART = re.compile(
     r"^```(python|toml|console|sh|yaml)\n(.*?)^```$|^<!-- \$ (.*?) -->\n.*?^<!-- end -->$",
     re.MULTILINE | re.DOTALL,
@@ -50,7 +48,6 @@ SHELL_BLOCK = re.compile(r"^```(?:console|sh|yaml)\n(.*?)^```$", re.MULTILINE | 
 BY_THE_CLOCK = re.compile(r"^after \d+ s: .*\n", re.MULTILINE)
 PROGRESS = re.compile(r"^(.*: calibrating|[\d,]+ (of [\d,]+ )?trials?(, about| after) .*)\n", re.MULTILINE)
 ELECTIONS, CLONE = "my elections", "my clone"  # the folder in which a page happens, and the repository
-KEPT = ("reference", "classics")  # runs that lie in the repository
 
 
 class Failed(Exception):
@@ -101,7 +98,7 @@ def shorten(command: str) -> str:
 
 def copy_linked_files(text: str, folder: Path) -> None:
     """Copy the example programs that a page links into `folder`, as its reader would."""
-    for name in re.findall(r"\]\((?:bench/docs/)?((?:recipes|programs|services)/[\w./-]+)\)", text):
+    for name in re.findall(r"\]\((?:bench/docs/|\.\./)?((?:recipes|programs|services)/[\w./-]+)\)", text):
         if (DOCS / name).is_file():
             shutil.copy(DOCS / name, folder)
 
@@ -116,8 +113,7 @@ def carry_out_page(text: str, home: Path, only_generated: bool = False) -> str:
     (folder / "results").mkdir(parents=True)
     (home / CLONE).symlink_to(ROOT)
     (folder / ".venv").symlink_to(BIN.parent)
-    for run in KEPT:
-        (folder / "results" / run).symlink_to(ROOT / "results" / run)
+    (folder / "results" / "reference").symlink_to(ROOT / "results" / "reference")
     copy_linked_files(text, folder)
 
     def replace(found: re.Match[str]) -> str:
@@ -193,7 +189,7 @@ def try_commands(commands: list[str], folder: Path) -> None:
 def drawn_files(text: str, home: Path) -> dict[str, Path]:
     """Map each figure and player that the page links to the file of that name that its commands wrote in `home`."""
     written = {path.name: path for path in (home / ELECTIONS).rglob("*") if path.is_file()}
-    linked = re.findall(r"\]\(((?:bench/docs/)?(?:figures|players)/[^)]+)\)", text)
+    linked = re.findall(r"\]\(((?:bench/docs/|\.\./)?(?:figures|players)/[^)]+)\)", text)
     return {link: written[Path(link).name] for link in linked if Path(link).name in written}
 
 

@@ -42,6 +42,11 @@ SOURCE_PAGE = """<!doctype html>
 <meta name="color-scheme" content="light dark"><title>{name}</title>
 <h1>{name}</h1><pre>{text}</pre></html>
 """
+REDIRECT_PAGE = """<!doctype html>
+<html lang="en"><meta charset="utf-8"><title>Moved</title><link rel="canonical" href="{address}">
+<script>location.replace("{address}" + location.hash)</script>
+<a href="{address}">This page has moved.</a></html>
+"""
 STYLE = """
 .wy-nav-content { max-width: 64rem; }
 .wy-table-responsive table td, .wy-table-responsive table th { white-space: normal; }
@@ -94,7 +99,7 @@ def format_source(root: Path, file: Path) -> tuple[str, list[Path]]:
 
 def stage(root: Path, staged: Path) -> None:
     """Copy the pages, and all that they link at any depth. MkDocs reports the links to what is missing."""
-    waiting = [page.relative_to(root) for page in (root / DOCS).glob("*.md")]
+    waiting = [page.relative_to(root) for page in (root / DOCS).rglob("*.md")]
     while waiting:
         file = waiting.pop()
         copy = staged / site_path(file)
@@ -107,6 +112,14 @@ def stage(root: Path, staged: Path) -> None:
         text, linked = stage_page(root, file) if file.suffix == ".md" else format_source(root, file)
         copy.write_text(text)
         waiting += linked
+    stage_redirects(staged)
+
+
+def stage_redirects(staged: Path) -> None:
+    """Keep the addresses that the studies had up to 0.5.0, one directory higher."""
+    for page in list(staged.rglob("studies/*.md")):
+        name = page.with_suffix(".html").name
+        (page.parents[1] / name).write_text(REDIRECT_PAGE.format(address=f"studies/{name}"))
 
 
 def navigation(index: str) -> list[object]:
@@ -142,7 +155,7 @@ def render(staged: Path, out: Path) -> None:
     settings = {
         "site_name": "election-bench",
         "nav": navigation((staged / "index.md").read_text()),
-        "not_in_nav": "/*/",
+        "not_in_nav": "/*/**\n!/studies/**",
         # highlight.js needs a CDN, and a sticky navigation scrolls the search box out of view
         "theme": {"name": "readthedocs", "highlightjs": False, "navigation_depth": 2, "sticky_navigation": False},
         "extra_css": ["style.css"],

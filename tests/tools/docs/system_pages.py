@@ -158,10 +158,10 @@ def select_program(program: str) -> pd.DataFrame:
     return trials.assign(name=trials["kind"].map(FAULT_NAMES))
 
 
-def link_recipe(name: str) -> str:
-    """Return a link to a recipe, such as `redis_leader.py with Sentinel`."""
+def link_recipe(name: str, directory: str = "recipes") -> str:
+    """Return a link to a recipe, such as `redis_leader.py with Sentinel`, from a page."""
     file, *how = name.split()
-    return " ".join([f"[{file}](recipes/{file})", *how])
+    return " ".join([f"[{file}]({directory}/{file})", *how])
 
 
 def list_split_faults(trials: pd.DataFrame) -> list[str]:
@@ -221,7 +221,8 @@ def format_recipes() -> str:
         trials = select_program(program)
         trials = trials[~trials["untested"]]
         is_quiet = trials["load"] < MAX_QUIET_LOAD
-        lines.append([link_recipe(name), format_findings(trials[is_quiet]), format_findings(trials[~is_quiet])])
+        link = link_recipe(name, "../recipes")
+        lines.append([link, format_findings(trials[is_quiet]), format_findings(trials[~is_quiet])])
         if missing := [fault for fault in libraries.recipe_cells(name) if fault not in set(trials["name"])]:
             gaps.append(f"\n\nNot tested for {name}: {', '.join(missing)}.")
     return format_markdown(lines) + "".join(gaps)

@@ -1,4 +1,4 @@
-"""Measure the error of the simulator's CPU model, and write its table to the page of methods.
+"""Measure the error of the simulator's CPU model, and write its table to the page on accuracy.
 
     python -m tests.tools.studies.cpu_model [DIRECTORY]
 

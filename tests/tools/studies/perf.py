@@ -14,6 +14,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from bench._support.host.info import machine
+from bench._support.host.other_load import OtherLoad
 from bench._support.text_tables import as_markdown, make_table, print_rows
 from bench.commands.calibrate import measure_overhead as speed
 from bench.commands.calibrate.measure_overhead import (
@@ -121,14 +122,16 @@ ROWS = speed.SPEED_ROWS | {
     "memory": SpeedRow("simulator, memory, n = 1,000,000", "1 GB", memory_and_limit, 1, "MB", 1),
 }
 ROWS["verify and spin"] = SpeedRow(
-    "CPU time of `verify`, Chang-Roberts, n = 7, 400,000 steps", "Spin", partial(verify_and_spin, 7), 3, "s", 12
+    "CPU time of verify, Chang-Roberts, n = 7, 400,000 steps", "Spin", partial(verify_and_spin, 7), 3, "s", 12
 )
 INTRODUCTION = """# Speed
 
 What the suite itself costs, against other programs and against limits of the machine.
-`make study NAME=perf` measures this table on an idle machine, and fails if a ratio misses its goal.
-Both sides of a row are measured in turn; the ratio is the
-median of these pairs, with their range in parentheses. The load average includes the measured processes."""
+`make study NAME=perf` measures this table, and fails if a ratio misses its goal.
+Both sides of a row are measured in turn; the ratio is the median of these pairs, with their range in parentheses.
+"other load" is the mean number of cores that other programs used during a row; a dash means that the row was too short to tell."""
+# The load average would count the measured processes, also those of earlier rows
+COLUMNS = (*(name for name in SPEED_COLUMNS if name != "load"), "other load")
 NOTES = {
     "naive": "the row about Python that only reads and writes shows the fixed part of a hop. The rest decodes a message, "
     "calls its handler, and writes three log records and the counters, which must survive a SIGKILL.",
@@ -137,6 +140,15 @@ NOTES = {
 }
 WARMTH = """Warm C pipes pass on one message without a pause, so the processor's caches still hold what each process needs.
 Before a cold round every process works on memory of its own, as nodes do in an election, and must fetch its data again."""
+
+
+def measure(row: SpeedRow) -> dict[str, str]:
+    """Measure a row and the load of other programs meanwhile, and return its line by column."""
+    other_load = OtherLoad()
+    line = measure_row(row)
+    cores = other_load.read()
+    line["other load"] = "—" if cores is None else f"{cores:.2f}"
+    return {name: line[name] for name in COLUMNS}
 
 
 def main(names: list[str]) -> int:
@@ -152,14 +164,14 @@ def main(names: list[str]) -> int:
     lines = []
     lost = []
     for name in names or ROWS:
-        line = measure_row(ROWS[name])
+        line = measure(ROWS[name])
         if line["met"] == "NO":  # another program may have been in the way
-            line = measure_row(ROWS[name])
+            line = measure(ROWS[name])
         if line["met"] == "NO":
             lost.append(name)
         lines.append(tuple(line.values()))
         print(*filter(None, lines[-1]), sep=" | ", file=sys.stderr, flush=True)
-    print_rows(SPEED_COLUMNS, lines)
+    print_rows(COLUMNS, lines)
     notes = [f"* {ROWS[name].what}: {NOTES[name]}" for name in names or ROWS if name in NOTES]
     print(*notes, sep="\n")
     if not names:
@@ -175,7 +187,7 @@ def write_page(lines: Sequence[Sequence[str]], notes: Sequence[str]) -> None:
     about = ", ".join(f"{name}: {value}" for name, value in facts.items())
     parts = [
         INTRODUCTION,
-        as_markdown(make_table(SPEED_COLUMNS, lines)),
+        as_markdown(make_table(COLUMNS, lines)),
         "\n".join(notes),
         WARMTH,
         f"Measured on: {about}",

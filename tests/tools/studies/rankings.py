@@ -3,9 +3,9 @@
 The first table repeats the profile's cells of five nodes with five seeds. The exit code is 1 if the story differs:
 who had split brain in a partition, who always replaced a crashed leader, and who often failed under message loss.
 
-A second table simulates the fault matrix with each heartbeat detector and each placement of a cut, and names the cells that
+The second part simulates the fault matrix with each heartbeat detector and each placement of a cut, and names the cells that
 change. The exit code is also 1 if a cell of the profile depends on the placement.
-Both tables go to results/studies/rankings.md. It takes about eight minutes, and needs an idle machine.
+Both go to results/studies/rankings.md. It takes about eight minutes, and needs an idle machine.
 """
 
 import sys
@@ -43,6 +43,21 @@ OFTEN = 0.1  # the fraction of failed trials that is no rare event
 DETECTORS = ("heartbeat:probe=all", "heartbeat")
 MATRIX_TRIALS = 25
 TOLERANCE = 0.1  # by which a median may differ without counting as changed
+SAME = "same"
+PAGE = """# The findings of `make bench` under other settings
+
+[The method](../../bench/docs/studies/accuracy.md#other-seeds-detectors-and-partitions) says what counts as a change.
+
+## The three sentences, by seed
+
+{seeds}
+
+## The failure matrix
+
+A row is a fault among {n} nodes, or one placement of a partition. Its downtimes and outcomes are compared with those under the profile's settings.
+
+{changes}
+"""
 
 
 def list_grids(options: Mapping[str, Any]) -> list[Settings]:
@@ -120,7 +135,10 @@ def describe_change(usual: Cell, cell: Cell) -> str:
 
 
 def vary_fault(fault: str, usual_detector: str) -> tuple[list[list[str]], bool]:
-    """Return the table's rows for a fault, and whether only another detector changes cells."""
+    """Return a row for each placement of a fault, and whether only another detector changes cells.
+
+    A row has the fault's title, the side, and what changed under each of `DETECTORS`.
+    """
     usual = simulate_failovers(fault, usual_detector)
     rows = []
     holds = True
@@ -132,7 +150,7 @@ def vary_fault(fault: str, usual_detector: str) -> tuple[list[list[str]], bool]:
                 if change := describe_change(usual[label], cell):
                     changes.append(f"{label} {change}")
                     holds &= detector != usual_detector
-            row.append("; ".join(changes) or "same")
+            row.append("; ".join(changes) or SAME)
         rows.append(row)
     return rows, holds
 
@@ -143,23 +161,36 @@ def list_faults() -> list[str]:
     return [fault for fault in faults if read_fault(fault).node_faults]
 
 
-def tabulate_matrix() -> tuple[str, bool]:
-    """Vary each fault of the matrix. Return the table, and whether all cells held."""
+def format_changes(rows: Sequence[Sequence[str]]) -> str:
+    """List the cells that changed in these rows of `vary_fault`, by detector."""
+    lines = []
+    for column, detector in enumerate(DETECTORS, start=2):
+        changed = [row for row in rows if row[column] != SAME]
+        lines.append(f"- With `{detector}`, {len(changed) or 'none'} of {len(rows)} rows changed.")
+        for row in changed:
+            fault, side = row[:2]
+            placed = f"{fault}, `side={side}`" if side else fault
+            lines.append(f"    - {placed}: {row[column]}")
+    return "\n".join(lines)
+
+
+def vary_matrix() -> tuple[str, bool]:
+    """Vary each fault of the matrix. Return what changed, and whether all cells held."""
     rows = []
     all_hold = True
     for fault in list_faults():
         own, holds = vary_fault(fault, read_profile("default")["detector"])
         rows += own
         all_hold &= holds
-    return format_table([f"downtime of {NODES[0]} nodes", "side", *(f"`{it}`" for it in DETECTORS)], rows), all_hold
+    return format_changes(rows), all_hold
 
 
 def main() -> int:
-    table, all_hold = tabulate_seeds()
-    matrix, cells_hold = tabulate_matrix()
-    table += f"\n\n{matrix}"
-    (ROOT / "results" / "studies" / "rankings.md").write_text(f"{table}\n", encoding="utf-8")
-    print(table)
+    seeds, all_hold = tabulate_seeds()
+    changes, cells_hold = vary_matrix()
+    page = PAGE.format(n=NODES[0], seeds=seeds, changes=changes)
+    (ROOT / "results" / "studies" / "rankings.md").write_text(page, encoding="utf-8")
+    print(page)
     return int(not (all_hold and cells_hold))
 
 

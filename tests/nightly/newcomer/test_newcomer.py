@@ -22,8 +22,6 @@ import pytest
 from tests import BIN, ROOT
 from tests.tools.docs.pages import FILE, copy_linked_files, shorten
 
-pytestmark = pytest.mark.slow
-
 WIDTH = 80
 BLOCK = re.compile(r"^```(python|toml|console|sh|yaml)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 NOBODY = pwd.getpwnam("nobody")

@@ -1,4 +1,4 @@
-"""The program starts or fails cleanly, and no algorithm lacks a part."""
+"""The program fails cleanly while it starts."""
 
 import os
 import subprocess
@@ -7,10 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from algorithms import ALGORITHMS
 from tests import ROOT
-
-SOURCES = sorted(path for path in (ROOT / "algorithms").glob("*/*.py") if path.name != "__init__.py")
 
 
 def test_an_interrupt_before_there_is_a_command_shows_no_traceback() -> None:
@@ -19,8 +16,6 @@ def test_an_interrupt_before_there_is_a_command_shows_no_traceback() -> None:
     assert (ended.returncode, ended.stderr) == (130, "election-bench: interrupted\n")
 
 
-@pytest.mark.costly
-@pytest.mark.one_in(2, rest="slow")
 @pytest.mark.parametrize("module", ["cli", "commands/catalogue"])
 def test_a_module_that_a_full_disk_cut_off_is_no_interrupt(module: str, tmp_path: Path) -> None:
     environment = {**os.environ, "PYTHONPYCACHEPREFIX": str(tmp_path), "PYTHONDONTWRITEBYTECODE": ""}
@@ -31,13 +26,3 @@ def test_a_module_that_a_full_disk_cut_off_is_no_interrupt(module: str, tmp_path
     ended = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True, check=False)
     told = "a module is damaged, perhaps by a full disk; delete the directories named __pycache__"
     assert (ended.returncode, ended.stderr.strip()) == (3, f"election-bench: the harness failed: {told}")
-
-
-def test_each_algorithm_has_its_line() -> None:
-    listed = {node.__module__ for node in ALGORITHMS.values()}
-    assert {f"algorithms.{path.parent.name}.{path.stem}" for path in SOURCES} == listed, "see algorithms/__init__.py"
-
-
-def test_each_algorithm_has_a_theorem() -> None:
-    lacking = [name for name, node_class in ALGORITHMS.items() if not hasattr(node_class, "claims")]
-    assert lacking == [], "declare `claims`: runs are planned by them, and compared with them"

@@ -1,4 +1,4 @@
-"""The documentation: what its pages show is what their commands print and draw, and what they link exists."""
+"""The manual names every algorithm, fault, column and figure, and what it links or types exists."""
 
 import re
 import tomllib
@@ -13,6 +13,7 @@ from algorithms.model import Claims, Model, Node, Pulse
 from bench.cli import cli
 from bench.errors import __version__
 from bench.report.data.load import load_results
+from bench.report.plots.render import FIGURES
 from bench.trial.events import EVENT_TEMPLATES, Event
 from bench.trial.faults.catalogue import FAULTS
 from bench.trial.faults.parser import parse_faults
@@ -20,70 +21,37 @@ from bench.trial.row import COLUMNS, KindCount
 from tests import ROOT
 from tests.conftest import list_examples
 from tests.helpers.fake_runs import make_trial, write_run
-from tests.helpers.needs import need, need_linux
 from tests.tools.docs.formatting import LINK, heading_anchor
-from tests.tools.docs.pages import DOCS, PAGES, SHELL_BLOCK, Failed, carry_out_page, drawn_files
+from tests.tools.docs.pages import DOCS, PAGES, carry_out_page
+
+CATALOGUES = [DOCS / f"{name}.md" for name in ("adapters", "algorithms", "faults")]
 
 
-def cost_marks(page: Path) -> list[pytest.MarkDecorator]:
-    """Return the marks of a page: shell blocks are slow unless it says otherwise, and generated parts are costly."""
+@pytest.mark.parametrize("page", CATALOGUES, ids=lambda page: page.stem)
+def test_a_catalogue_is_complete(page: Path, tmp_path: Path) -> None:
     text = page.read_text()
-    if declared := re.search(r"<!-- test: (fast|costly|slow) -->", text):
-        return [] if declared[1] == "fast" else [getattr(pytest.mark, declared[1])]
-    if SHELL_BLOCK.search(text):
-        return [pytest.mark.slow]
-    return [pytest.mark.costly] if "<!-- $ " in text else []
-
-
-@pytest.mark.parametrize("page", [pytest.param(page, marks=cost_marks(page), id=page.stem) for page in PAGES])
-def test_a_page_shows_what_its_commands_do(page: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    text = page.read_text()
-    words = re.findall(r"[\w./-]+", " ".join(SHELL_BLOCK.findall(text)))
-    need(*(tool for tool in ("gcc", "node") if tool in words))
-    if "reference list engines" in text:
-        need_linux()  # elsewhere, two engines only say that they need Linux
     assert carry_out_page(text, tmp_path) == text, "run `make docs`"
-    for link, drawn in drawn_files(text, tmp_path).items():
-        assert drawn.read_bytes() == (page.parent / link).read_bytes(), f"{link}: run `make docs`"
-    if skipped := capsys.readouterr().out.strip():
-        pytest.skip(skipped)  # a server that a command needs is not installed
 
 
-@pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
-def test_no_command_of_a_page_is_left_out(page: Path) -> None:
-    fences = re.findall(r"^```(\w*)\n", page.read_text(), re.MULTILINE)
-    assert {*fences} <= {"python", "console", "sh", "yaml", "toml", "json", "text", "diff", "latex", "bibtex", ""}, (
-        "tests/tools/docs/pages.py does not know this language"
-    )
+def test_no_command_of_a_page_is_left_out() -> None:
+    known = {"python", "console", "sh", "yaml", "toml", "json", "text", "diff", "latex", "bibtex", ""}
+    for page in PAGES:
+        fences = re.findall(r"^```(\w*)\n", page.read_text(), re.MULTILINE)
+        assert {*fences} <= known, f"{page.name}: tests/tools/docs/pages.py does not know a language"
 
 
-def test_a_page_that_says_something_else_is_noticed(tmp_path: Path) -> None:
-    stale = "```console\n$ echo three leaders\none leader\n```"
-    assert carry_out_page(stale, tmp_path) == "```console\n$ echo three leaders\nthree leaders\n```"
-    (tmp_path / "more").mkdir()
-    with pytest.raises(Failed, match="did you mean leader-crash"):
-        carry_out_page("```sh\nelection-bench run -f leder-crash\n```", tmp_path / "more")
-
-
-def test_a_page_runs_where_its_readers_are(tmp_path: Path) -> None:
-    with pytest.raises(Failed, match=r"no (folder|directory) 'figures'"):
-        carry_out_page("```sh\nelection-bench trace -e simulate -a ring -o figures/ring.svg\n```", tmp_path / "a")
-    find = 'python -c "import bench; print(bench.__file__)"'
-    with pytest.raises(Failed, match="No such file"):
-        carry_out_page(f"```sh\ncat $({find})\n```", tmp_path / "b")
-    carry_out_page(f'```sh\ncat "$({find})"\n```', tmp_path / "c")
-
-
-@pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
-def test_what_a_page_links_exists(page: Path) -> None:
-    links = [link for link in re.findall(r"\]\(([^)#]+)[^)]*\)", page.read_text()) if "://" not in link]
-    assert links
-    assert [link for link in links if not (page.parent / link).exists()] == []
+def test_what_a_page_links_exists() -> None:
+    for page in PAGES:
+        links = re.findall(r"\]\(([^)#]+)[^)]*\)", page.read_text())
+        files = [link for link in links if "://" not in link]
+        assert files, page.name
+        assert [file for file in files if not (page.parent / file).exists()] == [], page.name
 
 
 def test_the_index_lists_every_page() -> None:
     listed = LINK.findall((DOCS / "index.md").read_text())
-    assert {page.name for page in DOCS.glob("*.md")} - {*listed} == {"index.md"}
+    pages = {page.relative_to(DOCS).as_posix() for page in DOCS.rglob("*.md")}
+    assert pages - {*listed} == {"index.md"}
 
 
 def test_every_table_has_a_header_row() -> None:
@@ -112,14 +80,12 @@ def unknown_words(text: str) -> list[str]:
     return unknown
 
 
-@pytest.mark.quick
-@pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
-def test_a_page_shows_only_commands_and_options_that_exist(page: Path) -> None:
+def test_a_page_shows_only_commands_and_options_that_exist() -> None:
     """This also covers the blocks that run only nightly, or never."""
-    assert unknown_words(page.read_text()) == []
+    for page in PAGES:
+        assert unknown_words(page.read_text()) == [], page.name
 
 
-@pytest.mark.quick
 def test_an_unknown_command_or_option_is_noticed() -> None:
     block = "election-bench rnu -n 4\n$ election-bench try --leeds 'a -x' -- python -u a.py\n"
     assert unknown_words(f"```text\n{block}```") == ["rnu", "try --leeds"]
@@ -131,7 +97,6 @@ def documented_columns(text: str) -> list[str]:
     return re.findall(r"\w+", " ".join(cells))
 
 
-@pytest.mark.quick
 def test_every_column_is_documented_once(tmp_path: Path) -> None:
     stored, kinds, derived = re.split(r"\n## kinds.csv|\n## Added in Python", (DOCS / "columns.md").read_text())
     assert sorted(documented_columns(stored)) == sorted(COLUMNS)
@@ -140,7 +105,11 @@ def test_every_column_is_documented_once(tmp_path: Path) -> None:
     assert {*documented_columns(derived)} == {*loaded.columns} - {*COLUMNS}
 
 
-@pytest.mark.quick
+def test_every_figure_is_documented() -> None:
+    text = (DOCS / "report.md").read_text().partition("## The figures")[2]
+    assert [figure.stem for figure in FIGURES if f"`{figure.stem}`" not in text] == []
+
+
 def test_the_algorithm_model_is_documented() -> None:
     text = (DOCS / "model.md").read_text()
     words = [word for kind in get_type_hints(Model).values() for word in re.findall(r"'([\w ]+)'", str(kind))]
@@ -153,18 +122,17 @@ def test_the_algorithm_model_is_documented() -> None:
     assert [name for name in model.__all__ if not re.search(rf"\b{name}\b", text)] == []
 
 
-@pytest.mark.quick
 def test_the_event_log_is_documented() -> None:
     text = (DOCS / "formats.md").read_text().partition("### Event log")[2].partition("\n## ")[0]
     assert documented_columns(text) == [*Event.__struct_fields__]
     assert [what for what in EVENT_TEMPLATES if f"`{what}`" not in text] == []
 
 
-@pytest.mark.quick
 def test_all_files_name_the_same_version() -> None:
     assert tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["version"] == __version__
     assert f"\nversion: {__version__}\n" in (ROOT / "CITATION.cff").read_text()
     assert f"\n## {__version__}\n" in (ROOT / "CHANGELOG.md").read_text()
+    assert f"version = {{{__version__}}}" in (DOCS / "paper.md").read_text()
 
 
 def test_what_a_page_links_within_pages_exists() -> None:

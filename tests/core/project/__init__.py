@@ -1,0 +1,1 @@
+"""That no algorithm, fault or column lacks a part or its documentation."""

@@ -1,0 +1,45 @@
+"""The generated parts of each page are current, and the tool that runs pages notices a stale one.
+
+`tests/nightly/manual` runs the commands of the pages.
+"""
+
+from pathlib import Path
+
+import pytest
+
+from tests.core.project.test_docs import CATALOGUES
+from tests.helpers.needs import need_linux
+from tests.tools.docs.pages import PAGES, SHELL_BLOCK, Failed, carry_out_page, drawn_files
+
+
+def check_page(page: Path, home: Path, only_generated: bool) -> None:
+    """Check that a page and its figures stay as they are when it is carried out in `home`."""
+    text = page.read_text()
+    if "reference list engines" in text:
+        need_linux()  # elsewhere, two engines only say that they need Linux
+    assert carry_out_page(text, home, only_generated) == text, "run `make docs`"
+    for link, drawn in drawn_files(text, home).items():
+        assert drawn.read_bytes() == (page.parent / link).read_bytes(), f"{link}: run `make docs`"
+
+
+@pytest.mark.parametrize("page", [page for page in PAGES if page not in CATALOGUES], ids=lambda page: page.stem)
+def test_the_generated_parts_of_a_page_are_current(page: Path, tmp_path: Path) -> None:
+    has_commands = bool(SHELL_BLOCK.search(page.read_text()))
+    check_page(page, tmp_path, only_generated=has_commands)
+
+
+def test_a_page_that_says_something_else_is_noticed(tmp_path: Path) -> None:
+    stale = "```console\n$ echo three leaders\none leader\n```"
+    assert carry_out_page(stale, tmp_path) == "```console\n$ echo three leaders\nthree leaders\n```"
+    (tmp_path / "more").mkdir()
+    with pytest.raises(Failed, match="did you mean leader-crash"):
+        carry_out_page("```sh\nelection-bench run -f leder-crash\n```", tmp_path / "more")
+
+
+def test_a_page_runs_where_its_readers_are(tmp_path: Path) -> None:
+    with pytest.raises(Failed, match=r"no (folder|directory) 'figures'"):
+        carry_out_page("```sh\nelection-bench trace -e simulate -a ring -o figures/ring.svg\n```", tmp_path / "a")
+    find = 'python -c "import bench; print(bench.__file__)"'
+    with pytest.raises(Failed, match="No such file"):
+        carry_out_page(f"```sh\ncat $({find})\n```", tmp_path / "b")
+    carry_out_page(f'```sh\ncat "$({find})"\n```', tmp_path / "c")

@@ -1,0 +1,1 @@
+"""The commands of the manual and of the README."""
