@@ -1,4 +1,4 @@
-"""Parse the options of `run` into typed values, once, before any engine sees them.
+"""Parse each option of `run` by itself, before any engine sees it. Many stay text once checked.
 
 `BadInputError` names the first invalid option.
 """

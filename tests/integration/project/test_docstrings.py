@@ -42,6 +42,8 @@ def real_names(node: ast.ClassDef | Function) -> set[str]:
 
 def invented_names(source: str) -> dict[str, set[str]]:
     """By class or function, the names that its docstring explains and that do not exist."""
+    if not HEAD.search(source):  # parsing takes long
+        return {}
     found = {}
     for node in ast.walk(ast.parse(source)):
         if not isinstance(node, ast.ClassDef | Function):

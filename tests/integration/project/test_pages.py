@@ -9,7 +9,10 @@ import pytest
 
 from tests.core.project.test_docs import CATALOGUES
 from tests.helpers.needs import need_linux
-from tests.tools.docs.pages import PAGES, SHELL_BLOCK, Failed, carry_out_page, drawn_files
+from tests.tools.docs.pages import DOCS, PAGES, SHELL_BLOCK, Failed, carry_out_page, drawn_files
+
+# `tests/core` has the catalogues. The figure of choose.md takes seconds, and the nightly run of that page draws it
+ELSEWHERE = [*CATALOGUES, DOCS / "choose.md"]
 
 
 def check_page(page: Path, home: Path, only_generated: bool) -> None:
@@ -22,7 +25,7 @@ def check_page(page: Path, home: Path, only_generated: bool) -> None:
         assert drawn.read_bytes() == (page.parent / link).read_bytes(), f"{link}: run `make docs`"
 
 
-@pytest.mark.parametrize("page", [page for page in PAGES if page not in CATALOGUES], ids=lambda page: page.stem)
+@pytest.mark.parametrize("page", [page for page in PAGES if page not in ELSEWHERE], ids=lambda page: page.stem)
 def test_the_generated_parts_of_a_page_are_current(page: Path, tmp_path: Path) -> None:
     has_commands = bool(SHELL_BLOCK.search(page.read_text()))
     check_page(page, tmp_path, only_generated=has_commands)

@@ -1,1 +1,1 @@
-"""The first steps of a new user, in a fresh clone."""
+"""The first steps of a new user: a fresh clone, the first command and the first import."""

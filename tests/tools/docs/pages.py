@@ -1,7 +1,8 @@
 """Execute the commands of the documentation, and write their output back into its pages.
 
 Every page is found by its place: README.md, CONTRIBUTING.md and all Markdown below bench/docs. A page runs from top to
-bottom in one directory, which is empty but for the reference run. Its name and that of the clone have blanks, as on some readers' machines.
+bottom in one directory, which is empty but for the reference run. Its name and that of the clone have blanks, as on
+some readers' machines.
 
     ```python or ```toml, first line `# name.py`
                                             that file is written; the block shows the one in `bench/docs/programs`, if any

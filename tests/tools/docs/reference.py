@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 
 import election_bench
+from click.testing import CliRunner
 
 from algorithms import model
 from bench import services
@@ -77,7 +78,7 @@ def format_list(what: str, *titles: str) -> str:
 
     With `titles`, it has only the first column and those that begin so, and rows that are then equal become one.
     """
-    table = bench("list", what, "--markdown").stdout.rstrip()
+    table = CliRunner().invoke(cli, ["list", what, "--markdown"], catch_exceptions=False).stdout.rstrip()
     if not titles:
         return table
     head, _, *rows = (line[2:-2].split(" | ") for line in table.splitlines())

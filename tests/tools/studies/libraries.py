@@ -4,9 +4,9 @@
     python -m tests.tools.studies.libraries kazoo redis-py    only programs whose name contains one of these
     python -m tests.tools.studies.libraries --for 20m         stops then; cells without rows come first
 
-A cell is one program under one fault. Its rows are added to `results/studies/libraries` as soon as all its trials are done, and a
-cell that was measured today is skipped, so the command can be interrupted and repeated. Only rows of other versions are
-replaced; after a change to a program, delete its rows.
+A cell is one program under one fault. Its rows are added to `results/studies/libraries` as soon as all its trials are
+done, and a cell that was measured today is skipped, so the command can be interrupted and repeated. Only rows of other
+versions are replaced; after a change to a program, delete its rows.
 
 A library is a directory in `bench/docs/libraries`. To add one, copy a directory; no code changes:
 

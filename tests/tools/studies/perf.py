@@ -129,7 +129,8 @@ INTRODUCTION = """# Speed
 What the suite itself costs, against other programs and against limits of the machine.
 `make study NAME=perf` measures this table, and fails if a ratio misses its goal.
 Both sides of a row are measured in turn; the ratio is the median of these pairs, with their range in parentheses.
-"other load" is the mean number of cores that other programs used during a row; a dash means that the row was too short to tell."""
+"other load" is the mean number of cores that other programs used during a row.
+It has a dash if the row took less than a second."""
 # The load average would count the measured processes, also those of earlier rows
 COLUMNS = (*(name for name in SPEED_COLUMNS if name != "load"), "other load")
 NOTES = {

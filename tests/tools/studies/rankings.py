@@ -3,8 +3,8 @@
 The first table repeats the profile's cells of five nodes with five seeds. The exit code is 1 if the story differs:
 who had split brain in a partition, who always replaced a crashed leader, and who often failed under message loss.
 
-The second part simulates the fault matrix with each heartbeat detector and each placement of a cut, and names the cells that
-change. The exit code is also 1 if a cell of the profile depends on the placement.
+The second part simulates the fault matrix with each heartbeat detector and each placement of a cut, and names the cells
+that change. The exit code is also 1 if a cell of the profile depends on the placement.
 Both go to results/studies/rankings.md. It takes about eight minutes, and needs an idle machine.
 """
 
@@ -54,7 +54,8 @@ PAGE = """# The findings of `make bench` under other settings
 
 ## The failure matrix
 
-A row is a fault among {n} nodes, or one placement of a partition. Its downtimes and outcomes are compared with those under the profile's settings.
+A row is a fault among {n} nodes, or one placement of a partition.
+Its downtimes and outcomes are compared with those under the profile's settings.
 
 {changes}
 """
