@@ -100,13 +100,13 @@ def test_a_workflow_limits_its_permissions_and_keeps_exit_codes(path: Path) -> N
 
 
 def test_the_workflows_that_users_copy_pin_the_suite() -> None:
-    manual = "".join(path.read_text() for path in (ROOT / "bench" / "docs").glob("*.md"))
+    manual = "".join(path.read_text() for path in (ROOT / "bench" / "docs").rglob("*.md"))
     assert set(re.findall(r"git\+https://\S+/(election-bench\S*)", manual)) == {"election-bench@COMMIT"}
 
 
 def test_every_runner_is_pinned() -> None:
     """`ubuntu-latest` moves to new releases, which lack programs that a workflow calls."""
-    for path in (*WORKFLOWS, *(ROOT / "bench" / "docs").glob("*.md")):
+    for path in (*WORKFLOWS, *(ROOT / "bench" / "docs").rglob("*.md")):
         for runner in re.findall(r"runs-on: (.*)", path.read_text()):
             assert re.fullmatch(r"ubuntu-\d\d\.04|macos-\d\d|windows-\d{4}", runner), path.name
 
