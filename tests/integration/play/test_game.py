@@ -52,7 +52,6 @@ def test_the_way_through_a_level_is_the_shortest_that_verify_finds(level: int, s
         assert follow_schedule(open_game(**options).system, labels).violation
 
 
-@pytest.mark.quick
 def test_a_crash_may_leave_nobody_who_leads() -> None:
     """A ring without a re-election would wait for ever; with it, no order of messages ends without a leader."""
     game = open_game(algorithms="chang_roberts", crashes="1", late_timers=False)
@@ -61,7 +60,6 @@ def test_a_crash_may_leave_nobody_who_leads() -> None:
     assert game.describe_position(0).far == {SPLIT_BRAIN: -1, LEADERLESS: -1}
 
 
-@pytest.mark.quick
 def test_each_step_that_is_offered_is_possible_and_leads_where_it_says() -> None:
     game = open_game(algorithms="raft", nodes="5", crashes="1")
     rng = random.Random(7)
@@ -76,7 +74,6 @@ def test_each_step_that_is_offered_is_possible_and_leads_where_it_says() -> None
         assert {(it.source, it.node) for it in scene.choices if it.what == "message"} <= waiting
 
 
-@pytest.mark.quick
 def test_memory_stays_bounded_however_long_somebody_plays(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("bench.play.game.MAX_POSITIONS", 500)
     game = open_game(algorithms="raft", nodes="5", crashes="1")

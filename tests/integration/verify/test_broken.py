@@ -1,4 +1,4 @@
-"""Every check can fail: each one catches a broken algorithm that no other check catches."""
+"""Every check can fail: each one catches a broken algorithm."""
 
 import json
 import shlex
@@ -15,11 +15,8 @@ from bench.verify.conformance.main import checks
 from tests.faulty_algorithms.broken import BROKEN, Change
 from tests.tools.mutants.catalogue import plant
 
-SLOW = (
-    "Rare",
-    "quorum.raft-adversity-interleavings",
-    "quorum.zookeeper_fle-minority",
-)  # mutants show that these checks can fail
+# Their checks take long, so only the nightly test runs them
+EXPENSIVE = ("Rare", "quorum.raft-adversity-interleavings", "quorum.zookeeper_fle-minority")
 
 
 def failing(algorithm: str, only: set[str] | None = None) -> set[str]:
@@ -41,37 +38,22 @@ def test_every_check_has_a_node_that_only_it_catches() -> None:
     assert names == {name for caught in BROKEN.values() if len(caught) == 1 for name in caught}
 
 
-@pytest.mark.costly
-def test_what_the_broken_are_made_from_is_right() -> None:
-    assert failing("tests.faulty_algorithms.broken:Flood") == set()
-    idle = [
-        check.name for check in checks("tests.faulty_algorithms.broken:Flood", CheckedSimulator()) if check.run is None
-    ]
-    assert idle == ["minority", "adversity"]  # one live node is enough for it, and it does not send again what was lost
-
-
 def name(broken: str | Change) -> str:
     return broken if isinstance(broken, str) else f"{broken[0]}-{'-'.join(sorted(BROKEN[broken]))}"
 
 
-@pytest.mark.parametrize("whole", [False, pytest.param(True, marks=pytest.mark.slow)], ids=["", "by-no-other"])
-@pytest.mark.parametrize(
-    ("broken", "caught"),
-    [
-        pytest.param(*it, id=name(it[0]), marks=[pytest.mark.slow] if name(it[0]) in SLOW else [])
-        for it in BROKEN.items()
-    ],
-)
-def test_a_broken_node_is_caught(
-    broken: str | Change, caught: set[str], whole: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    only = None if whole else caught
+def load(broken: str | Change, folder: Path, monkeypatch: pytest.MonkeyPatch) -> str:
+    """Return the name under which a broken algorithm can be imported."""
     if isinstance(broken, str):
-        assert failing(f"tests.faulty_algorithms.broken:{broken}", only) == caught
-    else:
-        monkeypatch.setenv("PYTHONPATH", str(tmp_path), prepend=":")  # for the processes that load it, too
-        monkeypatch.syspath_prepend(tmp_path)
-        assert failing(plant(tmp_path, *broken), only) == caught
+        return f"tests.faulty_algorithms.broken:{broken}"
+    monkeypatch.setenv("PYTHONPATH", str(folder), prepend=":")  # for the processes that load it, too
+    monkeypatch.syspath_prepend(folder)
+    return plant(folder, *broken)
+
+
+@pytest.mark.parametrize("broken", [it for it in BROKEN if name(it) not in EXPENSIVE], ids=name)
+def test_a_broken_node_is_caught(broken: str | Change, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    assert failing(load(broken, tmp_path, monkeypatch), only=BROKEN[broken]) == BROKEN[broken]
 
 
 def test_the_command_of_a_failure_runs_the_same_scenario(tmp_path: Path) -> None:

@@ -19,7 +19,6 @@ from bench.verify.conformance.invariants import run_and_check
 from bench.verify.conformance.main import Check, check_claims, check_imports, check_parity, checks, run_conformance
 from bench.verify.conformance.schedule_checks import ID_CHANGES
 from bench.verify.purity import fingerprint
-from bench.verify.rerun import CANNOT_RERUN
 from tests import ROOT
 from tests.helpers.commands import bench
 
@@ -48,9 +47,9 @@ def test_the_matrix_of_checks_is_the_golden_one() -> None:
 
 
 TOGETHER = ("determinism", "parity")  # tested for all algorithms at once: each alone would start processes of its own
+SAMPLE = ("bully", "chang_roberts", "raft", "flood_max")  # the others run nightly
 
-
-# The nightly test below runs the checks at their full size
+# A nightly test runs the checks at their full size
 SMALL = {
     "conformance.model_checks.MAX_STATES": 200,
     "conformance.model_checks.MAX_UNREDUCED_STATES": 200,
@@ -75,10 +74,8 @@ def small_checks(monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(f"bench.verify.{module}.draw_scenarios", draw_fewer)
 
 
-@pytest.mark.costly
 @pytest.mark.usefixtures("small_checks")
-@pytest.mark.one_in(3, rest="slow")
-@pytest.mark.parametrize("algorithm", ALGORITHMS)
+@pytest.mark.parametrize("algorithm", SAMPLE)
 def test_the_catalogue_passes(algorithm: str) -> None:
     for check in applying(algorithm):
         if check.name not in TOGETHER:
@@ -86,16 +83,7 @@ def test_the_catalogue_passes(algorithm: str) -> None:
             check.run()
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("algorithm", ALGORITHMS)
-def test_all_of_the_catalogue_passes_on_real_processes(algorithm: str, capsys: pytest.CaptureFixture[str]) -> None:
-    assert run_conformance(algorithm, "processes") == 0
-    assert CANNOT_RERUN not in capsys.readouterr().out
-
-
-@pytest.mark.costly
-@pytest.mark.one_in(3, rest="slow")
-@pytest.mark.parametrize("algorithm", ALGORITHMS)
+@pytest.mark.parametrize("algorithm", SAMPLE)
 def test_the_catalogue_only_compares_ids(algorithm: str) -> None:
     def measure(scenario: Scenario) -> object:
         row, kinds, _ = run_and_check(CheckedSimulator(), scenario)
@@ -107,7 +95,6 @@ def test_the_catalogue_only_compares_ids(algorithm: str) -> None:
             assert measure(msgspec.structs.replace(scenario, ids=tuple(map(change, scenario.ids)))) == usual
 
 
-@pytest.mark.costly
 def test_scenarios_repeat_in_processes_that_hash_differently() -> None:
     code = "from algorithms import ALGORITHMS; from bench.verify.purity import fingerprint; "
     code += "print({name: fingerprint(name) for name in ALGORITHMS})"
@@ -118,32 +105,12 @@ def test_scenarios_repeat_in_processes_that_hash_differently() -> None:
         assert fresh.stdout.strip() == expected
 
 
-# One of each kind of model. The others run nightly, and `make regress` compares all counts on both engines
-IN_CI = ("bully", "chang_roberts", "itai_rodeh", "paxos", "omega", "flood_max")
-
-
-@pytest.mark.costly
-@pytest.mark.parametrize(
-    "algorithm", [pytest.param(name, marks=[pytest.mark.slow] * (name not in IN_CI)) for name in ALGORITHMS]
-)
+# The nightly suite compares the engines for all algorithms, and so does `make regress`
+@pytest.mark.parametrize("algorithm", ["bully", "chang_roberts", "omega"])
 def test_real_processes_and_the_simulation_agree(algorithm: str, engine: LauncherClient) -> None:
     check_parity(algorithm, engine)
 
 
-@pytest.mark.costly
-def test_parity_sees_an_engine_that_forgets_the_class_of_a_long_message(monkeypatch: pytest.MonkeyPatch) -> None:
-    def hasten(*given: Any) -> Iterator[Scenario]:
-        return (msgspec.structs.replace(scenario, horizon=4) for scenario in draw_scenarios(*given))
-
-    monkeypatch.setattr("bench.verify.conformance.schedule_checks.draw_scenarios", hasten)
-    with pytest.raises(
-        NonconformingError,
-        match=r"message_padding:tests%2Ehelpers%2Eforgetful%3AOmega",
-    ):
-        check_parity("tests.helpers.forgetful:Omega", CheckedSimulator())
-
-
-@pytest.mark.costly
 @pytest.mark.usefixtures("small_checks")
 def test_a_suite_passes_on_real_processes() -> None:
     assert run_conformance("peterson", "processes") == 0

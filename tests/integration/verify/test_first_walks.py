@@ -54,7 +54,6 @@ def verify(words: str, out: Path, code: int) -> dict[str, Any]:
 # -- walks ---------------------------------------------------------------------------------------
 
 
-@pytest.mark.costly
 def test_a_vote_of_an_earlier_term_fails_and_replays(tmp_path: Path) -> None:
     found = verify(f"-a {OLD_GRANTS}", tmp_path, code=1)
     assert "is already elected" in found["reason"]
@@ -64,48 +63,11 @@ def test_a_vote_of_an_earlier_term_fails_and_replays(tmp_path: Path) -> None:
     assert verify(again, tmp_path, code=1)["reason"] == found["reason"]
 
 
-@pytest.mark.costly
-@pytest.mark.parametrize("seed", [1, 2, 3])
-def test_the_counterexample_of_a_walk_is_short_and_can_be_played(seed: int) -> None:
-    violation = walk(OLD_GRANTS, seed=seed)
-    assert isinstance(violation, Violation)
-    assert len(violation.walk.steps) <= 11
-    assert violation.variation.words == "timers at any time in 3 elections"
-    Game(make_system(violation.variation.options, OLD_GRANTS, (1, 2, 3))).follow(violation.walk.schedule.split())
-
-
-@pytest.mark.costly
-def test_walks_keep_to_the_terms_that_the_user_gave(tmp_path: Path) -> None:
-    found = verify(f"-a {OLD_GRANTS} --crashes 0 --epochs 1", tmp_path, code=0)
-    assert found["reason"].endswith("; exhaustive up to term 1")
-
-
-@pytest.mark.costly
-def test_a_pass_says_where_it_has_not_checked_liveness(tmp_path: Path) -> None:
-    assert "liveness only without early timers" in examine("raft", 2, tmp_path).reason
-    assert "liveness was not checked" in examine("raft", 2, tmp_path, late=True, epochs=1).reason
-    assert "liveness was not checked" in examine("raft", 2, tmp_path, walks=1).reason
-    assert "liveness" not in examine("bully", 2, tmp_path).reason
-
-
-@pytest.mark.costly
 def test_walks_in_which_nobody_leads_do_not_pass(tmp_path: Path) -> None:
     source = (ROOT / "bench/docs/programs/vote.py").read_text()
     (tmp_path / "never.py").write_text(source.replace("2 * len(self.votes) > self.n", "len(self.votes) > self.n"))
     found = examine(f"{tmp_path}/never.py:MajorityVote", 3, tmp_path, walks=2, late=True, epochs=2)
     assert (found.outcome, found.reason.endswith("none of them elected a leader")) == (Decision.INCONCLUSIVE, True)
-
-
-@pytest.mark.costly
-def test_walks_go_beyond_the_default_of_late_timers(tmp_path: Path) -> None:
-    assert "--epochs 3" in verify(f"-a {OLD_GRANTS} --late-timers", tmp_path, code=1)["replay"]
-
-
-@pytest.mark.costly
-def test_walks_mix_early_timers_with_heartbeats() -> None:
-    violation = walk(f"{BUGS}:HeartbeatFreesVote")
-    assert isinstance(violation, Violation)
-    assert violation.variation.words == "early timers"
 
 
 def test_no_search_begins_if_a_walk_finds_a_violation(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -131,17 +93,6 @@ def test_a_small_system_or_limit_gets_few_steps(
     assert 0 < sum(len(it.steps) for it in walks) <= 200
 
 
-# -- the last line -------------------------------------------------------------------------------
-
-
-@pytest.mark.costly
-@pytest.mark.parametrize(("n", "term"), [(2, 2), (3, 1)])
-def test_a_pass_names_its_last_term(n: int, term: int, tmp_path: Path) -> None:
-    found = verify(f"-a {BUGS}:Claims -n {n}", tmp_path, code=0)
-    assert f"; exhaustive up to term {term}, random walks up to term 3" in found["reason"]
-    assert found["last_term"] == term
-
-
 def test_a_pass_without_a_bound_names_no_term(tmp_path: Path) -> None:
     found = examine("chang_roberts", 2, tmp_path)
     assert (found.outcome, found.last_term) == (Decision.PASS, None)
@@ -161,7 +112,6 @@ def read_progress() -> str:
     return str(progress_clock._latest)
 
 
-@pytest.mark.costly
 def test_the_search_for_a_shortest_counterexample_stops_early() -> None:
     system = make(f"{BUGS}:Claims", late=True)
     assert search.find_shortest(system, 100_000) == ()
@@ -222,6 +172,5 @@ def test_an_execution_without_a_start_replays_without_a_violation(schedule: str,
     assert not game.describe_position(game.follow(schedule.split())[-1]).wrong
 
 
-@pytest.mark.costly
 def test_a_handler_that_one_initiator_rarely_reaches_is_still_reached(tmp_path: Path) -> None:
     assert examine("afek_gafni", 2, tmp_path, initiators="one").outcome == Decision.PASS

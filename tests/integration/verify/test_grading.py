@@ -30,7 +30,6 @@ def find_agreement_failure(algorithm: str, engine: str, begin: Callable[[str], N
         return find_first_failure(algorithm, engine, begin)
 
 
-@pytest.mark.costly
 def test_each_file_gets_its_own_line(
     folder: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -57,7 +57,6 @@ def test_survivors_keep_the_given_values():
     ]
 
 
-@pytest.mark.costly
 @pytest.mark.parametrize(("name", "distinct"), [("WrongOnTies", {1, 2}), ("WrongWithoutTies", {3})])
 def test_a_counterexample_names_its_values_and_replays(tmp_path, name, distinct):
     found = verify(name, tmp_path)
@@ -65,20 +64,6 @@ def test_a_counterexample_names_its_values_and_replays(tmp_path, name, distinct)
     assert len({*words[words.index("--property") + 1].removeprefix("battery=").split("/")}) in distinct
     again = bench(*words[words.index("verify") :], "-o", str(tmp_path), code=1)
     assert again.stdout.endswith(f"FAIL: {found.reason}\n")
-
-
-@pytest.mark.costly
-def test_a_bug_in_one_order_is_found_also_if_the_user_gives_the_values(tmp_path):
-    assert "--ids 1,2,3 --crashes 0 --property battery=100/67/100" in verify("WrongInOneOrder", tmp_path).replay
-    # Only with the middle id at the last position, which no symmetry may leave out
-    assert ",2 --crashes" in verify("WrongInOneOrder", tmp_path, properties="battery=9/9/1").replay
-
-
-@pytest.mark.costly
-def test_a_pass_says_which_values_it_covers(tmp_path):
-    assert verify("Fittest", tmp_path).reason.endswith("with every order of battery, with ties and without")
-    fixed = verify("WrongOnTies", tmp_path, properties="battery=1/2/3")
-    assert (fixed.replay, fixed.reason.endswith("only the given values of battery")) == (None, True)
 
 
 def list_failing_cases(name):
@@ -98,7 +83,6 @@ def test_the_gate_has_cases_with_ties_and_without():
     assert not [case for case in list_cases("bully") if "properties" in case.name]
 
 
-@pytest.mark.costly
 @pytest.mark.parametrize(
     ("name", "failing"),
     [
@@ -112,7 +96,6 @@ def test_the_gate_needs_no_baseline_to_find_them(name, failing):
     assert found == [f" within bounds all{words} n=5" for words in failing]
 
 
-@pytest.mark.costly
 def test_exact_claims_are_checked_with_ties():
     cases = [(name, it) for name, it in make_cases(f"{HOME}:ClaimsNoTies") if it.n == 4]
     assert [name for name, it in cases if check_case(name, it).wrong] == [" tied n=4"]

@@ -63,7 +63,6 @@ def search(scenario: Scenario) -> str:
         (QUIRKY, "undeclared_record", (1, 2), "record = Hello"),
     ],
 )
-@pytest.mark.costly
 def test_all_three_engines_agree(
     processes: LauncherClient, algorithm: str, quirk: str | None, ids: tuple[int, ...], expected: str
 ) -> None:

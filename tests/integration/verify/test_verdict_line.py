@@ -36,7 +36,6 @@ def test_verify_gives_the_worst_verdict(options: str, code: int, verdict: str, e
     assert all("--replay" in system["replay"] for system in found["systems"] if system["verdict"] == "FAIL")
 
 
-@pytest.mark.costly
 def test_conformance_lists_its_checks() -> None:
     found = run_json("verify", "--conformance", "tests.helpers.nodes:Raises", code=1)
     verdicts = {check["check"]: check["verdict"] for check in found["checks"]}

@@ -1,16 +1,21 @@
-"""Each cell of the table in `bench/docs/verdicts.md` is the verdict that `verify` gives."""
+"""The table in `bench/docs/verdicts.md` is complete, and a cell of each kind is the verdict that `verify` gives."""
 
-from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 from algorithms import ALGORITHMS
+from bench.verify.rerun import CANNOT_RERUN
 from tests import ROOT
 from tests.helpers.commands import run_command
 
 VERDICTS = {0: "pass", 1: "violation", 2: "n/a", 3: "open"}  # by exit code
+SAMPLE = (
+    ("chang_roberts", "-n 2 --crashes 2 --recoveries 1"),
+    ("bully", "-n 2 --late-timers"),
+    ("bully", "-n 2 --losses 1"),
+    ("lamport", "-n 2 --initiators one"),
+)
 
 
 def read_table() -> dict[str, dict[str, str]]:
@@ -21,26 +26,19 @@ def read_table() -> dict[str, dict[str, str]]:
     return {name: dict(zip(header[1:], cells, strict=True)) for name, *cells in rows}
 
 
-def list_cells() -> Iterator[Any]:
-    """Yield all cells. CI runs one with two nodes in each row, on a diagonal, and the rest runs nightly."""
-    for number, (algorithm, row) in enumerate(read_table().items()):
-        small = [options for options in row if options.startswith("-n 2")]
-        for options, cell in row.items():
-            marks = [] if options == small[number % len(small)] else [pytest.mark.slow]
-            verdict, _, own_options = cell.partition(" with `")
-            yield pytest.param(algorithm, f"{options} {own_options}", verdict, marks=marks, id=f"{algorithm} {options}")
-
-
 def test_the_table_has_every_algorithm() -> None:
     assert list(read_table()) == list(ALGORITHMS)
     assert all(all(row.values()) for row in read_table().values())
 
 
-@pytest.mark.one_in(6)
-@pytest.mark.parametrize(("algorithm", "options", "expected"), list(list_cells()))
-def test_the_verdict_is_that_of_the_table(algorithm: str, options: str, expected: str, tmp_path: Path) -> None:
-    done = run_command("election-bench", "verify", "-a", algorithm, *options.split(), "-o", str(tmp_path))
+@pytest.mark.parametrize(("algorithm", "options"), SAMPLE)
+def test_the_verdict_is_that_of_the_table(algorithm: str, options: str, tmp_path: Path) -> None:
+    expected, _, own_options = read_table()[algorithm][options].partition(" with `")
+    words = f"{options} {own_options}".split()
+    done = run_command("election-bench", "verify", "-a", algorithm, *words, "-o", str(tmp_path))
     verdict = VERDICTS[done.returncode]
     if verdict == "pass" and any(tmp_path.glob("*.txt")):
         verdict = "outside"
     assert verdict == expected, done.stdout + done.stderr
+    if options == "-n 3":  # the nightly test of the conformance suite leaves this search to the table
+        assert CANNOT_RERUN not in done.stdout

@@ -43,11 +43,10 @@ CRASHES = (
     "MixesRounds",
     "OnceAlive",
 )
-IN_CI = set(list(NODES)[::4]) - {"Forgetful", "TalksForever"}  # the others run nightly
+SAMPLE = [name for name in list(NODES)[::8] if name not in ("Forgetful", "TalksForever", "Steady")]  # these take long
 
 
-@pytest.mark.one_in(4)
-@pytest.mark.parametrize("name", [pytest.param(it, marks=[pytest.mark.slow] * (it not in IN_CI)) for it in NODES])
+@pytest.mark.parametrize("name", SAMPLE)
 def test_the_verdict_is_the_right_one(name: str, tmp_path: Path) -> None:
     said: list[str] = []
     question = VerifyOptions(

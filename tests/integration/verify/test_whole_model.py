@@ -14,11 +14,9 @@ from bench.verify.main import describe_truncation, examine_size
 from bench.verify.model_variations import list_variations
 from bench.verify.options import VerifyOptions, make_system
 from bench.verify.small_graphs import list_graphs
-from tests.helpers.commands import bench
 from tests.helpers.literature import write_edited
 
 UNDECLARED = (', max_id="n"', "")
-EXPONENTIAL = ("(self.id - 1) * self.n", "2**self.id * self.n - 2 * self.n")
 
 
 def examine(name, folder, n=3, **options):
@@ -32,22 +30,6 @@ def test_every_graph_is_listed_once(topology, counts):
     assert [len(list_graphs(model, n, "all")) for n in range(1, 6)] == counts
 
 
-@pytest.mark.costly
-def test_an_algorithm_for_trees_fails_on_the_triangle_unless_it_declares_them(tmp_path):
-    declared = examine(write_edited(tmp_path, "saturation"), tmp_path, crashes=0)
-    assert (declared.outcome, declared.reason.endswith("on every tree")) == ("PASS", True)
-    fixed = examine(write_edited(tmp_path, "saturation"), tmp_path, crashes=0, ids="ascending")
-    assert fixed.reason.endswith("with only the ids 1,2,3")
-    name = write_edited(tmp_path / "any", "saturation", 'Model("tree"', 'Model("any"')
-    assert examine(name, tmp_path, crashes=0, topology="grid").reason.endswith("on one graph")
-    assert examine(name, tmp_path, crashes=0, walks=3).outcome == "FAIL"
-    failed = examine(name, tmp_path, crashes=0)
-    assert failed.outcome == "FAIL"
-    options, _, schedule = failed.replay.partition(" verify ")[2].partition(" --replay ")
-    assert "--topology 0-1/0-2/1-2" in options
-    bench("verify", *options.split(), "--replay", schedule.strip("'"), cwd=tmp_path, code=1)
-
-
 def test_a_tree_has_no_cycle(tmp_path):
     with pytest.raises(BadInputError, match=r"--topology: .* have a cycle"):
         examine(write_edited(tmp_path, "saturation"), tmp_path, topology="0-1/1-2/0-2")
@@ -59,17 +41,6 @@ def test_a_recovery_is_searched_if_it_is_handled(tmp_path, edit, is_searched):
     options = VerifyOptions(algorithms=(name,), nodes=(3,))
     variations = list_variations(options, make_system(options, name, (1, 2, 3)))
     assert any(variation.options.recoveries for variation in variations) == is_searched
-
-
-@pytest.mark.costly
-@pytest.mark.parametrize(
-    ("declaration", "outcome", "says"),
-    [("", "INCONCLUSIVE", "declare max_id"), (", max_id=8", "PASS", "only sampled: other ids")],
-)
-def test_ids_keep_to_the_declared_range(tmp_path, declaration, outcome, says):
-    name = write_edited(tmp_path, "time_slice", ', max_id="n"', declaration, *EXPONENTIAL)
-    found = examine(name, tmp_path, crashes=0)
-    assert (found.outcome, says in found.reason) == (outcome, True)
 
 
 def test_conformance_names_the_declaration_and_keeps_to_it(tmp_path):

@@ -45,26 +45,8 @@ def judge(name: str, n: int = 2, crashes: int = 0) -> list[str]:
     return [*find_contradictions(Case(f"tests.faulty_algorithms.verdicts:{name}", n, crashes), 1)]
 
 
-@pytest.mark.one_in(2)
-@pytest.mark.parametrize(
-    "name", ["Roll", "DrawsFromModule", "CountsCalls", "Inherits", "Faint", "Certain", "Reassures", "Restless"]
-)
-def test_they_agree_on_what_is_right_and_wrong(name: str) -> None:
-    assert judge(name, crashes=int(name == "Inherits")) == []
-
-
 def test_they_agree_on_a_node_without_others() -> None:
     assert [*find_contradictions(Case("flood_max", 1), 1)] == []
-
-
-@pytest.mark.costly
-def test_an_error_after_a_node_came_back_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
-    case = Case(f"{__name__}:Dazed", 2, crashes=1, recoveries=1)
-    assert [*find_contradictions(case, 1)] == []
-    monkeypatch.setattr(Properties, "agreement_violation", lambda *_: None)
-    found = "".join(find_contradictions(case, 1))
-    assert "verify calls it safe, but a simulated election" in found
-    assert "verify calls it safe, but a plain search finds" in found
 
 
 def test_a_search_that_misses_an_error_is_found(monkeypatch: pytest.MonkeyPatch) -> None:

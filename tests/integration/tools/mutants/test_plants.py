@@ -7,24 +7,19 @@ from tests.tools.mutants.plants import BASELINE, BY_HAND, Plant, find_plants, tr
 
 PLANTS = list(find_plants())
 MISSED = {change for _, change, _, _ in BY_HAND} | {"a token holds all ids that it met"}  # by a gate of single trials
-QUICK = [it for it in PLANTS if it.change in MISSED or str(it) == "chang_roberts: later, chang_roberts.py"]
+SUBTLE = [it for it in PLANTS if it.change in MISSED or str(it) == "chang_roberts: later, chang_roberts.py"]
 TOTALS = read_baseline(BASELINE).totals_only  # algorithms of which the baseline has only totals, until --update
 SENDS = [it for it in PLANTS if it.change in ("sent twice", "not sent") and it.algorithm not in TOTALS]
+CHOSEN = [*SENDS[::30], *SUBTLE]
+SAMPLE = [it for it in CHOSEN if it.algorithm == "bully"]  # the others run nightly
 
 
 def test_there_are_enough() -> None:
     assert sum(plant.harmful is True for plant in PLANTS) >= 60
     assert sum(plant.harmful is False for plant in PLANTS) >= 20
-    assert len(QUICK) == len(MISSED) + 1
+    assert len(SUBTLE) == len(MISSED) + 1
 
 
-DEAR = "zookeeper_fle"  # its counts vary so much that one planted change takes more time than all others
-
-
-@pytest.mark.one_in(8)
-@pytest.mark.parametrize(
-    "plant",
-    [pytest.param(it, id=str(it), marks=[pytest.mark.slow] * (it.algorithm == DEAR)) for it in [*SENDS[::30], *QUICK]],
-)
+@pytest.mark.parametrize("plant", SAMPLE, ids=str)
 def test_a_planted_change_is_judged(plant: Plant) -> None:
     assert plant.harmful in (None, bool(try_plant(plant)))

@@ -1,7 +1,5 @@
 """The published results that `make study NAME=papers` repeats, on fewer seeds."""
 
-from statistics import mean
-
 import pytest
 
 from tests.tools.studies import papers
@@ -16,22 +14,9 @@ def name(case: Case) -> str:
     return f"{case.protocol.label} {case.pattern} {case.n}"
 
 
-@pytest.mark.parametrize("down", papers.WAN_PUBLISHED)
-def test_the_mean_election_time_in_a_wide_area_network_is_within_a_tenth(down: int) -> None:
-    published, _ = papers.WAN_PUBLISHED[down]
-    assert mean(papers.wan_times(down, 600)) == pytest.approx(published, rel=0.1)
-
-
 @pytest.mark.parametrize("case", [case for case in CASES if case.protocol != PAXOS], ids=name)
 def test_a_protocol_does_as_published_or_differs_as_explained(case: Case) -> None:
     assert papers.agreement(case, papers.run_case(case, 2)) == ("no" if case in DIFFERENT else "yes")
-
-
-@pytest.mark.parametrize("case", [case for case in CASES if case.protocol == PAXOS], ids=name)
-def test_what_paxos_does_depends_on_the_seed(case: Case) -> None:
-    rows = papers.run_case(case, 6)
-    failure = Progress.LIVELOCK if case.pattern == "chained" else Progress.DEADLOCK
-    assert set(map(papers.classify, rows)) == {Progress.STABLE, failure}
 
 
 def test_the_two_counterexamples_of_howard_and_abraham_fail_in_different_ways() -> None:
@@ -40,7 +25,6 @@ def test_the_two_counterexamples_of_howard_and_abraham_fail_in_different_ways() 
     assert outcomes == [Progress.LIVELOCK, Progress.DEADLOCK]
 
 
-@pytest.mark.costly
 def test_each_rule_of_the_libraries_ends_the_livelock_but_the_empty_entry_takes_a_second_change() -> None:
     textbook, entry, *others = (
         {row.leader_changes for row in papers.cut_one_link(rule, 20, 2)} for rule in papers.LIBRARY_RULES
@@ -48,9 +32,3 @@ def test_each_rule_of_the_libraries_ends_the_livelock_but_the_empty_entry_takes_
     assert min(textbook) > max(entry)
     assert min(entry) >= 2
     assert others == [{1}, {1}]
-
-
-@pytest.mark.slow
-def test_the_page_is_up_to_date() -> None:
-    page = papers.PAGE.read_text()
-    assert papers.fill_page(page) == page, "run: make study NAME=papers"

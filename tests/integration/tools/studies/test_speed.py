@@ -1,7 +1,5 @@
 """The table of speed: peers run and do the same work as the suite, rows are judged correctly, missing peers are named."""
 
-import os
-import signal
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -10,7 +8,6 @@ from pathlib import Path
 
 import pytest
 
-from bench.commands.calibrate import measure_overhead as speed
 from bench.commands.calibrate import reference_programs as peers
 from bench.commands.calibrate.measure_overhead import Measurement, SpeedRow, measure_row
 from bench.commands.calibrate.reference_programs import ReferenceUnavailableError
@@ -36,12 +33,6 @@ def test_a_missing_compiler_is_named_in_the_table(tmp_path: Path, monkeypatch: p
     monkeypatch.setenv("PATH", str(tmp_path))
     line = measure_row(ROWS["hop"])
     assert (line["theirs"], line["met"]) == ("skipped: no C compiler found", "")
-
-
-def test_bare_forks_and_a_naive_ring_run() -> None:
-    assert 0 < peers.measure_python("fork_bare", 8)[0] < 5
-    assert 0 < peers.measure_python("circulate_naively", 8, 20)[0] < 0.1
-    assert 0 < peers.measure_python("circulate_bytes", 8, 20)[0] < 0.1
 
 
 def test_simpy_runs_the_same_lossy_raft() -> None:
@@ -71,29 +62,6 @@ def test_a_row_is_judged_by_the_median_of_its_pairs(bound: float, faster: bool, 
     line = measure_row(SpeedRow("a", "b", sides, 3, "ms", bound, faster))
     assert (line["ours"], line["theirs"], line["met"]) == ("4,000 ms", "2,000 ms", met)
     assert line["ratio"] == ("0.50 (0.33 to 1.00)" if faster else "2.00 (1.00 to 3.00)")
-
-
-@pytest.mark.costly
-def test_quick_rows_are_measured_on_real_processes(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(speed, "RING_SIZE", 8)
-    monkeypatch.setattr(perf, "RING_SIZE", 8)
-    for name in ("naive", "logging", "trials"):
-        line = measure_row(ROWS[name]._replace(repetitions=1))
-        assert line["ours"]
-        assert line["met"]
-
-
-@pytest.mark.costly
-def test_memory_is_measured_on_the_nodes_that_replaced_killed_ones(monkeypatch):
-    with LauncherClient((BURST,)) as engine:
-        time_burst = speed.time_burst
-
-        def kill_a_node_first(*arguments):
-            os.kill(engine.opened.pids[0], signal.SIGKILL)
-            return time_burst(*arguments)
-
-        monkeypatch.setattr(speed, "time_burst", kill_a_node_first)
-        assert float(speed.measure_memory(engine)["ours"].removesuffix(" MB")) > 0
 
 
 def test_the_table_of_all_rows_is_written(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -1,15 +1,12 @@
 """The survivors: after any storm they agree on one leader, and it shows if an algorithm follows the dead or forgets."""
 
-import subprocess
-import sys
 from statistics import median
 
 import pytest
 
 from algorithms.model import Message, Replica
 from algorithms.reelection import Newer, Reelection
-from tests import ROOT
-from tests.tools.studies.survivors import TRIALS, survive
+from tests.tools.studies.survivors import survive
 
 
 def check(algorithm: str, trials: int) -> None:
@@ -18,30 +15,14 @@ def check(algorithm: str, trials: int) -> None:
     assert median(outcome.strikes for outcome in outcomes) >= 3
 
 
-@pytest.mark.one_in(2)
-@pytest.mark.parametrize("algorithm", TRIALS)
+@pytest.mark.parametrize("algorithm", ["bully", "chang_roberts", "raft"])
 def test_survivors_agree_on_one_leader(algorithm: str) -> None:
     check(algorithm, 100)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("algorithm", TRIALS)
-def test_survivors_of_many_storms_agree_on_one_leader(algorithm: str) -> None:
-    check(algorithm, TRIALS[algorithm] // 10)
 
 
 @pytest.mark.parametrize(("algorithm", "seed"), [("invitation", 469), ("invitation", 489), ("zookeeper_fle", 3809)])
 def test_a_survivor_that_did_not_act_on_a_crash_finds_the_new_leader(algorithm: str, seed: int) -> None:
     assert survive(algorithm, seed).wrong == ""
-
-
-def test_the_study_runs_on_all_cores_as_a_program() -> None:
-    code = "import runpy, tests.tools.studies.survivors as it; it.TRIALS['bully'] = 20; "
-    code += "runpy.run_module('tests.tools.studies.survivors', run_name='__main__')"
-    told = subprocess.run(
-        [sys.executable, "-W", "ignore", "-c", code, "bully"], capture_output=True, text=True, cwd=ROOT
-    )
-    assert (told.returncode, told.stdout.split(" | ")[:3]) == (0, ["bully", "0 to 19", "0"]), told.stderr
 
 
 def follow_anybody(self: Reelection, port: int, msg: Newer) -> None:

@@ -13,8 +13,6 @@ from bench.verify.explorer.model.states import Move, SystemState
 from bench.verify.explorer.search import explore
 from bench.verify.options import VerifyOptions, make_system
 
-pytestmark = pytest.mark.quick
-
 
 def test_parts_in_which_each_state_leads_to_all_others() -> None:
     chance = random.Random(5)

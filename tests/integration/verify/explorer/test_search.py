@@ -17,7 +17,6 @@ from bench.trial.events import Event
 from bench.trial.scenario import find_algorithm
 from bench.verify.counterexample import make_counterexample_log
 from bench.verify.explorer.enumerate_moves import StateSpace
-from bench.verify.explorer.model.canonical_form import freeze
 from bench.verify.explorer.model.states import MAX_ON_LINK, MAX_STEPS, Change, Move, SystemState
 from bench.verify.explorer.search import NONTERMINATION, UNDECIDED, SearchResult, explore, search
 from bench.verify.main import run_verify
@@ -29,23 +28,10 @@ from tests.helpers.state_spaces import LIMIT, make
 # algorithm, n, crashes, ids
 EXHAUSTED = (
     ("bully", 3, 1, "all"),
-    ("bully", 3, 2, "all"),
-    ("ring", 3, 1, "all"),
     ("chang_roberts", 3, 2, "all"),
     ("chang_roberts", 4, 1, "ascending"),
     ("randomized", 2, 1, "all"),
     ("invitation", 2, 1, "all"),
-    ("lelann", 4, 1, "ascending"),
-)
-EXHAUSTED_SLOWLY = (
-    ("bully", 4, 0, "all"),  # with a crash it takes more than 15 minutes and 3 GB
-    ("lamport", 3, 1, "all"),
-    ("randomized", 3, 1, "all"),
-    ("randomized", 3, 2, "all"),
-    ("invitation", 3, 1, "all"),
-    ("ring", 3, 2, "all"),
-    ("chang_roberts", 4, 1, "descending"),
-    ("peterson", 4, 1, "all"),
 )
 # algorithm, n, crashes, recoveries, last election if timers are late
 RECOVERED = (
@@ -55,31 +41,20 @@ RECOVERED = (
     ("ring", 2, 2, 2, 0),
     ("lamport", 2, 2, 2, 0),
     ("randomized", 2, 2, 2, 0),
-    ("invitation", 2, 1, 1, 0),
     ("raft", 3, 2, 1, 0),
     ("omega", 3, 1, 1, 0),
 )
-RECOVERED_SLOWLY = (
-    ("bully", 3, 1, 1, 0),
-    ("bully", 3, 2, 1, 0),
-    ("chang_roberts", 3, 1, 1, 0),
-    ("randomized", 3, 1, 1, 0),
-    ("raft", 3, 1, 1, 1),
-)
 # algorithm, n, crashes, recoveries, losses, last election if timers are late
 LOST = (
-    ("viewstamped", 3, 0, 0, 2, 0),
     ("raft", 3, 1, 0, 3, 0),
     ("omega", 3, 1, 0, 1, 0),
 )
-LOST_SLOWLY = (
-    ("raft", 3, 1, 1, 1, 0),
-    ("raft", 3, 1, 0, 1, 1),
-    ("viewstamped", 3, 0, 0, 3, 0),
-    ("viewstamped", 3, 1, 0, 1, 0),
-    ("viewstamped", 3, 0, 0, 0, 1),
-    ("paxos", 3, 0, 0, 1, 0),
-    ("zookeeper_fle", 3, 0, 0, 1, 0),
+# algorithm, ids, crashes, parameters
+REDUCED = (
+    ("bully", (1, 2, 3), 1, {}),
+    ("ring", (2, 3, 1), 1, {}),
+    ("chang_roberts", (1, 2), 2, {"recoveries": 1}),
+    ("viewstamped", (1, 2, 3), 0, {"losses": 1}),
 )
 
 
@@ -102,19 +77,11 @@ def exhaust(
     assert all(it.steps > n and (it.ends or find_algorithm(algorithm).model.pulse) for it in found)
 
 
-@pytest.mark.costly
 @pytest.mark.parametrize(("algorithm", "n", "crashes", "ids"), EXHAUSTED)
 def test_every_interleaving_elects_one_leader(algorithm: str, n: int, crashes: int, ids: str) -> None:
     exhaust(algorithm, n, crashes, ids)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(("algorithm", "n", "crashes", "ids"), EXHAUSTED_SLOWLY)
-def test_every_interleaving_of_larger_systems_elects_one_leader(algorithm: str, n: int, crashes: int, ids: str) -> None:
-    exhaust(algorithm, n, crashes, ids)
-
-
-@pytest.mark.one_in(3)
 @pytest.mark.parametrize(("algorithm", "n", "crashes", "recoveries", "epochs"), RECOVERED)
 def test_a_node_that_comes_back_disturbs_no_election(
     algorithm: str, n: int, crashes: int, recoveries: int, epochs: int
@@ -122,25 +89,8 @@ def test_a_node_that_comes_back_disturbs_no_election(
     exhaust(algorithm, n, crashes, "all", recoveries, epochs)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(("algorithm", "n", "crashes", "recoveries", "epochs"), RECOVERED_SLOWLY)
-def test_a_node_that_comes_back_disturbs_no_election_seen_slowly(
-    algorithm: str, n: int, crashes: int, recoveries: int, epochs: int
-) -> None:
-    exhaust(algorithm, n, crashes, "all", recoveries, epochs)
-
-
-@pytest.mark.one_in(3)
 @pytest.mark.parametrize(("algorithm", "n", "crashes", "recoveries", "losses", "epochs"), LOST)
 def test_lost_messages_are_made_up_for(
-    algorithm: str, n: int, crashes: int, recoveries: int, losses: int, epochs: int
-) -> None:
-    exhaust(algorithm, n, crashes, "all", recoveries, epochs, losses)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(("algorithm", "n", "crashes", "recoveries", "losses", "epochs"), LOST_SLOWLY)
-def test_lost_messages_are_made_up_for_seen_slowly(
     algorithm: str, n: int, crashes: int, recoveries: int, losses: int, epochs: int
 ) -> None:
     exhaust(algorithm, n, crashes, "all", recoveries, epochs, losses)
@@ -184,37 +134,8 @@ def watch(system: StateSpace) -> tuple[SearchResult, set[object], set[object]]:
     return found, nodes, {tuple(forms[max(it, 0)] for it in find_locals(system, end)) for end in ends}
 
 
-@pytest.mark.one_in(4)
-@pytest.mark.parametrize("initiators", ["all", "one", pytest.param("0,1", marks=pytest.mark.slow)])
-@pytest.mark.parametrize(
-    ("algorithm", "ids", "crashes", "parameters"),
-    [
-        ("bully", (1, 2, 3), 1, {}),
-        ("ring", (2, 3, 1), 1, {}),
-        pytest.param("ring", (2, 3, 1), 2, {}, marks=pytest.mark.slow),
-        pytest.param("ring", (3, 1, 4, 2), 0, {}, marks=pytest.mark.slow),
-        pytest.param("lamport", (1, 2, 3), 1, {}, marks=pytest.mark.slow),
-        pytest.param("lamport", (1, 2, 3), 2, {}, marks=pytest.mark.slow),
-        pytest.param("lamport", (1, 2, 3), 1, {"mode": "collect"}, marks=pytest.mark.slow),
-        pytest.param("lamport", (1, 2, 3), 1, {"clock": "random:2"}, marks=pytest.mark.slow),
-        ("lelann", (2, 3, 1), 2, {}),
-        ("peterson", (3, 1, 4, 2), 1, {}),
-        ("chang_roberts", (3, 1, 2), 2, {}),
-        ("chang_roberts", (3, 1, 2), 2, {"variant": "relay"}),
-        ("chang_roberts", (1, 2), 2, {"recoveries": 1}),
-        ("ring", (1, 2), 2, {"recoveries": 1}),
-        pytest.param("viewstamped", (1, 2, 3), 1, {}, marks=pytest.mark.slow),
-        pytest.param("zookeeper_fle", (1, 2, 3), 1, {}, marks=pytest.mark.slow),
-        ("viewstamped", (1, 2, 3), 0, {"losses": 1}),
-        pytest.param("zookeeper_fle", (1, 2, 3), 0, {"losses": 1}, marks=pytest.mark.slow),
-        pytest.param("chang_roberts", (3, 1, 4, 2), 1, {}, marks=pytest.mark.slow),
-        pytest.param("chang_roberts", (3, 1, 4, 2), 1, {"variant": "relay"}, marks=pytest.mark.slow),
-        ("randomized", (1, 2, 3), 1, {}),
-        pytest.param("randomized", (1, 2, 3), 2, {}, marks=pytest.mark.slow),
-        ("randomized", (1, 2, 3), 1, {"range": "2"}),
-        pytest.param("randomized", (1, 2, 3), 2, {"redraw": "all"}, marks=pytest.mark.slow),
-    ],
-)
+@pytest.mark.parametrize("initiators", ["all", "one"])
+@pytest.mark.parametrize(("algorithm", "ids", "crashes", "parameters"), REDUCED)
 def test_the_reduction_misses_nothing(
     algorithm: str, ids: tuple[int, ...], crashes: int, parameters: dict[str, Any], initiators: str
 ) -> None:
@@ -227,82 +148,18 @@ def test_the_reduction_misses_nothing(
     assert some.states <= every.states
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("algorithm", "ids", "initiators"),
-    [("lamport", (1, 2, 3, 4), "one"), ("chang_roberts", (1, 2, 3, 4, 5), "all"), ("ring", (1, 2, 3, 4), "all")],
-)
-def test_the_reduction_misses_nothing_in_larger_systems(algorithm: str, ids: tuple[int, ...], initiators: str) -> None:
-    test_the_reduction_misses_nothing(algorithm, ids, 1, {}, initiators)
-
-
-def count_pairs(system: StateSpace) -> int:
-    """How many pairs of a state and an event were met."""
-    return sum(len(it.outcomes) for it in system.nodes.locals[1:]) + sum(map(len, system.nodes.returns.values()))
-
-
-def name_of(system: StateSpace, move: Move) -> tuple[object, ...]:
-    """A step, named by its meaning in any system."""
-    return move.position, None if move.event < 0 else system.nodes.events.by_number[move.event], move.link, move.kept
-
-
-@pytest.mark.costly
-@pytest.mark.parametrize(
-    ("algorithm", "ids", "crashes", "initiators"),
-    [
-        pytest.param("lamport", (1, 2, 3), 1, "all", marks=pytest.mark.slow),
-        pytest.param("lamport", (1, 2, 3), 2, "all", marks=pytest.mark.slow),
-        ("randomized", (1, 2, 3), 1, "all"),
-        pytest.param("randomized", (1, 2, 3), 2, "all", marks=pytest.mark.slow),
-        pytest.param("chang_roberts", (3, 1, 4, 2), 1, "all", marks=pytest.mark.slow),
-        pytest.param("chang_roberts", (3, 1, 4, 2), 2, "one", marks=pytest.mark.slow),
-        pytest.param("ring", (2, 3, 1, 4), 2, "one", marks=pytest.mark.slow),
-        pytest.param("lamport", (1, 2, 3, 4), 1, "one", marks=pytest.mark.slow),
-    ],
-)
-def test_normal_forms_do_all_that_the_states_do(
-    algorithm: str, ids: tuple[int, ...], crashes: int, initiators: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Step by step, a normal form allows the same as its state: impossible events change nothing."""
-    small, whole = make(algorithm, ids, crashes, initiators), make(algorithm, ids, crashes, initiators)
-    monkeypatch.setattr(small, "find_persistent", lambda state, live: [])
-    found, whole.transitions.reduce = search(small, LIMIT), False
-    pairs = count_pairs(small)
-
-    def places(system: StateSpace, state: SystemState) -> list[object]:
-        return [freeze(system.nodes.locals[number].node) if number else None for number in find_locals(system, state)]
-
-    todo = [(whole.initial, small.initial)]
-    related = set(todo)
-    while todo:
-        state, form = todo.pop()
-        offered = {name_of(small, move): move for move in small.moves(form)}
-        for move in whole.moves(state):
-            same = offered.get(name_of(whole, move))
-            assert same or (move.event >= 0 and move.kept < 0)
-            after = whole.transitions.step(state, move), small.transitions.step(form, same) if same else form
-            if after not in related:
-                assert places(whole, after[0]) == places(small, after[1])
-                related.add(after)
-                todo.append(after)
-    assert count_pairs(small) == pairs
-    assert len({form for _, form in related}) == found.states
-
-
 def test_the_reduction_saves_most_of_a_ring() -> None:
     """Without crashes one order is as good as all, if links keep theirs."""
     found = search(make("lelann", (3, 1, 4, 2)), LIMIT)
     assert found.states == found.longest + 1
 
 
-@pytest.mark.one_in(3)
 @pytest.mark.parametrize(
     ("algorithm", "says", "steps"),
     [
         ("Blurts", "nothing more happens, and not all have the same live leader", 9),
         ("Waits", "nothing more happens, and not all have the same live leader", 9),
         ("Turns", NONTERMINATION, 0),
-        ("Chatters", NONTERMINATION, 0),
         ("Raises", "it raised RuntimeError: planted", 4),
         ("Strays", "port 99", 4),
         ("TwoLeaders", "elects ", 2),
@@ -319,7 +176,6 @@ def test_a_planted_fault_is_caught_by_a_shortest_execution(algorithm: str, says:
         assert not follow_schedule(system, way.schedule.split()[:-1]).violation
 
 
-@pytest.mark.one_in(2)
 @pytest.mark.parametrize("algorithm", ["Floods", "FloodsForEver"])
 def test_an_algorithm_that_floods_is_given_up_before_it_fills_the_memory(algorithm: str) -> None:
     found = explore(make(f"tests.helpers.nodes:{algorithm}", (1, 2, 3)), LIMIT)
@@ -359,10 +215,6 @@ def test_what_is_wrong_behind_a_dropped_frame_can_be_replayed(monkeypatch: pytes
     assert "two leaders in one election" in way.violation
 
 
-def forget_vote(self: Raft, record: Message | None) -> None:
-    self.wait()
-
-
 def forget_epoch(self: Bully, record: Message | None) -> None:
     self.begin()
 
@@ -370,14 +222,6 @@ def forget_epoch(self: Bully, record: Message | None) -> None:
 @pytest.mark.parametrize(
     ("node_class", "forget", "epochs", "says", "schedule"),
     [
-        pytest.param(
-            Raft,
-            forget_vote,
-            1,
-            "node 2 elects 3, but 1 is already elected",
-            "0! 1! 2! 0@election 1<0 0<1/0 0+ 2@election 0<2 2<0:2",
-            marks=pytest.mark.slow,
-        ),
         (
             Bully,
             forget_epoch,
@@ -429,7 +273,6 @@ def take_silence_for_a_yes(self: Viewstamped, name: str) -> None:
     self.lead()
 
 
-@pytest.mark.one_in(2)
 @pytest.mark.parametrize(
     ("method", "wrong", "says", "schedule"),
     [

@@ -41,7 +41,6 @@ def search(algorithm: str, n: int) -> tuple[int, str]:
     return found.states, found.violation
 
 
-@pytest.mark.costly
 @pytest.mark.parametrize("n", [3, 4])
 @pytest.mark.parametrize("algorithm", ["chang_roberts", "dolev_klawe_rodeh"])
 def test_spin_finds_the_same_states(algorithm: str, n: int, tmp_path: Path) -> None:

@@ -16,7 +16,6 @@ def replay(command: str, out: Path) -> str:
     return bench(*words[words.index("verify") :], "-o", str(out), code=1).stdout
 
 
-@pytest.mark.costly
 def test_a_duplicated_vote_that_counts_twice_is_found_and_replayed(tmp_path: Path) -> None:
     violation = sample_quorums("tests.faulty_algorithms.quorum_bugs:CountsAnswers")
     assert violation is not None
@@ -25,7 +24,6 @@ def test_a_duplicated_vote_that_counts_twice_is_found_and_replayed(tmp_path: Pat
     assert "is already elected" in replay(violation.again, tmp_path)
 
 
-@pytest.mark.costly
 def test_a_hunt_finds_the_duplicated_vote(tmp_path: Path) -> None:
     options = "-n 5 --crashes 0 --duplicates 3 --late-timers --epochs 1 --initiators all --hunt 300"
     hunted = bench(
@@ -40,7 +38,6 @@ def test_a_hunt_finds_the_duplicated_vote(tmp_path: Path) -> None:
     assert "is already elected" in hunted.stdout
 
 
-@pytest.mark.costly
 @pytest.mark.parametrize(
     ("algorithm", "says"),
     [

@@ -5,7 +5,6 @@ import pytest
 from tests.tools.studies import rankings
 
 
-@pytest.mark.costly
 @pytest.mark.parametrize(("detector", "holds"), [("heartbeat:probe=all", True), ("heartbeat", False)])
 def test_only_a_profile_that_probes_all_nodes_holds(monkeypatch, detector, holds):
     monkeypatch.setattr(rankings, "MATRIX_TRIALS", 1)

@@ -12,7 +12,6 @@ from bench.verify.options import VerifyOptions
 SAFE = "safe, and every execution ends with one leader"
 
 
-@pytest.mark.costly
 @pytest.mark.parametrize(
     ("name", "n", "code", "says"),
     [
@@ -25,7 +24,7 @@ SAFE = "safe, and every execution ends with one leader"
         ("Polls", 2, 0, SAFE),
         ("Changes", 3, 0, SAFE),
         ("Circles", 2, 1, f"{NONTERMINATION}: steps "),
-        pytest.param("Counts", 2, 1, NONTERMINATION, marks=pytest.mark.slow),
+        ("Counts", 2, 1, NONTERMINATION),
         ("Unsaid", 2, 3, "this was never reached: Yes"),
         ("Declines", 2, 1, "no execution elects"),
         ("Moody", 3, 1, "two leaders"),
@@ -47,7 +46,6 @@ def test_the_verdict_is_right(name: str, n: int, code: int, says: str, tmp_path:
         assert says in again[0]
 
 
-@pytest.mark.costly
 def test_a_timer_may_have_any_name() -> None:
     said: list[str] = []
     question = VerifyOptions(

@@ -1,0 +1,1 @@
+"""The conformance suite at full size: on the catalogue, on users' algorithms and on broken ones."""

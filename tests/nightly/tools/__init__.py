@@ -1,0 +1,1 @@
+"""The maintainers' tools (mutants, fuzzers and studies), and `tune`."""

@@ -1,0 +1,1 @@
+"""The table of verdicts in the manual."""

@@ -1,0 +1,1 @@
+"""The model checker on larger systems, on users' algorithms and on known bugs."""
