@@ -93,6 +93,9 @@ def test_a_small_system_or_limit_gets_few_steps(
     assert 0 < sum(len(it.steps) for it in walks) <= 200
 
 
+# -- the last line -------------------------------------------------------------------------------
+
+
 def test_a_pass_without_a_bound_names_no_term(tmp_path: Path) -> None:
     found = examine("chang_roberts", 2, tmp_path)
     assert (found.outcome, found.last_term) == (Decision.PASS, None)

@@ -41,9 +41,6 @@ def test_walks_mix_early_timers_with_heartbeats() -> None:
     assert violation.variation.words == "early timers"
 
 
-# -- the last line -------------------------------------------------------------------------------
-
-
 @pytest.mark.parametrize(("n", "term"), [(2, 2), (3, 1)])
 def test_a_pass_names_its_last_term(n: int, term: int, tmp_path: Path) -> None:
     found = verify(f"-a {BUGS}:Claims -n {n}", tmp_path, code=0)
