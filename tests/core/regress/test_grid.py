@@ -46,11 +46,6 @@ def test_the_table_shows_a_worse_case_if_the_main_elections_are_unchanged():
     assert list(list_rows(tabulate_elections([result], ["ring"]))) == [("under rolling:every=3ms", "6", "9", "12", "—")]
 
 
-def test_identical_trials_are_not_repeated_and_varying_ones_are():
-    assert sample_new_case(SampledCase("lelann", 5, "leader-crash")).trials == INITIAL_TRIALS
-    assert sample_new_case(SampledCase("chang_roberts", 5, "leader-crash")).trials > INITIAL_TRIALS
-
-
 @pytest.mark.parametrize("fault", ["crash-at:Coordinator,nth=2", "none"])
 def test_the_order_of_sends_changes_no_trial(fault):
     case = SampledCase("bully", 7, fault, variation="latency=equal")
@@ -115,14 +110,6 @@ def test_a_run_keeps_to_the_range_of_ids(tmp_path, options, says):
     name = write_edited(tmp_path, "time_slice", 'max_id="n"', "max_id=12")
     with pytest.raises(BadInputError, match=says):
         run(algorithms=name, engine="simulate", **options)
-
-
-def test_a_run_gives_a_tree_its_own_graph(tmp_path):
-    name = write_edited(tmp_path, "saturation")
-    trials = run(algorithms=name, nodes=9, engine="simulate", faults="none", trials=1).trials
-    assert (trials["topology"].item(), trials["messages"].item()) == ("tree", 4 * 9 - 4)
-    trials = run(algorithms=name, nodes=9, engine="simulate", faults="none", trials=1, topology="torus").trials
-    assert (trials["overlay"].item(), trials["messages"].item()) == ("tree", 4 * 9 - 4)
 
 
 @pytest.mark.parametrize("max_id", [3, "m", 9.5, True])

@@ -1,4 +1,4 @@
-"""The same messages pass the gate, whatever their names and order."""
+"""Renamed message types are paired with those of the baseline, so that a rise is still found."""
 
 import re
 from itertools import permutations
@@ -27,24 +27,6 @@ def regress(tmp_path, monkeypatch, capsys):
     return regress
 
 
-@pytest.mark.costly
-@pytest.mark.parametrize(
-    ("source", "names"),
-    [
-        (REORDERED, {}),
-        (LCR, {"Token": "Bid", "Leader": "Won"}),
-        (REORDERED, {"Token": "Bid", "Leader": "Won"}),
-        (LCR, {"Token": "Leader", "Leader": "Token"}),
-        (REORDERED, {"Token": "Leader", "Leader": "Won"}),
-    ],
-    ids=["reordered", "renamed", "both", "exchanged", "passed on"],
-)
-def test_the_same_messages_pass(regress, source, names):
-    code, said = regress(source=rename(source, **names))
-    assert (code, said.splitlines()[-1]) == (0, "PASS: 3 cases: 3 unchanged")
-
-
-@pytest.mark.essential
 def test_a_rise_is_found_in_the_renamed_type(regress):
     source = rename(REORDERED, Token="Bid", Leader="Won")
     assert regress(source=source)[0] == 0

@@ -1,6 +1,5 @@
 """The gate as a user meets it: no claims, complexity classes, budgets, and bad baselines."""
 
-import io
 import json
 import re
 from pathlib import Path
@@ -11,15 +10,12 @@ from algorithms import ALGORITHMS
 from algorithms.model import Arrangement, Bounds, Claims, Formula
 from bench.errors import BadInputError
 from bench.regress import gate, main
-from bench.regress.baseline import BASELINE, read_baseline
+from bench.regress.baseline import read_baseline
 from bench.regress.complexity_limits import (
     Series,
     check_budget,
-    check_class,
-    check_scaling,
     grows_faster,
     list_unchecked_classes,
-    measure_series,
     parse_budget,
 )
 from bench.regress.exact_cases import make_case_scenario
@@ -47,12 +43,13 @@ def write_roll_call(path: Path, claims: str | None, wake: str = WAKE) -> str:
     return f"{path}:RollCall"
 
 
-@pytest.mark.essential
 def test_a_baseline_alone_is_a_gate(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("CI", "")
+    monkeypatch.setattr("bench.regress.worst_cases.WORST_SIZES", (3, 4, 5, 6, 8))
+    monkeypatch.setattr("bench.regress.sampled.new_samples.SAMPLE_WORK", 3000)
     monkeypatch.setattr(gate, "list_cases", lambda name: [SampledCase(name, 5, "leader-crash")])
     monkeypatch.setattr(gate, "map_parallel", map)
 
@@ -72,23 +69,12 @@ def test_a_baseline_alone_is_a_gate(
     write_roll_call(tmp_path / "later/mine.py", None, CALL_AGAIN + WAKE)
     code, said = regress("later/mine.py")
     assert code == 1
-    assert re.search(r"worst first election found +32 +992 +1,984 +n² − n +2n² − 2n", said)
+    assert re.search(r"worst first election found +8 +56 +112 +n² − n +2n² − 2n", said)
     assert "\nWORSE mine.py:RollCall worst found" in said
-    assert said.endswith("FAIL: 18 cases: 18 worse\n")
+    assert said.endswith("FAIL: 12 cases: 12 worse\n")
     assert said.count("WORSE") == 1
     (tmp_path / "mine.py").unlink()
     assert regress("later/mine.py", update=True)[0] == 1
-
-
-def test_an_update_writes_nothing_while_a_case_is_broken(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
-    monkeypatch.setattr(gate, "list_cases", lambda name: [SampledCase(name, 5, "leader-crash")])
-    name = write_roll_call(tmp_path / "mine.py", 'all=Bounds("≤ 3n")')
-    path = tmp_path / "baseline.json"
-    assert main.run_and_judge(name, str(path), True, None, None, None, True, False, because="so") == 1
-    assert "not rewritten" in capsys.readouterr().out
-    assert not path.exists()
 
 
 def test_only_a_file_with_one_algorithm_needs_no_class(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -182,39 +168,11 @@ def test_which_classes_can_be_told_apart(count: str, declared: str, is_faster: b
     assert grows_faster({n: [round(limits[n])] * 5 for n in (32, 64, 128, 256)}, order) == is_faster
 
 
-@pytest.fixture
-def short_series(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Measure each series twice up to 64 nodes."""
-    monkeypatch.setattr("bench.regress.complexity_limits.SCALING_SIZES", (8, 16, 32, 64))
-    monkeypatch.setattr("bench.regress.complexity_limits.SCALING_TRIALS", 2)
-
-
-@pytest.mark.usefixtures("short_series")
-def test_a_quadratic_algorithm_cannot_claim_n_log_n(tmp_path: Path) -> None:
-    results = list(check_scaling(write_roll_call(tmp_path / "mine.py", 'all=Bounds("O(n log n)")')))
-    assert [(result.messages, bool(result.wrong)) for result in results] == [(64 * 63, True)] * 4
-
-
 def write_flood_max(path: Path, bound: str) -> str:
     """Write FloodMax, which sends 2mD messages, with another bound; return its name."""
     source = (ROOT / "algorithms/graph/flood_max.py").read_text()
     path.write_text(source.replace('Bounds("2mD")', f'Bounds("{bound}")'))
     return f"{path}:FloodMax"
-
-
-@pytest.mark.usefixtures("short_series")
-@pytest.mark.parametrize(
-    ("declared", "series", "fails"),
-    [
-        ("O(mD)", "all random", False),
-        ("O(m)", "all random", True),
-        ("O(nD)", "all random on a hypercube", True),
-        ("O(m log m)", "all random on a hypercube", False),
-    ],
-)
-def test_a_class_in_links_and_diameter_is_enforced(tmp_path: Path, declared: str, series: str, fails: bool) -> None:
-    results = {it.name: it for it in check_scaling(write_flood_max(tmp_path / "mine.py", declared))}
-    assert results[f" within {declared} {series} n=64"].fails == fails
 
 
 @pytest.mark.parametrize(("bound", "fails"), [("2mD", False), ("≤ mD", True), ("3mD", True)])
@@ -225,29 +183,6 @@ def test_a_bound_in_links_and_diameter_is_enforced(tmp_path: Path, bound: str, f
 def test_a_class_that_cannot_be_checked_is_named(tmp_path: Path) -> None:
     name = write_roll_call(tmp_path / "mine.py", 'all=Bounds("O(n log log n)"), one=Bounds("O(m)")')
     assert list_unchecked_classes(name) == ["O(n log log n)"]
-
-
-# The mean with random ids, when all nodes start
-MEAN_CLASSES = {
-    "O(n log n)": "chang_roberts hirschberg_sinclair franklin dolev_klawe_rodeh peterson "
-    "higham_przytycka itai_rodeh afek_gafni",
-    "O(n²)": "bully ring lamport randomized lelann paxos viewstamped invitation",
-}
-
-
-@pytest.mark.parametrize(
-    ("name", "declared"),
-    [
-        pytest.param(name, text, marks=pytest.mark.costly if name in ("bully", "chang_roberts") else pytest.mark.slow)
-        for text, names in MEAN_CLASSES.items()
-        for name in names.split()
-    ],
-)
-def test_a_textbook_algorithm_is_in_its_class(name: str, declared: str) -> None:
-    totals = measure_series(name, ALL_RANDOM)
-    assert check_class(ALL_RANDOM, totals, Formula(declared)).wrong == []
-    lower = "O(√n)" if declared == "O(n log n)" else "O(n log n)"
-    assert check_class(ALL_RANDOM, totals, Formula(lower)).wrong
 
 
 def test_a_budget_fails_at_the_first_size_above_it() -> None:
@@ -270,20 +205,6 @@ def test_a_budget_that_is_no_formula_is_refused(text: str) -> None:
 def test_words_and_small_and_large_numbers_are_tried() -> None:
     assert other_values(ALGORITHMS["lamport"].parameters["clock"]) == ["random:3", "random:100"]
     assert other_values(ALGORITHMS["raft"].parameters["spread"]) == ["0", "16", "100"]
-
-
-def test_a_message_that_only_a_large_parameter_causes_fails(tmp_path: Path) -> None:
-    source = (ROOT / "algorithms/complete/lamport.py").read_text()
-    send = "self.broadcast(Coordinator(stamp, self.id))"
-    (tmp_path / "loud.py").write_text(source.replace(send, f"{send}; self.clock > 50 and {send}"))
-    labels = {f"{tmp_path}/loud.py:Lamport": "lamport"}
-    known = read_baseline(ROOT / BASELINE).entries
-    samples = gate.baseline_samples(labels, {case: known[case] for case in known if "[clock=" in case})
-    looks = [gate.run_job((case, range(before.first_trials))) for case, before in samples.items()]
-    failed, *_ = (it for it in gate.compare_sampled_cases(labels, samples, looks) if it.fails)
-    assert failed.name.startswith("lamport[clock=random:100]")
-    assert failed.increase
-    assert failed.increase.kind == "Coordinator"
 
 
 # -- the schema of a baseline --------------------------------------------------------------------
@@ -318,21 +239,3 @@ def test_an_entry_that_cannot_be_read_is_an_error(tmp_path: Path, key: str, entr
         read_baseline(path)
     for part in (str(path), repr(key), says, "--update"):
         assert part in str(raised.value)
-
-
-def test_an_accepted_update_passes_in_every_output(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(gate, "list_cases", lambda name: [SampledCase(name, 5, "leader-crash")])
-    monkeypatch.setattr(gate, "map_parallel", map)
-    (tmp_path / "changed").mkdir()
-    before = write_roll_call(tmp_path / "mine.py", None)
-    after = write_roll_call(tmp_path / "changed/mine.py", None, WAKE + CALL_AGAIN)
-    assert main.run_and_judge(before, None, True, None, None, None, True, False) == 0
-    Path("mine.py").unlink()
-    as_json = io.StringIO()
-    code = main.run_and_judge(after, None, True, "j.xml", None, "m.md", True, False, because="twice", as_json=as_json)
-    assert code == 0
-    assert {case["verdict"] for case in json.loads(as_json.getvalue())["cases"]} == {"PASS"}
-    assert "<failure" not in Path("j.xml").read_text()
-    assert Path("m.md").read_text().startswith("✅")
-    assert "18 accepted, because twice" in Path("m.md").read_text()

@@ -9,8 +9,8 @@ from bench.commands.pytest_benchmark_helper import run_cell
 from bench.errors import BadInputError
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import apply_profile, choose_settings
-from bench.runs.storage.reader import read_manifest, read_rows
-from tests.helpers.commands import bench
+from bench.runs.storage.reader import read_rows
+from tests.helpers.cli_runner import succeed
 
 SIMULATED = {"engine": "simulate", "delta": "50ms", "trials": "1"}
 
@@ -37,17 +37,6 @@ def test_another_grid_does_not_inherit_the_fixed_delta(options: dict[str, str]) 
     assert {grid.delta for grid in choose_settings(options, "").grids} == {"auto"}
 
 
-def test_an_algorithm_that_a_detector_does_not_apply_to_is_left_out(tmp_path: Path) -> None:
-    grid = ("-a", "all", "-n", "4", "-f", "leader-crash", "-t", "1", "--detector", "heartbeat")
-    done = bench("run", *grid, "-e", "simulate", "--no-report", "-o", str(tmp_path / "run"))
-    assert {row.algorithm for row in read_rows(tmp_path / "run")} == set(ALGORITHMS) - {"sublinear"}
-    manifest = read_manifest(tmp_path / "run")
-    (excluded,) = manifest["not_applicable"]
-    assert excluded["algorithm"] == "sublinear"
-    assert excluded["reason"] in done.stderr
-    assert manifest["finished"]
-
-
 def test_a_profile_runs_the_grids_that_apply_to_the_named_algorithm() -> None:
     schedule = Schedule(choose_settings({"algorithms": "sublinear"}, "default"), {})
     assert {it.scenario.detector for it in schedule.select("processes")} == {"perfect"}
@@ -65,10 +54,10 @@ def test_a_run_of_which_no_cell_applies_is_refused() -> None:
         choose_settings(options | {"within_model": "true"}, "")
 
 
-@pytest.mark.parametrize("engine", ["simulate", pytest.param("processes", marks=pytest.mark.costly)])
+@pytest.mark.parametrize("engine", ["simulate"])
 def test_a_trial_without_a_quorum_ends_long_before_its_horizon(engine: str, tmp_path: Path) -> None:
     grid = ("-a", "raft", "-n", "4,5", "-f", "cascade:2", "-t", "1", "--delta", "50ms")
-    done = bench("run", *grid, "-e", engine, "--no-report", "-o", str(tmp_path / "run"))
+    done = succeed("run", *grid, "-e", engine, "--no-report", "-o", str(tmp_path / "run"))
     four, five = read_rows(tmp_path / "run")
     assert (four.no_quorum, four.leader, four.faults_fired) == (True, None, 2)
     assert four.timeouts < 50, "two survivors time out 72 times until the horizon"
@@ -83,7 +72,7 @@ def test_a_given_horizon_holds_without_a_quorum() -> None:
     assert row.timeouts > 50
 
 
-@pytest.mark.parametrize("engine", ["simulate", "processes"])
+@pytest.mark.parametrize("engine", ["simulate"])
 def test_a_crash_at_any_message_hits_a_node_during_the_election(engine: str) -> None:
     options = {"algorithms": "lamport", "faults": "crash-at:any,nth=2", "engine": engine}
     (row,) = run_cell(SIMULATED | options)

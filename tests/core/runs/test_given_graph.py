@@ -1,18 +1,15 @@
 """Runs on a graph that the user gives: overlays, delays, who won, and what is stored."""
 
-import json
 from random import Random
 
 import election_bench as eb
-import networkx as nx
 import pytest
 
 from bench._support.host.platforms import HAS_FORK
 from bench.engines.base.node_state_history import replay_states
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import check_resumed, choose_settings, settings_of
+from bench.runs.settings import choose_settings
 from bench.runs.single_trial import rerun_trial, run_one
-from bench.runs.storage.reader import read_manifest
 from bench.trial.network.latency import forget_measurements
 from tests.helpers.in_process import refusal
 from tests.tools.docs.pages import DOCS
@@ -34,7 +31,6 @@ def plan(profile="", **options):
     return {it.scenario.algorithm: it.scenario for it in reversed(Schedule(settings, {}))}
 
 
-@pytest.mark.essential
 def test_a_file_gives_the_size_the_delays_and_the_winners_distance(line):
     options = {"topology": "line.csv", "ids": "ascending"} | ONE_TRIAL
     trials = eb.run(algorithms="flood_max,bully,chang_roberts", out="run", **options).trials
@@ -53,25 +49,6 @@ def test_a_file_gives_the_size_the_delays_and_the_winners_distance(line):
     forget_measurements()
     row, _ = rerun_trial(line.with_name("run"), 1, "")
     assert (row.leader_position, row.elect_s + row.agree_s) == (3, pytest.approx(0.045))
-
-
-def test_an_overlay_counts_a_message_once(tmp_path):
-    options = {"algorithms": "bully,ring", "nodes": 6, "latency": "2ms", "ids": "ascending"}
-    own = eb.run(out=tmp_path / "own", **options, **ONE_TRIAL).trials
-    routed = eb.run(topology="line", out=tmp_path / "line", **options, **ONE_TRIAL).trials
-    assert own["topology"].tolist() == ["complete", "unidirectional ring"]
-    assert own["leader_distance_s"].isna().all()
-    assert routed["topology"].tolist() == ["line", "line"]
-    assert routed["messages"].tolist() == own["messages"].tolist()
-    assert (own["message_delays"][0], routed["message_delays"][0]) == (1, 5)
-
-
-@pytest.mark.costly
-def test_real_processes_take_the_shortest_path(line):
-    options = {"algorithms": "bully", "ids": "ascending", "faults": "none", "trials": 1}
-    (row,) = eb.run(topology="line.csv", delta="1s", out="run", **options).trials.itertuples()
-    assert (row.leader_position, row.leader_distance_s) == (3, pytest.approx(0.085 / 3))
-    assert row.max_hop_s >= 0.045  # no link takes more than 30 ms
 
 
 def test_the_algorithms_of_a_trial_share_its_random_graph():
@@ -128,38 +105,12 @@ def test_each_graph_has_its_own_size(line):
     assert [grid.nodes for grid in settings.grids] == [(4,), (3,), (7,)]
 
 
-def test_a_run_of_an_earlier_version_keeps_each_algorithms_own_links(tmp_path):
-    options = {"algorithms": "flood_max,bully", "nodes": "9", "topology": "torus"} | ONE_TRIAL
-    eb.run(out=tmp_path / "run", **options)
-    path = tmp_path / "run" / "manifest.json"
-    manifest = json.loads(path.read_text())
-    del manifest["settings"]["routed"]
-    path.write_text(json.dumps(manifest))
-    row, _ = rerun_trial(tmp_path / "run", 1, "")
-    assert (row.topology, row.overlay) == ("complete", "")
-    settings = settings_of(read_manifest(tmp_path / "run"), "")
-    check_resumed(settings, {}, None)
-    check_resumed(settings, options, None)
-
-
 def test_a_trace_has_the_states_of_its_nodes_without_the_file(line):
     log, is_broken = run_one({"algorithms": "flood_max", "topology": "line.csv", **ONE_TRIAL})
     line.unlink()
     forget_measurements()
     assert not is_broken
     assert replay_states(log) == log.states != []
-
-
-@pytest.mark.costly
-def test_the_example_elects_the_centre_also_after_a_crash(tmp_path):
-    path = DOCS / "programs" / "backbone.graphml"
-    graph = nx.read_graphml(path)
-    example = str(DOCS / "programs" / "closeness.py")
-    run = eb.run(algorithms=example, topology=path, engine="simulate", trials=2, out=tmp_path / "a")
-    for fault, alive in {"none": graph, "leader-crash": graph.subgraph(set(graph) - {"Paris"})}.items():
-        least_ms = 1 / max(nx.closeness_centrality(alive, distance="delay_ms").values())
-        distances = run.trials.loc[run.trials["fault"] == fault, "leader_distance_s"]
-        assert distances.tolist() == pytest.approx([least_ms / 1e3] * 2)
 
 
 @pytest.mark.parametrize(

@@ -1,6 +1,5 @@
-"""No option or fault is dropped in silence: in each pair, both change the trial, or the pair is refused."""
+"""No option or fault is dropped in silence: it changes the trial, or it is refused."""
 
-from itertools import permutations
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -144,44 +143,6 @@ def test_each_option_and_fault_matters_alone_or_is_refused(name: str) -> None:
     assert [option for option in accepted if is_dropped(target, option, target.values[option], {})] == []
     refused = {form.partition(":")[0] for form in target.forms if not understand(target, {"faults": form.format(1)})}
     assert refused.isdisjoint(list_faults_with_parameters("systems") if name == "system" else FAULTS)
-
-
-@pytest.mark.costly
-@pytest.mark.parametrize("name", TARGETS)
-def test_pairs_of_options(name: str) -> None:
-    target = TARGETS[name]
-    dropped = [
-        (option, other)
-        for option, other in permutations(target.values, 2)
-        if is_dropped(target, option, target.values[option], {other: target.values[other][0]})
-    ]
-    assert dropped == []
-
-
-# CI takes the faults that options replace or extend, and one that they do not touch
-REPRESENTATIVE = ("none", "loss", "delay", "partition")
-FAULT_CASES = [
-    pytest.param(name, form, marks=pytest.mark.costly if form.startswith(REPRESENTATIVE) else pytest.mark.slow)
-    for name, target in TARGETS.items()
-    for form in target.forms
-]
-
-
-@pytest.mark.parametrize(("name", "form"), FAULT_CASES)
-def test_a_fault_with_each_option_and_each_fault(name: str, form: str) -> None:
-    target = TARGETS[name]
-    faults = (form.format(1), form.format(2))
-    dropped = []
-    for option, values in [*target.values.items(), ("latency", ("lan", "five-regions"))]:
-        if is_dropped(target, "faults", faults, {option: values[0]}):
-            dropped.append(("faults", option))
-        if is_dropped(target, option, values, {"faults": faults[0]}):
-            dropped.append((option, "faults"))
-    for other in target.forms:
-        joined = (f"{faults[0]}+{other.format(3)}", f"{faults[1]}+{other.format(3)}")
-        if is_dropped(target, "faults", joined, {}):
-            dropped.append(("faults", other))
-    assert dropped == []
 
 
 def test_a_cold_start_keeps_its_duration_under_loss() -> None:

@@ -3,12 +3,10 @@
 import shutil
 
 import pytest
-from msgspec.structs import replace
 
 from bench.errors import BadInputError
-from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.profiles import PROFILES, read_profile
-from bench.runs.settings import choose_settings
+from bench.runs.settings import choose_settings, make_settings
 from tests import ROOT
 
 LCR = f"{ROOT}/bench/docs/programs/lcr.py:LCR"
@@ -67,12 +65,6 @@ def test_a_parameter_replaces_only_its_own_value():
     assert grid.parameters == {"raft": {"check_quorum": "on", "pre_vote": "on", "heartbeat": "2"}}
 
 
-def test_no_trial_runs_twice():
-    schedule = Schedule(choose_settings({}, "default"), {})
-    trials = [(it.engine, replace(it.scenario, horizon=0)) for it in schedule]
-    assert len({repr(trial) for trial in trials}) == len(trials)
-
-
 def test_fewer_trials_must_name_an_algorithm(tmp_path):
     path = tmp_path / "mine.toml"
     path.write_text('algorithms = "bully"\nfewer_trials = { bulyl = 2 }\n')
@@ -97,3 +89,11 @@ def test_a_further_grid_that_is_impossible_by_itself_is_refused(tmp_path):
 def test_links_that_are_slower_than_the_profiles_delta_get_a_warning(capsys, latency, warns):
     choose_settings({"latency": latency, "nodes": "4"}, "default")
     assert ("δ is 150ms; --delta sets another" in capsys.readouterr().err) == warns
+
+
+@pytest.mark.parametrize("profile", ["quick", "default", "full", "faults"])
+def test_profiles_are_good_settings(profile: str) -> None:
+    settings = make_settings(read_profile(profile), profile)
+    assert {"bully", "ring", "lamport", "chang_roberts", "randomized", "raft"} <= set(settings.names)
+    with pytest.raises(BadInputError):
+        make_settings(read_profile(profile) | {"nodes": "0"}, profile)

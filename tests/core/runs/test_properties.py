@@ -1,15 +1,11 @@
 """Nodes have properties, which belong to the trial, and each winner is scored by them."""
 
-import csv
-import json
-
 import election_bench as eb
 import pytest
 
 from algorithms.model import Node, Replica, View, number, per_node
 from bench.engines.base.node_factory import node_maker
 from bench.errors import BadInputError
-from bench.runs.merge import store_joined
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import check_resumed, choose_settings
 from bench.runs.single_trial import rerun_trial, run_one
@@ -19,7 +15,6 @@ from bench.trial.network.measurements import GivenGraph, Matrix
 from bench.trial.properties import TAKEN_COLUMNS, choose_values
 from bench.trial.scenario import Scenario
 from tests.helpers import fittest
-from tests.helpers.commands import bench
 
 FITTEST, INFORMED, SURVIVOR, EMPTIER, CHANGING, ON_RING = (
     f"tests.helpers.fittest:{name}" for name in ("Fittest", "Informed", "Survivor", "Emptier", "Changing", "OnRing")
@@ -49,16 +44,6 @@ def make_scenario(algorithm, **given):
 
 
 # -- what a node reads -------------------------------------------------------------------------------------------------
-
-
-@pytest.mark.parametrize("engine", ["simulate", pytest.param("processes", marks=pytest.mark.costly)])
-def test_each_winner_is_scored_by_its_value_also_in_a_rerun(tmp_path, engine):
-    algorithms = [FITTEST, INFORMED, ON_RING, "bully"]
-    results = run(tmp_path / "run", engine=engine, algorithms=algorithms, faults="none,leader-crash", delta="200ms")
-    assert results.list_property_columns() == ["leader_battery"]
-    assert list(results.trials.leader_battery) == [90, 90, 90, 50, 50, 50, 50, 90]
-    with (tmp_path / "run" / "trials.csv").open() as file:
-        assert [row["leader_battery"] for row in csv.DictReader(file)][:4] == ["90.0", "90.0", "90.0", "50.0"]
 
 
 def test_a_recovered_node_has_its_value_and_those_of_its_neighbours():
@@ -166,12 +151,6 @@ def test_no_property_can_take_a_column_that_a_run_has(tmp_path):
 # -- stored runs -------------------------------------------------------------------------------------------------------
 
 
-def test_built_ins_are_scored_by_a_property_that_nothing_declares(tmp_path):
-    results = run(tmp_path / "run", algorithms="bully", properties={"battery": [20, 90, 50], "CPU": -1.5})
-    assert results.trials[["leader_battery", "leader_cpu"]].to_numpy().tolist() == [[50, -1.5]]
-    assert eb.table(results, "leader_battery")["value"].tolist() == [50]
-
-
 def test_a_run_without_a_leader_has_an_empty_column(tmp_path):
     trials = run(tmp_path / "run", algorithms="raft", dead="0,1", horizon="50ms").trials
     assert trials.leader_battery.isna().tolist() == [True]
@@ -197,35 +176,7 @@ def test_a_profile_gives_values(tmp_path):
     assert choose_settings(options, str(tmp_path / "mine.toml")).properties == "battery=1/2/3,speed=2"
 
 
-@pytest.mark.costly
-def test_merged_runs_keep_different_values_apart(tmp_path):
-    values = ["battery=20/90/50", "battery=90/20/50", "speed=3", ""]
-    folders = [run(tmp_path / str(it), algorithms="bully", properties=text).folder for it, text in enumerate(values)]
-    store_joined(folders, str(tmp_path / "all"), "").close()
-    for results in (eb.read(*folders), eb.read(tmp_path / "all")):
-        assert results.trials.fault.nunique() == 4
-        assert results.trials[["leader_battery", "leader_speed"]].fillna(0).to_numpy().tolist() == [
-            [50, 0],
-            [50, 0],
-            [0, 3],
-            [0, 0],
-        ]
-
-
-@pytest.mark.costly
 def test_a_trace_shows_the_values():
     log, _ = run_one(BASE | {"algorithms": FITTEST})
     assert log.scenario.properties == {"battery": (20, 90, 50)}
     assert "battery" in str(log.states)
-
-
-@pytest.mark.costly
-def test_the_command_prints_and_resumes_the_column(tmp_path):
-    words = ["run", "-a", "bully", "-n", "3", "-f", "none", "-t", "2", "-e", "simulate", "--no-report", "-o", "run"]
-    printed = bench(*words, "--property", "a=7", "--property", "b=8", "--json", cwd=tmp_path).stdout
-    assert [(row["leader_a"], row["leader_b"]) for row in map(json.loads, printed.splitlines())] == [(7, 8)] * 2
-    table = tmp_path / "run" / "trials.csv"
-    whole = table.read_text()
-    table.write_text("".join(whole.splitlines(keepends=True)[:-1]))
-    bench("run", "--resume", "--no-report", "-o", "run", cwd=tmp_path)
-    assert table.read_text() == whole

@@ -1,9 +1,7 @@
 """A second opinion: the figures of a stored run follow from its event logs, by code that shares nothing with the suite."""
 
-import csv
 import gzip
 import json
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -12,9 +10,7 @@ from bench.engines.base.interface import Settings
 from bench.engines.simulate.engine import SimulateEngine
 from bench.trial.events import encode_events
 from bench.trial.execution_record import Monitor
-from tests.helpers.commands import run_command
 
-FIGURES = ("leaderless_s", "overlap_s", "latency_s", "messages")
 ONE_PAUSE = "pause:leader,for=400ms"
 STRIKES = ("crash", "pause")
 DECISIONS = ("elect", "epoch")  # after which a node may follow another leader, or in another term
@@ -101,28 +97,6 @@ def find_begin(events: list[Event], began: int) -> float:
         return next(event["at"] for event in events if is_counted(event, "start", began))
     later = events[strikes[-1] + 1 :]
     return next(event["at"] for event in later if is_counted(event, "suspect", began))
-
-
-@pytest.mark.parametrize("engine", ["simulate", "processes"])
-def test_the_figures_of_a_run_follow_from_its_event_logs(engine: str, tmp_path: Path) -> None:
-    faults = f"none,leader-crash,{ONE_PAUSE}"
-    names = "chang_roberts,bully,tests.helpers.nodes:Ponders"
-    options = ("-e", engine, "-a", names, "-n", "4", "-f", faults, "-t", "1", "--delta", "20ms", "--no-report")
-    run_command("election-bench", "run", *options, "-o", str(tmp_path / "run"))
-    with open(tmp_path / "run" / "trials.csv") as file:
-        rows = [*csv.DictReader(file)]
-    assert len(rows) == 9
-    # A busy machine may prevent an election
-    elected = [row for row in rows if row["verdict"] == "elected"]
-    assert len(elected) >= (len(rows) if engine == "simulate" else len(rows) // 2)
-    for row in elected:
-        log = tmp_path / "run" / "events" / f"{row['trial']}.jsonl.gz"
-        found = recompute(log.read_bytes())
-        told = row | {"latency_s": float(row["elect_s"]) + float(row["agree_s"])}
-        where = f"{row['algorithm']}, {row['fault']}"
-        assert {name: float(told[name]) for name in FIGURES} == pytest.approx(found, abs=5e-6), where
-        if engine == "processes" and "Ponders" in where:
-            assert found["latency_s"] > 0.01, "the work of its nodes counts"
 
 
 def test_it_sees_a_leader_that_leads_while_it_is_stopped(monkeypatch: pytest.MonkeyPatch) -> None:

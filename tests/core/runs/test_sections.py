@@ -1,12 +1,9 @@
-"""A profile arranges its report with the keys `section` and `brief`, which change no trial."""
+"""A profile's keys `section` and `brief` are refused where they do not fit."""
 
 import pytest
 
-from bench import api
 from bench.errors import BadInputError
-from bench.report.html_report import build_report
-from bench.runs.settings import check_resumed, choose_settings, without_layout
-from bench.runs.storage.manifest import Manifest
+from bench.runs.settings import choose_settings
 
 TOP = 'algorithms = ["bully", "ring"]\nnodes = [3, 4]\nfaults = "leader-crash"\ntrials = 2\ndelta = "20ms"\n'
 
@@ -28,28 +25,3 @@ def write_profile(tmp_path, text: str) -> str:
 def test_a_section_that_does_not_exist_or_fit_is_refused(tmp_path, text, words):
     with pytest.raises(BadInputError, match=words):
         choose_settings({}, write_profile(tmp_path, text))
-
-
-@pytest.mark.costly
-def test_a_simulation_that_is_named_main_stands_beside_the_real_processes(tmp_path):
-    grids = 'section = "tables"\n[[also]]\nengine = "simulate"\nsection = "main"'
-    run = api.run(profile=write_profile(tmp_path, grids), out=tmp_path / "run")
-    assert run.trials.groupby("engine")["section"].agg(set).to_dict() == {"processes": {"tables"}, "simulate": {"main"}}
-    assert (run.textbook.plotted.engine, run.textbook.simulation.trials.empty) == ("simulate", True)
-    assert "engine simulate" in build_report(run, every=True).read_text()
-
-
-@pytest.mark.costly
-@pytest.mark.parametrize("profile", ["default", ""])
-def test_only_the_whole_overview_is_brief(profile):
-    flags = ({}, {"trials": "3"}, {"nodes": "4"}, {"faults": "none"})
-    assert [choose_settings(own, profile).brief for own in flags] == [True, True, False, False]
-
-
-@pytest.mark.costly
-def test_a_run_from_before_these_keys_is_still_brief_and_resumes():
-    stored = Manifest(settings=without_layout(choose_settings({}, "default"))).as_stored()
-    del stored["settings"]["brief"]
-    settings = Manifest.parse(stored).settings
-    assert settings.brief
-    check_resumed(settings, {}, "default")

@@ -15,7 +15,8 @@ from bench.runs.profiles import PROFILE_KEYS, check_profile_table, read_profile
 from bench.runs.settings import check_resumed, choose_settings, make_settings, settings_of
 from bench.runs.storage.manifest import Manifest
 from tests import ROOT
-from tests.helpers.commands import bench
+from tests.helpers.cli_runner import succeed
+from tests.helpers.in_process import refusal
 
 
 def test_names_are_found_in_any_spelling_that_can_mean_one_thing():
@@ -27,7 +28,7 @@ def test_names_are_found_in_any_spelling_that_can_mean_one_thing():
 def test_every_command_takes_all_algorithms_by_one_word():
     assert make_settings({"algorithms": "all,redis-lock,bully", "nodes": "4"}, "").names == (*ALGORITHMS, "redis-lock")
     assert regress.read_names("Chang-Roberts, all")[:2] == ("chang_roberts", "bully")
-    assert bench("verify", "-a", "all", "-n", "0", code=2).stderr.startswith("election-bench: --nodes: ")
+    assert refusal("verify", "-a", "all", "-n", "0").startswith("--nodes: ")
 
 
 @pytest.mark.parametrize(
@@ -69,7 +70,7 @@ def test_a_zero_is_not_nothing():
 
 def test_lists_given_several_times_are_joined():
     words = ("run", "-a", "bully", "-a", "ring", "-n", "3", "-n", "4", "-f", "none", "-e", "simulate", "--dry-run")
-    assert bench(*words, "-t", "2").stdout.startswith("8 trials")
+    assert succeed(*words, "-t", "2").stdout.startswith("8 trials")
 
 
 def test_a_file_is_one_algorithm_however_its_path_is_typed(tmp_path, monkeypatch):

@@ -4,8 +4,6 @@ import subprocess
 import sys
 from pathlib import Path
 
-import pytest
-
 PROGRAM = """\
 import election_bench, election_bench.trial.row, bench.engines.base.fault_injector
 import bench.engines.director
@@ -20,7 +18,6 @@ Results.at, Results.here, __import__("inspect").stack()
 """
 
 
-@pytest.mark.costly
 def test_each_old_import_warns_once_and_no_public_name_does(tmp_path: Path) -> None:
     program = tmp_path / "old.py"
     program.write_text(PROGRAM)

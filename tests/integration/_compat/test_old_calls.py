@@ -92,7 +92,6 @@ def list_failures(functions):
     return failures
 
 
-@pytest.mark.essential
 def test_every_old_function_takes_its_old_arguments():
     possible = [old for old in OLD_PARAMETERS if not RULES.get(old, "").startswith(IMPOSSIBLE)]
     assert len(possible) > 1700
@@ -178,7 +177,6 @@ def test_a_wrapped_function_warns_of_an_old_call_and_keeps_its_own_errors(monkey
     assert calls == [4, "text"]
 
 
-@pytest.mark.costly
 def test_todays_code_loads_no_adapter_and_a_node_no_wrapper(tmp_path):
     code = """
 import sys, bench.engines.processes.control.launcher

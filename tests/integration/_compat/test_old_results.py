@@ -55,7 +55,6 @@ def test_a_baseline_keeps_the_counts_of_other_algorithms(tmp_path):
     assert old("checks.renewal:find_worse")({"a": 4, "b": 3}, counts={"a": 5, "b": 3}) == ["a: 4 -> 5, +25.0 %"]
 
 
-@pytest.mark.costly
 def test_verify_returns_exit_codes(tmp_path):
     (tmp_path / "lead.py").write_text(ALL_LEAD)
     wrong = f"{tmp_path}/lead.py:AllLead"

@@ -11,6 +11,7 @@ from bench.report.diff.comparison import Difference
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.storage.reader import read_rows
 from tests import ROOT
+from tests.helpers.cli_runner import succeed
 from tests.helpers.commands import bench
 
 STORED = ROOT / "tests" / "stored_runs" / "old_rules"
@@ -24,8 +25,13 @@ SIMULATED = LINKS | {
 }
 
 
-@pytest.mark.costly
-def test_a_resumed_run_keeps_its_rules(tmp_path):
+@pytest.fixture(scope="module")
+def today(tmp_path_factory):
+    """The stored simulation, run by today's rules."""
+    return api.run(**SIMULATED, out=tmp_path_factory.mktemp("rules") / "today").folder
+
+
+def test_a_resumed_run_keeps_its_rules(today, tmp_path):
     run = shutil.copytree(STORED / "simulated", tmp_path / "run")
     header, first, *_ = (run / "trials.csv").read_bytes().splitlines(keepends=True)
     (run / "trials.csv").write_bytes(header + first)
@@ -35,13 +41,12 @@ def test_a_resumed_run_keeps_its_rules(tmp_path):
         return [(it.messages, it.detector_messages, it.detect_s, it.elect_s, it.failover_s) for it in read_rows(folder)]
 
     assert measure(run) == measure(STORED / "simulated")
-    assert measure(run) != measure(api.run(**SIMULATED, out=tmp_path / "today").folder)
+    assert measure(run) != measure(today)
 
 
-@pytest.mark.costly
 def test_each_stored_trial_replays():
     for row in read_rows(STORED / "simulated"):
-        assert "(stored:" not in bench("replay", str(STORED / "simulated"), str(row.trial)).stdout
+        assert "(stored:" not in succeed("replay", str(STORED / "simulated"), str(row.trial)).stdout
 
 
 def test_a_delay_that_was_stored_as_a_fault_stays_in_the_fault_of_its_trials():
@@ -51,22 +56,18 @@ def test_a_delay_that_was_stored_as_a_fault_stays_in_the_fault_of_its_trials():
     assert (scenario.fault, scenario.latency) == ("delay:20ms", "")
 
 
-@pytest.mark.costly
-def test_compare_does_not_blame_an_algorithm_for_a_change_of_the_suite(tmp_path):
-    today = api.run(**SIMULATED, out=tmp_path / "today").folder
+def test_compare_does_not_blame_an_algorithm_for_a_change_of_the_suite(today):
     verdicts = {it.verdict for it in compare_runs(STORED / "simulated", today).changes}
     assert Difference.CHANGED in verdicts
     assert verdicts.isdisjoint({Difference.WORSE, Difference.BETTER})
-    assert "the suite itself has changed" in bench("compare", str(STORED / "simulated"), str(today)).stdout
+    assert "the suite itself has changed" in succeed("compare", str(STORED / "simulated"), str(today)).stdout
 
 
-@pytest.mark.costly
 def test_compare_pairs_a_delay_that_was_a_fault_with_the_condition(tmp_path):
     today = api.run(**LINKS, algorithms="ring", nodes=3, faults="none,leader-crash", out=tmp_path / "today").folder
-    assert "4 compared, none differs" in bench("compare", str(STORED / "delayed"), str(today)).stdout
+    assert "4 compared, none differs" in succeed("compare", str(STORED / "delayed"), str(today)).stdout
 
 
-@pytest.mark.costly
 @pytest.mark.parametrize(("copies", "code", "verdict"), [(1, 0, "PASS"), (2, 1, "FAIL")])
 def test_an_old_baseline_passes_unchanged_code_and_fails_a_doubled_send(tmp_path, copies, code, verdict):
     send = "            self.send(NEXT, Leader(self.id))\n"

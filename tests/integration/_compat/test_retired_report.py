@@ -20,7 +20,6 @@ from tests.helpers.fake_system_runs import results_of, timed
 from tests.helpers.written_runs import plain, run_of, system_trials, trials
 
 
-@pytest.mark.costly
 def test_the_retired_answers_rankings_and_tables(tmp_path):
     fast, slow = timed("bully", (5.0, 6, 7, 8, 9), messages=9), timed("ring", (50.0, 51, 52, 53, 54))
     book = results_of(tmp_path / "r", slow, fast, [noticed(0, fault=PAUSE, overlap_s=0.3)]).textbook
@@ -35,7 +34,6 @@ def test_the_retired_answers_rankings_and_tables(tmp_path):
     assert "Bully & 5/5 & 9 &" in write_algorithms(list_algorithms(book))["8"]
 
 
-@pytest.mark.costly
 def test_the_retired_functions_read_a_run_of_today(tmp_path):
     faults = "none,leader-crash,delay:1ms,delay:5ms,delay:10ms"
     run = election_bench.run(
@@ -56,7 +54,6 @@ def test_the_retired_functions_read_a_run_of_today(tmp_path):
         assert "at n = 4" in describe(book, "none")
 
 
-@pytest.mark.costly
 @pytest.mark.parametrize("fault", [PAUSE, "strike:pause,at=1s,for=600ms"])
 def test_split_brain_in_a_minority_of_trials_shows_as_in_the_table(tmp_path, fault):
     overlaps = (0, 0, 0, 0.2, 0.4)
@@ -69,7 +66,6 @@ def test_split_brain_in_a_minority_of_trials_shows_as_in_the_table(tmp_path, fau
     assert (row.flaw, row.sound, row.time.ranked) == ("split brain in 2 of 5", 3, False)
 
 
-@pytest.mark.costly
 @pytest.mark.parametrize(
     ("bully_ms", "verdict"),
     [((20.0, 21, 22, 23, 24), "confirmed"), ((6.0, 7, 8, 9, 10), "refuted"), ((20.0, 21), "not measured")],

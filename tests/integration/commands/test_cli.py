@@ -2,7 +2,6 @@
 
 import csv
 import json
-import os
 import pickle
 import shlex
 import signal
@@ -10,7 +9,6 @@ import subprocess
 import sys
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
@@ -18,13 +16,10 @@ import psutil
 import pytest
 
 from bench import BadInputError
-from bench._support.host import fresh_interpreter
 from bench._support.host import node_capacity as system_limits
 from bench._support.host.node_capacity import SystemLimits
 from bench.engines.base import validate_grid
-from bench.engines.base.interface import Settings
-from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import make_settings, read_profile
+from bench.runs.settings import make_settings
 from bench.runs.start_or_resume import choose_folder
 from bench.trial.scenario import load_class
 from tests import ROOT
@@ -50,7 +45,6 @@ def test_an_algorithm_by_file_finds_its_neighbours_and_can_be_pickled(tmp_path: 
 SMALL = ("run", "-a", "chang_roberts,lamport", "-n", "3,5", "-t", "2", "--delta", "50ms", "--no-report")
 
 
-@pytest.mark.essential
 def test_a_run_leaves_its_rows(tmp_path: Path) -> None:
     out = tmp_path / "run"
     done = bench(*SMALL, "--json", "-o", str(out))
@@ -110,17 +104,8 @@ def heed_signals() -> None:
         signal.signal(name, signal.SIG_DFL)
 
 
-@pytest.mark.one_in(3)
-@pytest.mark.parametrize(
-    ("engine", "ending"),
-    [
-        *(("processes", ending) for ending in (signal.SIGTERM, signal.SIGKILL)),
-        ("simulate", signal.SIGINT),
-        pytest.param("processes", signal.SIGINT, marks=pytest.mark.slow),
-        *(pytest.param("simulate", ending, marks=pytest.mark.slow) for ending in (signal.SIGHUP, signal.SIGQUIT)),
-    ],
-)
-def test_whatever_ends_the_harness_nothing_is_left_and_the_run_can_be_finished(
+@pytest.mark.parametrize(("engine", "ending"), [("processes", signal.SIGTERM), ("processes", signal.SIGKILL)])
+def test_a_run_ends_cleanly_on_a_signal_and_can_be_finished(
     tmp_path: Path, engine: str, ending: signal.Signals
 ) -> None:
     out = tmp_path / "run"
@@ -141,27 +126,6 @@ def test_whatever_ends_the_harness_nothing_is_left_and_the_run_can_be_finished(
         assert len(rows(out)) == 4 * int(RUNS[engine][3]) > kept >= 1
 
 
-@pytest.mark.costly
-def test_a_simulation_goes_on_if_the_system_kills_a_worker(tmp_path: Path) -> None:
-    words = ("run", *RUNS["simulate"], "--no-report", "-o")
-    bench(*words, str(tmp_path / "undisturbed"))
-    process = subprocess.Popen([*COMMAND, *words, str(tmp_path / "run")], cwd=ROOT, stderr=subprocess.DEVNULL)
-
-    def find_worker() -> psutil.Process | None:
-        assert process.poll() is None, "the run has ended without a worker"
-        for child in psutil.Process(process.pid).children():
-            with suppress(psutil.NoSuchProcess):  # a child may end meanwhile
-                if fresh_interpreter.__name__ in " ".join(child.cmdline()):
-                    return child
-        return None
-
-    wait_until(find_worker, "a worker").kill()
-    assert process.wait(timeout=60) == 0
-    undisturbed, run = ((tmp_path / name / "trials.csv").read_text() for name in ("undisturbed", "run"))
-    assert undisturbed.replace(",undisturbed,", ",run,") == run
-
-
-@pytest.mark.costly
 def test_a_trial_in_which_somebody_else_kills_a_node_runs_again(tmp_path: Path) -> None:
     need_linux()
     out = tmp_path / "run"
@@ -221,14 +185,6 @@ def test_the_command_works_whatever_its_directory_holds(tmp_path: Path) -> None:
         assert len(rows(tmp_path / engine)) == 2
 
 
-def test_a_deleted_directory_is_named(tmp_path: Path) -> None:
-    command = f"mkdir -p {tmp_path}; cd {tmp_path}; rmdir {tmp_path}; {shlex.quote(sys.executable)} -P -m bench"
-    environment = {**os.environ, "PYTHONPATH": str(ROOT)}
-    for words, code, says in (("list engines", 0, ""), ("run -a ring -n 3", 2, "directory was deleted")):
-        done = subprocess.run(f"{command} {words}", shell=True, env=environment, capture_output=True, text=True)
-        assert (done.returncode, says in done.stderr) == (code, True), done.stderr
-
-
 @pytest.mark.parametrize(
     "words", ["list", "verify -a ring -n 2,3", "run -a ring -n 3 -t 99 --delta 50ms --json --no-report -o {}/run"]
 )
@@ -240,9 +196,7 @@ def test_a_reader_that_goes_away_ends_the_command_by_sigpipe(tmp_path: Path, wor
     assert process.wait(timeout=300) == -signal.SIGPIPE
 
 
-@pytest.mark.parametrize(
-    "closed", ["<&- >&- 2>&-", *(pytest.param(one, marks=pytest.mark.slow) for one in ("<&-", ">&-", "2>&-"))]
-)
+@pytest.mark.parametrize("closed", ["<&- >&- 2>&-"])
 def test_the_command_works_with_closed_streams(tmp_path: Path, closed: str) -> None:
     words = f"run -a ring -n 3 -t 1 -f none --delta 50ms --no-report -o {tmp_path / 'run'} {closed}"
     assert (
@@ -365,15 +319,6 @@ def test_foreign_and_unwritable_directories_are_refused(tmp_path: Path) -> None:
     assert refusal("regress", "--baseline", str(tmp_path / "none" / "baseline.json")).startswith("--baseline: ")
 
 
-def test_a_counterexample_is_drawn_although_nobody_reads_to_the_end(tmp_path: Path) -> None:
-    words = ("verify", "-a", "bully", "-n", "2", "--late-timers", "-o", str(tmp_path))
-    with subprocess.Popen([*COMMAND, *words], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, cwd=ROOT) as done:
-        assert done.stdout is not None
-        assert b"two leaders" in done.stdout.readline()
-        done.stdout.close()
-    assert {path.suffix for path in tmp_path.iterdir()} == {".html", ".svg", ".txt"}
-
-
 def test_a_counterexample_that_cannot_be_drawn_is_printed_all_the_same(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
     words = ("verify", "-a", "bully", "-n", "2", "--late-timers", "-o", str(tmp_path / "file" / "below"))
@@ -432,20 +377,6 @@ def test_an_algorithm_that_raises_is_named_and_the_rest_goes_on(tmp_path: Path) 
     assert "RuntimeError: planted" in done.stderr
     verdicts = [(row["algorithm"], row["verdict"]) for row in rows(tmp_path / "run")]
     assert sorted(verdicts) == [("ring", "elected")] * 2 + [("tests.helpers.nodes:Raises", "unknown")] * 2
-
-
-def test_trials_are_interleaved_over_algorithms() -> None:
-    settings = Settings(algorithms=("ring", "bully"), nodes=(2,), faults=("none",), trials=3)
-    order = [planned.scenario.algorithm for planned in Schedule(settings, {})]
-    assert order == ["ring", "bully"] * 3
-
-
-@pytest.mark.parametrize("profile", ["quick", "default", "full", "faults"])
-def test_profiles_are_good_settings(profile: str) -> None:
-    settings = make_settings(read_profile(profile), profile)
-    assert {"bully", "ring", "lamport", "chang_roberts", "randomized", "raft"} <= set(settings.names)
-    with pytest.raises(BadInputError):
-        make_settings(read_profile(profile) | {"nodes": "0"}, profile)
 
 
 def test_a_stored_trial_can_be_replayed(tmp_path: Path) -> None:

@@ -19,6 +19,7 @@ from bench.runs.plan.duration_estimate import Estimate, read_pace
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import make_settings
 from tests import ROOT
+from tests.helpers.cli_runner import succeed
 from tests.helpers.commands import COMMAND, bench
 
 RUN = ("run", "-a", "bully,chang_roberts", "-n", "3,6", "-t", "3", "-e", "simulate", "-o")
@@ -71,9 +72,9 @@ def test_in_a_pipe_it_is_plain_and_short(tmp_path: Path) -> None:
     assert re.search(SUMMARY, done.stdout)
 
 
-@pytest.mark.costly
+@pytest.mark.usefixtures("no_figures")
 def test_a_piped_summary_has_no_trailing_blanks(tmp_path: Path) -> None:
-    done = bench(*RUN, str(tmp_path / "run"))
+    done = succeed(*RUN, str(tmp_path / "run"))
     assert "Uniqueness" in done.stdout
     assert " \n" not in done.stdout
 

@@ -124,7 +124,6 @@ def test_a_comma_in_a_path_does_not_split_a_list(tmp_path: Path, words: list[str
     assert split_list(",".join(words)) == words
 
 
-@pytest.mark.costly
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
 def test_a_file_below_a_comma_runs(tmp_path: Path, encoding: str) -> None:
     file = tmp_path / "Doe, J" / "mine.py"

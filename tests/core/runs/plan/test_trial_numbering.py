@@ -1,4 +1,4 @@
-"""The trials of a run: a run in which none is possible does not begin."""
+"""The trials of a run: their order, and a run in which none is possible does not begin."""
 
 from pathlib import Path
 
@@ -6,6 +6,8 @@ import pytest
 
 from bench import BadInputError
 from bench.api import run
+from bench.engines.base.interface import Settings
+from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import choose_settings
 
 
@@ -16,3 +18,9 @@ def test_a_run_of_which_nothing_can_run_is_bad_input(tmp_path: Path, monkeypatch
         run(algorithms="redis-lock", out="out")
     assert list(tmp_path.iterdir()) == []
     assert choose_settings({"algorithms": "redis-lock,bully"}, "").names == ("bully", "redis-lock")
+
+
+def test_trials_are_interleaved_over_algorithms() -> None:
+    settings = Settings(algorithms=("ring", "bully"), nodes=(2,), faults=("none",), trials=3)
+    order = [planned.scenario.algorithm for planned in Schedule(settings, {})]
+    assert order == ["ring", "bully"] * 3

@@ -10,8 +10,6 @@ from bench.runs.storage.reader import read_manifest
 from bench.runs.storage.writer import Run
 from tests.helpers.fake_runs import make_trial, read, write_run
 
-pytestmark = pytest.mark.quick
-
 
 def test_keys_of_a_user_or_a_later_version_survive_a_resume(tmp_path):
     folder = write_run(tmp_path / "run", [make_trial(0)], note={"rack": 7}, other_load=0.0)

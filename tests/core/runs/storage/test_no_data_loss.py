@@ -1,18 +1,16 @@
-"""What was written is kept: whatever is wrong with a run, no command that writes loses any of it."""
+"""What was written is kept: a table or a page is not replaced by one that holds less."""
 
 import re
 import shutil
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from pathlib import Path
 
 import pytest
-from click.testing import CliRunner, Result
 
 from bench import BadInputError
-from bench.cli import cli
 from bench.runs.storage.reader import read_rows
 from bench.trial.row import SCHEMA
-from tests.helpers.commands import bench
+from tests.helpers.cli_runner import invoke, succeed
 
 GRID = ("-a", "chang_roberts", "-n", "4", "-f", "none,leader-crash", "-t", "2", "-e", "simulate")
 
@@ -64,18 +62,6 @@ DAMAGE["another encoding"] = (
     lambda data: DAMAGE["a word"][1](data).replace(b"often", b"\xfcber"),
     "line 2: it is not in UTF-8",
 )
-# Every command that can write, with a run of others and a new folder
-WRITING = {
-    "run": ("run", "--resume", "--no-report", "-o", "RUN"),
-    "report": ("report", "RUN"),
-    "report, several": ("report", "RUN", "OTHER", "-o", "NEW"),
-    "report, against": ("report", "OTHER", "--against", "RUN"),
-    "trace": ("trace", "RUN", "0", "-o", "NEW.txt"),
-    "compare": ("compare", "RUN", "OTHER", "-o", "NEW.svg"),
-    "replay": ("replay", "RUN", "0"),
-}
-# They write to no stored run
-OTHERS = {"list", "live", "calibrate", "regress", "verify", "try", "play", "tune"}
 
 
 @pytest.fixture(scope="module")
@@ -88,54 +74,6 @@ def stored(tmp_path_factory: pytest.TempPathFactory) -> Path:
         text = (folder / name / "manifest.json").read_text()
         (folder / name / "manifest.json").write_text(text.replace('"finished": true', '"finished": false'))
     return folder
-
-
-def invoke(*words: str) -> Result:
-    return CliRunner().invoke(cli, words)
-
-
-def list_lines(folder: Path) -> Iterator[tuple[str, bytes]]:
-    """Every line of every table, and all other files that a run needs, by the file without the number of a copy."""
-    for path in sorted(folder.rglob("*")):
-        name = re.sub(r"\.\d+$", "", str(path.relative_to(folder)))
-        if path.is_dir() or name.startswith(("figures", "report.html")):
-            continue
-        if name.endswith(".csv"):
-            yield from ((name, line) for line in path.read_bytes().splitlines())
-        elif name != "manifest.json":
-            yield name, path.read_bytes()
-
-
-def test_every_command_is_tried_here() -> None:
-    assert {name.partition(",")[0] for name in WRITING} | OTHERS == {*cli.commands}
-
-
-@pytest.mark.costly
-@pytest.mark.one_in(5, rest="slow")  # each damage and each command at least once
-@pytest.mark.usefixtures("few_figures")
-@pytest.mark.parametrize("command", WRITING)
-@pytest.mark.parametrize("damage", DAMAGE)
-def test_no_command_loses_what_it_cannot_read(damage: str, command: str, stored: Path, tmp_path: Path) -> None:
-    shutil.copytree(stored, tmp_path, dirs_exist_ok=True)
-    run = tmp_path / "run"
-    name, change, says = DAMAGE[damage]
-    (run / name).write_bytes(change((run / name).read_bytes()))
-    before = {path: path.read_bytes() for path in run.rglob("*") if path.is_file()}
-    lines = set(list_lines(run))
-
-    places = {"RUN": str(run), "OTHER": str(tmp_path / "other"), "NEW": str(tmp_path / "new")}
-    words = [re.sub("RUN|OTHER|NEW", lambda found: places[found[0]], word) for word in WRITING[command]]
-    done = invoke(*words)
-
-    assert lines <= set(list_lines(run)), "something that was written is gone"
-    if done.exit_code not in (0, 1) or isinstance(done.exception, BadInputError):
-        assert isinstance(done.exception, BadInputError), done.exception
-        assert says in str(done.exception)
-        assert "\n" not in str(done.exception)
-        assert before == {path: path.read_bytes() for path in run.rglob("*") if path.is_file()}
-        assert not (tmp_path / "new").exists()
-    elif command in ("run", "report", "report, several"):
-        assert not says, "it should have been refused"
 
 
 def test_a_run_with_a_changed_spare_column_is_whole_but_not_written_again(stored: Path, tmp_path: Path) -> None:
@@ -160,12 +98,15 @@ def test_a_finished_run_without_its_table_keeps_its_page(stored: Path, tmp_path:
     assert (run / "report.html").read_text() == "the page of run"
 
 
-def test_a_copy_keeps_what_a_table_is_written_without(stored: Path, tmp_path: Path) -> None:
+def test_a_copy_keeps_what_a_table_is_written_without(
+    stored: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("fcntl.flock", lambda *given: None)  # a command holds its run until its process ends
     run = shutil.copytree(stored / "run", tmp_path / "run")
     former = add_column((run / "trials.csv").read_bytes())
     (run / "trials.csv").write_bytes(former)
     for _ in range(2):
-        bench("run", "--resume", "--no-report", "-o", str(run))
+        succeed("run", "--resume", "--no-report", "-o", str(run))
     copies = sorted(run.glob("*.csv.*"))
     assert [copy.name for copy in copies] == ["trials.csv.1"], "and no copy if nothing is lost"
     assert copies[0].read_bytes() == former

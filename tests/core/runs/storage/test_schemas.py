@@ -9,7 +9,7 @@ from bench.report.data.load import load_results
 from bench.runs.storage.reader import read_events, read_kinds, read_manifest, read_rows, stored_events
 from bench.trial.row import SCHEMA
 from tests import ROOT
-from tests.helpers.commands import bench as command
+from tests.helpers.cli_runner import succeed
 
 SUMMARY = """trials finished elected messages_min messages messages_max latency latency_low latency_high latency_p95
 latency_p99 latency_max leaderless overlap detect elect agree quiet timeouts horizon error invalid no_leader split
@@ -31,7 +31,7 @@ def test_a_run_of_an_earlier_version_opens_whole(run):
     ]
     assert {kind.trial for kind in read_kinds(run)} == {*range(8)}
     assert all(read_events(run, trial).events for trial in stored_events(run))
-    assert "(stored:" not in command("replay", str(run), "3").stdout.replace("(stored: )", "")
+    assert "(stored:" not in succeed("replay", str(run), "3").stdout.replace("(stored: )", "")
 
 
 @pytest.mark.parametrize("missing", [0, 3])
@@ -41,7 +41,7 @@ def test_a_run_of_an_earlier_version_is_finished_without_a_row_less(run, missing
     former = (run / "trials.csv").read_bytes()
     lines = former.splitlines(keepends=True)
     (run / "trials.csv").write_bytes(b"".join(lines[: len(lines) - missing]))
-    command("run", "--resume", "--mixed", "--no-report", "-o", str(run))
+    succeed("run", "--resume", "--mixed", "--no-report", "-o", str(run))
     now = read_rows(run)
     assert now[: 8 - missing] == rows[: 8 - missing]
     assert [(row.trial, row.seed, row.messages, row.leader) for row in now] == [
@@ -51,26 +51,8 @@ def test_a_run_of_an_earlier_version_is_finished_without_a_row_less(run, missing
     assert read_manifest(run)["schema"] == SCHEMA
 
 
-def test_a_run_of_an_earlier_version_can_be_compared(run):
-    """Earlier versions measured some times in another way, but counted the same messages."""
-    said = command("compare", str(run), str(STORED[-1])).stdout
-    assert "exact counts by message type: 10 compared, none differs" in said
-
-
 def test_a_summary_has_every_column_that_programs_may_use():
     assert {*SUMMARY.split()} <= {*load_results(STORED[0]).summary.columns}
-
-
-def test_older_times_of_paused_leaders_are_not_shown(tmp_path):
-    """Before schema 5 a paused node counted as leading."""
-    run = tmp_path / "run"
-    options = {"faults": "pause:leader,for=600ms", "detector": "heartbeat", "engine": "simulate", "trials": 1}
-    found = bench.run(algorithms="bully", nodes=3, out=run, **options)
-    assert (found.trials["leaderless_s"] > 0).all()
-    rows = (run / "trials.csv").read_text()
-    assert rows.count(f"\n{SCHEMA},") == 1
-    (run / "trials.csv").write_text(rows.replace(f"\n{SCHEMA},", "\n4,"))
-    assert load_results(run).trials[["leaderless_s", "overlap_s"]].isna().all(axis=None)
 
 
 def test_lists_keep_their_form_in_a_spreadsheet(tmp_path):

@@ -11,14 +11,14 @@ import bench
 from bench.runs.storage.csv_values import InvalidCellError, parse_cell
 from bench.runs.storage.reader import read_kinds, read_rows
 from bench.runs.storage.writer import Run
-from tests.helpers.commands import bench as command
+from tests.helpers.cli_runner import succeed
 
 
 @pytest.fixture(scope="module")
 def stored(tmp_path_factory):
     folder = tmp_path_factory.mktemp("runs") / "run"
     grid = ("-a", "chang_roberts", "-n", "4", "-f", "none,leader-crash", "-t", "2", "-e", "simulate")
-    command("run", *grid, "--no-report", "-o", str(folder))
+    succeed("run", *grid, "--no-report", "-o", str(folder))
     return folder
 
 
@@ -131,4 +131,4 @@ def test_a_run_is_also_found_by_a_file_in_it(stored):
     whole = bench.read(stored).trials
     for name in ("trials.csv", "manifest.json"):
         assert bench.read(stored / name).trials.equals(whole)
-        assert "elected" in command("replay", str(stored / name), "0").stdout
+        assert "elected" in succeed("replay", str(stored / name), "0").stdout

@@ -32,7 +32,6 @@ def read_all(folder: Path) -> dict[Path, bytes]:
     return {file: file.read_bytes() for file in folder.rglob("*") if file.is_file()}
 
 
-@pytest.mark.costly
 def test_show_runs_the_old_modules_and_changes_nothing(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     commit(tmp_path, "first", PROJECT | {".gitattributes": "proj export-ignore"})
     commit(tmp_path, "twice", {"proj/common.py": TWICE})
@@ -43,7 +42,6 @@ def test_show_runs_the_old_modules_and_changes_nothing(tmp_path: Path, monkeypat
     assert read_all(tmp_path) == before
 
 
-@pytest.mark.costly
 def test_only_a_whole_clone_can_say_that_an_election_is_the_same(tmp_path: Path) -> None:
     commit(tmp_path / "whole", "first", PROJECT)
     assert "the same" in show(tmp_path / "whole")[0]
@@ -52,7 +50,6 @@ def test_only_a_whole_clone_can_say_that_an_election_is_the_same(tmp_path: Path)
     assert "git fetch --unshallow" in show(tmp_path / "shallow")[0]
 
 
-@pytest.mark.costly
 def test_a_submodule_on_the_import_path_is_old_too(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     commit(tmp_path / "lib", "once", {"old_rules.py": ONCE})
     first = commit(tmp_path, "first", {"call.py": CALLER.format("from old_rules import copies")})
@@ -61,7 +58,6 @@ def test_a_submodule_on_the_import_path_is_old_too(tmp_path: Path, monkeypatch: 
     assert count_at(tmp_path / "call.py", first) == 2
 
 
-@pytest.mark.costly
 @pytest.mark.parametrize(
     ("line", "says"),
     [
@@ -95,7 +91,6 @@ def test_renames_are_followed_but_not_copies(tmp_path: Path) -> None:
     assert follow_back(tmp_path, now, revisions[1:2])[revisions[1]] == places[0]
 
 
-@pytest.mark.costly
 def test_a_file_in_git_lfs_has_its_content_or_is_named(tmp_path: Path) -> None:
     oid = sha256(b"3").hexdigest()
     pointer = f"version https://git-lfs.github.com/spec/v1\noid sha256:{oid}\nsize 1\n"

@@ -4,8 +4,6 @@ import pytest
 
 from bench import api
 
-pytestmark = pytest.mark.costly
-
 OWN_HEARTBEATS = """
 from election_bench import Model, Node, Periodic, Pulse
 

@@ -77,7 +77,6 @@ def test_an_older_run_without_checksums_goes_on(own: str, tmp_path: Path) -> Non
     assert "sources" not in msgspec.json.decode((out / "manifest.json").read_bytes())
 
 
-@pytest.mark.costly
 @pytest.mark.parametrize(("edited", "code"), [("other.py", 0), ("mine.py", 2)])
 def test_an_older_run_with_checksums_of_fewer_files_resumes_unless_one_of_them_changed(own, tmp_path, edited, code):
     out = tmp_path / "run"

@@ -28,7 +28,6 @@ FOUND_BY = {
     "raft.py:AloneNeverLeads": "conformance",
     "raft.py:StepsDownForOldTerm": "",
 }
-IN_CI = (("raft.py:QuorumOfConnectedPeers", "verify"),)
 CORRECT = ("bully.py:Correct", "lease.py:Correct", "raft.py:Correct")
 
 
@@ -38,17 +37,12 @@ def test_every_bug_is_listed() -> None:
 
 @pytest.mark.parametrize(
     ("name", "check"),
-    [
-        pytest.param(name, check, marks=pytest.mark.costly if (name, check) in IN_CI else pytest.mark.slow)
-        for name, checks in FOUND_BY.items()
-        for check in checks.split()
-    ],
+    [(name, check) for name, checks in FOUND_BY.items() for check in checks.split()],
 )
 def test_a_known_bug_is_found(name: str, check: str, tmp_path: Path) -> None:
     assert run_check(check, name, tmp_path) == 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("check", CHECKS)
 @pytest.mark.parametrize("name", CORRECT)
 def test_the_correct_version_passes(name: str, check: str, tmp_path: Path) -> None:

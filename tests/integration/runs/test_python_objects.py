@@ -87,7 +87,6 @@ def test_a_single_trial_takes_a_frame():
     assert get_measurement(settings.latency).round_trip_ms == TRIPS
 
 
-@pytest.mark.costly
 def test_a_run_replays_without_its_frame(tmp_path):
     options = {"algorithms": "bully", "nodes": 3, "ids": "ascending", "faults": "none", "trials": 1}
     results = eb.run(**options, engine="simulate", latency=[SQUARE, "5ms"], out=tmp_path / "run")

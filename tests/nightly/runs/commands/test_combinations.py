@@ -14,14 +14,11 @@ from bench.runs.single_trial import run_one
 from bench.trial.faults.catalogue import FAULTS
 from tests.conftest import list_examples
 
-FAST = ("bully", "raft", "flood_max")
+SOME_ALGORITHMS = ("bully", "raft", "flood_max", "ring")
 PLANS = {fault: list_examples(fault)[0] for fault, kind in FAULTS.items() if "algorithms" in kind.applies_to}
 
 
-@pytest.mark.one_in(4)
-@pytest.mark.parametrize(
-    "algorithm", [name if name in FAST else pytest.param(name, marks=pytest.mark.slow) for name in ALGORITHMS]
-)
+@pytest.mark.parametrize("algorithm", ALGORITHMS)
 def test_every_algorithm_meets_every_fault_at_every_size(algorithm):
     ends, kind = Counter(), ALGORITHMS[algorithm].messages[0].__name__
     for n in (1, 2, 5):
@@ -40,9 +37,8 @@ def test_every_algorithm_meets_every_fault_at_every_size(algorithm):
     assert ends["elected"] > 0.8 * ends.total(), ends
 
 
-WITH_DEFAULTS = ("run", "--dry-run", "-a")  # estimates all sizes of the default profile
 COMMANDS = {  # which names each takes
-    WITH_DEFAULTS: known_names(),
+    ("run", "--dry-run", "-a"): known_names(),  # estimates all sizes of the default profile
     ("run", "--dry-run", "-n", "1", "-f", "none", "-a"): known_names(),
     ("run", "--dry-run", "-n", "5", "-e", "simulate", "-a"): known_names(),
     ("trace", "-n", "3", "-e", "simulate", "-a"): [*ALGORITHMS],
@@ -63,15 +59,10 @@ def run_command(*words):
         return 0
 
 
-@pytest.mark.costly
-@pytest.mark.parametrize(
-    "command",
-    [pytest.param(it, marks=pytest.mark.slow) if it == WITH_DEFAULTS else it for it in COMMANDS],
-    ids=" ".join,
-)
+@pytest.mark.parametrize("command", COMMANDS, ids=" ".join)
 def test_every_name_in_every_command_that_takes_one(command, capsys):
     for name in known_names():
-        if name in ALGORITHMS and (name not in COMMANDS[command] or name not in (*FAST, "ring")):
+        if name in ALGORITHMS and (name not in COMMANDS[command] or name not in SOME_ALGORITHMS):
             continue
         if name in COMMANDS[command]:
             assert not run_command(*command, name), name

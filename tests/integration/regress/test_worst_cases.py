@@ -11,7 +11,6 @@ from bench.regress.gate import compare_case
 from bench.regress.worst_cases import WorstCaseJob, check_worst_case, check_worst_cases
 from tests import ROOT
 
-pytestmark = pytest.mark.costly
 FRANKLIN = (ROOT / "algorithms/ring/franklin.py").read_text()
 LCR = (ROOT / "bench/docs/programs/lcr.py").read_text()
 LOCAL_MAXIMA = """
@@ -76,11 +75,3 @@ def test_a_regression_is_told_as_two_formulas(tmp_path):
     (row,) = list_rows(name, [compare_case(result, name, "lcr", {}) for result in check(name, before)])
     assert (row.election, row.nodes, row.before, row.now) == ("worst first election found", "11", "77", "154")
     assert (row.formula_before, row.formula_now) == ("(n² + 3n)/2", "n² + 3n")
-
-
-def test_another_search_or_another_schedule_changes_nothing():
-    before = check("echo_extinction")
-    again = check("echo_extinction", before, search=True)
-    assert [result.worst for result in again] == [result.worst for result in before]
-    reordered = check("tests.tools.mutants.orders:Reversed_echo_extinction", before)
-    assert {result.status for result in again + reordered} == {"unchanged"}

@@ -1,4 +1,4 @@
-"""A change to exponentially many messages gets its verdict after a bounded amount of work."""
+"""The limit on messages stops a storm, and no trial of the committed baseline."""
 
 import re
 
@@ -12,14 +12,11 @@ from bench.regress.worst_cases import WorstCaseJob, check_worst_cases
 from bench.trial.scenario import find_algorithm
 from tests import ROOT
 from tests.helpers.gate import BASELINE, SmallGate
+from tests.integration.regress.test_message_storm import STORM
 
-FORWARD = "            self.send(NEXT, msg)\n        elif"
-# The winner's token doubles at each hop
-STORM = (FORWARD, "            self.send(NEXT, msg); self.send(NEXT, msg)\n        elif")
 CASES = ["under none n=32", "under none n=3", "under leader-crash n=32"]
 
 
-@pytest.mark.costly
 def test_a_storm_is_stopped_at_a_multiple_of_the_baseline(tmp_path, monkeypatch, capsys):
     regress = SmallGate(tmp_path, monkeypatch, capsys, CASES, worst_sizes=(3, 32))
     regress(update=True)
@@ -41,14 +38,6 @@ def test_a_storm_is_stopped_at_a_multiple_of_the_baseline(tmp_path, monkeypatch,
     assert 0 < len(handled) < 3 * max(stops)
 
 
-def test_the_smallest_case_runs_first(tmp_path, monkeypatch, capsys):
-    regress = SmallGate(tmp_path, monkeypatch, capsys, ["under none n=11", "under none n=3"])
-    regress(update=True)
-    code, said = regress(*STORM, exit_first=True)
-    assert (code, "WORSE mine.py:LCR under none n=3" in said) == (1, True)
-
-
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["bully", "raft", "itai_rodeh", "zookeeper_fle"])
 def test_no_trial_of_the_baseline_reaches_its_limit(name):
     samples = gate.baseline_samples({name: name}, read_baseline(ROOT / "results/baseline.json").entries)

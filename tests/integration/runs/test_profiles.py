@@ -1,0 +1,12 @@
+"""The grids of the default profile do not overlap."""
+
+from msgspec.structs import replace
+
+from bench.runs.plan.trial_numbering import Schedule
+from bench.runs.settings import choose_settings
+
+
+def test_no_trial_runs_twice():
+    schedule = Schedule(choose_settings({}, "default"), {})
+    trials = [(it.engine, replace(it.scenario, horizon=0)) for it in schedule]
+    assert len({repr(trial) for trial in trials}) == len(trials)
