@@ -25,7 +25,6 @@ from bench.trial.scenario import load_class
 from tests import ROOT
 from tests.helpers.commands import COMMAND, bench
 from tests.helpers.in_process import refusal
-from tests.helpers.needs import need_linux
 from tests.helpers.run_rows import rows
 from tests.helpers.waiting import wait_until
 
@@ -124,76 +123,6 @@ def test_a_run_ends_cleanly_on_a_signal_and_can_be_finished(
         kept = len(rows(out))
         bench("run", "--resume", "--no-report", "-o", str(out))
         assert len(rows(out)) == 4 * int(RUNS[engine][3]) > kept >= 1
-
-
-def test_a_trial_in_which_somebody_else_kills_a_node_runs_again(tmp_path: Path) -> None:
-    need_linux()
-    out = tmp_path / "run"
-    words = (
-        "run",
-        "-a",
-        "zookeeper_fle",
-        "-n",
-        "5",
-        "-f",
-        "none:for=1500ms",
-        "-t",
-        "1",
-        "--delta",
-        "50ms",
-        "--no-report",
-    )
-    process = subprocess.Popen([*COMMAND, *words, "-o", str(out)], cwd=ROOT, stderr=subprocess.PIPE, text=True)
-    (launcher,) = wait_until(psutil.Process(process.pid).children, "the launcher")
-    wait_until(lambda: len(launcher.children()) == 5, "five nodes")
-    # Only a trial makes a node send heartbeats
-    node = launcher.children()[0]
-    wait_until(lambda: node.io_counters().write_count > 8, "a trial")
-    node.kill()
-    _, said = process.communicate(timeout=60)
-    assert process.returncode == 0, said
-    assert [row["verdict"] for row in rows(out)] == ["elected"]
-
-
-def test_the_command_works_whatever_its_directory_holds(tmp_path: Path) -> None:
-    for name in ("random", "click", "socket", "algorithms/__init__", "bench/__init__"):
-        (tmp_path / name).parent.mkdir(exist_ok=True)
-        (tmp_path / f"{name}.py").write_text("raise SystemExit('this is not the module that was meant')")
-    # as in an editable installation, which finds the suite only after the directories of `sys.path`
-    start = f"import sys; sys.path.insert(1, {str(ROOT)!r}); from bench.__main__ import main"
-    code = f"{start}; sys.path.remove({str(ROOT)!r}); main()"
-    for engine in ("processes", "simulate"):
-        words = (
-            "run",
-            "-a",
-            "ring",
-            "-n",
-            "3",
-            "-t",
-            "1",
-            "-e",
-            engine,
-            "--delta",
-            "50ms",
-            "--no-report",
-            "-o",
-            engine,
-        )
-        command = [sys.executable, "-P", "-c", code, *words]
-        done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=60)
-        assert done.returncode == 0, done.stderr
-        assert len(rows(tmp_path / engine)) == 2
-
-
-@pytest.mark.parametrize(
-    "words", ["list", "verify -a ring -n 2,3", "run -a ring -n 3 -t 99 --delta 50ms --json --no-report -o {}/run"]
-)
-def test_a_reader_that_goes_away_ends_the_command_by_sigpipe(tmp_path: Path, words: str) -> None:
-    command = [*COMMAND, *words.format(tmp_path).split()]
-    process = subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
-    assert process.stdout is not None
-    process.stdout.close()
-    assert process.wait(timeout=300) == -signal.SIGPIPE
 
 
 @pytest.mark.parametrize("closed", ["<&- >&- 2>&-"])

@@ -1,4 +1,4 @@
-"""The program works wherever it is started, whatever the terminal, the environment and the folder hold."""
+"""The program prints to a terminal that lacks some characters, and says so if its output cannot be written."""
 
 import os
 import subprocess
@@ -21,28 +21,6 @@ def test_a_terminal_without_some_signs_gets_others(tmp_path, encoding, square):
     done = start(tmp_path, "list", "algorithms", PYTHONIOENCODING=encoding, PYTHONUTF8="0")
     assert done.returncode == 0, done.stderr
     assert square in done.stdout
-
-
-def test_a_command_works_below_a_program_that_ignores_its_children(tmp_path):
-    run = (
-        "run",
-        "-a",
-        "bully",
-        "-n",
-        "3",
-        "-t",
-        "2",
-        "-f",
-        "leader-crash",
-        "--delta",
-        "50ms",
-        "--no-report",
-        "-o",
-        "run",
-    )
-    ignoring = ["env", "--ignore-signal=CHLD", *COMMAND, *run]
-    done = subprocess.run(ignoring, capture_output=True, text=True, cwd=tmp_path, check=False)
-    assert done.returncode == 0, done.stderr
 
 
 @pytest.mark.parametrize("words", [("list",), ("trace", "-a", "bully", "-n", "3", "-e", "simulate"), ("--help",)])

@@ -2,22 +2,18 @@
 
 from pathlib import Path
 
-import pytest
-
 from algorithms import ALGORITHMS
 from bench.runs.storage.reader import read_manifest, read_rows
 from tests.core.runs import test_cross_product as sample
 from tests.helpers.cli_runner import succeed
 
 
-@pytest.mark.parametrize("engine", ["processes"])
-def test_a_trial_without_a_quorum_ends_long_before_its_horizon(engine, tmp_path):
-    sample.test_a_trial_without_a_quorum_ends_long_before_its_horizon(engine, tmp_path)
+def test_a_trial_without_a_quorum_ends_long_before_its_horizon(tmp_path):
+    sample.test_a_trial_without_a_quorum_ends_long_before_its_horizon("processes", tmp_path)
 
 
-@pytest.mark.parametrize("engine", ["processes"])
-def test_a_crash_at_any_message_hits_a_node_during_the_election(engine):
-    sample.test_a_crash_at_any_message_hits_a_node_during_the_election(engine)
+def test_a_crash_at_any_message_hits_a_node_during_the_election():
+    sample.test_a_crash_at_any_message_hits_a_node_during_the_election("processes")
 
 
 def test_an_algorithm_that_a_detector_does_not_apply_to_is_left_out(tmp_path: Path) -> None:

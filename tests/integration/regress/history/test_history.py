@@ -7,13 +7,12 @@ from typing import Any
 import pytest
 
 from bench.errors import BadInputError
-from bench.regress.history import measure
 from bench.regress.history.commits import Commit, list_commits
-from bench.regress.history.main import choose_algorithm, collect_steps, run_history
+from bench.regress.history.main import run_history
 from bench.regress.history.measure import Change, Step
 from bench.regress.history.output import judge_history
 from bench.regress.history.plot import draw_history
-from tests.helpers.projects import CALLER, commit, count_calls, git, write_files
+from tests.helpers.projects import CALLER, commit, git, write_files
 
 
 def make_steps(changes: str) -> list[Step]:
@@ -78,21 +77,6 @@ def test_bad_input_is_refused(tmp_path: Path, options: dict[str, Any], says: str
     usual: dict[str, Any] = {"history": "HEAD", "algorithms": str(tmp_path / "call.py")}
     with pytest.raises(BadInputError, match=says):
         run_history(**usual | options)
-
-
-def measure_one_election(algorithm: str, **given: Any) -> measure.Measured:
-    return measure.Measured(Change.UNCHANGED, {"calls": count_calls(algorithm) or 0}, [], given["baseline"])
-
-
-def test_only_a_commit_that_changes_nothing_read_is_skipped(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(measure, "measure_version", measure_one_election)
-    monkeypatch.chdir(tmp_path)
-    reading = CALLER.format("from pathlib import Path\ndef copies(): return int(Path('copies.txt').read_text())")
-    commit(tmp_path, "first", {"call.py": reading, "copies.txt": "1"})
-    commit(tmp_path, "words", {"README": "words"})
-    commit(tmp_path, "data", {"copies.txt": "2"})
-    steps = collect_steps(choose_algorithm(str(tmp_path / "call.py")), list_commits(tmp_path, "HEAD"), None, False)
-    assert [(it.change, it.messages["calls"]) for it in steps] == [("unchanged", 2), ("same code", 2), ("unchanged", 4)]
 
 
 def test_the_start_is_measured_although_a_merge_brought_it_in(tmp_path: Path) -> None:

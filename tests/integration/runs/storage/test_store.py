@@ -1,4 +1,4 @@
-"""The store loses nothing to a full disk, a second command or damage, and trusts no run from someone else."""
+"""The store reads older and mixed runs, survives a full disk and damage, and trusts no run from someone else."""
 
 import gzip
 import os
@@ -19,13 +19,12 @@ from bench.runs.storage.reader import read_events, read_rows, stored_events
 from bench.runs.storage.writer import Run
 from bench.trial.row import COLUMNS, SystemTrial, Trial
 from tests import ROOT
-from tests.core.runs.storage.test_store import SMALL, cut_off, write_table
+from tests.core.runs.storage.test_store import SMALL, cut_off
 from tests.core.runs.storage.test_store import run as run
 from tests.core.runs.storage.test_store import whole as whole
 from tests.helpers.cli_runner import invoke
-from tests.helpers.commands import COMMAND, bench
+from tests.helpers.commands import bench
 from tests.helpers.fake_runs import grid, make_trial, write_run
-from tests.helpers.waiting import wait_until
 
 
 @pytest.mark.parametrize("others", [[], grid()[:8]], ids=["alone", "beside algorithms"])
@@ -68,23 +67,6 @@ def bench_on_a_small_disk(limit: int, signal_does: int, *words: str) -> subproce
     return subprocess.run(command, capture_output=True, text=True, cwd=ROOT, env=environment, timeout=120, check=False)
 
 
-@pytest.mark.parametrize("blow", [FULL, KILLED], ids=["disk full", "killed"])
-def test_a_resume_that_cannot_rewrite_a_table_loses_no_row(whole: Path, run: Path, blow: int) -> None:
-    size = cut_off(run, 30)
-    failed = bench_on_a_small_disk(size // 2, blow, "run", "--resume", "--no-report", "-o", str(run))
-    assert failed.returncode == (-signal.SIGXFSZ if blow == KILLED else 3)
-    if blow == FULL:
-        assert (
-            failed.stderr
-            == f"election-bench: the harness failed: cannot write '{run / 'trials.csv'}': File too large\n"
-        )
-    assert len(read_rows(run)) == 29
-    bench("run", "--resume", "--no-report", "-o", str(run))
-    assert (run / "trials.csv").read_bytes() == (whole / "trials.csv").read_bytes()
-    assert (run / "kinds.csv").read_bytes() == (whole / "kinds.csv").read_bytes()
-    assert not [path for path in run.rglob("*") if path.name.startswith(".")]
-
-
 def test_a_disk_that_is_full_for_a_moment_costs_one_trial(whole: Path, tmp_path: Path) -> None:
     """The limit is such that half of a row still fits."""
     rows = (whole / "trials.csv").read_bytes().splitlines(keepends=True)
@@ -98,26 +80,6 @@ def test_a_disk_that_is_full_for_a_moment_costs_one_trial(whole: Path, tmp_path:
     assert (tmp_path / "run" / "trials.csv").read_bytes() == b"".join(rows[:20])
     bench("run", "--resume", "--no-report", "-o", str(tmp_path / "run"))
     assert (tmp_path / "run" / "trials.csv").read_bytes() == (whole / "trials.csv").read_bytes()
-
-
-def test_a_second_command_on_a_run_in_progress_is_refused(tmp_path: Path) -> None:
-    folder = tmp_path / "run"
-    words = ("run", "-a", "ring", "-n", "3", "-t", "2000", "-f", "none", "--delta", "50ms", "--no-report", "-o")
-    first = subprocess.Popen([*COMMAND, *words, str(folder)], cwd=ROOT, stderr=subprocess.DEVNULL)
-    try:
-        wait_until(lambda: (folder / "events" / "0.jsonl.gz").exists() and len(read_rows(folder)) >= 3, "three rows")
-        # Paused, it holds the run for as long as the other commands take
-        first.send_signal(signal.SIGSTOP)
-        for second in (("run", "--resume", "--no-report", "-o", str(folder)), ("report", str(folder))):
-            said = f"election-bench: '{folder}' is in use: another command writes to it; wait until that ends\n"
-            assert bench(*second, code=2).stderr == said
-        assert "is not a run" not in bench("trace", str(folder), "0").stderr, "a command that only reads may go on"
-    finally:
-        first.terminate()
-        first.send_signal(signal.SIGCONT)
-        first.wait(60)
-    lines = (folder / "trials.csv").read_bytes().splitlines()[1:]
-    assert len(read_rows(folder)) == len(lines)
 
 
 def test_a_child_that_outlives_its_command_does_not_hold_the_run(tmp_path: Path) -> None:

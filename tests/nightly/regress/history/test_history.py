@@ -1,17 +1,18 @@
-"""`regress --history` follows an algorithm through renames, modules and submodules."""
+"""`regress --history` follows an algorithm through renames, modules, data files and submodules."""
 
 import json
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 from bench.regress.history import measure
 from bench.regress.history.commits import list_commits
 from bench.regress.history.main import choose_algorithm, collect_steps
+from bench.regress.history.measure import Change
 from tests import ROOT
 from tests.helpers.commands import run_command
-from tests.helpers.projects import CALLER, commit, git, write_files
-from tests.integration.regress.history.test_history import measure_one_election
+from tests.helpers.projects import CALLER, commit, count_calls, git, write_files
 
 SEND = "self.send(NEXT, Token(self.id))"
 LCR = (ROOT / "bench/docs/programs/lcr.py").read_text()
@@ -60,3 +61,18 @@ def test_a_submodule_is_followed_even_if_it_is_ignored_or_removed(
     commit(top, "inlined", {"call.py": CALLER.format("def copies(): return 3")})
     steps = collect_steps(choose_algorithm(str(top / "call.py")), list_commits(top, "HEAD"), None, False)
     assert [step.messages.get("calls") for step in steps] == [2, 4, None, 6]
+
+
+def measure_one_election(algorithm: str, **given: Any) -> measure.Measured:
+    return measure.Measured(Change.UNCHANGED, {"calls": count_calls(algorithm) or 0}, [], given["baseline"])
+
+
+def test_only_a_commit_that_changes_nothing_read_is_skipped(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(measure, "measure_version", measure_one_election)
+    monkeypatch.chdir(tmp_path)
+    reading = CALLER.format("from pathlib import Path\ndef copies(): return int(Path('copies.txt').read_text())")
+    commit(tmp_path, "first", {"call.py": reading, "copies.txt": "1"})
+    commit(tmp_path, "words", {"README": "words"})
+    commit(tmp_path, "data", {"copies.txt": "2"})
+    steps = collect_steps(choose_algorithm(str(tmp_path / "call.py")), list_commits(tmp_path, "HEAD"), None, False)
+    assert [(it.change, it.messages["calls"]) for it in steps] == [("unchanged", 2), ("same code", 2), ("unchanged", 4)]

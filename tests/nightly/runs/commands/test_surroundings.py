@@ -1,11 +1,11 @@
-"""The program works inside a user's script, and whatever the settings of matplotlib or a backend are."""
+"""The program works inside a user's script, below any parent, and whatever the settings of matplotlib or a backend are."""
 
 import subprocess
 import sys
 
 import pytest
 
-from tests.helpers.commands import bench
+from tests.helpers.commands import COMMAND, bench
 from tests.helpers.needs import need_system
 from tests.integration.commands.test_surroundings import start
 
@@ -70,3 +70,25 @@ def test_a_program_may_ignore_or_collect_its_children_and_stays_as_it_is(tmp_pat
     (tmp_path / "script.py").write_text(OF_A_PROGRAM.format(handler=handler))
     done = subprocess.run([sys.executable, "script.py"], capture_output=True, text=True, cwd=tmp_path, check=False)
     assert (done.stdout, done.stderr, done.returncode) == ("3\n3\n", "", 0)
+
+
+def test_a_command_works_below_a_program_that_ignores_its_children(tmp_path):
+    run = (
+        "run",
+        "-a",
+        "bully",
+        "-n",
+        "3",
+        "-t",
+        "2",
+        "-f",
+        "leader-crash",
+        "--delta",
+        "50ms",
+        "--no-report",
+        "-o",
+        "run",
+    )
+    ignoring = ["env", "--ignore-signal=CHLD", *COMMAND, *run]
+    done = subprocess.run(ignoring, capture_output=True, text=True, cwd=tmp_path, check=False)
+    assert done.returncode == 0, done.stderr
