@@ -50,6 +50,9 @@ def test_a_baseline_alone_is_a_gate(
     monkeypatch.setenv("CI", "")
     monkeypatch.setattr("bench.regress.worst_cases.WORST_SIZES", (3, 4, 5, 6, 8))
     monkeypatch.setattr("bench.regress.sampled.new_samples.SAMPLE_WORK", 3000)
+    monkeypatch.setattr("bench.engines.extremes.search.MAX_EXHAUSTIVE_NODES", 3)
+    monkeypatch.setattr("bench.engines.extremes.search.MAX_WORK", 1000)
+    monkeypatch.setattr("bench.regress.exact_checks.BOUND_TRIALS", 2)
     monkeypatch.setattr(gate, "list_cases", lambda name: [SampledCase(name, 5, "leader-crash")])
     monkeypatch.setattr(gate, "map_parallel", map)
 
