@@ -1,4 +1,4 @@
-"""An earlier commit runs with its own files, under its own names, and the repository stays as it is."""
+"""An earlier commit runs with its submodules and LFS files, or says why it cannot."""
 
 import sys
 from hashlib import sha256
@@ -8,13 +8,8 @@ import pytest
 
 from bench.regress import checkout
 from bench.regress.checkout import CannotRunError, find_tracked, temporary_checkout
-from bench.regress.follow_renames import Location, follow_back
-from bench.regress.show_side_by_side import format_side_by_side, list_changes
 from tests.helpers.projects import CALLER, commit, count_calls, git, write_files
-
-ONCE = "def copies(): return 1"
-TWICE = "def copies(): return 2"
-PROJECT = {"proj/algos/call.py": CALLER.format("from proj.common import copies"), "proj/common.py": ONCE, "b.json": ""}
+from tests.integration.regress.test_checkout import ONCE, PROJECT, TWICE, show
 
 
 def count_at(file: Path, revision: str) -> int | None:
@@ -24,26 +19,6 @@ def count_at(file: Path, revision: str) -> int | None:
         return old.run(revision, tracked.location, count_calls)
 
 
-def show(top: Path) -> list[str]:
-    return list(format_side_by_side(f"{top}/proj/algos/call.py:Caller", " under none n=2", top / "b.json"))
-
-
-def read_all(folder: Path) -> dict[Path, bytes]:
-    return {file: file.read_bytes() for file in folder.rglob("*") if file.is_file()}
-
-
-@pytest.mark.costly
-def test_show_runs_the_old_modules_and_changes_nothing(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    commit(tmp_path, "first", PROJECT | {".gitattributes": "proj export-ignore"})
-    commit(tmp_path, "twice", {"proj/common.py": TWICE})
-    before = read_all(tmp_path)
-    monkeypatch.setenv("GIT_DIR", ".git")  # as in a hook
-    assert show(tmp_path)[1].split() == ["2", "Call", "4", "Call"]
-    assert list_changes(f"{tmp_path}/proj/algos/call.py:Caller", tmp_path / "b.json")[0].endswith(" twice")
-    assert read_all(tmp_path) == before
-
-
-@pytest.mark.costly
 def test_only_a_whole_clone_can_say_that_an_election_is_the_same(tmp_path: Path) -> None:
     commit(tmp_path / "whole", "first", PROJECT)
     assert "the same" in show(tmp_path / "whole")[0]
@@ -52,7 +27,6 @@ def test_only_a_whole_clone_can_say_that_an_election_is_the_same(tmp_path: Path)
     assert "git fetch --unshallow" in show(tmp_path / "shallow")[0]
 
 
-@pytest.mark.costly
 def test_a_submodule_on_the_import_path_is_old_too(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     commit(tmp_path / "lib", "once", {"old_rules.py": ONCE})
     first = commit(tmp_path, "first", {"call.py": CALLER.format("from old_rules import copies")})
@@ -61,7 +35,6 @@ def test_a_submodule_on_the_import_path_is_old_too(tmp_path: Path, monkeypatch: 
     assert count_at(tmp_path / "call.py", first) == 2
 
 
-@pytest.mark.costly
 @pytest.mark.parametrize(
     ("line", "says"),
     [
@@ -83,19 +56,6 @@ def test_a_commit_that_cannot_run_says_why(
         count_at(tmp_path / "call.py", first)
 
 
-def test_renames_are_followed_but_not_copies(tmp_path: Path) -> None:
-    revisions = [commit(tmp_path, "another algorithm", {"other/a.py": CALLER})]
-    places = [Location("a.py", "Caller"), Location("b é.py", "Caller"), Location("b é.py", "B"), Location("c.py", "C")]
-    for path, name in places:
-        revisions.append(commit(tmp_path, "rename", {path: CALLER.replace("Caller", name)}))
-        (tmp_path / path).unlink()
-    write_files(tmp_path, {"untracked.py": CALLER.replace("Caller", "C")})
-    now = Location("untracked.py", "C")
-    assert list(map(follow_back(tmp_path, now, revisions).get, revisions)) == [None, *places]
-    assert follow_back(tmp_path, now, revisions[1:2])[revisions[1]] == places[0]
-
-
-@pytest.mark.costly
 def test_a_file_in_git_lfs_has_its_content_or_is_named(tmp_path: Path) -> None:
     oid = sha256(b"3").hexdigest()
     pointer = f"version https://git-lfs.github.com/spec/v1\noid sha256:{oid}\nsize 1\n"
