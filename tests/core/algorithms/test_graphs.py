@@ -2,7 +2,6 @@
 
 from itertools import combinations
 from random import Random
-from statistics import fmean
 
 import pytest
 
@@ -19,8 +18,6 @@ from bench.trial.network.graph_families import GRAPHS, build_graph
 from bench.trial.network.topology import get_graph, graphs_of
 from bench.trial.row import make_row
 from bench.trial.scenario import Scenario
-
-pytestmark = pytest.mark.quick
 
 SHAPES = [  # name, n, links, diameter
     ("grid", 9, 12, 4), ("grid", 7, 8, 4), ("grid", 2, 1, 1), ("torus", 9, 18, 2), ("torus", 16, 32, 4),
@@ -105,18 +102,6 @@ def test_costs_in_every_graph_and_schedule(name: str) -> None:
                 starts = "all" if starts == "one" and dead == (0,) else starts
                 plan = scenario(name, topology, n, seed=seed, initiators=starts, latency=latency, dead=dead)
                 assert plan.is_disconnected(dead) or check_trial(Simulate(), plan).wrong == [], plan
-
-
-def test_waves_cost_no_more_than_harmonic_on_average() -> None:
-    harmonic = sum(1 / k for k in range(1, 65))
-    for topology in graphs_of(64):
-        rates = []
-        for seed in range(40):
-            ids = tuple(Random(seed).sample(range(1, 65), 64))
-            plan = scenario("echo_extinction", topology, 64, seed=seed, ids=ids)
-            edges = get_graph(topology, 64, seed).edges
-            rates.append(sum(Simulate().run(plan).sent.values()) / (2 * edges * (harmonic + 1)))
-        assert 0.3 < fmean(rates) < 1
 
 
 def test_ranges_are_those_of_the_theorem() -> None:

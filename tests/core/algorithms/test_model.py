@@ -28,8 +28,6 @@ from algorithms.model import (
 )
 from bench.trial.resolve import parse_parameters
 
-pytestmark = pytest.mark.quick
-
 
 def bully(identity: int, n: int, **parameters: object) -> Bully:
     ports = tuple(port for port in range(1, n + 1) if port != identity)

@@ -17,7 +17,6 @@ from bench.trial.execution_record import Monitor
 from bench.trial.faults.parser import parse_joined
 from bench.trial.row import make_row
 from bench.trial.scenario import Scenario
-from tests.helpers.exactness import Tally, differences, draw_scenarios
 
 
 @pytest.mark.parametrize(("safety", "at_once", "in_turn"), [("instant", 1, 0), ("ever", 1, 1), ("eventual", 0, 0)])
@@ -70,28 +69,6 @@ def test_every_message_is_accounted_for_and_nothing_is_in_flight(
         assert row.within_model
 
 
-def test_one_candidate_costs_what_the_theorem_says(engine: LauncherClient) -> None:
-    tally = Tally()
-    for scenario in draw_scenarios(30, 1, (1, 2, 3, 5, 8), WITH_PULSE):
-        assert not differences(engine, scenario, tally)
-
-
-def test_kills_in_the_middle_of_an_election(engine: LauncherClient) -> None:
-    losing = 0
-    for n in (3, 5):
-        for seed in range(3):
-            for kind in ("RequestVote", "Vote", "AppendEntries", "Heartbeat"):
-                fault = f"crash-at:{kind},nth={1 + seed % 2},{'before' if seed else 'after'}"
-                scenario = scene("raft", n, fault, 0.01)
-                row, _ = make_row(engine.run(scenario), scenario, "", 0, 0, engine.name)
-                assert (row.verdict, row.unaccounted, row.in_flight, row.violations) == ("elected", 0, 0, 0), (
-                    fault,
-                    row,
-                )
-                losing += row.lost > 0
-    assert losing > 2
-
-
 def test_a_minority_elects_nobody() -> None:
     scenario = scene("raft", 5, "none", 0.001, dead=(0, 1, 2))
     row, _ = make_row(Simulate().run(scenario), scenario, "", 0, 0, "simulate")
@@ -101,9 +78,9 @@ def test_a_minority_elects_nobody() -> None:
 
 @pytest.mark.parametrize(("senders", "a_period"), [("all", 5 * 4), ("leader", 4)])
 def test_omega_costs_so_many_messages_a_period(engine: LauncherClient, senders: str, a_period: int) -> None:
-    for each, delta in ((Simulate(), 0.001), (engine, 0.02)):
+    for each, delta, lengths in ((Simulate(), 0.001, (20, 40)), (engine, 0.02, (20,))):
         counts = []
-        for periods in (20, 40):
+        for periods in lengths:
             scenario = scene(
                 "omega", 5, f"none:for={periods * delta * 1e3:g}ms", delta, parameters={"senders": senders}
             )

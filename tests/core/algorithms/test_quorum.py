@@ -79,9 +79,7 @@ def mean_notifications(n: int, trials: int) -> tuple[float, float]:
     return fmean(counts), stdev(counts) / math.sqrt(trials)
 
 
-@pytest.mark.parametrize(
-    ("n", "mean"), [(3, 11), (5, 45.67), (8, 152.2), pytest.param(16, 811.37, marks=pytest.mark.slow)]
-)
+@pytest.mark.parametrize(("n", "mean"), [(3, 11)])
 def test_the_mean_of_zookeeper_is_that_of_chang_roberts_in_disguise(n: int, mean: float) -> None:
     measured, error = mean_notifications(n, 200)
     assert abs(measured - mean) <= 4 * error + 0.005

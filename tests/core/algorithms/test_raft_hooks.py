@@ -155,7 +155,6 @@ def test_the_follower_with_the_shortest_assigned_timeout_takes_over():
     assert all(row.verdict == "elected" and row.leader in (1, 2) for row in rows)
 
 
-@pytest.mark.costly
 def test_payloads_arrive_on_real_processes_with_their_type(engine):
     (row,) = run_trials(RANKED, "leader-crash", 1, engine)
     assert row.verdict == "elected"

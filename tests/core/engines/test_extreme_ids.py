@@ -2,21 +2,18 @@
 
 from collections.abc import Iterator
 from itertools import permutations, product
-from pathlib import Path
 
 import msgspec
 import pytest
 
 from algorithms import ALGORITHMS
-from bench import api
 from bench.engines.base.extreme_ids import needs_search
 from bench.engines.simulate.engine import SimulateEngine
+from bench.engines.simulate.run_trial import Simulate
 from bench.errors import BadInputError
-from bench.regress.oracle.theorem_check import variants
-from bench.report.table.warnings import describe_searches
-from bench.report.text_blocks import Grid, list_blocks
 from bench.runs.settings import make_settings, options_of
 from bench.runs.single_trial import single_trial_settings
+from bench.trial.row import make_row
 from bench.trial.scenario import Scenario
 
 ENGINE = SimulateEngine()
@@ -34,7 +31,7 @@ def plan(*cell, **options) -> Scenario:
 
 
 def count(scenario: Scenario) -> int:
-    row, _ = ENGINE.describe(scenario, *ENGINE.play(scenario))
+    row, _ = make_row(Simulate().run(scenario), scenario, "", 0, 0, "simulate")
     assert row.verdict == "elected"
     return row.messages
 
@@ -61,13 +58,6 @@ def test_no_arrangement_of_four_nodes_beats_a_case(algorithm: str) -> None:
     assert list(list_wrong(algorithm, 4, {})) == []
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("algorithm", DECLARING)
-def test_no_arrangement_of_up_to_six_nodes_beats_a_case_in_any_variant(algorithm: str) -> None:
-    cases = product(range(3, 7), variants(ALGORITHMS[algorithm]))
-    assert [wrong for n, parameters in cases for wrong in list_wrong(algorithm, n, parameters)] == []
-
-
 @pytest.mark.parametrize(
     ("algorithm", "best", "worst"), [("bully", 50, 50 * 49), ("ring", 98, 98), ("chang_roberts", 2 * 49, 3 * 49 - 1)]
 )
@@ -89,50 +79,7 @@ def test_both_cases_are_grids_of_one_run_that_can_be_resumed(given: dict[str, st
     assert make_settings(options_of(settings), "") == settings
 
 
-@pytest.mark.parametrize(
-    ("algorithm", "fault", "options"),
-    [
-        ("bully", "leader-crash", {"detector": "heartbeat"}),
-        ("bully", "none", {"dead": "0"}),
-        ("lamport", "leader-crash", {"param": "lamport.clock=random:9"}),
-        ("raft", "leader-crash", {}),
-        ("afek_gafni", "none", {"initiators": "all"}),
-    ],
-)
-@pytest.mark.costly
-def test_an_undeclared_case_is_searched(algorithm: str, fault: str, options: dict[str, str]) -> None:
-    best, usual, worst = (count(plan(algorithm, 4, ids, fault, **options)) for ids in ("best", "random", "worst"))
-    assert best <= usual <= worst
-
-
 @pytest.mark.parametrize(("fault", "options"), [("loss:0.1", {}), ("none", {"initiators": "spread"})])
 def test_trials_that_differ_by_design_have_no_single_case(fault: str, options: dict[str, str]) -> None:
     with pytest.raises(BadInputError, match=r"^--ids: there is no single best case"):
         plan("bully", 5, "best", fault, **options)
-
-
-@pytest.mark.costly
-def test_a_run_says_whose_worst_case_was_searched(tmp_path: Path) -> None:
-    options = {"nodes": 4, "faults": "none", "ids": "worst", "engine": "simulate", "trials": 3}
-    results = api.run(algorithms="chang_roberts,hirschberg_sinclair,raft", out=tmp_path / "run", **options)
-    (note,) = describe_searches(results)
-    assert note.startswith("Hirschberg–Sinclair, Raft: the worst found")
-    by_algorithm = results.trials.groupby("algorithm")
-    assert set(by_algorithm["messages"].nunique()) == {1}
-    assert dict(by_algorithm["seed"].nunique()) == {"chang_roberts": 3, "hirschberg_sinclair": 3, "raft": 1}
-
-
-@pytest.mark.costly
-def test_a_run_of_both_cases_tabulates_each_by_size(tmp_path: Path) -> None:
-    results = api.run(
-        algorithms="bully",
-        nodes=[5, 10],
-        faults="leader-crash",
-        initiators="one",
-        ids=["best", "worst"],
-        engine="simulate",
-        trials=1,
-        out=tmp_path / "run",
-    )
-    _, *grids = (it for it in list_blocks(results) if isinstance(it, Grid))
-    assert [[column.entries[0].text for column in it.columns] for it in grids] == [["5", "10", "n"], ["20", "90", "n²"]]

@@ -1,10 +1,7 @@
-"""The link delay belongs to the network: two laws hold on both engines, under every fault of the catalogue."""
+"""The link delay belongs to the network: two laws hold in the simulator, under every fault of the catalogue."""
 
 import pytest
 
-from bench.engines.processes.collect.build_execution import make_execution
-from bench.engines.processes.collect.merge_logs import merge_events
-from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.recording import record
 from bench.trial.execution_record import EventKind
 from bench.trial.faults.catalogue import FAULTS
@@ -41,24 +38,19 @@ EXAMPLES = [
 ]
 
 
-@pytest.fixture(scope="module")
-def processes():
-    with LauncherClient(("bully", "ring")) as pool:
-        yield pool
+def make_scenario(fault, algorithm):
+    """Four nodes on links of 20 ms."""
+    return scene(algorithm, fault, 4, "heartbeat:probe=all", latency="20ms")
 
 
-@pytest.fixture(params=["simulate", pytest.param("processes", marks=pytest.mark.costly)])
-def run(request):
-    """Return a function that runs a trial of four nodes on links of 20 ms, and returns its row and its events."""
+@pytest.fixture
+def run():
+    """Return a function that simulates a trial, and returns its row and its events."""
 
     def run_trial(fault, algorithm="bully"):
-        scenario = scene(algorithm, fault, 4, "heartbeat:probe=all", latency="20ms")
-        if request.param == "simulate":
-            execution, events = record(scenario)
-        else:
-            observation = request.getfixturevalue("processes").observe(scenario)
-            execution, events = make_execution(observation, scenario), merge_events(observation, scenario)
-        return make_row(execution, scenario, "", 0, 0, request.param)[0], list(events)
+        scenario = make_scenario(fault, algorithm)
+        execution, events = record(scenario)
+        return make_row(execution, scenario, "", 0, 0, "simulate")[0], list(events)
 
     return run_trial
 
@@ -106,7 +98,6 @@ def test_a_node_that_recovers_keeps_its_link_faults(run):
     assert min(hops) >= DELAY_NS + 10_000_000
 
 
-@pytest.mark.timing(reason="the successor must be elected before the pause ends")
 def test_a_leader_that_steps_down_as_it_wakes_causes_no_split_brain(run):
     row, _ = run("pause:leader,for=900ms", "ring")
     assert (row.verdict, row.leader_changes, row.overlap_s) == ("elected", 1, 0)

@@ -12,8 +12,6 @@ from bench.trial.scenario import Scenario
 from tests.helpers import histories
 from tests.helpers.histories import MS, make_scenario
 
-pytestmark = pytest.mark.quick
-
 
 def simulate(scenario: Scenario) -> Trial:
     row, _ = make_row(Simulate().run(scenario), scenario, "run", 0, 0, "simulate")

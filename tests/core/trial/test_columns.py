@@ -37,8 +37,6 @@ from bench.trial.scenario import CpuCosts, CpuModel, Scenario
 from tests.helpers.fake_runs import make_trial
 from tests.helpers.histories import MS, History, make_scenario
 
-pytestmark = pytest.mark.quick
-
 Columns = dict[str, Any]
 Written = Callable[[], tuple[Columns, Columns]]
 WRITTEN: list[Written] = []

@@ -16,8 +16,6 @@ from bench.trial.execution_record import (
 )
 from tests.helpers.histories import make_scenario
 
-pytestmark = pytest.mark.quick
-
 IDS = (10, 20, 30)
 
 

@@ -12,8 +12,6 @@ from bench.trial.failure_detector import (
     parse_detector,
 )
 
-pytestmark = pytest.mark.quick
-
 ALIVE = Heartbeat(0)
 
 

@@ -1,7 +1,5 @@
 """What is written to a fault log is read back."""
 
-import pytest
-
 from bench.trial.fault_log import LoggedFault, list_targets, read_fault_log
 
 ENTRIES = {
@@ -14,7 +12,6 @@ ENTRIES = {
 }
 
 
-@pytest.mark.quick
 def test_every_form_of_an_entry_is_read_and_a_damaged_one_is_left_out():
     text = "; ".join([*ENTRIES, "?"])
     assert read_fault_log(text) == tuple(LoggedFault(*it) for it in ENTRIES.values())

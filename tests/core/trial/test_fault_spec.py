@@ -6,8 +6,6 @@ import pytest
 
 from bench.trial.faults.spec import read_fault
 
-pytestmark = pytest.mark.quick
-
 
 @pytest.mark.parametrize(
     ("text", "kind", "unseats", "interruption_s"),

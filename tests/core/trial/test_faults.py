@@ -2,7 +2,6 @@
 
 import pytest
 
-from bench import BadInputError
 from bench.engines.simulate.run_trial import Simulate
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import make_settings
@@ -15,7 +14,6 @@ from bench.trial.faults.parser import Fault, parse_faults, parse_joined
 from bench.trial.faults.plan import PARTITIONS, Leader, cut_links
 from bench.trial.network.latency import seconds
 from bench.trial.scenario import find_algorithm
-from tests.helpers.commands import bench
 
 
 def test_a_plan_of_two_faults_is_read_once_from_its_options_to_its_trials(monkeypatch):
@@ -106,20 +104,6 @@ def test_a_dead_leaders_heartbeat_in_flight_is_no_detection():
     assert monitor.first is None
     monitor.elect(50, 0, leader=0, term=1, check=())
     assert monitor.first == 50
-
-
-def test_a_fault_that_can_change_nothing_is_refused_or_named(tmp_path):
-    with pytest.raises(BadInputError, match="write:50ms: ring writes nothing to stable storage"):
-        make_settings({"algorithms": "ring,omega", "nodes": 3, "faults": "write:50ms"}, "")
-    assert make_settings({"algorithms": "ring,raft", "nodes": 3, "faults": "write:50ms"}, "")
-    deaf = {"algorithms": "tests.helpers.nodes:Deaf", "nodes": 3}
-    with pytest.raises(BadInputError, match="leader-crash: nodes of Deaf have no link to some that may crash"):
-        make_settings({**deaf, "faults": "leader-crash"}, "")
-    assert make_settings({**deaf, "faults": "none"}, "")
-    words = ("run", "-a", "ring", "-n", "3", "-t", "2", "-e", "simulate", "--no-report", "-o")
-    told = [bench(*words, str(tmp_path / loss), "-f", f"loss:{loss}").stderr for loss in ("0.00001", "0.3")]
-    assert "loss:0.00001: loss affected no message in any trial" in told[0]
-    assert "affected no message" not in told[1]
 
 
 @pytest.mark.parametrize(

@@ -4,8 +4,6 @@ import pytest
 
 from bench.trial.labels import name_services, pair, unique_labels
 
-pytestmark = pytest.mark.quick
-
 
 @pytest.mark.parametrize(
     ("names", "labels"),

@@ -12,8 +12,6 @@ from tests.helpers.fake_runs import make_trial
 from tests.helpers.fake_system_runs import systems
 from tests.helpers.histories import MS, History
 
-pytestmark = pytest.mark.quick
-
 
 @pytest.mark.parametrize(
     ("algorithm", "leaders", "outcome"),

@@ -1,53 +1,27 @@
-"""Generated text stays text in every format, as an independent parser of that format reads it."""
+"""Generated text stays text in a stored run, in Markdown, in a figure and in the shell."""
 
 import csv
 import re
 import subprocess
 from pathlib import Path
-from random import Random
 from xml.etree import ElementTree
 
 import pytest
 from markdown_it import MarkdownIt
 from matplotlib.figure import Figure
 
-from bench._support.ci_output import JUnitCase, write_junit
 from bench._support.escaping import (
-    LATEX,
-    escape_csv,
-    escape_latex,
     escape_markdown,
     escape_xml,
     quote_markdown,
-    unescape_csv,
 )
 from bench._support.shell_commands import format_argument
 from bench._support.text_files import escape_controls
 from bench.runs.storage.reader import read_rows
 from bench.trace.figure_style_and_save import format_svg
 from tests import ROOT
+from tests.core._support.test_escaping import generate, one_line
 from tests.helpers.commands import bench
-
-PIECES = [
-    *"=+-@'\"`<>|&%$#_{}~^\\*[]()!?:;,. \t\n\x1b\x07aZ1é",
-    *("--", "__", "``", "](", "&lt;", "<b>", "]]>", "-->", "1. ", "# ", "$(a)", "\x1b[31m", "\ufffe"),
-]
-
-
-def generate(count: int) -> list[str]:
-    rng = Random(0)
-    return [f"{''.join(rng.choices(PIECES, k=rng.randint(1, 6)))}x{rng.choice(PIECES)}" for _ in range(count)]
-
-
-def one_line(text: str) -> str:
-    return escape_controls(" ".join(text.split()))
-
-
-def test_no_cell_is_a_formula_and_each_reads_back() -> None:
-    for text in generate(3000):
-        cell = escape_csv(text)
-        assert not cell.lstrip().startswith(("=", "+", "-", "@"))
-        assert unescape_csv(cell) == text
 
 
 def test_a_run_with_names_like_formulas_reads_back_the_same(tmp_path: Path) -> None:
@@ -59,15 +33,6 @@ def test_a_run_with_names_like_formulas_reads_back_the_same(tmp_path: Path) -> N
     assert (stored["run"], stored["algorithm"]) == ("'@team", "'=1+1.py:RollCall")
     (row,) = read_rows(tmp_path / "@team")
     assert (row.run, row.algorithm) == ("@team", "=1+1.py:RollCall")
-
-
-def test_latex_has_no_active_character_and_no_ligature() -> None:
-    letters = {command: letter for letter, command in LATEX.items() if "\\" in command} | {"{}": ""}
-    commands = re.compile("|".join(map(re.escape, letters)))
-    for text in generate(3000):
-        written = escape_latex(text)
-        assert not re.search(r"""[\\&%$#_{}~^<>|`"\n\x1b]|--|''|,,|^[\[*]""", commands.sub("x", written))
-        assert commands.sub(lambda found: letters[found[0]], written) == one_line(text)
 
 
 @pytest.mark.parametrize("place", ["{}", "- {}", "| {} |\n| --- |"])
@@ -86,15 +51,6 @@ def test_a_code_span_holds_any_text() -> None:
         assert (span.type, span.content) == ("code_inline", escape_controls(text.strip()).replace("\n", r"\n"))
 
 
-def test_xml_is_well_formed(tmp_path: Path) -> None:
-    texts = generate(500)
-    for text in texts:
-        assert ElementTree.fromstring(f"<text>{escape_xml(text)}</text>").text == escape_controls(text)
-    write_junit(tmp_path / "junit.xml", "\x1b", [JUnitCase(text, text, [text]) for text in texts])
-    failures = ElementTree.parse(tmp_path / "junit.xml").iter("failure")
-    assert [failure.text for failure in failures] == [*map(escape_controls, texts)]
-
-
 @pytest.mark.parametrize("letters", [True, False])
 def test_a_figure_is_well_formed_svg(letters: bool) -> None:
     texts = [re.sub("[\t\n]", "", text) for text in generate(60)]
@@ -111,7 +67,3 @@ def test_the_shell_reads_each_argument_back() -> None:
     command = f"printf '%s\\0' {' '.join(map(format_argument, texts))}"
     printed = subprocess.run(["sh", "-c", command], capture_output=True, check=True).stdout
     assert printed.decode().split("\0")[:-1] == texts
-
-
-def test_a_path_does_not_become_an_option() -> None:
-    assert [format_argument(word) for word in ("-n", Path("-n"))] == ["-n", "./-n"]

@@ -29,17 +29,9 @@ def start(folder: Path, *words: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run([COMMAND, *words], capture_output=True, text=True, cwd=folder, timeout=120, check=False)
 
 
-@pytest.mark.costly
 @pytest.mark.parametrize(
     "words",
-    [
-        ("run", *SMALL, "-f", "none", "-t", "1", "-e", "simulate", "-o", "simulated"),
-        ("run", *SMALL, "-f", "none", "-t", "1", "--no-report", "-o", "real"),
-        ("trace", *SMALL, "-e", "simulate", "-o", "trace.svg"),
-        ("verify", *SMALL, "--crashes", "0"),
-        pytest.param(("verify", "--conformance", "t*ken.py:RollCall"), marks=pytest.mark.slow),
-        pytest.param(("regress", "-a", "token.py:RollCall"), marks=pytest.mark.slow),
-    ],
+    [("run", *SMALL, "-f", "none", "-t", "1", "--no-report", "-o", "real")],
     ids=lambda words: " ".join(words[:2]),
 )
 def test_a_file_with_the_name_of_a_module_harms_no_command(folder: Path, words: tuple[str, ...]) -> None:

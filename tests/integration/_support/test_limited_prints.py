@@ -37,15 +37,7 @@ def test_a_few_lines_need_no_count(capfd):
     assert capfd.readouterr() == ("", "no newline\n")
 
 
-@pytest.mark.costly
-@pytest.mark.parametrize(
-    "words",
-    [
-        "regress -a loud.py --max-messages 0 -x",
-        "verify -a loud.py --crashes 0",
-        pytest.param("verify --conformance loud.py -e processes", marks=pytest.mark.slow),
-    ],
-)
+@pytest.mark.parametrize("words", ["verify -a loud.py --crashes 0"])
 def test_a_check_ends_with_the_count_and_its_verdict(words, tmp_path):
     (tmp_path / "loud.py").write_text(LOUD.replace('failures="none",', 'failures="none", max_id=16,'))
     done = run_command("election-bench", *words.split(), cwd=tmp_path, together=True, environment={"CI": ""})

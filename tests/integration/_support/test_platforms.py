@@ -3,8 +3,6 @@
 import subprocess
 import sys
 
-import pytest
-
 from tests import ROOT
 
 IMPORTS = """
@@ -16,7 +14,6 @@ import bench.cli, bench.commands.run, bench.play.main, bench.regress.main, bench
 """
 
 
-@pytest.mark.costly
 def test_commands_that_only_simulate_import_nothing_that_windows_lacks() -> None:
     done = subprocess.run([sys.executable, "-c", IMPORTS], cwd=ROOT, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr

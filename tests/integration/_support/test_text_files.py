@@ -8,8 +8,6 @@ from bench import BadInputError
 from bench.runs.settings import read_profile
 from bench.trial.network.latency import read_matrix
 
-pytestmark = pytest.mark.quick
-
 
 def test_the_line_in_another_encoding_is_named(tmp_path: Path) -> None:
     wrong = tmp_path / "own.toml"

@@ -8,8 +8,6 @@ import pytest
 from bench.services.workload.service_toml import load_service
 from bench.trial.network.latency import read_matrix
 
-pytestmark = pytest.mark.quick
-
 NEVER_RIGHT = (
     "true",
     "-3",

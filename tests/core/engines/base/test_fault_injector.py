@@ -2,17 +2,13 @@
 
 import pytest
 
-from algorithms.model import Model, Node
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.faults.catalogue import FAULTS, FaultContext, FaultEffects, fault
 from bench.trial.faults.plan import Cut, Heal, Leader, Nobody, SameNode
-from bench.trial.row import make_row
-from bench.trial.scenario import Scenario
-from bench.verify.explorer.search import explore
 from bench.verify.replay_walk_shrink import follow_schedule
 from tests.helpers.process_trials import scene, trial
-from tests.helpers.state_spaces import LIMIT, make
+from tests.helpers.state_spaces import make
 
 QUIET = "tests.helpers.nodes:KeepsQuiet"
 HEARTBEAT = "heartbeat:period=20ms,timeout=200ms"
@@ -26,46 +22,12 @@ def test_no_node_follows_a_crashed_leader_forever(engine: LauncherClient, detect
         assert (one.name, row.verdict, row.false_suspicions, row.within_model) == (one.name, "elected", 0, True)
 
 
-class ElectsTheDead(Node):
-    """Follows node 3, whether that is alive or not."""
-
-    model = Model("complete", "asynchronous", "reliable", "none")
-
-    def on_start(self) -> None:
-        self.elect(3)
-
-
-def test_nobody_is_reminded_of_a_leader_that_never_lived_if_nothing_fails() -> None:
-    algorithm = f"{__name__}:ElectsTheDead"
-    scenario = Scenario(algorithm=algorithm, ids=(1, 2, 3), seed=1, delta=0.05, horizon=10, initiators="0,1", dead=(2,))
-    with LauncherClient((algorithm,)) as processes:
-        for one in (Simulate(), processes):
-            row, _ = make_row(one.run(scenario), scenario, "", 0, 0, one.name)
-            assert row.verdict == "no_leader"
-
-
 @pytest.mark.parametrize(("initiators", "times"), [("all", 1), ("0,1", 1), ("one", 2)])
 def test_the_explorer_lets_the_same_nodes_act(initiators: str, times: int) -> None:
     """If node 1 does not act on the crash of node 2 at once, it is reminded when nothing else happens."""
     steps = ["0!", "1!", "2!", "1<0", "2<0", "2x", "0?2", "1?2"]
     way = follow_schedule(make(QUIET, (1, 2, 3), 1, initiators), steps, lenient=True)
     assert (way.violation, way.schedule.count("1?2")) == (None, times)
-
-
-@pytest.mark.one_in(3, rest="slow")
-@pytest.mark.parametrize(
-    ("algorithm", "recoveries"),
-    [
-        ("bully", 0),
-        ("lamport", 0),
-        ("invitation", 0),
-        pytest.param("chang_roberts", 1, marks=pytest.mark.slow),
-        pytest.param("afek_gafni", 1, marks=pytest.mark.slow),
-    ],
-)
-def test_all_survivors_agree_if_only_one_acts_on_a_crash_at_first(algorithm: str, recoveries: int) -> None:
-    found = explore(make(algorithm, (1, 2, 3), 2, "one", recoveries), LIMIT)
-    assert (found.violation, found.exhausted) == (None, True)
 
 
 @pytest.mark.parametrize(("fault", "times"), [("leader-crash", 2), ("leader-crash", 3), ("pause:leader,for=300ms", 2)])

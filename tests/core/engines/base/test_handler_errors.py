@@ -1,7 +1,6 @@
 """Algorithms that raise exceptions: every engine reports them in the same way, and the next trial runs."""
 
 import inspect
-from pathlib import Path
 
 import pytest
 
@@ -11,7 +10,6 @@ from bench.engines.simulate.run_trial import Simulate
 from bench.trial.row import make_row
 from bench.trial.scenario import Scenario
 from tests.helpers import nodes
-from tests.helpers.commands import run_command
 
 
 def line_of(node_class: type, words: str) -> int:
@@ -57,22 +55,3 @@ def test_an_observer_sees_what_was_raised_as_it_is() -> None:
     scenario = Scenario(algorithm="tests.helpers.nodes:Raises", ids=(3, 1, 2), seed=1, delta=0.05, horizon=20)
     with pytest.raises(RuntimeError, match="planted"):
         Simulate().run(scenario, lambda *_: None)
-
-
-@pytest.mark.parametrize(("node_class", "says", "where"), PLANTED, ids=[it.__name__ for it, _, _ in PLANTED])
-def test_verify_says_so_too(node_class: type, says: str, where: str, tmp_path: Path) -> None:
-    words = (
-        "election-bench",
-        "verify",
-        "-a",
-        f"tests.helpers.nodes:{node_class.__name__}",
-        "-n",
-        "2",
-        "-o",
-        str(tmp_path / "witness"),
-    )
-    done = run_command(*words, environment={"COLUMNS": "200"})
-    assert done.returncode == 1
-    line = f" (nodes.py, line {line_of(node_class, where)})" if where else ""
-    problem = says.removesuffix(" at on_start").partition(" at ")[0].rstrip(",").replace("sent", "sends", 1)
-    assert f"{problem}{line}" in done.stdout or f"{says}{line}" in done.stderr

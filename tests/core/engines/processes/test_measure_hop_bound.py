@@ -13,7 +13,7 @@ from bench.engines.processes import measure_hop_bound
 from bench.engines.processes.collect.message_accounting import records_of
 from bench.engines.processes.ipc import log_records as records
 from bench.engines.processes.launcher_client import LauncherClient
-from bench.engines.processes.measure_hop_bound import BURST, measure_delta, measure_hop, round_up
+from bench.engines.processes.measure_hop_bound import BURST, measure_delta, measure_hop
 from bench.trial.scenario import Scenario
 
 
@@ -24,19 +24,6 @@ def burster() -> Iterator[LauncherClient]:
 
 
 # -- delta
-
-
-def test_delta_is_at_least_twice_the_burst_and_50_ms_in_few_steps(burster: LauncherClient) -> None:
-    measured = measure_delta(burster, (1, 2, 4, 64), budget_s=1.0)
-    assert list(measured) == [1, 2, 4, 64]
-    for calibration in measured.values():
-        assert calibration.burst_s > 0
-        assert calibration.delta_s == round_up(2 * calibration.burst_s)
-    steps = {0: 50, 50: 50, 51: 75, 75: 75, 76: 100, 101: 150, 151: 200, 201: 300, 700: 800}
-    assert {ms: round(round_up(ms / 1e3) * 1e3) for ms in steps} == steps
-    # A calibration takes its slowest burst, which one stall decides
-    fastest = min(measure_hop_bound.time_burst(burster, 4) for _ in range(30))
-    assert measured[64].burst_s > 2 * fastest  # 256 times as many messages
 
 
 def test_delta_of_many_nodes_follows_from_a_burst_of_fewer(

@@ -1,19 +1,11 @@
 """A trial during which the machine stood still is repeated or invalid, at whatever moment that was."""
 
-import os
-import signal
-import time
-from contextlib import suppress
 from unittest.mock import MagicMock
 
 import pytest
 
 from bench._support.host.stalls import StallMeter
-from bench.engines.processes.collect.build_execution import make_execution
 from bench.engines.processes.control.trial_runner import TrialRunner
-from bench.engines.processes.launcher_client import LauncherClient
-from bench.trial.faults.parser import parse_joined
-from bench.trial.row import make_row
 from bench.trial.scenario import Scenario
 
 BULLY = {"algorithm": "bully", "ids": (3, 1, 2), "seed": 1, "delta": 0.3, "horizon": 60}
@@ -34,28 +26,3 @@ def test_a_stall_outside_any_sleep_invalidates_the_trial(monkeypatch, lost_s, is
     runner.execute = execute
     clock.return_value = 100  # the time between two trials does not count
     assert runner.run(MagicMock() if is_interactive else None).stop == stop
-
-
-@pytest.mark.costly
-def test_a_freeze_while_the_fault_waits_for_a_heartbeat_is_noticed():
-    detector = "heartbeat:period=1500ms,timeout=2000ms"
-    scenario = Scenario(**BULLY, faults=parse_joined("leader-crash"), detector=detector, phase=0.5)
-    with LauncherClient(("bully",)) as engine:
-        group = [engine.launcher, *engine.open(3).pids]
-        engine.begin(scenario)
-        for wait_s, number in ((0.7, signal.SIGSTOP), (1.5, signal.SIGCONT)):
-            time.sleep(wait_s)
-            for pid in group:
-                with suppress(ProcessLookupError):
-                    os.kill(pid, number)
-        row, _ = make_row(make_execution(engine.receive(), scenario), scenario, "", 0, 0, "processes")
-    assert row.invalid_reason == "in which this machine stood still"
-
-
-@pytest.mark.costly
-def test_a_long_pause_fault_is_no_stall():
-    scenario = Scenario(**BULLY, faults=parse_joined("pause:leader,for=1500ms"), detector="heartbeat")
-    with LauncherClient(("bully",)) as engine:
-        execution = engine.run(scenario)
-    assert execution.stop != "killed"
-    assert [fired.what for fired in execution.fired] == ["pause", "resume"]

@@ -1,6 +1,5 @@
-"""What times depend on: the bound on a hop, the time-out of heartbeats, other trials, and the work of a program."""
+"""What times depend on: the bound on a hop, the time-out of heartbeats, and other trials."""
 
-from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import patch
 
@@ -9,7 +8,6 @@ import pytest
 
 from bench.engines.processes.collect import build_execution
 from bench.engines.processes.ipc.log_records import ELECT, EPOCH, TIMER, Record
-from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.processes.scheduler import mostly_waits, waits_for_links
 from bench.engines.simulate.run_trial import Simulate
 from bench.runs.plan.trial_numbering import Schedule
@@ -17,24 +15,6 @@ from bench.runs.settings import make_settings
 from bench.trial.failure_detector import parse_detector
 from bench.trial.row import make_row, measure_wait
 from bench.trial.scenario import Scenario
-
-SLOW_PROGRAM = """\
-#!/usr/bin/env python3
-import json, sys, time
-model = {"topology": "unidirectional ring", "timing": "asynchronous", "channels": "reliable", "failures": "none"}
-print(json.dumps({"protocol": 1, "model": model, "messages": {"Election": ["id"]}}), flush=True)
-for line in sys.stdin:
-    event = json.loads(line)
-    time.sleep(0.01)
-    own, effects = event.get("id") or event["state"], []
-    if event["event"] == "start":
-        effects = [["send", 0, ["Election", own]]]
-    elif event["event"] == "message":
-        (_, known), effects = event["message"], []
-        if known != own:
-            effects = [["elect", max(known, own)], ["send", 0, ["Election", known]]]
-    print(json.dumps({"effects": effects, "state": own}), flush=True)
-"""
 
 
 def plan(**options: str) -> Scenario:
@@ -101,15 +81,3 @@ def test_the_timer_of_a_rival_is_not_a_wait_of_the_winner():
             observation, Scenario(algorithm="raft", ids=(1, 2), seed=1, delta=0.05, horizon=20)
         )
     assert (monitor.first, measure_wait(monitor, monitor.first, 41_000_000)) == (1_030_000, 0)
-
-
-def test_a_program_works_in_each_trial_anew(tmp_path: Path) -> None:
-    program = tmp_path / "slow.py"
-    program.write_text(SLOW_PROGRAM)
-    program.chmod(0o755)
-    scenario = Scenario(algorithm=str(program), ids=(1, 2), seed=1, delta=0.05, horizon=20)
-    with LauncherClient((str(program),)) as engine:
-        for _ in range(3):
-            row = make_row(engine.run(scenario), scenario, "", 0, 0, "processes")[0]
-            assert row.verdict == "elected", row.error
-            assert row.leaderless_s > 0.02, "to start, and to answer a message"

@@ -1,8 +1,8 @@
-"""Every fault in simulation: it strikes, every message is accounted for, and within the models one leader remains."""
+"""Faults in simulation: what each does to the leader, to the times and to the balance of messages."""
 
 import cProfile
 import random
-from collections.abc import Hashable, Iterator
+from collections.abc import Hashable
 
 import msgspec
 import pytest
@@ -11,26 +11,12 @@ from algorithms import ALGORITHMS
 from bench.engines.simulate.run_trial import Simulate
 from bench.engines.simulate.simulation import Simulation
 from bench.trial.execution_record import Execution
-from bench.trial.failure_detector import Heartbeat, Suspicion
 from bench.trial.faults.parser import parse_joined
-from bench.trial.faults.planner import is_covered
 from bench.trial.row import Trial, make_row
 from bench.trial.scenario import Scenario
-from tests.helpers.sizes import small_and_full
 
 ALGORITHMS_TRIED = ("bully", "ring", "lamport", "chang_roberts", "randomized", "franklin", "itai_rodeh")
 HEARTBEAT = "heartbeat:period=1ms,timeout=6ms"
-PATIENT = "heartbeat:period=20ms,timeout=100ms"  # for slower messages
-STRIKES = (  # faults that always find a target
-    *("leader-crash", "cascade:2", "crash-recover:after=1ms", "crash-recover:after=30ms", "rolling:every=10ms"),
-    *("rolling:every=50ms", "churn:rate=100,for=200ms", "false-suspicion:for=5ms", "slow:node=1,factor=2"),
-    *("delay:uniform:1ms:3ms", "crash:random=1,within=3ms", "crash:random=2,within=3ms", "crash:rank=1"),
-    *("loss:0.1", "duplicate:0.1", "reorder:0.2", "leader-crash+loss:0.05+duplicate:0.05+reorder:0.1"),
-)
-BLIND = (
-    *("pause:leader,for=30ms", "pause:1,for=3ms"),
-    *(f"partition:{cut},for=30ms" for cut in ("majority", "minority", "halves", "leader-alone", "bridge", "one-way")),
-)
 
 
 def make_scenario(algorithm: str, n: int, fault: str, seed: int, detector: str = "perfect", **more: str) -> Scenario:
@@ -65,36 +51,6 @@ def test_all_hear_of_a_node_that_dies_when_its_timer_fires(moment: str) -> None:
     assert (row.verdict, row.faults_fired, row.epochs) == ("elected", 1, 2)
 
 
-def cells() -> Iterator[tuple[str, str]]:
-    """Faults, each with a detector that notices it."""
-    for fault in STRIKES:
-        yield fault, "perfect"
-        yield fault, PATIENT if "delay" in fault or "slow" in fault else HEARTBEAT
-    for fault in BLIND:
-        yield fault, HEARTBEAT
-
-
-@pytest.mark.costly
-@small_and_full("sizes", (4,), (3, 4, 5))
-@pytest.mark.parametrize(("fault", "detector"), list(cells()))
-def test_every_fault_strikes_and_inside_the_model_one_leader_remains(
-    fault: str, detector: str, sizes: tuple[int, ...]
-) -> None:
-    verdicts, plan = list[str](), parse_joined(fault)
-    for algorithm in ALGORITHMS_TRIED:
-        covered = is_covered(plan, "asynchronous", ALGORITHMS[algorithm].model.channels)
-        for n in sizes:
-            for seed in range(3):
-                scenario = make_scenario(
-                    algorithm, n, fault, seed, detector, initiators=("all", "one", "random:2")[seed]
-                )
-                _, row = run(scenario)
-                assert row.faults_fired == row.faults_planned, (row.fault_log, msgspec.json.encode(scenario))
-                verdicts += [row.verdict] if covered or "partition" in fault else []
-    # algorithms do not send lost messages again: a cut that no node has noticed yet may stop an election
-    assert verdicts.count("elected") >= (0.8 if "partition" in fault else 1) * len(verdicts)
-
-
 @pytest.mark.parametrize("detector", ["perfect", HEARTBEAT])
 @pytest.mark.parametrize("algorithm", ALGORITHMS_TRIED)
 def test_a_crash_at_any_send_leaves_one_leader(algorithm: str, detector: str) -> None:
@@ -120,7 +76,6 @@ def test_a_crash_before_a_send_leaves_that_message_unsent() -> None:
         assert [fired.position for fired in execution.fired] == [0]
 
 
-@pytest.mark.one_in(2, rest="slow")
 @pytest.mark.parametrize("fault", ["rolling:every=10ms", "churn:rate=20", "pause:leader,for=20ms", "duplicate:0.3"])
 def test_the_same_scenario_gives_the_same_row(fault: str) -> None:
     for algorithm in ALGORITHMS_TRIED:
@@ -152,22 +107,6 @@ def test_a_partition_has_a_leader_on_each_side_and_then_one(algorithm: str) -> N
     assert (row.verdict, row.dropped > 0, heal - cut) == ("elected", True, 60_000_000)
 
 
-def test_who_comes_back_follows_or_takes_over() -> None:
-    for seed in range(20):
-        for algorithm in ALGORITHMS_TRIED:
-            scenario = make_scenario(algorithm, 4, "crash-recover:after=50ms", seed)
-            execution, row = run(scenario)
-            victim = execution.fired[0].position
-            assert [(fired.what, fired.role) for fired in execution.fired] == [
-                ("crash", "leader"),
-                ("recover", "dead"),
-            ]
-            if algorithm == "bully":
-                assert (row.leader, row.epochs) == (scenario.ids[victim], 2)
-            else:
-                assert (row.leader != scenario.ids[victim], row.epochs, row.churn) == (True, 1, 0), algorithm
-
-
 def test_phases_of_a_cascade_are_those_of_the_last_kill_and_leaderless_time_covers_all() -> None:
     execution, row = run(make_scenario("chang_roberts", 5, "cascade:3", 1))
     kills = [fired.time for fired in execution.fired]
@@ -177,21 +116,6 @@ def test_phases_of_a_cascade_are_those_of_the_last_kill_and_leaderless_time_cove
     reigns = [(reign.begin, reign.end) for reign in execution.monitor.intervals if reign.end > kills[0]]
     assert row.elect_s == (reigns[-1][0] - kills[2]) / 1e9
     assert row.leaderless_s == sum(begin - kill for kill, (begin, _) in zip(kills, reigns, strict=True)) / 1e9
-
-
-def test_a_healthy_cluster_sends_2n_minus_1_heartbeats_a_period_and_suspects_nobody() -> None:
-    for algorithm in ALGORITHMS_TRIED:
-        for n in (3, 4, 9):
-            simulation = Simulation(make_scenario(algorithm, n, "none", 1, HEARTBEAT))
-            simulation.start(simulation.scenario.live)
-            simulation.run_until(100_500_000)
-            assert simulation.agreed_leader() is not None
-            simulation.count_from_now()
-            simulation.run_until(200_500_000)
-            sent = {kind: tally[0] for (kind, _), tally in simulation.tallies.items()}
-            assert sent == {Heartbeat: 100 * (2 * n - 1)} or sum(sent.values()) == 100 * (2 * n - 1)
-            assert Suspicion not in sent
-            assert simulation.false_suspicions == 0
 
 
 def test_nobody_is_suspected_where_nothing_fails() -> None:

@@ -1,16 +1,9 @@
 """The simulator: exact counts like those of real processes, and the same bytes from the same seed."""
 
-import csv
-import os
 import random
-import subprocess
-import sys
 from collections.abc import Sequence
-from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from hashlib import blake2b
-from math import sqrt
-from pathlib import Path
 
 import msgspec
 import pytest
@@ -25,18 +18,14 @@ from bench.engines.simulate.simulation import Simulation
 from bench.regress.oracle.random_scenarios import draw_scenarios as draw_any
 from bench.regress.oracle.theorem_check import schedule_dependent_kinds
 from bench.trial.faults.parser import Fault, parse_fault, parse_joined
-from bench.trial.ids_initiators_seed import shuffle_ids
 from bench.trial.network.latency import choose_delta, make_sampler
 from bench.trial.row import Trial, make_row, may_fail, was_disconnected
 from bench.trial.scenario import Scenario, find_algorithm
-from tests import ROOT
 from tests.conftest import SILENT
-from tests.helpers.commands import bench, run_command
 from tests.helpers.exactness import Tally, differences, draw_scenarios
-from tests.helpers.sizes import small_and_full
 
 
-@small_and_full("trials", 150, 1000)
+@pytest.mark.parametrize("trials", [150])
 def test_counts_equal_the_theorem(trials: int) -> None:
     tally = Tally()
     for scenario in draw_scenarios(trials, seed=5):
@@ -45,7 +34,7 @@ def test_counts_equal_the_theorem(trials: int) -> None:
     assert (tally.trials >= trials, tally.outside) == (True, 0)
 
 
-@small_and_full("trials", 32, 100)
+@pytest.mark.parametrize("trials", [32])
 def test_processes_and_simulation_agree_where_the_schedule_decides_nothing(engine: LauncherClient, trials: int) -> None:
     for scenario in draw_scenarios(trials, seed=6, sizes=(2, 3, 5, 8)):
         execution = engine.run(scenario)
@@ -84,17 +73,6 @@ def digests() -> dict[str, str]:
     return {f"{algorithm} {fault}": digest(algorithm, fault) for algorithm in SILENT for fault in faults}
 
 
-@pytest.mark.costly
-@pytest.mark.parametrize("hash_seed", [pytest.param("0", marks=pytest.mark.slow), "12345"])
-def test_the_same_seed_gives_the_same_bytes_in_another_process(hash_seed: str) -> None:
-    code = "from tests.core.engines.simulate.test_simulate import digests; print(digests())"
-    environment = {**os.environ, "PYTHONHASHSEED": hash_seed}
-    said = subprocess.run(
-        [sys.executable, "-c", code], cwd=ROOT, env=environment, capture_output=True, text=True, check=True
-    )
-    assert said.stdout.strip() == str(digests())
-
-
 @pytest.mark.parametrize(
     ("algorithm", "fault", "bytes_"),
     [
@@ -113,7 +91,7 @@ def _note(seen: list[object], *delivery: object) -> None:
 
 
 @pytest.mark.parametrize("algorithm", [*SILENT, "tests.faulty_algorithms.search_only_faults:Idles"])
-@small_and_full("trials", 12, 40)
+@pytest.mark.parametrize("trials", [12])
 def test_a_calm_election_comes_out_the_same_whether_anybody_watches_or_not(algorithm: str, trials: int) -> None:
     calm = 0
     for scenario in draw_any(algorithm, trials, 11, "simulate", faults=("none",)):
@@ -150,21 +128,12 @@ def test_a_trial_ends_when_a_node_raises_in_both_loops(name: str) -> None:
     assert calm.end == plain.end > 0
 
 
-def test_threads_simulate_at_the_same_time() -> None:
-    def elect(seed: int) -> object:
-        scenario = Scenario(algorithm="chang_roberts", ids=shuffle_ids(2000, seed), seed=seed, delta=0.001, horizon=10)
-        return make_row(Simulate().run(scenario), scenario, "", 0, 0, "simulate")
-
-    with ThreadPoolExecutor(2) as threads:
-        together = list(threads.map(elect, range(4)))
-    assert together == list(map(elect, range(4)))
-
-
 def test_another_seed_gives_another_trace() -> None:
-    assert len(set(digests().values())) == len(digests())
+    found = digests()
+    assert len(set(found.values())) == len(found)
 
 
-@small_and_full("trials", 200, 1000)
+@pytest.mark.parametrize("trials", [200])
 def test_every_message_is_accounted_for_whatever_dies(trials: int) -> None:
     rng, losing = random.Random(7), 0
     for trial in range(trials):
@@ -239,72 +208,6 @@ def test_latency_models_stay_in_their_range(text: str, low: float, high: float) 
 )
 def test_delta_follows_the_latency_model(text: str, delta: int) -> None:
     assert choose_delta(text) == delta / 1000
-
-
-def test_raft_elects_across_five_regions(tmp_path: Path) -> None:
-    words = ("-a", "raft", "-n", "5", "-t", "2", "-f", "leader-crash", "--latency", "five-regions")
-    assert run_cli(tmp_path / "run", *words).returncode == 0
-    with (tmp_path / "run" / "trials.csv").open() as file:
-        assert [row["verdict"] for row in csv.DictReader(file)] == ["elected"] * 2
-
-
-def run_cli(out: Path, *words: str) -> subprocess.CompletedProcess[str]:
-    usual = {"-e": "simulate", "-a": "chang_roberts,randomized,bully", "-n": "4,9", "-t": "8"}
-    grid = [word for option, value in usual.items() if option not in words for word in (option, value)]
-    return run_command("election-bench", "run", *grid, "--no-report", "-o", str(out), *words)
-
-
-@pytest.mark.costly
-def test_a_simulated_run_is_the_same_twice_and_can_be_resumed(tmp_path: Path) -> None:
-    for name in ("one", "two"):
-        done = run_cli(tmp_path / name / "run")
-        assert done.returncode == 0, done.stderr
-    one, two = ((tmp_path / name / "run" / "trials.csv").read_bytes() for name in ("one", "two"))
-    assert one == two
-    lines = one.splitlines(keepends=True)
-    (tmp_path / "two" / "run" / "trials.csv").write_bytes(b"".join(lines[:20]))
-    bench("run", "--resume", "--no-report", "-o", str(tmp_path / "two" / "run"))
-    assert (tmp_path / "two" / "run" / "trials.csv").read_bytes() == one
-    with (tmp_path / "one" / "run" / "trials.csv").open(newline="") as file:
-        rows = list(csv.DictReader(file))
-    of_the_machine = ("wall_s", "cpu_s", "max_rss_kb", "ctx_switches", "host", "load")
-    assert {row[column] for row in rows for column in of_the_machine} == {""}
-
-
-def test_bad_latency_gets_one_line(tmp_path: Path) -> None:
-    for words in (("--latency", "soon"), ("--latency", "soon", "-e", "processes")):
-        done = run_cli(tmp_path / "run", *words)
-        assert done.returncode == 2
-        assert done.stderr.startswith("election-bench: --latency: ")
-        assert len(done.stderr.splitlines()) == 1
-    assert not (tmp_path / "run").exists()
-
-
-def check_chang_roberts_mean(n: int, trials: int) -> None:
-    """Chang-Roberts over random arrangements has mean nH + n and the expected variance, within four sigma."""
-    totals = []
-    for trial in range(trials):
-        ids = list(range(1, n + 1))
-        random.Random(f"arrangement/{n}/{trial}").shuffle(ids)
-        scenario = Scenario(algorithm="chang_roberts", ids=tuple(ids), seed=trial, delta=0.001, horizon=1e6)
-        totals.append(sum(Simulate().run(scenario).sent.values()))
-    harmonic, squares = sum(1 / k for k in range(1, n + 1)), sum(1 / k**2 for k in range(1, n + 1))
-    variance = n * n * (2 - squares) - n * harmonic
-    mean = sum(totals) / trials
-    deviations = [(total - mean) ** 2 for total in totals]
-    measured = sum(deviations) / (trials - 1)
-    error = sqrt(sum((deviation - measured) ** 2 for deviation in deviations) / trials / trials)
-    assert abs(mean - n * harmonic - n) <= 4 * sqrt(variance / trials)
-    assert abs(measured - variance) <= 4 * error
-
-
-def test_chang_roberts_over_random_arrangements() -> None:
-    check_chang_roberts_mean(100, 400)
-
-
-@pytest.mark.slow
-def test_chang_roberts_over_500_arrangements_of_1000() -> None:
-    check_chang_roberts_mean(1000, 500)
 
 
 def test_a_leader_crash_is_simulated_with_one_epoch() -> None:

@@ -8,8 +8,6 @@ import pytest
 from bench.trial.network.graph_families import GRAPHS, build_graph, check_family
 from bench.trial.network.topology import shorten
 
-pytestmark = pytest.mark.quick
-
 
 def as_networkx(graph):
     return nx.Graph(dict(enumerate(graph.neighbours)))

@@ -1,14 +1,11 @@
 """Latency files: the output of ping, a column of round trips, or a matrix."""
 
-import json
 from random import Random
 
 import pytest
 
 from bench.runs.settings import make_settings
-from bench.runs.storage.reader import read_rows
 from bench.trial.network.latency import choose_delta, make_link_sampler, read_file
-from tests.helpers.commands import bench
 from tests.helpers.in_process import refusal
 
 PROBES = [None if k in (3, 8, 9) else 18.0 + k * 7 % 5 for k in range(20)]
@@ -142,21 +139,6 @@ def test_what_was_read_is_printed_once(tmp_path, capsys, text, says):
     make_settings({"algorithms": "raft", "nodes": 3, "engine": "simulate", "latency": save(tmp_path, text)}, "")
     (line,) = capsys.readouterr().err.splitlines()
     assert says in line
-
-
-@pytest.mark.parametrize("engine", ["simulate", "processes"])
-def test_a_run_goes_on_with_what_its_file_held(tmp_path, engine):
-    save(tmp_path, "40\n" * 10)
-    words = ("-e", engine, "-a", "chang_roberts", "-n", "3", "-f", "none", "-t", "2", "--latency", "ping.txt")
-    bench("run", *words, "-o", "run", "--no-report", cwd=tmp_path)
-    manifest, table = tmp_path / "run/manifest.json", tmp_path / "run/trials.csv"
-    manifest.write_text(json.dumps(json.loads(manifest.read_text()) | {"finished": False}))
-    table.write_text("".join(table.read_text().splitlines(True)[:2]))
-    save(tmp_path, "0\n" * 10)
-    assert "'ping.txt' has changed" in bench("run", "--resume", "-o", "run", "--no-report", cwd=tmp_path).stderr
-    assert read_rows(tmp_path / "run")[1].elect_s >= 3 * 0.02
-    (tmp_path / "ping.txt").unlink()
-    assert "elected" in bench("replay", "run", "1", cwd=tmp_path).stdout
 
 
 def test_the_counts_of_a_histogram_are_no_round_trips(tmp_path):

@@ -14,8 +14,6 @@ from bench.trial.network.latency import compute_mean_delay, make_sampler
 from bench.trial.network.measurements import GivenGraph
 from bench.trial.network.routes import Network
 
-pytestmark = pytest.mark.quick
-
 
 def make_network(links, delays_ms, is_overlay=True):
     n = 1 + max(map(max, links))

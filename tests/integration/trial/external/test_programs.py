@@ -2,9 +2,9 @@
 
 import os
 import random
-import re
 import subprocess
 import sys
+from itertools import cycle
 from pathlib import Path
 
 import psutil
@@ -22,7 +22,6 @@ from tests import ROOT
 from tests.helpers.commands import run_command
 from tests.helpers.external_programs import make_program
 from tests.helpers.needs import need_linux
-from tests.helpers.sizes import small_and_full
 from tests.helpers.waiting import wait_until
 
 
@@ -46,7 +45,7 @@ def choose_scenario(algorithm: str, seed: int, most: int = 12) -> Scenario:
     return Scenario(algorithm=algorithm, ids=ids, initiators=starts, seed=seed, delta=0.001, horizon=20.0)
 
 
-@small_and_full("seeds", 12, 60)
+@pytest.mark.parametrize("seeds", [12])
 @pytest.mark.parametrize("name", ["elector.c", "elector.js"])
 def test_the_same_algorithm_has_the_same_elections_in_every_language(name: str, seeds: int, tmp_path: Path) -> None:
     path = make_program(tmp_path, name)
@@ -85,12 +84,10 @@ SAYS = {
     "closes": "closed its standard output",
 }
 EVENTS = {"init": "its birth", "start": "on_start", "message": "Election from node"}
+EACH_WAY_ONCE = list(zip(SAYS, cycle(EVENTS)))
 
 
-@pytest.mark.costly
-@pytest.mark.one_in(3, rest="slow")  # each of the 13 ways at one of the events
-@pytest.mark.parametrize("way", SAYS)
-@pytest.mark.parametrize("event", EVENTS)
+@pytest.mark.parametrize(("way", "event"), EACH_WAY_ONCE)
 def test_a_misbehaving_program_is_named_and_ended(
     event: str, way: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -106,7 +103,7 @@ def test_a_misbehaving_program_is_named_and_ended(
     await_no_processes(tmp_path)
 
 
-@pytest.mark.parametrize("way", ["ends", pytest.param("deaf", marks=pytest.mark.costly), "long"])
+@pytest.mark.parametrize("way", ["ends", "deaf", "long"])
 def test_on_real_processes_a_misbehaving_program_fails_its_trial_alone(way: str, tmp_path: Path) -> None:
     path = make_program(tmp_path, f"message-{way}")
     with LauncherClient(("ring", path)) as engine:
@@ -167,7 +164,6 @@ def test_a_killed_command_leaves_no_program(tmp_path: Path) -> None:
     await_no_processes(tmp_path)
 
 
-@pytest.mark.costly
 def test_a_file_that_is_no_program_is_bad_input(tmp_path: Path) -> None:
     plain, bad = tmp_path / "plain", tmp_path / "bad"
     plain.write_text("hello\n")
@@ -190,20 +186,7 @@ def test_a_file_that_is_no_program_is_bad_input(tmp_path: Path) -> None:
     await_no_processes(tmp_path)
 
 
-@pytest.mark.slow
-def test_a_program_may_take_long_to_start(tmp_path: Path) -> None:
-    """Longer than a node may take for anything else, and than the trial."""
-    elector, path = make_program(tmp_path, "none-ever"), tmp_path / "late"
-    path.write_text(f"#!/bin/sh\nsleep 12\nexec '{elector}'\n")
-    path.chmod(0o755)
-    scenario = Scenario(algorithm=str(path), ids=(2, 3, 1), seed=1, delta=0.05, horizon=5.0)
-    with LauncherClient((str(path),)) as engine:
-        row, _ = make_row(engine.run(scenario), scenario, "", 0, 0, "processes")
-    assert (row.verdict, row.error) == ("elected", "")
-
-
-@pytest.mark.costly
-@pytest.mark.usefixtures("few_figures")
+@pytest.mark.usefixtures("no_figures")
 def test_a_stored_run_never_starts_a_program_that_the_command_does_not_name(tmp_path: Path) -> None:
     path = make_program(tmp_path, "none-ever")
     out = str(tmp_path / "run")
@@ -241,23 +224,3 @@ def test_a_trace_says_what_a_program_did_wrong(tmp_path: Path) -> None:
     assert done.returncode == 1
     assert done.stderr.startswith(f"election-bench: {path}: node ")
     assert len(done.stderr.splitlines()) == 1
-
-
-@pytest.mark.slow
-def test_a_program_without_formulas_is_compared_with_a_baseline(tmp_path: Path) -> None:
-    path, baseline = make_program(tmp_path, "none-ever"), str(tmp_path / "baseline.json")
-    words = ("election-bench", "regress", "-a", path, "--baseline", baseline, "--quiet")
-    assert run_command(*words, "--update").returncode == 0
-    counts = Path(baseline).read_text()
-    assert f'"./{Path(path).name} under ' in counts
-    assert run_command(*words).returncode == 0
-    Path(baseline).write_text(re.sub(r"\[[1-9][\d.]*,(?=\d+\.\d+\])", "[1,", counts).replace('"same":', '"same":1'))
-    done = run_command(*words)
-    assert done.returncode == 1
-    assert "WORSE" in done.stdout
-
-
-@pytest.mark.costly
-def test_the_example_in_c_conforms(tmp_path: Path) -> None:
-    done = run_command("election-bench", "verify", "--conformance", make_program(tmp_path, "elector.c"))
-    assert done.returncode == 0, done.stdout

@@ -91,7 +91,6 @@ def test_a_program_starts_without_a_fork_if_another_thread_may_hold_a_lock(tmp_p
 BIG = 2**53
 
 
-@pytest.mark.one_in(2, rest="slow")
 @pytest.mark.parametrize("ids", [(BIG + 1, BIG, BIG + 2), (2, 2**60 + 1, 1)])
 def test_long_ids_are_exact_or_refused(ids: tuple[int, ...], tmp_path: Path) -> None:
     need("node")

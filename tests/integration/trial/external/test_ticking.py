@@ -19,7 +19,6 @@ def test_a_program_declares_its_shortest_timeout(tmp_path: Path) -> None:
 # With the delay, which is longer than two periods, a retry is always in flight
 @pytest.mark.parametrize("fault", ["leader-crash", "leader-crash+delay:35ms"])
 @pytest.mark.parametrize("engine", ["simulate", "processes"])
-@pytest.mark.costly
 def test_retries_to_a_crashed_node_do_not_keep_an_election_going(engine: str, fault: str, tmp_path: Path) -> None:
     scenario = scene(make_program(tmp_path, "ticking-slow-retries"), fault, n=3, delta=0.005)
     if engine == "simulate":
@@ -31,7 +30,6 @@ def test_retries_to_a_crashed_node_do_not_keep_an_election_going(engine: str, fa
     assert row.announcements > 2
 
 
-@pytest.mark.costly
 def test_messages_after_the_agreement_do_not_raise_the_availability(tmp_path: Path) -> None:
     plain, chatty = (
         trial(Simulate(), scene(make_program(tmp_path, name), "leader-crash", delta=0.001))
@@ -44,13 +42,11 @@ def test_messages_after_the_agreement_do_not_raise_the_availability(tmp_path: Pa
     assert chatty.observed_s - chatty.failover_s <= 0.003 + 0.001
 
 
-@pytest.mark.costly
 def test_a_search_of_a_program_that_counts_ticks_ends_inconclusive(tmp_path: Path) -> None:
     done = bench("verify", "-a", make_program(tmp_path, "ticking"), "--recoveries", "1", cwd=tmp_path, code=3)
     assert "`state`" in done.stdout.splitlines()[-1]
 
 
-@pytest.mark.costly
 def test_a_trace_shows_only_the_ticks_that_start_an_election(tmp_path: Path) -> None:
     path = make_program(tmp_path, "ticking")
     done = bench("trace", "-a", path, "-n", "3", "-e", "simulate", "-f", "leader-crash", cwd=tmp_path)

@@ -1,0 +1,87 @@
+"""A handler that never returns: each way to run it ends, and says which node, which message and which line."""
+
+import inspect
+import re
+import signal
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import msgspec
+import pytest
+
+from bench import BadInputError
+from bench.engines.processes.launcher_client import LauncherClient
+from bench.engines.simulate.recording import record
+from bench.engines.simulate.run_trial import Simulate
+from bench.trial.guards import handler_timeout
+from bench.trial.scenario import Scenario
+from bench.verify.explorer.enumerate_moves import StateSpace
+from bench.verify.explorer.model.states import Scope
+from bench.verify.explorer.search import explore
+from tests.faulty_algorithms.verdicts import Roll
+from tests.helpers.nodes import Hangs
+
+NAME = "tests.helpers.nodes:Hangs"
+SCENARIO = Scenario(algorithm=NAME, ids=(1, 2, 3), seed=1, delta=0.05, horizon=20)
+LINE = inspect.getsourcelines(Hangs.on_ping)[1] + 2
+SAYS = re.compile(rf"{NAME}: node (\d) has been handling Ping from node (?!\1)\d for 5 s \(nodes.py, line {LINE}\)")
+
+
+def search(scenario: Scenario) -> None:
+    explore(StateSpace(scenario, Scope(crashes=0)), 100)
+
+
+def run_in_thread(scenario: Scenario) -> None:
+    """As in a notebook's server, or in a worker of a cluster."""
+    with ThreadPoolExecutor(1) as pool:
+        pool.submit(Simulate().run, scenario).result()
+
+
+def hurry(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Let a handler time out after a moment."""
+    monkeypatch.setattr(handler_timeout, "LOOK_EVERY", 0.02)
+    monkeypatch.setattr(handler_timeout, "LOOKS", 3)
+    monkeypatch.setattr(handler_timeout, "_watches", {})
+    signal.setitimer(signal.ITIMER_REAL, 0)
+
+
+@pytest.mark.parametrize("run", [Simulate().run, record, search, run_in_thread])
+def test_a_handler_that_never_returns_is_named(run: object, monkeypatch: pytest.MonkeyPatch) -> None:
+    hurry(monkeypatch)
+    with pytest.raises(BadInputError) as caught:
+        run(SCENARIO)
+    assert SAYS.fullmatch(str(caught.value).replace("for 0 s", "for 5 s"))
+
+
+@pytest.mark.parametrize("run", [Simulate().run, search])
+def test_a_handler_that_catches_everything_is_interrupted(run: object, monkeypatch: pytest.MonkeyPatch) -> None:
+    hurry(monkeypatch)
+    with pytest.raises(BadInputError, match="has been handling Ping from node"):
+        run(msgspec.structs.replace(SCENARIO, algorithm="tests.helpers.nodes:Clings"))
+
+
+class Slow:
+    """A value that takes long to copy."""
+
+    def __deepcopy__(self, memo: object) -> "Slow":
+        time.sleep(0.3)
+        return self
+
+
+class Heavy(Roll):
+    """Its handlers are quick."""
+
+    def init(self) -> None:
+        super().init()
+        self.table = Slow()
+
+
+def test_only_handlers_time_out(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A search copies nodes, and that may take longer than a handler may."""
+    hurry(monkeypatch)
+    search(msgspec.structs.replace(SCENARIO, algorithm=f"{__name__}:Heavy"))
+
+
+def test_real_processes_name_it_too(engine: LauncherClient) -> None:
+    with pytest.raises(BadInputError, match=SAYS.pattern):
+        engine.run(SCENARIO)

@@ -1,0 +1,1 @@
+"""The nightly job of the algorithms, trials, engines and utilities."""
