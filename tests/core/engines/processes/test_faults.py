@@ -4,8 +4,6 @@ from collections import Counter
 
 import msgspec
 import pytest
-from hypothesis import given
-from hypothesis import strategies as st
 
 from algorithms.model import Position
 from bench.engines.processes.collect.build_execution import make_execution
@@ -15,36 +13,13 @@ from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.trial.execution_record import kinds_of
 from bench.trial.failure_detector import Heartbeat, HeartbeatDetector, Suspicion, parse_detector
-from bench.trial.faults.catalogue import FAULTS, PARTITIONS
-from bench.trial.faults.parser import format_joined, parse_faults, parse_joined
-from bench.trial.faults.plan import Plan, cut_links
-from bench.trial.faults.planner import make_plan
+from bench.trial.faults.catalogue import PARTITIONS
+from bench.trial.faults.parser import parse_joined
+from bench.trial.faults.plan import cut_links
 from bench.trial.network.latency import seconds
 from bench.trial.row import make_row
 from bench.trial.scenario import find_algorithm
-from tests.conftest import list_examples
 from tests.helpers.process_trials import scene, trial
-
-EXAMPLES = [text for fault in FAULTS if fault != "none" for text in list_examples(fault)[2:]]
-
-
-# -- plans -----------------------------------------------------------------------------------------------------------
-
-
-@given(st.lists(st.sampled_from(EXAMPLES), min_size=1, max_size=3))
-def test_a_plan_is_read_as_it_is_written(words: list[str]) -> None:
-    text = "+".join(words).replace(",after", ",when=after").replace(",before", ",when=before")
-    assert format_joined(parse_joined("+".join(words))) == text
-    assert format_joined(parse_joined(text)) == text
-    assert parse_faults(f"none,{text},leader-crash") == [
-        parse_joined("none"),
-        parse_joined(text),
-        parse_joined("leader-crash"),
-    ]
-    plan = make_plan(parse_joined(text), (3, 1, 2, 5, 4), (), 7, 0.05)
-    assert plan == make_plan(parse_joined(text), (3, 1, 2, 5, 4), (), 7, 0.05)
-    assert msgspec.json.decode(msgspec.json.encode(plan), type=Plan) == plan
-    assert [strike.at for strike in plan.injections] == sorted(strike.at for strike in plan.injections)
 
 
 @pytest.mark.parametrize(

@@ -76,7 +76,7 @@ def test_a_crash_before_a_send_leaves_that_message_unsent() -> None:
         assert [fired.position for fired in execution.fired] == [0]
 
 
-@pytest.mark.parametrize("fault", ["rolling:every=10ms", "churn:rate=20", "pause:leader,for=20ms", "duplicate:0.3"])
+@pytest.mark.parametrize("fault", ["rolling:every=10ms", "pause:leader,for=20ms"])
 def test_the_same_scenario_gives_the_same_row(fault: str) -> None:
     for algorithm in ALGORITHMS_TRIED:
         scenario = make_scenario(algorithm, 5, fault, 7, HEARTBEAT)

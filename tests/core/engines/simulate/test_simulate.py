@@ -34,7 +34,7 @@ def test_counts_equal_the_theorem(trials: int) -> None:
     assert (tally.trials >= trials, tally.outside) == (True, 0)
 
 
-@pytest.mark.parametrize("trials", [32])
+@pytest.mark.parametrize("trials", [10])
 def test_processes_and_simulation_agree_where_the_schedule_decides_nothing(engine: LauncherClient, trials: int) -> None:
     for scenario in draw_scenarios(trials, seed=6, sizes=(2, 3, 5, 8)):
         execution = engine.run(scenario)

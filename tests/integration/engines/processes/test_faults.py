@@ -1,11 +1,19 @@
-"""Faults on real processes that take time: recoveries, pauses, partitions, and a crash at every send."""
+"""Random plans of faults, and on real processes the faults that take time: recoveries, pauses, partitions."""
 
+import msgspec
 import pytest
+from hypothesis import given
+from hypothesis import strategies as st
 
 from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.trial.failure_detector import parse_detector
+from bench.trial.faults.catalogue import FAULTS
+from bench.trial.faults.parser import format_joined, parse_faults, parse_joined
+from bench.trial.faults.plan import Plan
+from bench.trial.faults.planner import make_plan
 from bench.trial.scenario import find_algorithm
+from tests.conftest import list_examples
 from tests.helpers.process_trials import scene, trial
 
 CRASHES = (  # inside every model
@@ -106,3 +114,25 @@ def test_a_crash_at_every_send_of_four_ends_with_one_leader(engine: LauncherClie
                         assert row.verdict == "elected", (fault, row)
     total = sum(sum(state.after[shm.SENT_BY_KIND : shm.SENT_BY_KIND + shm.MAX_KINDS]) for state in observation.nodes)
     assert struck >= total  # of twice as many: some do not fire, depending on the schedule
+
+
+EXAMPLES = [text for fault in FAULTS if fault != "none" for text in list_examples(fault)[2:]]
+
+
+# -- plans -----------------------------------------------------------------------------------------------------------
+
+
+@given(st.lists(st.sampled_from(EXAMPLES), min_size=1, max_size=3))
+def test_a_plan_is_read_as_it_is_written(words: list[str]) -> None:
+    text = "+".join(words).replace(",after", ",when=after").replace(",before", ",when=before")
+    assert format_joined(parse_joined("+".join(words))) == text
+    assert format_joined(parse_joined(text)) == text
+    assert parse_faults(f"none,{text},leader-crash") == [
+        parse_joined("none"),
+        parse_joined(text),
+        parse_joined("leader-crash"),
+    ]
+    plan = make_plan(parse_joined(text), (3, 1, 2, 5, 4), (), 7, 0.05)
+    assert plan == make_plan(parse_joined(text), (3, 1, 2, 5, 4), (), 7, 0.05)
+    assert msgspec.json.decode(msgspec.json.encode(plan), type=Plan) == plan
+    assert [strike.at for strike in plan.injections] == sorted(strike.at for strike in plan.injections)

@@ -6,7 +6,6 @@ from bench.engines.processes.measure_hop_bound import measure_delta, round_up
 from tests.core.engines.processes.test_measure_hop_bound import burster as burster
 
 
-
 def test_delta_is_at_least_twice_the_burst_and_50_ms_in_few_steps(burster: LauncherClient) -> None:
     measured = measure_delta(burster, (1, 2, 4, 64), budget_s=1.0)
     assert list(measured) == [1, 2, 4, 64]

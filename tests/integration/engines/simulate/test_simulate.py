@@ -9,11 +9,14 @@ from concurrent.futures import ThreadPoolExecutor
 from math import sqrt
 from pathlib import Path
 
+import pytest
+
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.ids_initiators_seed import shuffle_ids
 from bench.trial.row import make_row
 from bench.trial.scenario import Scenario
 from tests import ROOT
+from tests.core.engines.simulate import test_simulate as sample
 from tests.core.engines.simulate.test_simulate import digests
 from tests.helpers.commands import bench, run_command
 
@@ -95,3 +98,8 @@ def check_chang_roberts_mean(n: int, trials: int) -> None:
 
 def test_chang_roberts_over_random_arrangements() -> None:
     check_chang_roberts_mean(100, 400)
+
+
+@pytest.mark.parametrize("trials", [32])
+def test_processes_and_simulation_agree_where_the_schedule_decides_nothing(engine, trials):
+    sample.test_processes_and_simulation_agree_where_the_schedule_decides_nothing(engine, trials)
