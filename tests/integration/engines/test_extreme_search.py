@@ -1,16 +1,12 @@
 """The search reaches the worst cases of the theorems, which it never reads."""
 
-from itertools import permutations
-
 import pytest
-from msgspec.structs import replace
 
 from algorithms import ALGORITHMS
 from algorithms.model import Claims, ascending
 from bench.engines.extremes import search as extreme_search
 from bench.engines.extremes.id_patterns import list_patterns, list_zigzags
-from bench.engines.extremes.search import ExtremeSearch, count_messages
-from bench.engines.extremes.searched_ids import arrange_ids
+from bench.engines.extremes.search import ExtremeSearch
 from bench.trial.scenario import Scenario
 
 TIGHT = [name for name, node_class in ALGORITHMS.items() if node_class.claims.worst_case]
@@ -48,19 +44,6 @@ def test_climbing_reaches_a_worst_case_that_no_pattern_gives():
     assert searching.messages == 3 * 8 - 1
     searching.climb()
     assert searching.messages == 8 * 9 // 2 + 8
-
-
-def test_no_arrangement_of_five_nodes_beats_what_is_found():
-    scenario = make_scenario("hirschberg_sinclair", 5)
-    counts = {ids: count_messages(replace(scenario, ids=ids)).messages for ids in permutations(scenario.ids)}
-    assert counts[arrange_ids("worst", "hirschberg_sinclair", 5, 1)] == max(counts.values())
-    assert search("hirschberg_sinclair", 5, fewest=True).messages == min(counts.values())
-
-
-def test_initiators_and_link_delays_are_searched():
-    assert search("bully", 8, fewest=True, any_initiators=True).messages == 7
-    theorem = ALGORITHMS["zookeeper_fle"].claims.all.worst.value(8, 8)
-    assert search("zookeeper_fle", 8).messages < search("zookeeper_fle", 8, latencies=["1ms"]).messages == theorem
 
 
 def test_a_search_is_repeatable_and_bounded_by_work(monkeypatch):

@@ -93,16 +93,6 @@ def test_the_interpreter_is_left_as_it_was(call, algorithm):
     assert describe() == before
 
 
-@pytest.mark.parametrize(("engine", "faults"), [("simulate", "none"), ("processes", "leader-crash")])
-def test_pairs_in_a_bare_list_run_with_one_warning(call, tmp_path, engine, faults):
-    edit(tmp_path, "    id: int", "    id: int\n    path: list")
-    edit(tmp_path, "Call(self.id)", "Call(self.id, [(self.id, 0)])")
-    with pytest.warns(ElectionBenchWarning, match=r"Call\.path: \[\(\d, 0\)\] arrives as") as said:
-        run = api.run(algorithms="lab/call.py", nodes="3,4", faults=faults, trials=2, engine=engine, delta="50ms")
-    assert len(said) == 1
-    assert set(run.trials["verdict"]) == {"elected"}
-
-
 def test_a_patched_built_in_algorithm_gives_a_warning(call, monkeypatch):
     monkeypatch.setattr(ALGORITHMS["ring"], "on_start", lambda self: None)
     with pytest.warns(ElectionBenchWarning, match=r"do not see that Ring\.on_start has been replaced"):

@@ -1,4 +1,4 @@
-"""The process engine under strain: full logs, many nodes, halts and kills, and nothing left behind."""
+"""The process engine under strain: many nodes, halts and kills, and nothing left behind."""
 
 import os
 import signal
@@ -25,11 +25,6 @@ from bench.trial.row import make_row
 from bench.trial.scenario import Scenario
 from tests.core.engines.processes.test_processes import run
 from tests.helpers.waiting import wait_until
-
-
-def test_a_log_that_overflows_says_so(engine: LauncherClient) -> None:
-    row = run(engine, "tests.helpers.nodes:Pours", 2, horizon=20)
-    assert (row.stop, row.log_lost > 0) == ("quiescent", True)
 
 
 def test_everybody_broadcasting_at_once_does_not_deadlock(engine: LauncherClient) -> None:

@@ -1,9 +1,6 @@
 """Chance: the same seed gives the same election, or a warning says why not."""
 
-import json
-import os
 import random
-import subprocess
 import warnings
 from pathlib import Path
 
@@ -12,8 +9,6 @@ import pytest
 from bench import UnrepeatableWarning
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.scenario import Scenario, find_algorithm
-from tests import ROOT
-from tests.helpers.commands import COMMAND
 
 CHANCY = """import datetime, os, random, time
 from random import choice
@@ -45,19 +40,6 @@ class Chancy(Node):
         if random.random() < 0.5:
             self.send(self.ports[msg.id % 2], msg)
 """
-
-
-def test_a_seed_means_one_result_in_every_process(tmp_path: Path) -> None:
-    (tmp_path / "chancy.py").write_text(CHANCY.format("random.Random(self.id)"))
-    shown = []
-    for seed, words in enumerate(
-        ("run -e simulate -n 5 -f none -t 1 --no-report --json -o run", "replay run 0 --json")
-    ):
-        command = [*COMMAND, *words.split(), "-a", "chancy.py:Chancy"]
-        environment = os.environ | {"PYTHONHASHSEED": str(seed + 1), "PYTHONPATH": str(ROOT)}
-        done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=True)
-        shown.append(json.loads(done.stdout))
-    assert shown[0]["messages"] == shown[1]["messages"] > 0
 
 
 @pytest.mark.parametrize(

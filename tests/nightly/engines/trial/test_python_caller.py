@@ -1,13 +1,15 @@
-"""Each way in which a class may read a constant that the Python caller has set."""
+"""From Python: each way to a constant that the caller has set, and a warning on both engines."""
 
 import importlib
 import sys
 
 import pytest
 
+from bench import api
+from bench.errors import ElectionBenchWarning
 from tests.helpers.projects import CALLER, write_files
 from tests.integration.trial.test_python_caller import call as call
-from tests.integration.trial.test_python_caller import count
+from tests.integration.trial.test_python_caller import count, edit
 
 WAYS = {  # to a constant: the code that defines `copies`, and how the caller sets that to 2
     "decorator": (
@@ -36,3 +38,13 @@ def test_a_constant_is_found_however_the_class_reads_it(call, tmp_path, way):
     call.Caller.limit = (float("inf"), frozenset({1}))
     exec(f"{constant} = 2", {"call": call, "common": sys.modules["lab.common"]})
     assert count(call.Caller) == 4
+
+
+@pytest.mark.parametrize(("engine", "faults"), [("simulate", "none"), ("processes", "leader-crash")])
+def test_pairs_in_a_bare_list_run_with_one_warning(call, tmp_path, engine, faults):
+    edit(tmp_path, "    id: int", "    id: int\n    path: list")
+    edit(tmp_path, "Call(self.id)", "Call(self.id, [(self.id, 0)])")
+    with pytest.warns(ElectionBenchWarning, match=r"Call\.path: \[\(\d, 0\)\] arrives as") as said:
+        run = api.run(algorithms="lab/call.py", nodes="3,4", faults=faults, trials=2, engine=engine, delta="50ms")
+    assert len(said) == 1
+    assert set(run.trials["verdict"]) == {"elected"}
