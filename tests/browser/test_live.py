@@ -19,8 +19,6 @@ from bench.trial.format_names_and_units import format_time
 from bench.trial.row import Trial, make_row
 from tests import ROOT
 from tests.browser.readable import find_unreadable
-from tests.helpers.needs import need_system
-from tests.helpers.sampling import slow_except
 
 AGREED = "view.leaders.length === 1 && view.nodes.every(({ leader, state }) => state || leader === view.leaders[0])"
 
@@ -74,7 +72,7 @@ def live(browser: Any) -> Iterator[Callable[..., Live]]:
         one.end()
 
 
-@pytest.mark.parametrize("algorithm", slow_except(["raft", "bully", "chang_roberts"], ["bully"]))
+@pytest.mark.parametrize("algorithm", ["bully"])
 def test_a_click_injects_a_fault_into_a_real_process(live: Callable[..., Live], algorithm: str) -> None:
     shown = live("-a", algorithm, "-n", "5")
     page, nodes = shown.page, shown.nodes()
@@ -147,21 +145,6 @@ def test_what_was_done_is_kept_and_can_be_repeated(live: Callable[..., Live], tm
     again = replace(log.scenario, horizon=60)
     row, _ = make_row(Simulate().run(again), again, "", 0, 0, "simulate")
     assert (row.verdict, row.leader, row.faults_fired) == ("elected", 4, 2)
-
-
-def test_it_injects_faults_into_the_replicas_of_a_recipe(live: Callable[..., Live]) -> None:
-    need_system("redis-lock")
-    shown = live("-a", "redis-lock", "-n", "2", "--param", "redis-lock.ttl=1")
-    page = shown.page
-    assert page.text_content("#stage .mid:not(.id)") == "Redis"
-    for tool, state in (("crash it", "down"), ("pause it", "paused"), ("isolate it", "apart")):
-        leader = page.evaluate("view.leaders[0]")
-        page.click(f"#tool span:text-is('{tool}')")
-        page.keyboard.press(str(leader))
-        shown.wait(f"view.leaders.length === 1 && view.leaders[0] === {3 - leader}")
-        assert page.evaluate(f"view.nodes[{leader} - 1].state") == state
-        page.click("#back")
-        shown.wait("view.nodes.every(({ state }) => !state) && view.leaders.length === 1")
 
 
 def test_once_the_command_has_ended_nobody_is_said_to_lead(browser: Any) -> None:

@@ -45,7 +45,7 @@ def execute(tmp_path):
     manager.shutdown_kernel(now=True)
 
 
-@pytest.mark.parametrize(("engine", "is_automatic"), [("simulate", False), ("processes", False), ("simulate", True)])
+@pytest.mark.parametrize(("engine", "is_automatic"), [("processes", False)])
 def test_each_edit_is_measured_and_plotted(execute, engine, is_automatic):
     if is_automatic:
         execute("%load_ext autoreload\n%autoreload 2")

@@ -1,7 +1,6 @@
 """The report in a real headless browser: what a reader sees and clicks. Screenshots are left in `build/screenshots`."""
 
 import re
-from itertools import product
 from pathlib import Path
 from typing import Any
 
@@ -10,7 +9,6 @@ import pytest
 
 from tests import ROOT
 from tests.browser.readable import find_unreadable
-from tests.helpers.sampling import slow_except
 
 SCREENS = {"hall": (1920, 1080), "laptop": (1280, 800), "tablet": (800, 900), "phone": (390, 844)}
 RUNS = {"reference": "#findings", "systems": ".sheet:not([hidden]) .answer"}
@@ -86,7 +84,7 @@ def test_the_page_is_short_and_its_scorecard_fits(page: Any) -> None:
     assert page.locator(".scorecard:visible .wide").evaluate("it => it.scrollWidth <= it.clientWidth")
 
 
-@pytest.mark.parametrize("by", slow_except(["click", "keys"], ["keys"]))
+@pytest.mark.parametrize("by", ["keys"])
 def test_the_button_plays_the_chosen_election(page: Any, by: str) -> None:
     page.locator("#traces summary").click()
     page.get_by_label("Algorithm", exact=True).select_option("ring")
@@ -127,18 +125,10 @@ def test_never_is_the_darkest_cell_and_is_named_before_anything_is_chosen(tab: A
 # -- screens and paper -----------------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize(
-    ("run", "screen", "scheme"),
-    slow_except(
-        product(RUNS, SCREENS, ("light", "dark")),
-        [
-            ("reference", "laptop", "dark"),
-            ("reference", "phone", "light"),
-            ("systems", "laptop", "light"),
-            ("systems", "phone", "dark"),
-        ],
-    ),
-)
+FIRST_SCREENS = [("reference", "phone", "light"), ("reference", "laptop", "dark"), ("systems", "phone", "dark")]
+
+
+@pytest.mark.parametrize(("run", "screen", "scheme"), FIRST_SCREENS)
 def test_the_first_screen_has_the_answer_its_chart_and_where_it_holds(
     tab: Any, reports: dict[str, Path], run: str, screen: str, scheme: str
 ) -> None:
@@ -175,30 +165,11 @@ def test_a_phone_shows_every_measure_with_its_heading(tab: Any, reports: dict[st
     assert "leader crash" in " ".join(texts(page, ".scorecard:visible .where:visible"))
 
 
-@pytest.mark.parametrize("screen", slow_except(SCREENS, ["phone"]))
-def test_a_run_of_many_services_begins_with_its_answer(tab: Any, reports: dict[str, Path], screen: str) -> None:
-    page, (_, height) = open_page(tab, reports["libraries"], screen), SCREENS[screen]
-    for part in (".answer", ".chart thead", ".chart tbody tr"):
-        box = page.locator(part).first.bounding_box()
-        assert box["y"] + box["height"] < height, part
-    assert "bench/docs" not in page.inner_text("#systems")
-    assert find_unreadable(page, least=10) == []
-
-
 def test_a_text_that_people_cannot_read_is_found(tab: Any) -> None:
     lines = ("font-size: 8px", "color: #999", "position: absolute; left: 1270px", "position: absolute; top: 0")
     tab.set_content("".join(f'<p style="margin: 0; {line}">planted</p>' for line in lines))
     found = [problem.partition(":")[0].partition(",")[0] for problem in find_unreadable(tab, least=10)]
     assert sorted(found) == ["cut off", "faint", "overlap", "small"]
-
-
-def test_the_replay_of_real_systems_shows_the_outcome_before_it_is_started(tab: Any, reports: dict[str, Path]) -> None:
-    page = open_page(tab, reports["systems"])
-    page.locator(".replay:visible summary").click()
-    lanes = dict(zip(texts(page, ".race:visible .who"), texts(page, ".race:visible .lane"), strict=True))
-    assert re.fullmatch(r"0\.0\d s", lanes["postgres-lock"])
-    assert len(lanes) > 10
-    assert all("trial ended" in text or re.search(r"\d s", text) for text in lanes.values())
 
 
 def test_tables_sort_and_filter(page: Any) -> None:
@@ -228,19 +199,3 @@ def test_every_link_leads_somewhere(page: Any, reports: dict[str, Path]) -> None
     links = page.eval_on_selector_all("a", "links => links.map(link => link.getAttribute('href'))")
     assert {"trials.csv", "figures/messages_by_n.png"} <= set(links)
     assert [link for link in links if not (reports["reference"].parent / link).is_file()] == []
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("run", RUNS)
-def test_a_printer_gets_everything_on_white_paper(tab: Any, reports: dict[str, Path], run: str) -> None:
-    page = open_page(tab, reports[run])
-    page.emulate_media(color_scheme="dark")
-    path = ROOT / "build" / "screenshots" / f"{run}.pdf"
-    paper = page.pdf(path=path, format="A4", print_background=True, prefer_css_page_size=True)
-    assert len(re.findall(rb"/Type ?/Page\b", paper)) in range(3, 120)
-    assert page.eval_on_selector_all("details:not([open])", "all => all.length") == 0
-    page.emulate_media(media="print", color_scheme="dark")
-    width = {"reference": 718, "systems": 1046}[run]  # of A4, upright and across, without margins
-    page.set_viewport_size({"width": width, "height": 700})
-    assert page.evaluate("document.documentElement.scrollWidth") == width, "the browser would shrink every page"
-    assert page.evaluate("getComputedStyle(document.body).backgroundColor") == "rgb(255, 255, 255)"

@@ -1,7 +1,7 @@
 """Follow one real regression from its rows into every answer that a user acts on.
 
-`make test` runs these tests whatever they cost. They share two small runs of a user's algorithm, which sends each message
-once in the first, and twice in the second. The runs have different seeds, so their counts can only be compared as samples.
+The tests share two small runs of a user's algorithm, which sends each message once in the first, and twice in the
+second. The runs have different seeds, so their counts can only be compared as samples.
 """
 
 import re
@@ -16,7 +16,6 @@ from bench.report.html_report import build_report
 from bench.report.markdown_summary import list_markdown_parts
 from tests.helpers.projects import CALLER
 
-pytestmark = pytest.mark.essential
 SIZES = (4, 5, 7, 9)
 
 

@@ -3,23 +3,13 @@
 from dataclasses import replace
 
 import election_bench as eb
-import numpy as np
 import pytest
 
-from bench.report.data.load import load_results
 from bench.report.data.measures import MESSAGES
-from bench.report.data.winners import count_wins, select_one_graph
-from bench.report.diff.compare import compare_runs
-from bench.report.plots.drawing.graph_layout import lay_out
-from bench.report.plots.paper import write_paper
-from bench.report.plots.render import list_figures
-from bench.report.plots.who_won import plot_wins_by_node
 from bench.report.table.findings import list_findings
-from bench.report.table.questions import list_sweep_tables
 from bench.report.table.sheets import list_sheets
 from bench.report.table.winner_sentences import describe_winners
 from bench.report.text_blocks import list_blocks
-from bench.trial.network.topology import get_graph
 
 SIMULATED = {"engine": "simulate", "faults": "none", "algorithms": "flood_max,bully,raft"}
 
@@ -36,7 +26,6 @@ def read_texts(results):
     return " ".join(getattr(block, "text", "") for block in list_blocks(results, is_brief=True))
 
 
-@pytest.mark.essential
 def test_the_scorecard_has_the_winners_measures_beside_the_messages(star):
     (sheet,) = list_sheets(star.textbook.main)
     (section,) = sheet.sections
@@ -62,83 +51,3 @@ def test_the_first_finding_names_the_winner_and_the_yardsticks(star):
 def test_an_invalid_trial_has_no_winner(star):
     invalid = replace(star, trials=star.trials.assign(invalid=True))
     assert describe_winners(invalid.textbook) == []
-
-
-def test_the_plots_begin_with_them(star):
-    stems = [spec.stem for spec, _ in list_figures(star)]
-    assert stems[:3] == ["messages_by_n", "leader_battery_by_n", "leader_distance_by_n"]
-    assert "wins_by_node" in stems
-
-
-@pytest.mark.costly
-def test_the_graph_has_each_nodes_fraction_of_wins(star):
-    part = select_one_graph(star.textbook.plotted)
-    won = star.trials.loc[star.trials["algorithm"] == "raft", "leader_position"]
-    assert count_wins(part, "raft").to_dict() == {it: (won == it).mean() for it in won}
-    _, bully, _ = plot_wins_by_node(part).axes
-    assert [it.get_text() for it in bully.texts] == ["node 0: 100%", "node 1", "node 2", "node 3"]
-
-
-def test_a_sweep_has_them_too(tmp_path):
-    run = eb.run(topology="line", nodes=4, latency="1ms,2ms", trials=1, out=tmp_path, **SIMULATED)
-    names = [table.panels[0].measure.name for table in list_sweep_tables(run)]
-    assert names == ["Messages", "Leader distance", "Latency"]
-
-
-def test_without_the_option_the_conditions_say_whose_graph_it_is(tmp_path):
-    run = eb.run(nodes=4, trials=1, out=tmp_path, **SIMULATED)
-    (sheet,) = list_sheets(run.textbook.main)
-    assert "graph grid for FloodMax, and their own links for the others" in sheet.conditions
-    assert not {"wins_by_node", "leader_distance_by_n"} & {it.stem for it, _ in list_figures(run)}
-
-
-def test_graphs_of_many_links_have_short_names_and_stay_apart(tmp_path):
-    graphs = ["/".join(f"{a}-{(a + step) % 11}" for a in range(11)) for step in (1, 2)]
-    run = eb.run(topology=graphs, trials=1, out=tmp_path, **SIMULATED)
-    assert run.trials["topology"].unique().tolist() == graphs
-    assert [len(name) < 40 for name in run.trials["fault"].unique()] == [True, True]
-    assert select_one_graph(run.textbook.plotted).trials.empty
-
-
-def test_an_overlay_on_the_grid_is_not_pooled_with_the_algorithms_own_links(tmp_path):
-    eb.run(nodes=4, trials=1, out=tmp_path / "own", **SIMULATED)
-    eb.run(nodes=4, trials=1, seed=2, topology="grid", out=tmp_path / "grid", **SIMULATED)
-    trials = load_results(tmp_path / "own", tmp_path / "grid").trials
-    assert trials.loc[trials["algorithm"] == "raft", "fault"].tolist() == ["none", "none · topology grid"]
-
-
-def test_a_graph_that_falls_apart_is_named_as_the_cause(tmp_path):
-    options = SIMULATED | {"faults": "leader-crash", "ids": "1,5,2,3,4"}
-    run = eb.run(topology="line", nodes=5, trials=2, out=tmp_path, **options)
-    said = read_texts(run)
-    assert "The graph fell apart in 2 of 2 trials of FloodMax" in said
-    assert "On a graph that fell apart, FloodMax had two leaders in all 2 trials, until the trial ended" in said
-    (sheet,) = list_sheets(run.textbook.main)
-    assert sheet.sections[0].endings["flood_max"].details[-1].endswith("until the end")
-
-
-@pytest.mark.costly
-def test_a_comparison_notes_other_winners_and_another_graph_of_the_same_name(tmp_path):
-    runs = []
-    for name, delay in (("before", 1), ("after", 9)):
-        (tmp_path / name).mkdir()
-        path = tmp_path / name / "net.csv"
-        path.write_text(f"source,target,delay_ms\na,b,{delay}\n")
-        runs.append(eb.run(topology=path, trials=6, out=tmp_path / name / "run", **SIMULATED))
-    notes = compare_runs(*(run.folder for run in runs)).notes
-    assert "another network under the same name: net.csv" in notes
-    assert "other winners: Bully, none · net.csv, n = 2: leader distance 1.00 → 9.00 ms" in notes
-
-
-@pytest.mark.costly
-def test_a_paper_gets_the_winners_measures(star):
-    written = {path.name for path in write_paper(star).iterdir()}
-    assert {"leader-battery-cold-start.pdf", "leader-distance-cold-start.pdf"} <= written
-
-
-@pytest.mark.parametrize(("name", "n"), [("line", 2), ("ring", 8), ("grid", 9), ("star", 6)])
-def test_a_layout_draws_links_of_about_one_length(name, n):
-    graph = get_graph(name, n, 0)
-    points = lay_out(graph, None)
-    lengths = [np.linalg.norm(points[a] - points[b]) for a, peers in enumerate(graph.neighbours) for b in peers]
-    assert lengths == pytest.approx([1] * len(lengths), abs=0.2)

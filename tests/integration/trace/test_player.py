@@ -169,7 +169,6 @@ def test_a_page_of_a_thousand_events_takes_less_than_100_kb() -> None:
     assert data[1].encode() == msgspec.json.encode(make_playback(log))
 
 
-@pytest.mark.costly
 def test_a_film_is_small_and_the_same_each_time() -> None:
     log = simulated("chang_roberts", 3, "none")
     data = render_gif(log)

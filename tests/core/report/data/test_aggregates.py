@@ -3,14 +3,10 @@
 The tests compare whole rows of each table, so a new column fails until it has a value here.
 """
 
-import pytest
-
 from bench._compat.retired.report_outcomes import count_crashes, outages_by_fault, outcomes_by_fault
 from bench.report.data.figure_subsets import count_messages_by_kind
 from tests.helpers.fake_runs import HEARTBEAT
 from tests.helpers.written_runs import FAILED, KILLED, plain, run_of, system_trials, trials
-
-pytestmark = pytest.mark.quick
 
 # Their median is 6 and their mean is not. The 95% interval of 11 values runs from the second to the tenth
 ELEVEN = [3, 1, 21, 2, 10, 4, 9, 5, 8, 6, 7]

@@ -11,8 +11,6 @@ from bench.trial.row import COLUMNS, KindCount
 from tests.helpers.fake_runs import HEARTBEAT, make_trial, write_run
 from tests.helpers.written_runs import KILLED, SIMULATED, plain, run_of, system_trials, trials
 
-pytestmark = pytest.mark.quick
-
 CRASH, PAUSE = "x: crash 7 (leader) after 0s", "x: pause 6 (leader) after 1s"
 OLD_NAMES = {"void": "invalid_reason", "away": "on_other_host"}
 

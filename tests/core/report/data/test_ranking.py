@@ -7,8 +7,6 @@ import pytest
 
 from bench.report.data.ranking import has_too_few_trials, tied_for_best
 
-pytestmark = pytest.mark.quick
-
 
 @pytest.mark.parametrize(
     ("intervals", "tied", "too_few"),

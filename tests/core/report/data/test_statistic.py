@@ -8,8 +8,6 @@ import pytest
 from bench.errors import BadInputError
 from bench.report.data.statistic import MEAN, MEDIAN, P99, Sample, parse_statistic
 
-pytestmark = pytest.mark.quick
-
 
 def sample_of(values, rounds=None) -> Sample:
     values = np.asarray(values, dtype=float)

@@ -4,7 +4,6 @@ import pickle
 from dataclasses import replace
 
 import pandas as pd
-import pytest
 
 from bench.report.data.conditions import Conditions, describe_all_conditions, name_conditions
 from bench.report.data.figure_subsets import (
@@ -24,8 +23,6 @@ from bench.runs.projection.deployments import Deployment
 from bench.runs.projection.projections import Latency, ProjectedCell, Projections
 from tests.helpers.fake_runs import HEARTBEAT
 from tests.helpers.written_runs import FAILED, KILLED, SIMULATED, plain, run_of, system_trials, trials
-
-pytestmark = pytest.mark.quick
 
 
 def numbers(results) -> list[int]:

@@ -6,8 +6,6 @@ from bench.report.data.theory_bounds import LOWER_BOUNDS, lower_bounds, predict,
 from tests.helpers.fake_runs import HEARTBEAT
 from tests.helpers.written_runs import plain, run_of, trials
 
-pytestmark = pytest.mark.quick
-
 
 @pytest.mark.parametrize(
     ("election", "rows"),

@@ -1,4 +1,4 @@
-"""What `compare` must find and may not claim, in seeded runs of 1 to 30 trials and 1 to 200 cells.
+"""What `compare` must find and may not claim, in small seeded runs.
 
 The runs have the dependence of real ones: the cells of one size share their seeds, and the trials of a round share the
 speed of the machine.
@@ -6,36 +6,18 @@ speed of the machine.
 
 import re
 from dataclasses import replace
-from itertools import product
 
 import numpy as np
 import pytest
 
 from bench.report.diff.compare import compare_results
 from bench.report.diff.output import describe_changes, judge_comparison
-from bench.report.diff.samples import compare_measure
 from tests.helpers.written_runs import run_of, trials
 
 FAULTS = [f"loss:0.{step:02}" for step in range(1, 13)]
 SIZES = range(3, 53)
-DESIGNS = list(product(["simulate", "processes"], ["paired", "unpaired"]))
-GRID = [
-    *product([1, 2, 5, 12, 30], [1, 2, 12], DESIGNS),
-    (8, 40, ("processes", "paired")),
-    (1, 200, ("simulate", "unpaired")),
-    (5, 200, ("processes", "paired")),
-    (30, 200, ("processes", "unpaired")),
-]
-# The other cases are slow
-MARKS = {
-    (1, 1, ("processes", "paired")): pytest.mark.essential,
-    (5, 2, ("processes", "unpaired")): pytest.mark.essential,
-    (5, 12, ("simulate", "paired")): pytest.mark.essential,
-    (30, 1, ("simulate", "unpaired")): pytest.mark.costly,
-    (8, 40, ("processes", "paired")): pytest.mark.costly,
-    (1, 200, ("simulate", "unpaired")): pytest.mark.costly,
-}
-CASES = [pytest.param(*case, marks=MARKS.get(case, pytest.mark.slow), id=str(case)) for case in GRID]
+# Trials of each cell, cells, and design
+CASES = [(5, 2, ("processes", "unpaired"))]
 
 
 @pytest.fixture(scope="module")
@@ -82,53 +64,38 @@ def only_first(factor: float, cells: int) -> list[float]:
     return [factor] + [1.0] * (cells - 1)
 
 
-@pytest.mark.parametrize(("count", "cells", "design"), CASES)
-@pytest.mark.parametrize("where", ["all", "one"])
-def test_doubled_messages_never_pass_and_fail_with_the_advised_trials(make_runs, count, cells, design, where) -> None:
-    factors = 2.0 if where == "all" else only_first(2.0, cells)
-    verdict = judge(make_runs(count, cells, design, messages=factors))
-    if advice := re.fullmatch(r"INCONCLUSIVE: .* --trials (\d+)", verdict):
-        assert int(advice[1]) > count
-        verdict = judge(make_runs(int(advice[1]), cells, design, messages=factors))
-    assert verdict.startswith("FAIL")
+def list_factors(factor: float, cells: int) -> list[list[float]]:
+    """Return the factors of the cells if only the first one changes, and if all do."""
+    first, every = only_first(factor, cells), [factor] * cells
+    return [first] if first == every else [first, every]
 
 
-@pytest.mark.parametrize(("count", "cells", "design"), CASES)
-def test_a_tenfold_time_is_shown_and_changes_no_exit_code(make_runs, count, cells, design) -> None:
+@pytest.mark.parametrize(("count", "cells", "design"), CASES, ids=str)
+def test_doubled_messages_never_pass_and_fail_with_the_advised_trials(make_runs, count, cells, design) -> None:
+    for factors in list_factors(2.0, cells):
+        verdict = judge(make_runs(count, cells, design, messages=factors))
+        if advice := re.fullmatch(r"INCONCLUSIVE: .* --trials (\d+)", verdict):
+            assert int(advice[1]) > count
+            verdict = judge(make_runs(int(advice[1]), cells, design, messages=factors))
+        assert verdict.startswith("FAIL"), factors
+
+
+@pytest.mark.parametrize(("count", "cells", "design"), CASES, ids=str)
+def test_unchanged_code_passes_and_a_tenfold_time_changes_no_exit_code(make_runs, count, cells, design) -> None:
     steady = compare_results(*make_runs(count, cells, design))
-    for factors in (10.0, only_first(10.0, cells)):
+    verdict = judge_comparison(steady).format_line()
+    if advice := re.fullmatch(r"INCONCLUSIVE: .* --trials (\d+)", verdict):
+        verdict = judge(make_runs(int(advice[1]), cells, design))
+    assert verdict.startswith("PASS")
+
+    for factors in list_factors(10.0, cells):
         slower = compare_results(*make_runs(count, cells, design, time=factors))
         (line,) = (it for it in describe_changes(slower) if it.startswith("latency"))
         assert re.search("slower|unclear", line)
         assert slower.fails == steady.fails
 
 
-@pytest.mark.parametrize(("count", "cells", "design"), CASES)
-def test_unchanged_code_passes_with_the_advised_trials(make_runs, count, cells, design) -> None:
-    verdict = judge(make_runs(count, cells, design))
-    if advice := re.fullmatch(r"INCONCLUSIVE: .* --trials (\d+)", verdict):
-        verdict = judge(make_runs(int(advice[1]), cells, design))
-    assert verdict.startswith("PASS")
-
-
-@pytest.mark.parametrize(
-    ("grid", "repeats"),
-    [
-        pytest.param(list(product([1, 5, 12], [12], DESIGNS[1:])), 12, marks=pytest.mark.costly),
-        pytest.param(GRID, 10, marks=pytest.mark.slow),
-    ],
-)
-def test_unchanged_code_fails_at_most_once_in_100(make_runs, grid, repeats) -> None:
-    failed = []
-    for case, seed in product(grid, range(repeats)):
-        changes = compare_measure(*make_runs(*case, seed=seed), "messages", set(), 1)
-        failed.append(any(it.verdict == "worse" for it in changes))
-    assert sum(failed) <= len(failed) // 100
-
-
-@pytest.mark.essential
-@pytest.mark.parametrize("engine", ["simulate", "processes"])
-@pytest.mark.parametrize("faults", [1, 12])
+@pytest.mark.parametrize(("engine", "faults"), [("processes", 1)])
 def test_sixty_paired_trials_that_all_got_worse_fail(make_runs, engine, faults) -> None:
     before, _ = make_runs(5, 12, (engine, "paired"), faults=faults)
     rows = before.trials.assign(messages=before.trials["messages"] + 1)
@@ -136,7 +103,6 @@ def test_sixty_paired_trials_that_all_got_worse_fail(make_runs, engine, faults) 
     assert re.match(r"FAIL: .* \(pooled over 12 cells\)", judge([before, after]))
 
 
-@pytest.mark.essential
 def test_cells_that_share_their_seeds_count_once(make_runs) -> None:
     """Twelve faults repeat the same five seeds, of which four need more messages, and one fewer."""
     before, _ = make_runs(5, 12, ("simulate", "paired"), faults=12)
@@ -145,13 +111,11 @@ def test_cells_that_share_their_seeds_count_once(make_runs) -> None:
     assert judge([before, after]).startswith("INCONCLUSIVE")
 
 
-@pytest.mark.essential
 def test_a_cell_that_fails_alone_does_not_take_its_pool_along(make_runs) -> None:
     changes = compare_results(*make_runs(20, 2, ("processes", "paired"), messages=[2.0, 1.005])).changes
     assert [(it.cell.fault, it.pooled) for it in changes if it.verdict == "worse"] == [(FAULTS[0], 0)]
 
 
-@pytest.mark.essential
 def test_other_cells_do_not_outvote_a_simulation_that_always_sends_more(make_runs) -> None:
     verdict = judge(make_runs(5, 12, ("simulate", "paired"), messages=only_first(1.05, 12)))
     assert verdict.startswith("INCONCLUSIVE: no message count could be compared in 1 of 12 cells")

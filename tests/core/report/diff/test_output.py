@@ -20,8 +20,6 @@ from bench.report.diff.output import (
 from bench.runs.storage.manifest import Manifest
 from tests.helpers.written_runs import plain
 
-pytestmark = pytest.mark.quick
-
 BULLY = CellKey("bully", "", 8, "none", "")
 RING = CellKey("ring", "", 4, "leader-crash", "0")
 SAME = ComparedValue(BULLY, "Coordinator", 7, 7, Difference.SAME, pairs=(0, 5))

@@ -8,8 +8,6 @@ from bench.report.diff.paired_trials import ArrangedElection, pair_trials, predi
 from tests.helpers.fake_runs import HEARTBEAT
 from tests.helpers.written_runs import FAILED, SIMULATED, run_of, trials
 
-pytestmark = pytest.mark.quick
-
 THREE = ArrangedElection("bully", "", "complete", "1,2,3", "0,1,2", dead="", crashed="", seed=0)
 
 

@@ -16,8 +16,6 @@ from bench.report.diff.significance import (
 )
 from tests.helpers.written_runs import plain
 
-pytestmark = pytest.mark.quick
-
 
 @pytest.mark.parametrize(
     ("more", "differ", "least", "p"), [(0, 0, 1, 1), (1, 1, 1, 1), (5, 5, 2 / 32, 2 / 32), (1, 5, 2 / 32, 12 / 32)]

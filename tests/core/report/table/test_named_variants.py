@@ -1,7 +1,5 @@
 """A report describes a named variant by its own declarations, not by those of the default."""
 
-import pytest
-
 from algorithms import ALGORITHMS
 from bench.report.data.grouping import Variant
 from bench.report.data.theory_bounds import predict, predict_messages
@@ -10,7 +8,6 @@ from bench.report.table.sheets import list_sheets
 from tests.helpers.written_runs import run_of, trials
 
 
-@pytest.mark.costly
 def test_label_needs_growth_and_theorem(tmp_path):
     rows = trials("lamport", n=[4, 8], messages=[21, 91], parameters="mode=clock")
     results = run_of(tmp_path / "run", rows).textbook

@@ -1,0 +1,73 @@
+"""A run's link delay is a condition, and its cells say what belongs to the harness."""
+
+import pytest
+
+from bench import api
+from bench.report.data.measures import LATENCY
+from bench.report.plots.render import list_figures
+from bench.report.table.sheets import default_sheet, list_sheets
+from tests.helpers.written_runs import run_of, trials
+
+SLOW, CRASH = "delay:20ms", "leader-crash+delay:20ms"  # as schema 5 stored a link delay
+
+
+def simulate(folder, **options):
+    usual = {"engine": "simulate", "detector": "heartbeat", "nodes": 4, "trials": 1}
+    return default_sheet(list_sheets(api.run(**usual | options, out=folder / "run").textbook))
+
+
+@pytest.mark.parametrize(
+    "columns",
+    [
+        {"fault": ["none", "leader-crash", "none"], "link_delay": ["20ms", "20ms", ""]},
+        {"fault": [SLOW, CRASH, "none"], "schema": 5},
+    ],
+    ids=["a condition", "a fault of schema 5"],
+)
+def test_the_scorecard_has_the_delayed_trials_and_bare_pipes_stand_apart(tmp_path, columns):
+    run = run_of(tmp_path / "run", trials(**columns)).textbook
+    sheet = default_sheet(list_sheets(run.main))
+    assert [it.conditions.heading for it in sheet.sections] == ["first election, all start", "leader crash, all notice"]
+    assert "; link delay 20ms" in sheet.conditions
+    assert [part.trials["trial"].tolist() for part in (run.main, run.bare_pipes)] == [[0, 1], [2]]
+
+
+@pytest.mark.parametrize(
+    "faults",
+    [["none", SLOW], [SLOW, SLOW, "delay:5ms"], [SLOW, CRASH, "cascade:2"], ["delay:exp:1ms"]],
+    ids=["a comparison", "a sweep", "a fault on bare pipes only", "a random delay"],
+)
+def test_any_other_delay_of_an_older_run_stays_a_fault(tmp_path, faults):
+    run = run_of(tmp_path / "run", trials(fault=faults, schema=5)).textbook
+    assert (run.link_delay, run.main.faults) == (None, run.faults)
+
+
+def test_a_delay_that_is_given_as_a_fault_stays_one(tmp_path):
+    run = run_of(tmp_path / "run", trials(fault=["none", SLOW, CRASH])).textbook
+    assert (run.link_delay, run.main.faults) == (None, run.faults)
+
+
+def test_bare_pipes_are_named_beside_delayed_links_and_give_the_cpu_cost(tmp_path):
+    run = run_of(tmp_path / "run", trials(link_delay=["20ms", "20ms", ""]))
+    sheet = default_sheet(list_sheets(run.textbook))
+    assert {it.conditions.name for it in sheet.sections if it.conditions.heading.endswith("bare pipes")} == {
+        "none · bare pipes"
+    }
+    assert "link delay 20ms unless a title says otherwise" in sheet.conditions
+    assert [part.faults for spec, part in list_figures(run) if spec.stem == "cost_by_n"] == [["none · bare pipes"]]
+    assert sorted(api.table(run, "messages", "delay")["delay_ms"]) == [0, 20]
+
+
+def test_a_first_election_with_heartbeats_names_its_initiator(tmp_path):
+    (section,) = simulate(tmp_path, algorithms="bully,ring", faults="none", initiators="one").sections
+    assert section.conditions.heading == "first election, one node starts"
+    assert [cell.caveat for cell in section.columns[LATENCY].values()] == [None, None]
+
+
+def test_a_row_says_if_it_covers_more_than_one_failover(tmp_path):
+    sheet = simulate(tmp_path, algorithms="bully", faults="leader-crash,winner-crash,cascade:2")
+    assert [section.format_row_title() for section in sheet.sections] == [
+        "leader crash",
+        "winner crashes (counted from the start)",
+        "2 cascading crashes, no majority alive (sum of 2 failovers)",
+    ]

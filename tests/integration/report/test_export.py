@@ -1,0 +1,49 @@
+"""`report --export` writes one plot or table, and names its failed trials."""
+
+import re
+
+import pandas as pd
+import pytest
+
+from bench.report.export import parse_where
+from tests.helpers.commands import bench
+from tests.helpers.fake_runs import lossy, write_run
+
+FAILED = "Ring 10 of 20"
+
+
+@pytest.fixture
+def folder(tmp_path):
+    write_run(tmp_path / "run", lossy())
+    return tmp_path
+
+
+def test_each_format_has_the_chosen_measure(folder):
+    files = [f"--export=out.{suffix}" for suffix in ("csv", "md", "tex", "pdf", "png", "svg")]
+    choice = ["--measure", "messages", "--by", "loss", "--where", "loss=0.1,0.3", "--mean", "--size", "3x2"]
+    assert FAILED in bench("report", "run", *files, *choice, cwd=folder).stdout
+    assert list(pd.read_csv(folder / "out.csv")["value"].fillna(-1)) == [88.5, 88.5, 64, -1]
+    for name in ("out.md", "out.tex"):
+        assert all(words in (folder / name).read_text() for words in ("88.5", "no leader in 8 of 10", FAILED))
+    assert re.search(rb"/MediaBox \[ ?0 0 216 144", (folder / "out.pdf").read_bytes())
+    assert "most trials failed" in (folder / "out.svg").read_text()
+    assert not (folder / "run" / "report.html").exists()
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        "--by loss",
+        *(f"--export a.csv {more}" for more in ("--export a.doc", "--size 3", "--where n", "--by x", "--paper")),
+        *(f"--export a.csv {more}" for more in ("--statistic p100", "--statistic p99 --mean", "--kind cdf")),
+        *("--kind cdf", "--export a.pdf --kind box"),
+    ],
+)
+def test_bad_input_gets_one_line_and_writes_nothing(folder, words):
+    assert bench("report", "run", *words.split(), cwd=folder, code=2).stderr.count("\n") == 1
+    assert [path.name for path in folder.iterdir()] == ["run"]
+
+
+def test_a_selection_keeps_the_parameters_of_a_fault_together():
+    found = parse_where("n=4,8,fault=pause:leader,for=1s,crash:rank=1,loss=5%")
+    assert found == {"n": ["4", "8"], "fault": ["pause:leader,for=1s", "crash:rank=1"], "loss": ["5%"]}

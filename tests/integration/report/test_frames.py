@@ -1,0 +1,54 @@
+"""Test that a run is read in chunks, compactly if it is large, and refused if it cannot fit into memory."""
+
+from pathlib import Path
+
+import pandas as pd
+import pytest
+
+from bench.errors import BadInputError
+from bench.report.data import frames
+from bench.report.data.load import load_results
+from bench.report.html_report import build_report
+from bench.runs.storage.reader import read_kinds, read_rows
+from tests.helpers.fake_runs import grid, make_trial, write_run
+from tests.helpers.fake_system_runs import recipe
+
+
+def test_chunks_give_the_same_frames_as_whole_tables(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Only the last chunks have gaps in columns of counts and booleans."""
+    rows = [*grid(), *recipe("etcd-lease", 2.5, 2.6)]
+    for number, row in enumerate(rows):
+        row.trial = number
+    folder = write_run(tmp_path / "run", rows)
+    whole = frames.make_frames(read_rows(folder), read_kinds(folder))
+    monkeypatch.setattr(frames, "CHUNK_ROWS", 16)
+    streamed = frames.stream_frames(folder, finished=True, compact=False)
+    assert streamed is not None
+    pd.testing.assert_frame_equal(streamed.trials, whole.trials)
+    pd.testing.assert_frame_equal(streamed.kinds, whole.kinds)
+
+
+@pytest.mark.parametrize("name", ["trials.csv", "kinds.csv"])
+@pytest.mark.parametrize("damage", ["duplicate", "garbage"])
+def test_an_irregular_table_is_left_to_the_tolerant_reader(tmp_path: Path, name: str, damage: str) -> None:
+    folder = write_run(tmp_path / "run", [make_trial(0), make_trial(1)])
+    lines = (folder / name).read_bytes().splitlines(keepends=True)
+    (folder / name).write_bytes(b"".join([*lines, lines[1] if damage == "duplicate" else b"1,2\n"]))
+    assert frames.stream_frames(folder, finished=True, compact=False) is None
+    assert len(load_results(folder).trials) == 2
+
+
+def test_compact_frames_keep_large_counts_exact() -> None:
+    rows = [make_trial(0, messages=2**24 + 1, bytes=2**40, leader=None), make_trial(1, leader=2**24 + 1)]
+    trials = frames.make_frames(rows, [], compact=True).trials
+    assert (trials["messages"][0], trials["bytes"][0], int(trials["leader"][1])) == (2**24 + 1, 2**40, 2**24 + 1)
+
+
+def test_a_run_that_cannot_fit_is_refused_before_it_is_read(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    folder = write_run(tmp_path / "run", [make_trial(0)])
+    with (folder / "trials.csv").open("ab") as file:
+        file.truncate(3_000_000_000)  # sparse
+    monkeypatch.setattr(frames, "read_memory", lambda: (16e9, 8e9))
+    with pytest.raises(BadInputError, match=r"3\.0 GB of rows need .* 8\.0 GB are available"):
+        build_report(folder)
+    assert not (folder / "report.html").exists()

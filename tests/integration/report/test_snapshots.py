@@ -1,0 +1,68 @@
+"""Keep one snapshot of each kind of text output. Other tests assert on values, so rewording changes only these.
+
+`UPDATE_SNAPSHOTS=1 pytest tests/integration/report/test_snapshots.py` writes them again.
+"""
+
+import os
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+from rich.console import Console
+
+from bench.report.data.load import load_results
+from bench.report.diff.compare import compare_results
+from bench.report.diff.output import format_markdown
+from bench.report.plots.latex import caption_figure, list_algorithm_tables
+from bench.report.plots.paper import tabulate_fault
+from bench.report.plots.render import list_figures
+from bench.report.terminal_summary import summary_table
+from tests.helpers.fake_runs import PAUSE, grid, make_trial, noticed, read
+from tests.helpers.projected_run import projected_run
+
+SNAPSHOTS = Path(__file__).parent / "snapshots"
+
+
+def capture_summary(run: Path) -> str:
+    console = Console(width=80, color_system=None)
+    with console.capture() as captured:
+        console.print(summary_table(run))
+    return captured.get()
+
+
+def summary(folder: Path) -> str:
+    rows = grid(trials=5)
+    rows.append(noticed(len(rows), fault=PAUSE, overlap_s=0.3))
+    return capture_summary(read(folder, rows).folder)
+
+
+def projected_summary(folder: Path) -> str:
+    return capture_summary(projected_run(folder))
+
+
+def figure_headings(folder: Path) -> str:
+    headings = [
+        (spec.stem, spec.plot(part).heading) for spec, part in list_figures(load_results(projected_run(folder)))
+    ]
+    return "\n".join(f"{stem}: {heading.title}\n    {heading.subtitle}" for stem, heading in headings)
+
+
+def comparison(folder: Path) -> str:
+    before = read(folder / "before", [make_trial(k) for k in range(12)])
+    after = read(folder / "after", [make_trial(k, violations=int(k == 3)) for k in range(12)])
+    return format_markdown(compare_results(before, after)).replace(str(folder), "results")
+
+
+def paper(folder: Path) -> str:
+    results = read(folder, grid(trials=5)).textbook
+    table = list_algorithm_tables(results)[0]
+    return "\n".join([caption_figure(tabulate_fault(results, "none", "latency")), table.format_float(), table.tabular])
+
+
+@pytest.mark.parametrize("write", [summary, projected_summary, figure_headings, comparison, paper])
+def test_the_text_is_as_in_its_snapshot(write: Callable[[Path], str], tmp_path: Path) -> None:
+    text = "".join(f"{line.rstrip()}\n" for line in write(tmp_path / "run").splitlines())
+    snapshot = SNAPSHOTS / f"{write.__name__}.txt"
+    if os.environ.get("UPDATE_SNAPSHOTS"):
+        snapshot.write_text(text, encoding="utf-8")
+    assert text == snapshot.read_text(encoding="utf-8")

@@ -1,0 +1,298 @@
+"""The figures of a report, and reports of odd, crowded and very large runs."""
+
+import re
+import zlib
+from base64 import b64decode
+from itertools import combinations
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import pytest
+from matplotlib.figure import Figure
+from matplotlib.image import imread
+from matplotlib.text import Text
+
+from algorithms import ALGORITHMS
+from bench import api
+from bench.engines.simulate.recording import record
+from bench.report.data.load import load_results
+from bench.report.data.results import Results
+from bench.report.html_report import build_report, list_figures
+from bench.report.plots.by_fault import (
+    plot_leaderless_by_fault,
+    plot_noticing_by_fault,
+    plot_overlap_by_fault,
+)
+from bench.report.plots.by_size import (
+    plot_latency_by_share,
+    plot_messages_by_kind,
+    plot_phases_by_algorithm,
+)
+from bench.report.plots.drawing.layout import make_figure
+from bench.report.plots.drawing.style import (
+    FIGURES,
+    ON_REQUEST,
+    FigureSpec,
+    algorithm_style,
+    report_figure,
+)
+from bench.report.plots.failure_matrix import plot_verdicts_by_fault
+from bench.report.plots.headline import plot_latency_by_n, plot_messages_by_n
+from bench.report.plots.theory import plot_bounds_by_n
+from bench.runs.storage.reader import events_path, read_events
+from bench.trace.figure_style_and_save import format_svg, save_figure
+from bench.trace.player import format_player
+from bench.trial.events import encode_events, make_log
+from bench.trial.faults.parser import parse_joined
+from bench.trial.row import Trial
+from bench.trial.scenario import Scenario
+from tests import ROOT
+from tests.helpers.fake_runs import HALVES, grid, make_trial, noticed, read, view_of, write_run
+from tests.integration.report.test_report import FAULT_STEMS, addresses, with_faults
+from tests.integration.report.test_report import small as small
+
+# Made-up rows have no message delays
+STEMS = [
+    shown.stem
+    for shown in FIGURES
+    if shown.part in ("main", "by_size", "undelayed") and shown.needs != "message_delays"
+]
+
+
+def test_figures_say_what_is_seen_and_in_which_units(small: Path) -> None:
+    results = load_results(small)
+    figure = plot_messages_by_n(results)
+    panels = figure.axes
+    assert [axis.get_title(loc="left") for axis in panels] == ["first election, all start", "leader crash, all notice"]
+    assert panels[0].get_xscale() == panels[0].get_yscale() == "log"
+    assert panels[0].get_xticks().tolist() == [8, 4]
+    assert "Medians of 4 trials on real processes" in figure.texts[1].get_text()
+    assert [axis.get_ylabel() for axis in plot_latency_by_n(results).axes] == ["latency (ms)", "failover (ms)"]
+    assert plot_phases_by_algorithm(results).axes[0].get_xlabel() == "time (ms)"
+    assert len(plot_latency_by_share(results).axes) == 4
+    shown = {text.get_text() for text in plot_messages_by_kind(results).axes[0].texts}
+    mean = 10 + sum(row.trial for row in grid() if (row.algorithm, row.n, row.fault) == ("bully", 8, "none")) / 4
+    assert f"Election {mean:g} + Ok {mean:g} + Coordinator 8" in shown
+    assert f"{2 * mean + 8:g}" in shown
+
+
+def test_theory_is_drawn_where_the_numbers_are(small: Path) -> None:
+    panel = plot_bounds_by_n(load_results(small)).axes[0]
+    lines = [np.asarray(line.get_ydata(), dtype=float) for line in panel.lines]
+    ends = {round(float(line[-1]), 2) for line in lines if len(line) > 2}
+    bounds = {7, 21.74}  # n - 1, and n times the n-th harmonic number
+    assert ends == {63, 23, 29.74, 44} | bounds  # Bully's three coincide and are drawn once
+
+
+ODD = [
+    make_trial(0, n=1, messages=0, elect_s=0.0, agree_s=0.0, leaderless_s=0.0),
+    make_trial(1, "my.own:Election", fault="delay:5ms", n=1),
+]
+ODDER = [
+    [make_trial(0, "my.own:Election", fault="leader-crash")],
+    [make_trial(0, fault="leader-crash+loss:0.02", leaderless_s=0.0, detect_s=None, elect_s=None, quiet_s=None)],
+    [make_trial(0)],
+    [make_trial(0), make_trial(1, fault="leader-crash", stop="horizon", verdict="unknown")],
+    [make_trial(0, fault="crash:rank=1"), make_trial(1, fault="crash:rank=2"), make_trial(2, fault="crash:random=2")],
+    [make_trial(0, fault="pause:leader,for=1s", stop="horizon", verdict="unknown"), make_trial(1)],
+    [make_trial(0, fault="cascade:2", faults_fired=0), make_trial(1, "ring", fault="cascade:2")],
+    [make_trial(0, fault="none", detector="heartbeat:period=50ms,timeout=250ms", wall_s=None)],
+    [make_trial(0, cpu_s=None, max_rss_kb=None, ctx_switches=None, wall_s=None)],
+    [make_trial(number, fault=f"delay:{number}ms") for number in range(1, 4)],
+]
+
+
+@pytest.mark.parametrize("rows", [ODD, *ODDER])
+def test_small_and_odd_runs_have_a_report(tmp_path: Path, rows: list[Trial]) -> None:
+    folder = write_run(tmp_path / "r", rows)
+    text = build_report(folder, every=True).read_text()
+    shown = [spec.stem for spec, _ in list_figures(load_results(folder)) if spec.rank < ON_REQUEST]
+    assert {"messages_by_n", "latency_by_n"} <= set(shown)
+    assert text.count("<figure id=") <= len(shown), "the page has no plot of a single value"
+    assert set(STEMS) <= {file.stem for file in (folder / "figures").glob("*.svg")}
+
+
+@pytest.mark.usefixtures("no_figures")
+def test_the_manifest_is_told(tmp_path: Path) -> None:
+    manifest = {"command": "election-bench run -a bully <&>", "hop_s": 2.5e-5, "policy": "SCHED_BATCH"}
+    calibration = {"16": {"delta_s": 0.06, "burst_s": 0.002}, "8": {"delta_s": 0.05}}
+    folder = write_run(tmp_path / "r", [make_trial(0)], calibration=calibration, **manifest)
+    text = build_report(folder).read_text()
+    assert "election-bench run -a bully &lt;&amp;&gt;" in text
+    assert "25.0 µs" in text
+    assert "SCHED_BATCH" in text
+    assert f"<code>election-bench report {folder}</code>" in text, "it is not in results/"
+    assert text.index("<td>8</td><td>50.0</td><td>—</td>") < text.index("<td>16</td><td>60.0</td><td>2.00</td>")
+
+
+def test_a_figure_is_saved_without_a_date(small: Path) -> None:
+    for name in ("one.svg", "one.v2.png"):
+        save_figure(plot_messages_by_n(load_results(small)), small / name)
+    assert "<metadata>" not in (small / "one.svg").read_text()
+    assert (small / "one.v2.png").read_bytes().startswith(b"\x89PNG")
+
+
+def test_of_many_faults_the_plain_ones_are_shown_over_n(tmp_path: Path) -> None:
+    many = [noticed(rank, fault=f"crash:rank={rank}") for rank in range(1, 8)]
+    results = read(tmp_path / "r", [*many, noticed(8)])
+    assert results.headline.faults == ["leader-crash · heartbeats"]
+    assert len(results.disturbed.faults) == 8
+    assert len(read(tmp_path / "s", many[:3]).headline.faults) == 3
+    assert len(read(tmp_path / "t", many).headline.faults) == 7
+
+
+def test_the_figures_of_faults_show_every_trial(tmp_path: Path) -> None:
+    results = read(tmp_path / "r", with_faults(20)).disturbed
+    figure = plot_leaderless_by_fault(results)
+    (panel,) = figure.axes
+    labels = [label.get_text().replace("\n", "") for label in panel.get_yticklabels()]
+    assert labels == ["leader-crash", "pause:leader,for=600ms", "partition:halves,for=800ms"]
+    assert panel.get_xlabel() == "leaderless time (ms)"
+    assert sum(len(np.asarray(line.get_xdata())) for line in panel.lines if line.get_marker() == ".") == 2 * 3 * 20
+    assert "detected by heartbeats · n = 8" in figure.texts[1].get_text().replace("\n", " ")
+    colours = {line.get_color() for line in panel.lines}
+    assert colours == {algorithm_style(name)[0] for name in ("bully", "chang_roberts")}
+    assert [axis.get_title(loc="left") for axis in plot_noticing_by_fault(results).axes] == [
+        "detection",
+        "election and agreement",
+    ]
+    assert len(plot_overlap_by_fault(results).axes[0].get_yticks()) == 2
+
+
+LONG = ("leader-crash+delay:uniform:1ms:5ms", "partition:leader-alone,for=800ms", "crash:random=1,within=1ms", HALVES)
+
+
+def make_crowded(folder: Path) -> Results:
+    """A run of all algorithms under faults with long names, some of it inside the model and most of it unsafe."""
+    cells = [(name, n, fault) for fault in LONG for n in (5, 9) for name in ALGORITHMS for _ in range(51)]
+    cells = [(name, n, fault) for name, n, fault in cells if n == 5 or fault != LONG[0]]
+    changes: list[dict[str, Any]] = [
+        {"within_model": number % 2 == 0, "violations": number % 2} for number in range(len(cells))
+    ]
+    rows = [make_trial(number, *cell, **changes[number]) for number, cell in enumerate(cells)]
+    return read(folder, rows)
+
+
+def test_no_label_covers_another_or_is_cut(tmp_path: Path) -> None:
+    crowded = make_crowded(tmp_path / "r")
+    for plot in (plot_verdicts_by_fault, plot_messages_by_kind):
+        figure = plot(crowded)
+        figure.draw_without_rendering()
+        texts = [text for text in figure.findobj(Text) if text.get_visible() and re.search("[a-z✓✗]", text.get_text())]
+        drawn = [(text.get_text(), text.get_window_extent()) for text in texts]
+        assert len(drawn) > 50
+        whole = figure.bbox.padded(1)
+        assert [
+            one for one, box in drawn if not (whole.fully_contains(*box.min) and whole.fully_contains(*box.max))
+        ] == []
+        assert [(a, b) for (a, one), (b, other) in combinations(drawn, 2) if one.padded(-0.5).overlaps(other)] == []
+
+
+def test_who_sends_nothing_has_an_empty_bar(tmp_path: Path) -> None:
+    folder = write_run(tmp_path / "r", [make_trial(0), make_trial(1, "omega", messages=0)])
+    rows = (folder / "kinds.csv").read_text().splitlines(keepends=True)
+    (folder / "kinds.csv").write_text("".join(row for row in rows if not row.startswith("1,")))
+    shown = {text.get_text() for text in plot_messages_by_kind(load_results(folder)).axes[0].texts}
+    assert "0" in shown
+    assert "no trial to show" not in shown
+
+
+@pytest.mark.usefixtures("few_figures")
+def test_the_same_rows_give_the_same_bytes(small: Path) -> None:
+    def build() -> list[bytes]:
+        return [
+            build_report(small).read_bytes(),
+            *(file.read_bytes() for file in sorted((small / "figures").iterdir())),
+        ]
+
+    assert len(once := build()) == 3
+    assert build() == once
+
+
+def test_a_run_with_faults_has_more_figures(tmp_path: Path) -> None:
+    results = read(tmp_path / "r", with_faults())
+    stems = {*STEMS, *FAULT_STEMS, "failover_by_trial"} - {"downtime_by_pattern"}  # which these rows lack
+    assert {shown.stem for shown, _ in list_figures(results)} == stems
+
+
+@pytest.mark.usefixtures("few_figures")
+def test_a_run_with_faults_says_more(tmp_path: Path) -> None:
+    results = read(tmp_path / "r", with_faults())
+    text = build_report(results.folder).read_text()
+    assert all(f'id="{word}"' in text for word in ("messages_by_n", "everything"))
+    assert '<table class="patterns">' in text
+    assert "<dt>pause</dt>" in text
+    assert not addresses(text)
+
+
+def test_a_new_figure_is_one_function(small: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    figures = list[FigureSpec]()
+    for module in ("plots.drawing.style", "plots.render"):
+        monkeypatch.setattr(f"bench.report.{module}.FIGURES", figures)
+
+    @report_figure("headline", "A caption of its own.", rank=0)
+    def plot_trials_by_n(results: Results) -> Figure:
+        figure, (axis,) = make_figure("Trials are many", "", [], 1, (4, 3))
+        axis.plot(results.trials["n"], results.trials["trial"], "o")
+        return figure
+
+    text = build_report(small).read_text()
+    assert '<figure id="trials_by_n">' in text
+    assert "A caption of its own." in text
+    assert {"trials_by_n.svg", "trials_by_n.png"} <= {file.name for file in (small / "figures").iterdir()}
+
+
+def test_a_hundred_thousand_rows_of_the_whole_catalogue_have_a_page_that_can_be_sent(tmp_path: Path) -> None:
+    faults = ("none", "leader-crash", *(f"leader-crash+loss:0.{percent:02}" for percent in range(1, 11)))
+    cells = [(name, n, fault) for name in ALGORITHMS for n in (5, 9, 16) for fault in faults]
+    rows, chance = list[Trial](), np.random.default_rng(1)
+    for name, n, fault in cells:
+        for time in 1e-3 * chance.lognormal(size=127):
+            times = {"elect_s": time, "agree_s": time, "leaderless_s": time, "overlap_s": time / 9}
+            rows.append(make_trial(len(rows), name, n, fault, **times))
+    assert len(rows) > 100_000
+    assert build_report(write_run(tmp_path / "r", rows)).stat().st_size < 3_000_000
+
+
+def test_the_leader_timeline_comes_from_the_events(tmp_path: Path) -> None:
+    scenario = Scenario(
+        algorithm="bully", ids=(1, 2, 3), seed=1, delta=0.05, horizon=20.0, faults=parse_joined("leader-crash")
+    )
+    execution, events = record(scenario)
+    row = make_trial(3, n=3, fault="leader-crash")
+    folder = write_run(tmp_path / "r", [make_trial(2, n=3), row])
+    (folder / "events").mkdir()
+    events_path(folder, 3).write_bytes(encode_events(make_log(events, execution, row, scenario)))
+    plays = view_of(build_report(folder).read_text())
+    parts = (plays["begin"], plays["between"]["leader-crash"]["bully"][1], plays["end"])
+    played = "".join(zlib.decompress(b64decode(part)).decode() for part in parts)
+    assert played == format_player(read_events(folder, 3))
+    (axis,) = api.draw(load_results(folder), "leaders_by_time").axes
+    assert [bar.get_url().partition(",")[0] for bar in axis.patches][-3:] == [
+        "one leader: 3",
+        "no leader",
+        "one leader: 2",
+    ]
+
+
+def test_a_fault_after_which_nobody_sends_is_shown(tmp_path: Path) -> None:
+    rows = [make_trial(0, messages=64), make_trial(1, messages=6400), make_trial(2, fault="crash:rank=2", messages=0)]
+    (axis,) = plot_messages_by_n(read(tmp_path / "r", rows)).axes
+    assert [text.get_text() for text in axis.texts] == ["3,232", "0"]
+    assert axis.get_xlim()[0] <= 0
+
+
+SHOWN = sorted(set(re.findall(r"results/reference/figures/(\w+)\.png", (ROOT / "bench/docs/results.md").read_text())))
+
+
+@pytest.mark.parametrize("stem", SHOWN)
+def test_a_figure_of_the_manual_is_drawn_from_the_rows_beside_it(tmp_path: Path, stem: str) -> None:
+    results = load_results(ROOT / "results" / "reference")
+    figure, stored = api.draw(results, stem), ROOT / "results" / "reference" / "figures" / stem
+    hint = "it has changed: look at it, then election-bench report results/reference"
+    assert format_svg(figure, letters=True) == stored.with_suffix(".svg").read_text(), hint
+    save_figure(figure, tmp_path / f"{stem}.png")
+    one, other = (np.asarray(imread(path.with_suffix(".png")), dtype=float) for path in (tmp_path / stem, stored))
+    assert one.shape == other.shape, hint
+    assert np.abs(one - other).max() < 0.02, hint
