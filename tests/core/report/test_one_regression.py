@@ -5,6 +5,7 @@ second. The runs have different seeds, so their counts can only be compared as s
 """
 
 import re
+from unittest.mock import patch
 
 import pytest
 
@@ -14,6 +15,7 @@ from bench.report.diff.comparison import Difference
 from bench.report.diff.paired_cells import overlay_runs
 from bench.report.html_report import build_report
 from bench.report.markdown_summary import list_markdown_parts
+from bench.runs.engine_registry import get_engine
 from tests.helpers.projects import CALLER
 
 SIZES = (4, 5, 7, 9)
@@ -26,9 +28,9 @@ def runs(tmp_path_factory):
     runs = []
     for copies in (1, 2):
         (folder / "call.py").write_text(CALLER.format(f"def copies(): return {copies}"))
-        runs.append(
-            api.run(algorithms=[f"{folder}/call.py", "bully"], **options, seed=copies, out=folder / str(copies))
-        )
+        algorithms = [f"{folder}/call.py", "bully"]
+        with patch.object(get_engine("simulate"), "spread", map):  # no worker is worth its start
+            runs.append(api.run(algorithms=algorithms, **options, seed=copies, out=folder / str(copies)))
     return runs
 
 

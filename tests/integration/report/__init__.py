@@ -1,0 +1,1 @@
+"""Tests of `bench.report` that build whole reports or run commands."""

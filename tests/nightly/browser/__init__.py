@@ -1,0 +1,1 @@
+"""The nightly job `browser`: every screen, level and algorithm."""

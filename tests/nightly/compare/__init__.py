@@ -1,0 +1,1 @@
+"""The nightly job `compare`: its error rates, over many runs."""

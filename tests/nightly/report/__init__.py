@@ -1,0 +1,1 @@
+"""The nightly job `report`: figures, random runs, and LaTeX."""

@@ -17,7 +17,7 @@ from tests.helpers.written_runs import run_of, trials
 FAULTS = [f"loss:0.{step:02}" for step in range(1, 13)]
 SIZES = range(3, 53)
 # Trials of each cell, cells, and design
-CASES = [(5, 2, ("processes", "unpaired"))]
+CASES = [(5, 1, ("processes", "unpaired"))]
 
 
 @pytest.fixture(scope="module")

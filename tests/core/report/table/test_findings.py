@@ -1,4 +1,4 @@
-"""The three sentences say what the rows show, and no more."""
+"""The three sentences name split brain as the rows show it."""
 
 import pytest
 

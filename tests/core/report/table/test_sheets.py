@@ -1,4 +1,4 @@
-"""Which cells are best, what is said of them, and under which conditions."""
+"""Which cells are best."""
 
 import re
 

@@ -1,11 +1,11 @@
-"""What `compare` must find and may not claim, in paired runs of one cell and of twelve."""
+"""What `compare` must find and may not claim, in seeded runs of 1 to 12 cells."""
 
 import pytest
 
 from tests.core.report.diff import test_error_rates as sample
 from tests.core.report.diff.test_error_rates import make_runs as make_runs
 
-CASES = [(1, 1, ("processes", "paired")), (5, 12, ("simulate", "paired"))]
+CASES = [(1, 1, ("processes", "paired")), (5, 2, ("processes", "unpaired")), (5, 12, ("simulate", "paired"))]
 
 
 @pytest.mark.parametrize(("count", "cells", "design"), CASES, ids=str)

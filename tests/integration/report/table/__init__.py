@@ -1,0 +1,1 @@
+"""Further tests of the table that every output renders."""

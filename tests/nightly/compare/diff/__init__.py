@@ -1,0 +1,1 @@
+"""Exhaustive tests of `bench.report.diff`."""

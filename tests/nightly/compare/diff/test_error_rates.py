@@ -7,7 +7,7 @@ import pytest
 from bench.report.diff.samples import compare_measure
 from tests.core.report.diff import test_error_rates as sample
 from tests.core.report.diff.test_error_rates import make_runs as make_runs
-from tests.integration.report.diff.test_error_rates import CASES as PAIRED_CASES
+from tests.integration.report.diff.test_error_rates import CASES as INTEGRATION_CASES
 
 DESIGNS = list(product(["simulate", "processes"], ["paired", "unpaired"]))
 GRID = [
@@ -17,7 +17,7 @@ GRID = [
     (5, 200, ("processes", "paired")),
     (30, 200, ("processes", "unpaired")),
 ]
-CASES = [case for case in GRID if case not in sample.CASES + PAIRED_CASES]
+CASES = [case for case in GRID if case not in sample.CASES + INTEGRATION_CASES]
 
 
 @pytest.mark.parametrize(("count", "cells", "design"), CASES, ids=str)

@@ -1,0 +1,1 @@
+"""Tests of the table on simulated runs."""
