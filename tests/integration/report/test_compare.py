@@ -8,7 +8,8 @@ from pathlib import Path
 import pytest
 
 from bench import BadInputError
-from bench.report.diff.compare import compare_results, compare_runs
+from bench.report.diff.compare import compare_runs
+from bench.report.diff.comparison import Comparison
 from bench.report.diff.output import changed_table, format_markdown, plot_ratios_by_cell
 from bench.trial.row import SCHEMA
 from tests.core.report import test_compare as sample
@@ -16,7 +17,7 @@ from tests.core.report.test_compare import LOSSY, Row, add, change, compare, sim
 from tests.core.report.test_compare import first as first
 from tests.core.report.test_compare import second as second
 from tests.helpers.commands import bench
-from tests.helpers.fake_runs import make_trial, read, write_run
+from tests.helpers.fake_runs import make_trial, write_run
 
 
 @pytest.fixture(scope="module")
@@ -24,24 +25,25 @@ def other_seed(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return simulate(tmp_path_factory.mktemp("compare") / "other", seed=2)
 
 
-def found(first: Path, second: Path) -> list[tuple[str, str, int, str]]:
+def found(comparison: Comparison) -> list[tuple[str, str, int, str]]:
     """The quantities that changed, each with algorithm, n and verdict."""
-    changes = compare_runs(first, second).changes
-    return [(it.what, it.cell[0], it.cell[2], it.verdict) for it in changes if it.verdict != "same"]
+    return [(it.what, it.cell[0], it.cell[2], it.verdict) for it in comparison.changes if it.verdict != "same"]
 
 
 def test_a_run_equals_itself(first: Path) -> None:
     said = compare(first, first)
     assert said.exit_code == 0
     assert said.stdout.splitlines()[-1].startswith("PASS: ")
-    assert {it.verdict for it in compare_runs(first, first).changes} == {"same"}
-    whats = {it.what for it in compare_runs(first, first).changes}
+    changes = compare_runs(first, first).changes
+    assert {it.verdict for it in changes} == {"same"}
+    whats = {it.what for it in changes}
     assert whats >= {"Election", "Ok", "Coordinator", "messages", "latency_s", "leaderless_s", "broken promises"}
 
 
 def test_runs_of_other_seeds_do_not_differ(first: Path, other_seed: Path) -> None:
-    assert found(first, other_seed) == []
-    exact = {it.cell[:4] for it in compare_runs(first, other_seed).changes if it.pairs[1]}
+    comparison = compare_runs(first, other_seed)
+    assert found(comparison) == []
+    exact = {it.cell[:4] for it in comparison.changes if it.pairs[1]}
     assert exact == {("bully", "", n, "none") for n in (3, 5)}, "only these counts are the same for all ids and draws"
 
 
@@ -54,9 +56,10 @@ def test_doubled_counts_are_seen_though_the_seeds_are_others(first: Path, other_
     louder = Path(shutil.copytree(other_seed, tmp_path / "louder"))
     for table in ("kinds.csv", "trials.csv"):
         change(louder, table, double)
-    worse = {(what, name, n) for what, name, n, verdict in found(first, louder) if verdict == "worse"}
+    comparison = compare_runs(first, louder)
+    worse = {(what, name, n) for what, name, n, verdict in found(comparison) if verdict == "worse"}
     assert worse >= {("Election", "bully", 3), ("Election", "bully", 5), ("messages", "randomized", 5)}
-    assert compare(first, louder).exit_code == 1
+    assert comparison.fails
 
 
 def test_a_run_that_was_interrupted_does_not_pass(first: Path, second: Path) -> None:
@@ -76,7 +79,7 @@ def test_a_run_that_was_interrupted_does_not_pass(first: Path, second: Path) -> 
 @pytest.mark.parametrize(("more", "verdict", "code"), [(1, "worse", 1), (-1, "better", 0)])
 def test_one_message_of_one_trial_is_seen(first: Path, second: Path, more: int, verdict: str, code: int) -> None:
     change(second, "kinds.csv", add("count", more, trial="0", kind="Election"))
-    assert found(first, second) == [("Election", "bully", 3, verdict)]
+    assert found(compare_runs(first, second)) == [("Election", "bully", 3, verdict)]
     said = compare(first, second)
     assert said.exit_code == code
     assert "in 1 of 8 trials" in said.stdout
@@ -92,32 +95,22 @@ def test_json_has_the_verdict_and_every_value(first: Path, second: Path) -> None
     assert worse["after"] == worse["before"] + 1
 
 
-def test_users_algorithms_have_their_labels_and_different_colours(tmp_path: Path) -> None:
-    def mine(run: str) -> Path:
-        names = [f"{run}/own.py:Mine{number}" for number in range(3)]
-        rows = [make_trial(k, names[k % 3]) for k in range(30)]
-        return write_run(tmp_path / run, rows, labels={names[0]: f"Quorum Call, {run}"})
-
-    (axis,) = plot_ratios_by_cell(compare_runs(mine("old"), mine("new"))).axes
-    labels = [label.get_text().removesuffix(", n = 8") for label in axis.get_yticklabels()]
-    assert labels == ["Quorum Call, new", "Mine1", "Mine2"]
-    assert len({line.get_color() for line in axis.lines if line.get_marker() == "o"}) == 3
-
-
 def test_what_the_schedule_decides_is_changed_and_no_error(first: Path, second: Path) -> None:
     with (first / "trials.csv").open(newline="") as file:
         trial = next(
             row["trial"] for row in csv.DictReader(file) if row["fault"] == LOSSY and row["verdict"] == "elected"
         )
     change(second, "kinds.csv", lambda row: row["trial"] == trial and row.update(count=str(int(row["count"]) + 1)))
-    assert {verdict for *_, verdict in found(first, second)} == {"changed"}
-    assert compare(first, second).exit_code == 0
+    comparison = compare_runs(first, second)
+    assert {verdict for *_, verdict in found(comparison)} == {"changed"}
+    assert not comparison.fails
 
 
 def test_more_messages_of_a_sample_are_worse(first: Path, second: Path) -> None:
     change(second, "trials.csv", add("messages", 100, fault=LOSSY, algorithm="randomized", n="3"))
-    assert found(first, second) == [("messages", "randomized", 3, "worse")]
-    assert compare(first, second).exit_code == 1
+    comparison = compare_runs(first, second)
+    assert found(comparison) == [("messages", "randomized", 3, "worse")]
+    assert comparison.fails
 
 
 def test_times_are_told_and_no_error(first: Path, second: Path) -> None:
@@ -126,18 +119,20 @@ def test_times_are_told_and_no_error(first: Path, second: Path) -> None:
             row["elect_s"] = str(float(row["elect_s"]) * 3 + float(row["agree_s"]) * 2)
 
     change(second, "trials.csv", slow)
-    assert found(first, second) == [("latency_s", "randomized", 3, "slower"), ("latency_s", "randomized", 5, "slower")]
-    changed = [it for it in compare_runs(first, second).changes if it.verdict == "slower"]
+    comparison = compare_runs(first, second)
+    assert found(comparison) == [("latency_s", "randomized", 3, "slower"), ("latency_s", "randomized", 5, "slower")]
+    changed = [it for it in comparison.changes if it.verdict == "slower"]
     assert all(it.low < 3 < it.high and it.p < 0.01 for it in changed)
-    assert compare(first, second).exit_code == 0
-    assert {verdict for *_, verdict in found(second, first)} == {"faster"}
+    assert not comparison.fails
+    assert {verdict for *_, verdict in found(compare_runs(second, first))} == {"faster"}
 
 
 def test_a_broken_promise_is_worse(first: Path, second: Path) -> None:
     change(second, "trials.csv", lambda row: row["trial"] == "7" and row.update(verdict="split"))
-    ((what, _, _, verdict),) = found(first, second)
+    comparison = compare_runs(first, second)
+    ((what, _, _, verdict),) = found(comparison)
     assert (what, verdict) == ("broken promises", "worse")
-    assert compare(first, second).exit_code == 1
+    assert comparison.fails
     assert compare(second, first).exit_code == 0
 
 
@@ -146,8 +141,9 @@ def test_fewer_elections_are_worse(first: Path, second: Path) -> None:
     change(
         second, "trials.csv", lambda row: row["fault"] == LOSSY and row["algorithm"] == "bully" and row.update(nobody)
     )
-    assert {("failed elections", "bully", n, "worse") for n in (3, 5)} <= {*found(first, second)}
-    assert compare(first, second).exit_code == 1
+    comparison = compare_runs(first, second)
+    assert {("failed elections", "bully", n, "worse") for n in (3, 5)} <= {*found(comparison)}
+    assert comparison.fails
 
 
 def test_only_like_elections_are_compared(tmp_path: Path) -> None:
@@ -169,7 +165,7 @@ def test_two_checkouts_match(tmp_path: Path) -> None:
         rows = [make_trial(k, f"{name}/elect.py:Elect", messages=64 + more) for k in range(20)]
         rows += [make_trial(k) for k in range(20, 40)]
         folders.append(write_run(tmp_path / name, rows))
-    assert ("messages", "base/elect.py:Elect", 8, "worse") in found(*folders)
+    assert ("messages", "base/elect.py:Elect", 8, "worse") in found(compare_runs(*folders))
 
 
 def test_heartbeats_alone_are_compared(tmp_path: Path) -> None:
@@ -178,16 +174,17 @@ def test_heartbeats_alone_are_compared(tmp_path: Path) -> None:
     assert compare(quiet, quiet).exit_code == 0
     for row in rows:
         row.detector_messages *= 2
-    assert found(quiet, write_run(tmp_path / "loud", rows)) == [("heartbeats", "omega", 8, "worse")]
+    assert found(compare_runs(quiet, write_run(tmp_path / "loud", rows))) == [("heartbeats", "omega", 8, "worse")]
 
 
 def test_two_leaders_outside_the_model_may_be_chance(first: Path, second: Path) -> None:
     change(second, "trials.csv", lambda row: row["fault"] == LOSSY and row.update(within_model="False"))
     change(second, "trials.csv", add("violations", 1, fault=LOSSY, algorithm="bully", n="3", rep="0"))
-    assert found(first, second) == []
+    assert found(compare_runs(first, second)) == []
     change(second, "trials.csv", add("violations", 1, fault=LOSSY, algorithm="bully", n="3"))
-    assert found(first, second) == [(what, "bully", 3, "worse") for what in ("split brain", "two leaders")]
-    assert compare(first, second).exit_code == 1
+    comparison = compare_runs(first, second)
+    assert found(comparison) == [(what, "bully", 3, "worse") for what in ("split brain", "two leaders")]
+    assert comparison.fails
 
 
 def test_markdown_is_a_table_and_the_figure_is_drawn(first: Path, second: Path, tmp_path: Path) -> None:
@@ -206,16 +203,6 @@ def test_markdown_is_a_table_and_the_figure_is_drawn(first: Path, second: Path, 
     assert lines[-1].startswith("FAIL: ")
     assert (tmp_path / "times.svg").read_bytes().startswith(b"<?xml")
     assert len(plot_ratios_by_cell(compare_runs(first, second)).axes) == 2
-
-
-def test_markdown_begins_with_a_trial_that_broke_a_promise(first: Path, second: Path) -> None:
-    change(second, "kinds.csv", add("count", 9, trial="0", kind="Election"))
-    change(second, "trials.csv", add("violations", 1, trial="9"))
-    what, how_much, command = compare(first, second, "--markdown").stdout.splitlines()[:3]
-    assert what.startswith("- **Worse:** property violations of ")
-    assert how_much == "- By how much: in 1 of 8 trials, before in 0 of 8"
-    assert command.endswith(f"election-bench replay {second} 9`")
-    assert compare(first, first, "--markdown").stdout.startswith("- **Nothing worse**\n")
 
 
 def test_what_a_user_wrote_stays_text(tmp_path: Path) -> None:
@@ -249,13 +236,6 @@ def test_bad_input_is_said_in_one_line(first: Path, second: Path, tmp_path: Path
     assert isinstance(error, BadInputError)
     assert "x.jpg" in str(error)
     bench("compare", str(first), str(tmp_path / "nowhere"), code=2)
-
-
-def test_runs_without_times_are_drawn_all_the_same(tmp_path: Path) -> None:
-    """A first election is over before any clock moves."""
-    rows = [make_trial(number, elect_s=0.0, agree_s=0.0, leaderless_s=0.0) for number in range(3)]
-    found = compare_results(read(tmp_path / "a", rows), read(tmp_path / "b", rows))
-    assert "no times that could be compared" in str(plot_ratios_by_cell(found).get_suptitle())
 
 
 @pytest.mark.parametrize("lost", ["the file", "half of it"])

@@ -1,4 +1,4 @@
-"""`compare` finds no difference between equal runs, also of many trials and on real processes."""
+"""`compare` finds no difference between equal runs of many trials, and draws and names what it finds."""
 
 from dataclasses import replace
 from pathlib import Path
@@ -6,10 +6,12 @@ from pathlib import Path
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
 from bench.report.diff.compare import compare_results, compare_runs
-from tests.core.report.test_compare import LOSSY, compare
+from bench.report.diff.output import plot_ratios_by_cell
+from tests.core.report.test_compare import LOSSY, add, change, compare
 from tests.core.report.test_compare import first as first
 from tests.core.report.test_compare import second as second
 from tests.helpers.commands import bench
+from tests.helpers.fake_runs import make_trial, read, write_run
 
 
 def test_runs_of_which_no_count_can_be_compared_do_not_pass(tmp_path: Path) -> None:
@@ -57,3 +59,32 @@ def test_equal_runs_of_raft_on_real_processes_have_equal_counts(tmp_path: Path) 
         bench("run", *grid, "-o", str(tmp_path / name))
     changes = compare_runs(tmp_path / "one", tmp_path / "two").changes
     assert [(it.what, it.verdict) for it in changes if it.pairs[1] or it.what == "messages"] == [("messages", "same")]
+
+
+def test_users_algorithms_have_their_labels_and_different_colours(tmp_path: Path) -> None:
+    def mine(run: str) -> Path:
+        names = [f"{run}/own.py:Mine{number}" for number in range(3)]
+        rows = [make_trial(k, names[k % 3]) for k in range(30)]
+        return write_run(tmp_path / run, rows, labels={names[0]: f"Quorum Call, {run}"})
+
+    (axis,) = plot_ratios_by_cell(compare_runs(mine("old"), mine("new"))).axes
+    labels = [label.get_text().removesuffix(", n = 8") for label in axis.get_yticklabels()]
+    assert labels == ["Quorum Call, new", "Mine1", "Mine2"]
+    assert len({line.get_color() for line in axis.lines if line.get_marker() == "o"}) == 3
+
+
+def test_markdown_begins_with_a_trial_that_broke_a_promise(first: Path, second: Path) -> None:
+    change(second, "kinds.csv", add("count", 9, trial="0", kind="Election"))
+    change(second, "trials.csv", add("violations", 1, trial="9"))
+    what, how_much, command = compare(first, second, "--markdown").stdout.splitlines()[:3]
+    assert what.startswith("- **Worse:** property violations of ")
+    assert how_much == "- By how much: in 1 of 8 trials, before in 0 of 8"
+    assert command.endswith(f"election-bench replay {second} 9`")
+    assert compare(first, first, "--markdown").stdout.startswith("- **Nothing worse**\n")
+
+
+def test_runs_without_times_are_drawn_all_the_same(tmp_path: Path) -> None:
+    """A first election is over before any clock moves."""
+    rows = [make_trial(number, elect_s=0.0, agree_s=0.0, leaderless_s=0.0) for number in range(3)]
+    found = compare_results(read(tmp_path / "a", rows), read(tmp_path / "b", rows))
+    assert "no times that could be compared" in str(plot_ratios_by_cell(found).get_suptitle())
