@@ -4,7 +4,6 @@ import gc
 import os
 import re
 import signal
-from collections import Counter
 from collections.abc import Generator, Iterator
 from pathlib import Path
 
@@ -65,24 +64,6 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestR
         if not reason.startswith(MAY_BE_SKIPPED):
             report.outcome, report.longrepr = "failed", f"it was skipped: {reason}"
     return report
-
-
-@pytest.hookimpl(tryfirst=True)  # before `-m` chooses
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    defer_further_cases(items)
-
-
-def defer_further_cases(items: list[pytest.Item]) -> None:
-    """Of the cases of a test with `one_in(k)`, mark all but the first of each k as costly, or as `rest="slow"` says."""
-    cases = Counter[str]()
-    for item in items:
-        mark = item.get_closest_marker("one_in")
-        if mark is None or item.get_closest_marker("slow"):
-            continue
-        test = item.nodeid.partition("[")[0]
-        if cases[test] % mark.args[0]:
-            item.add_marker(mark.kwargs.get("rest", "costly"))
-        cases[test] += 1
 
 
 @pytest.hookimpl(wrapper=True)

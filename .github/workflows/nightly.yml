@@ -18,6 +18,21 @@ jobs:
       matrix:
         area: # the directories of tests/nightly
           - browser
+          - compare
+          - conformance
+          - engines
+          - manual
+          - newcomer
+          - regress
+          - report
+          - runs
+          - services_clusters
+          - services_locks
+          - services_try
+          - services_verdicts
+          - tools
+          - verdicts
+          - verify
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-python@v6

@@ -18,7 +18,7 @@ jobs:
         with:
           python-version: "3.12"
       - run: make bench regress test PYTHON=python
-      - run: .venv/bin/pytest tests/core/engines/processes/test_without_linux.py
+      - run: .venv/bin/pytest tests/integration/engines/processes/test_without_linux.py
 
   windows:
     runs-on: windows-2025

@@ -1,6 +1,7 @@
 """Follow the main job through its commands: a run on real processes, its rows, its report, `compare` and the gate."""
 
 import csv
+import json
 import shutil
 from statistics import median
 
@@ -53,6 +54,12 @@ def test_the_highest_survivor_replaces_a_crashed_leader(real):
     for row in rows(real):
         successor = int(row["n"]) - (row["fault"] == "leader-crash")
         assert (row["verdict"], int(row["leader"]), row["violations"]) == ("elected", successor, "0")
+
+
+def test_the_stored_tables_agree_and_the_run_is_finished(real):
+    kinds = csv.DictReader((real / "kinds.csv").read_text().splitlines())
+    assert sum(int(kind["count"]) for kind in kinds) == sum(int(row["messages"]) for row in rows(real))
+    assert json.loads((real / "manifest.json").read_text())["finished"]
 
 
 def test_the_simulator_counts_the_same(real, simulated):

@@ -5,7 +5,10 @@ from contextlib import chdir, redirect_stderr, redirect_stdout
 from pathlib import Path
 from unittest.mock import patch
 
+from click.testing import CliRunner, Result
+
 from bench.__main__ import run_cli
+from bench.cli import cli
 from tests import ROOT
 
 
@@ -18,3 +21,15 @@ def refusal(*words: str, cwd: Path = ROOT) -> str:
     (line,) = err.getvalue().splitlines()
     assert line.startswith("election-bench: ")
     return line.removeprefix("election-bench: ")
+
+
+def invoke(*words: str) -> Result:
+    """Run a command. Its refusal is the result's `exception`."""
+    return CliRunner().invoke(cli, words)
+
+
+def succeed(*words: str) -> Result:
+    """Run a command that must exit with 0."""
+    done = CliRunner().invoke(cli, words, catch_exceptions=False)
+    assert done.exit_code == 0, done.output
+    return done

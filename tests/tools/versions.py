@@ -64,7 +64,7 @@ def renew() -> None:
             wheels.append(pin)
     newest = find_newest(HERE, wheels)
     FILE.write_text("\n".join([HEAD.format(HERE, newest), *sorted(pins, key=str.lower), ""]))
-    print("now try them: make check test test-slow")
+    print("now try them: make check test-all test-nightly")
 
 
 if __name__ == "__main__":

@@ -10,7 +10,7 @@ from bench.errors import BadInputError
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import apply_profile, choose_settings
 from bench.runs.storage.reader import read_rows
-from tests.helpers.cli_runner import succeed
+from tests.helpers.in_process import succeed
 
 SIMULATED = {"engine": "simulate", "delta": "50ms", "trials": "1"}
 

@@ -15,8 +15,7 @@ from bench.runs.profiles import PROFILE_KEYS, check_profile_table, read_profile
 from bench.runs.settings import check_resumed, choose_settings, make_settings, settings_of
 from bench.runs.storage.manifest import Manifest
 from tests import ROOT
-from tests.helpers.cli_runner import succeed
-from tests.helpers.in_process import refusal
+from tests.helpers.in_process import refusal, succeed
 
 
 def test_names_are_found_in_any_spelling_that_can_mean_one_thing():

@@ -11,8 +11,8 @@ from bench.report.diff.comparison import Difference
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.storage.reader import read_rows
 from tests import ROOT
-from tests.helpers.cli_runner import succeed
 from tests.helpers.commands import bench
+from tests.helpers.in_process import succeed
 
 STORED = ROOT / "tests" / "stored_runs" / "old_rules"
 LINKS = {"latency": "20ms", "delta": "50ms", "trials": 2}

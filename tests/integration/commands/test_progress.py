@@ -19,8 +19,8 @@ from bench.runs.plan.duration_estimate import Estimate, read_pace
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import make_settings
 from tests import ROOT
-from tests.helpers.cli_runner import succeed
 from tests.helpers.commands import COMMAND, bench
+from tests.helpers.in_process import succeed
 
 RUN = ("run", "-a", "bully,chang_roberts", "-n", "3,6", "-t", "3", "-e", "simulate", "-o")
 SUMMARY = (

@@ -5,7 +5,7 @@ from pathlib import Path
 from algorithms import ALGORITHMS
 from bench.runs.storage.reader import read_manifest, read_rows
 from tests.core.runs import test_cross_product as sample
-from tests.helpers.cli_runner import succeed
+from tests.helpers.in_process import succeed
 
 
 def test_a_trial_without_a_quorum_ends_long_before_its_horizon(tmp_path):

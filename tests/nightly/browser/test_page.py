@@ -16,7 +16,7 @@ from tests.browser.test_page import page as page
 
 @pytest.mark.parametrize("screen", SCREENS)
 def test_a_run_of_many_services_begins_with_its_answer(tab: Any, reports: dict[str, Path], screen: str) -> None:
-    page, (_, height) = open_page(tab, reports["libraries"], screen), SCREENS[screen]
+    page, (_, height) = open_page(tab, reports["studies/libraries"], screen), SCREENS[screen]
     for part in (".answer", ".chart thead", ".chart tbody tr"):
         box = page.locator(part).first.bounding_box()
         assert box["y"] + box["height"] < height, part

@@ -283,7 +283,9 @@ def test_a_fault_after_which_nobody_sends_is_shown(tmp_path: Path) -> None:
     assert axis.get_xlim()[0] <= 0
 
 
-SHOWN = sorted(set(re.findall(r"results/reference/figures/(\w+)\.png", (ROOT / "bench/docs/results.md").read_text())))
+SHOWN = sorted(
+    set(re.findall(r"results/reference/figures/(\w+)\.png", (ROOT / "bench/docs/studies/results.md").read_text()))
+)
 
 
 @pytest.mark.parametrize("stem", SHOWN)

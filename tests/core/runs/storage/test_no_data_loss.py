@@ -10,7 +10,7 @@ import pytest
 from bench import BadInputError
 from bench.runs.storage.reader import read_rows
 from bench.trial.row import SCHEMA
-from tests.helpers.cli_runner import invoke, succeed
+from tests.helpers.in_process import invoke, succeed
 
 GRID = ("-a", "chang_roberts", "-n", "4", "-f", "none,leader-crash", "-t", "2", "-e", "simulate")
 

@@ -9,7 +9,7 @@ from bench.report.data.load import load_results
 from bench.runs.storage.reader import read_events, read_kinds, read_manifest, read_rows, stored_events
 from bench.trial.row import SCHEMA
 from tests import ROOT
-from tests.helpers.cli_runner import succeed
+from tests.helpers.in_process import succeed
 
 SUMMARY = """trials finished elected messages_min messages messages_max latency latency_low latency_high latency_p95
 latency_p99 latency_max leaderless overlap detect elect agree quiet timeouts horizon error invalid no_leader split

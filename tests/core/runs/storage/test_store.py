@@ -11,8 +11,8 @@ from bench.runs.storage.reader import read_kinds, read_rows
 from bench.runs.storage.writer import Run
 from bench.trial.row import SCHEMA, KindCount
 from tests import ROOT
-from tests.helpers.cli_runner import invoke, succeed
 from tests.helpers.fake_runs import make_trial
+from tests.helpers.in_process import invoke, succeed
 
 
 def test_the_runs_in_the_repository_are_whole() -> None:

@@ -11,7 +11,7 @@ import bench
 from bench.runs.storage.csv_values import InvalidCellError, parse_cell
 from bench.runs.storage.reader import read_kinds, read_rows
 from bench.runs.storage.writer import Run
-from tests.helpers.cli_runner import succeed
+from tests.helpers.in_process import succeed
 
 
 @pytest.fixture(scope="module")

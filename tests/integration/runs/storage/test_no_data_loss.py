@@ -12,7 +12,7 @@ from bench import BadInputError
 from bench.cli import cli
 from tests.core.runs.storage.test_no_data_loss import DAMAGE
 from tests.core.runs.storage.test_no_data_loss import stored as stored
-from tests.helpers.cli_runner import invoke
+from tests.helpers.in_process import invoke
 
 # Every command that can write, with a run of others and a new folder
 WRITING = {

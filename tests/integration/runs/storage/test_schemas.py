@@ -5,7 +5,7 @@ from bench.report.data.load import load_results
 from bench.trial.row import SCHEMA
 from tests.core.runs.storage.test_schemas import STORED
 from tests.core.runs.storage.test_schemas import run as run
-from tests.helpers.cli_runner import succeed
+from tests.helpers.in_process import succeed
 
 
 def test_a_run_of_an_earlier_version_can_be_compared(run):

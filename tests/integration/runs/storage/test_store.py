@@ -22,9 +22,9 @@ from tests import ROOT
 from tests.core.runs.storage.test_store import SMALL, cut_off
 from tests.core.runs.storage.test_store import run as run
 from tests.core.runs.storage.test_store import whole as whole
-from tests.helpers.cli_runner import invoke
 from tests.helpers.commands import bench
 from tests.helpers.fake_runs import grid, make_trial, write_run
+from tests.helpers.in_process import invoke
 
 
 @pytest.mark.parametrize("others", [[], grid()[:8]], ids=["alone", "beside algorithms"])
