@@ -38,12 +38,11 @@ PYTEST = $(BIN)/pytest --benchmark-disable
 # More workers than cores, because many tests wait, most of them for real systems
 CORES = $$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)
 WORKERS ?= $$(($(CORES) * 3 / 2 + 1))
-IN_PARALLEL = -n $(WORKERS) --dist worksteal
 
 # Runs the tests of a directory: in parallel, and then those that depend on timing, alone.
 # pytest exits with 5 if there are none of the latter.
 define run_tests
-$(PYTEST) $(1) $(IN_PARALLEL) -m 'not timing' $(TESTS)
+$(PYTEST) $(1) -n $(WORKERS) --dist worksteal -m 'not timing' $(TESTS)
 $(PYTEST) $(1) -m timing $(TESTS) || test $$? = 5
 endef
 
@@ -65,10 +64,10 @@ check: setup # formatting, lint, types and the rules for imports
 	$(BIN)/mypy --config-file tests/mypy-windows.ini
 	$(BIN)/pytest --quiet tests/import_rules
 
-# These tests neither wait nor depend on timing
+# These tests neither wait nor depend on timing. A file stays with one worker, so that its shared runs are made once
 test: WORKERS = $(CORES)
 test: setup # the tests of the main job, in tests/core; TESTS=-x passes options to pytest
-	$(PYTEST) tests/core $(IN_PARALLEL) $(TESTS)
+	$(PYTEST) tests/core -n $(WORKERS) --dist loadfile $(TESTS)
 
 regress: .venv/installed # the gate: compare all message counts with the theorems and the baseline
 	$(BIN)/election-bench regress --quiet

@@ -56,3 +56,10 @@ def test_an_endless_trial_does_not_hide_a_rise():
         for asks in (100, 110)
     ]
     assert statuses == ["unchanged", "worse"]
+
+
+@pytest.mark.parametrize(("rise", "status"), [(6, "unchanged"), (8, "worse"), (-8, "better")])
+def test_a_mean_has_changed_beyond_five_standard_errors(rise, status):
+    """Each sample has 100 counts with a standard deviation of 10, so their difference has a standard error of 1.4."""
+    before, now = (make_sample([{"Ask": mean - 10}, {"Ask": mean + 10}] * 50) for mean in (100, 100 + rise))
+    assert gate.compare_sampled_case("ring", SampledCase("ring", 6, "none"), before, now, 5).status == status

@@ -166,8 +166,6 @@ def main(names: list[str]) -> int:
     lost = []
     for name in names or ROWS:
         line = measure(ROWS[name])
-        if line["met"] == "NO":  # another program may have been in the way
-            line = measure(ROWS[name])
         if line["met"] == "NO":
             lost.append(name)
         lines.append(tuple(line.values()))

@@ -7,11 +7,12 @@ import msgspec
 import pytest
 
 from bench.engines.processes.collect import build_execution
-from bench.engines.processes.ipc.log_records import ELECT, EPOCH, TIMER, Record
+from bench.engines.processes.ipc.log_records import CAUGHT_UP, ELECT, EPOCH, RECEIVE, RECORD, TIMER, Record
 from bench.engines.processes.scheduler import mostly_waits, waits_for_links
 from bench.engines.simulate.run_trial import Simulate
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import make_settings
+from bench.trial.execution_record import FOREVER, EventKind, FiredFault, PauseInterval
 from bench.trial.failure_detector import parse_detector
 from bench.trial.row import make_row, measure_wait
 from bench.trial.scenario import Scenario
@@ -81,3 +82,22 @@ def test_the_timer_of_a_rival_is_not_a_wait_of_the_winner():
             observation, Scenario(algorithm="raft", ids=(1, 2), seed=1, delta=0.05, horizon=20)
         )
     assert (monitor.first, measure_wait(monitor, monitor.first, 41_000_000)) == (1_030_000, 0)
+
+
+def observe(*records, **fields):
+    """What the launcher has seen of one node, which logged these records."""
+    node = SimpleNamespace(log=b"".join(RECORD.pack(*record) for record in records))
+    return SimpleNamespace(**{"nodes": [node], "fired": [], "began": 0, "counted_from": 0, "settled": FOREVER} | fields)
+
+
+def test_heartbeats_and_timers_do_not_prolong_a_trial_that_has_settled():
+    vote, heartbeat = Record(RECEIVE, kind=0, time=10), Record(RECEIVE, kind=1, time=20)
+    observation = observe(vote, heartbeat, Record(TIMER, time=30), settled=40)
+    assert build_execution.compute_end_time(observation, detector_kinds={heartbeat.kind}) == vote.time
+
+
+def test_a_pause_ends_when_the_node_has_caught_up():
+    fired = [FiredFault("pause", EventKind.PAUSE, 0, 10), FiredFault("pause", EventKind.RESUME, 0, 50)]
+    observation = observe(Record(CAUGHT_UP, time=60), fired=fired)
+    scenario = Scenario(algorithm="bully", ids=(1,), seed=1, delta=0.05, horizon=20)
+    assert build_execution.build_monitor(observation, scenario).pauses == [PauseInterval(0, 10, 60)]

@@ -73,3 +73,8 @@ def test_an_ending_counts_valid_trials_and_times_the_affected_ones(tmp_path):
     others = [*trials(fault=ISOLATED, **FAILED), *trials(fault=ISOLATED, overlap_s=9.0, **KILLED)]
     (section,) = list_sections(run_of(tmp_path / "run", rows, others).textbook)
     assert section.endings["bully"][:7] == (Outcome.SPLIT_BRAIN, 2, 6, 5, 2.0, 3.0, 1)
+
+
+def test_a_livelock_is_no_leader_although_one_leads_at_the_end(tmp_path):
+    run = run_of(tmp_path / "run", trials(livelock=[True, False]))
+    assert list(run.trials["outcome"]) == ["no leader", "one leader"]

@@ -16,7 +16,7 @@ from tests.helpers.in_process import invoke, succeed
 
 
 def test_the_runs_in_the_repository_are_whole() -> None:
-    """They are of schema 2: a column without a default would make all of their rows unreadable."""
+    """A new column without a default would make all of their rows unreadable."""
     for name in ("reference", "studies/classics"):
         folder = ROOT / "results" / name
         assert len(read_rows(folder)) == len((folder / "trials.csv").read_bytes().splitlines()) - 1
@@ -53,6 +53,12 @@ def cut_off(folder: Path, lines: int) -> int:
     kept = (folder / "trials.csv").read_bytes().splitlines(keepends=True)[: lines + 1]
     (folder / "trials.csv").write_bytes(b"".join(kept)[:-5])
     return (folder / "trials.csv").stat().st_size
+
+
+def test_a_resumed_run_counts_the_messages_of_a_lost_row_once(run: Path, whole: Path) -> None:
+    cut_off(run, 30)
+    succeed("run", "--resume", "--no-report", "-o", str(run))
+    assert read_kinds(run) == read_kinds(whole)
 
 
 def test_a_page_with_fewer_trials_replaces_none_that_has_all(run: Path) -> None:
