@@ -58,7 +58,7 @@ def cut_off(folder: Path, lines: int) -> int:
 def test_a_resumed_run_counts_the_messages_of_a_lost_row_once(run: Path, whole: Path) -> None:
     cut_off(run, 30)
     succeed("run", "--resume", "--no-report", "-o", str(run))
-    assert read_kinds(run) == read_kinds(whole)
+    assert (run / "kinds.csv").read_bytes() == (whole / "kinds.csv").read_bytes()
 
 
 def test_a_page_with_fewer_trials_replaces_none_that_has_all(run: Path) -> None:
