@@ -139,13 +139,6 @@ def test_a_reordered_message_keeps_the_delay_of_its_link(engine: LauncherClient)
     assert row.elect_s >= row.n * 0.03
 
 
-def test_a_partition_lasts_although_another_ends(engine: LauncherClient) -> None:
-    both = "partition:halves,for=600ms+partition:leader-alone,for=50ms"
-    row = trial(engine, scene("chang_roberts", both, detector="heartbeat", delta=0.02))
-    assert (row.verdict, row.faults_fired) == ("elected", 2)
-    assert row.overlap_s > 0.1, "a leader on each side"
-
-
 def test_an_old_leader_that_comes_back_follows_or_in_bully_takes_over(engine: LauncherClient) -> None:
     row = trial(engine, scene("chang_roberts", "crash-recover:after=30ms"))
     assert row.leader == 4

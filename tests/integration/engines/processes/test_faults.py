@@ -136,3 +136,11 @@ def test_a_plan_is_read_as_it_is_written(words: list[str]) -> None:
     assert plan == make_plan(parse_joined(text), (3, 1, 2, 5, 4), (), 7, 0.05)
     assert msgspec.json.decode(msgspec.json.encode(plan), type=Plan) == plan
     assert [strike.at for strike in plan.injections] == sorted(strike.at for strike in plan.injections)
+
+
+@pytest.mark.timing(reason="each side must elect its leader before the partition heals")
+def test_a_partition_lasts_although_another_ends(engine: LauncherClient) -> None:
+    both = "partition:halves,for=600ms+partition:leader-alone,for=50ms"
+    row = trial(engine, scene("chang_roberts", both, detector="heartbeat", delta=0.02))
+    assert (row.verdict, row.faults_fired) == ("elected", 2)
+    assert row.overlap_s > 0.1, "a leader on each side"
