@@ -58,16 +58,6 @@ def test_no_two_observations_share_a_seed_and_a_resumed_run_gives_the_same_answe
         tune("--resume", "-o", "run")
 
 
-def test_the_text_gives_bounds_flags_assumptions_and_a_plot(tmp_path):
-    words = ("-a", "etcd", "-t", "5", "--timeouts", "200ms", "--observe", "1s", "-o", "run")
-    text = bench("tune", *words, cwd=tmp_path).stdout
-    assert text.startswith("Keep etcd's default")
-    for words in ("none seen", "no margin", "leaderless", "Not confirmed", "3 days", "assumed to stall"):
-        assert words in text
-    assert (tmp_path / "run/figures/timeout_tradeoff.png").exists()
-    assert "by_parameter" in (tmp_path / "run/report.html").read_text()
-
-
 @pytest.mark.parametrize(
     "words",
     [

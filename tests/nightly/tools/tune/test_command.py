@@ -3,6 +3,7 @@
 import pytest
 
 from bench.errors import BadInputError
+from tests.helpers.commands import bench
 from tests.integration.tune.test_command import tune as tune
 
 OWN = """
@@ -86,3 +87,13 @@ def test_frequent_elections_point_to_a_timeout_without_them(tune, pauses, is_nam
     found = tune("-a", "etcd", "--latency", "lan", "--pauses", pauses, "--timeouts", "2s", "--observe", "1s")
     assert found["recommended"]["timeout_s"] == 1
     assert any("2 s had no spurious elections" in line for line in found["answer"]) == is_named
+
+
+def test_the_text_gives_bounds_flags_assumptions_and_a_plot(tmp_path):
+    words = ("-a", "etcd", "-t", "5", "--timeouts", "200ms", "--observe", "1s", "-o", "run")
+    text = bench("tune", *words, cwd=tmp_path).stdout
+    assert text.startswith("Keep etcd's default")
+    for words in ("none seen", "no margin", "leaderless", "Not confirmed", "3 days", "assumed to stall"):
+        assert words in text
+    assert (tmp_path / "run/figures/timeout_tradeoff.png").exists()
+    assert "by_parameter" in (tmp_path / "run/report.html").read_text()
