@@ -16,8 +16,8 @@ from bench.report.data.load import load_results
 from bench.report.data.measures import DETECTION, DOWNTIME, LATENCY, MESSAGES, Measure
 from bench.report.data.results import Results
 from bench.report.markdown_summary import format_grid
-from bench.report.table.caveats import list_caveats
-from bench.report.table.cells import Cell
+from bench.report.table.caveats import list_caveats, name_those
+from bench.report.table.cells import Caveat, Cell
 from bench.report.table.outcomes import Outcome
 from bench.report.table.sections import list_sections
 from bench.report.table.sheets import Sheet, default_sheet, list_sheets
@@ -58,7 +58,9 @@ def format_by_size(measure: Measure, initiators: str) -> str:
         cells = [section.columns[measure][name] for section in sections]
         rows.append([reference().variant(name).label, *map(format_cell, cells)])
     table = format_table([sections[0].conditions.heading, *(f"{it.n} nodes" for it in sections)], rows)
-    caveats = list_caveats(reference(), [it.columns[measure] for it in sections])
+    busy = [str(it.n) for it in sections if name_those([it.columns[measure]], Caveat.CPU_BOUND)]
+    where = f" (n = {', '.join(busy)})"
+    caveats = list_caveats(reference(), [it.columns[measure] for it in sections], where=where)
     return "\n\n".join([table, *map(escape_markdown, caveats)])
 
 
@@ -134,8 +136,8 @@ def format_headline() -> str:
         f"even if the first keeps its majority: for up to {format_time(longest)} of a partition of 1 s "
         "on real processes. Raft keeps one.\n"
         f"- **Raft pays for that with a tail.** After a crash among {sheet().n} nodes, its median downtime is "
-        f"{downtimes['raft'].quantity}, against {format_range(others, format_ms)} ms, "
-        "and a split vote adds a whole timeout. "
+        f"{downtimes['raft'].quantity}, against {format_range(others, format_ms)} ms for the others. "
+        "A split vote adds a whole timeout. "
         f"For all six, {100 * min(detection):.0f} to {math.floor(100 * max(detection))}% of the median is detection.\n"
         f"- **Few messages can cost time.** If all {sheet().n} nodes start, Chang–Roberts sends "
         f"{messages['chang_roberts'].quantity} and Bully {messages['bully'].text}. But on links of 20 ms, "

@@ -50,6 +50,8 @@ PAGE = """# The findings of `make bench` under other settings
 
 ## The three sentences, by seed
 
+Each row is a run of its own, of the cells with 5 nodes. So its counts and times differ from those of the reference run.
+
 {seeds}
 
 ## The failure matrix
