@@ -18,7 +18,6 @@ horizon = "1s"
 horizon = "2s"
 """
 PROGRAM = """
-from tests import ROOT
 from bench import api
 run = api.run(profile="two.toml", out="run")
 print(run.faults, api.table(run, "messages", x="horizon")["horizon_ms"].tolist())
