@@ -21,6 +21,7 @@ jobs:
           - compare
           - conformance
           - engines
+          - known_bugs
           - manual
           - newcomer
           - regress

@@ -187,13 +187,15 @@ def test_imports_between_directories_run_one_way() -> None:
 
 # What the tests of a directory may import beside helpers: a higher tier takes the same test to more cases
 LOWER_TIERS = {"integration": {"core"}, "nightly": {"core", "integration", "browser"}}
+IMPORT_OF_A_TEST = re.compile(r"^ *(?:from|import) tests\.(\w+)\b.*\btest_", re.MULTILINE)  # captures its tier
 
 
 def test_a_test_module_is_imported_only_by_a_higher_tier() -> None:
     for path in (ROOT / "tests").rglob("*.py"):
         # Parsing takes long, and few files can be wrong
-        if re.search(r"\.test_|import test_", path.read_text()):
-            tiers = {name.split(".")[1] for name in imports(path) if re.match(r"tests\..*\btest_", name)}
+        if IMPORT_OF_A_TEST.search(text := path.read_text()):
+            statements = (it for it in ast.walk(parse(text)) if isinstance(it, ast.Import | ast.ImportFrom))
+            tiers = set(IMPORT_OF_A_TEST.findall("\n".join(map(ast.unparse, statements))))
             assert tiers <= LOWER_TIERS.get(path.relative_to(ROOT).parts[1], set()), path
 
 

@@ -202,8 +202,5 @@ def _narrow(column: "pd.Series[Any]", kind: type) -> "pd.Series[Any]":
 
 def _join(columns: dict[str, list["pd.Series[Any]"]]) -> pd.DataFrame:
     """Move the chunks out of `columns` into one frame."""
-    joined = {}
-    for name in list(columns):
-        chunks = columns.pop(name)
-        joined[name] = chunks[0] if len(chunks) == 1 else pd.concat(chunks, ignore_index=True)
+    joined = {name: pd.concat(columns.pop(name), ignore_index=True) for name in list(columns)}
     return pd.DataFrame(joined)
