@@ -51,6 +51,7 @@ class TappedReplicas(Replicas):
         observed: their requests so far.
         point: the armed injection point, if any.
         victim: the replica that reached it; None before that.
+        reached_ns: when it did.
         injected_ns: when the fault was injected.
     """
 
@@ -83,6 +84,7 @@ class TappedReplicas(Replicas):
             self.point = point
             self.skips = point.skips if point else 0
             self.victim: int | None = None
+            self.reached_ns = 0
             self.injected_ns = 0
             self.released = Event()
             self.target: Connection | None = None  # the connection whose next reply gets the fault
@@ -130,6 +132,7 @@ class TappedReplicas(Replicas):
             is_due = self.is_due(observed)
             if is_due:
                 self.victim = connection.replica
+                self.reached_ns = time.monotonic_ns()
         if is_due:
             self.inject_at_request(connection)
 
@@ -297,7 +300,9 @@ def inject_once(
             replicas.terminating[victim] = time.monotonic()
         stable = time.monotonic_ns() - stable_time * 1e9
         intervals = [*replicas.detector.open_intervals.values()]
-        return any(it.position != victim and injected_ns < it.begin < stable for it in intervals)
+        # It may have begun between the request and the fault: on a busy machine a signal comes late
+        since = replicas.reached_ns
+        return any(it.position != victim and since < it.begin < stable for it in intervals)
 
     if point.fault == RequestFault.BRIEF_PARTITION:
         replicas.supervise_until(None, max_failover / 2)

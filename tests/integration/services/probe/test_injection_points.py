@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import election_bench
 import msgspec
@@ -122,6 +123,22 @@ def test_a_crashed_victim_returns_only_after_another_has_led(
     replicas.recover = pids.setdefault
     inject.settle(replicas, victim=0, injected_ns=0, timeout=0.01, max_failover=0)
     assert (0 in pids) == restarted
+
+
+@pytest.mark.parametrize(("began_ns", "is_successor"), [(5, False), (15, True), (25, True)])
+def test_a_pause_ends_for_a_successor_that_led_before_the_signal_came(began_ns, is_successor):
+    """A longer pause outlasts the victim's lease, and so hides the race."""
+    awaited = []
+
+    def supervise_until(condition, seconds):
+        awaited.append(condition())
+        return awaited[-1]
+
+    replicas = Mock(point=parse_injection_point("the candidate is paused before the reply to GET"), terminating={})
+    replicas.configure_mock(victim=0, reached_ns=10, injected_ns=20, supervise_until=supervise_until)
+    replicas.detector.open_intervals = {1: SimpleNamespace(position=1, begin=began_ns)}
+    inject.inject_once(replicas, timeout=30, max_failover=3)
+    assert awaited[-1] is is_successor
 
 
 def test_a_result_in_python_says_everything() -> None:
