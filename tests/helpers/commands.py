@@ -71,6 +71,6 @@ def run_command(
 def bench(*words: str, cwd: Path = ROOT, code: int = 0) -> subprocess.CompletedProcess[str]:
     """Run `election-bench` with these words, and check its exit code."""
     done = run_command("election-bench", *words, cwd=cwd)
-    assert done.returncode == code, done.stderr
+    assert done.returncode == code, f"exit code {done.returncode}\n{done.stdout}{done.stderr}"
     assert not re.search(r"(?<!replica \d: )Traceback", done.stderr), done.stderr  # `try` quotes its replicas
     return done
