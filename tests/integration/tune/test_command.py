@@ -1,6 +1,7 @@
 """`election-bench tune`, as users run it."""
 
 import json
+import shlex
 from pathlib import Path
 
 import pytest
@@ -56,6 +57,18 @@ def test_no_two_observations_share_a_seed_and_a_resumed_run_gives_the_same_answe
     manifest.write_text(manifest.read_text().replace("observe:for=100s", "observe:for=50s"))
     with pytest.raises(BadInputError, match="another version"):
         tune("--resume", "-o", "run")
+
+
+@pytest.mark.parametrize(
+    ("algorithm", "setting"),
+    [("raft", "--param raft.timeout=200ms"), ("bully", "--detector heartbeat:period=20ms,timeout=200ms")],
+)
+def test_the_text_gives_options_that_run_accepts(tmp_path, algorithm, setting):
+    words = f"-a {algorithm} -n 3 -t 5 --pauses none --timeouts 200ms --observe 1s --target 1/minute --no-report"
+    text = " ".join(bench("tune", *words.split(), cwd=tmp_path).stdout.split())
+    options = text.partition("As options of run: ")[2].partition(". ")[0]
+    assert options.startswith(f"-a {algorithm} {setting}")
+    bench("run", *shlex.split(options), *["--engine", "simulate", "-n", "3", "-t", "1", "--no-report"], cwd=tmp_path)
 
 
 @pytest.mark.parametrize(
