@@ -145,7 +145,9 @@ def test_conformance_and_grading_say_what_they_leave_out() -> None:
 def test_the_gate_says_what_it_leaves_out_and_writes_a_portable_baseline() -> None:
     algorithms = r"ring,my lab\lcr.py"
     bench("regress -q --baseline counts.json --update -a", algorithms)
-    assert "my lab" not in Path("counts.json").read_text(encoding="utf-8")
+    baseline = Path("counts.json").read_text(encoding="utf-8")
+    assert not any("my lab" in label for label in json.loads(baseline))
+    assert '"file":"my lab/lcr.py"' in baseline
     verdict = json.loads(bench("regress --json --baseline counts.json -a", algorithms).stdout)
     assert verdict["verdict"] == "PASS"
     assert verdict["reason"].endswith(NO_PARITY)

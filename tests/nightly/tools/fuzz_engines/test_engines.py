@@ -3,7 +3,7 @@
 import pytest
 
 from bench.verify.explorer.properties import Properties
-from tests.integration.tools.fuzz_engines.test_engines import judge
+from tests.integration.tools.fuzz_engines.test_engines import Dazed, judge
 from tests.tools.fuzz_engines.judges import Case, find_contradictions
 
 
@@ -15,7 +15,7 @@ def test_they_agree_on_what_is_right_and_wrong(name: str) -> None:
 
 
 def test_an_error_after_a_node_came_back_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
-    case = Case(f"{__name__}:Dazed", 2, crashes=1, recoveries=1)
+    case = Case(f"{Dazed.__module__}:Dazed", 2, crashes=1, recoveries=1)
     assert [*find_contradictions(case, 1)] == []
     monkeypatch.setattr(Properties, "agreement_violation", lambda *_: None)
     found = "".join(find_contradictions(case, 1))
