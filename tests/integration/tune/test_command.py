@@ -64,7 +64,7 @@ def test_no_two_observations_share_a_seed_and_a_resumed_run_gives_the_same_answe
     [("raft", "--param raft.timeout=200ms"), ("bully", "--detector heartbeat:period=20ms,timeout=200ms")],
 )
 def test_the_text_gives_options_that_run_accepts(tmp_path, algorithm, setting):
-    words = f"-a {algorithm} -n 3 -t 5 --pauses none --timeouts 200ms --observe 1s --target 1/minute --no-report"
+    words = f"-a {algorithm} -n 3 -t 5 --pauses none --timeouts 200ms --observe 1s --no-report"
     text = " ".join(bench("tune", *words.split(), cwd=tmp_path).stdout.split())
     options = text.partition("As options of run: ")[2].partition(". ")[0]
     assert options.startswith(f"-a {algorithm} {setting}")

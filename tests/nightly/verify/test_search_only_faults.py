@@ -56,7 +56,8 @@ def test_a_timer_may_have_any_name() -> None:
         nodes=(2,),
     )
     assert run_verify(question, said.append) == 0
-    found = [text.partition(": ")[2] for text in said if SAFE[:10] in text]
+    unwrapped = [" ".join(text.split()) for text in said]
+    found = [text.partition(": ")[2] for text in unwrapped if SAFE in text]
     assert len(found) == 2
     assert found[0] == found[1]
 
