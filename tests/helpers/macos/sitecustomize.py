@@ -126,6 +126,8 @@ def load_platforms() -> None:
 for module, prefixes in LINUX_ONLY.items():
     for name in [name for name in vars(module) if name.startswith(prefixes)]:
         delattr(module, name)
+if hasattr(os, "process_cpu_count"):  # since Python 3.13; on Linux it calls `sched_getaffinity`
+    os.process_cpu_count = os.cpu_count
 select.PIPE_BUF = 512
 ctypes.CDLL = Library
 for function in (pipe, write, posix_spawn):
