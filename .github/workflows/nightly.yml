@@ -21,6 +21,7 @@ jobs:
           - compare
           - conformance
           - engines
+          - explorer
           - known_bugs
           - manual
           - newcomer
