@@ -7,7 +7,15 @@ from algorithms.quorum import raft
 from bench.trial.execution_record import FiredFault, StopReason
 from bench.trial.failure_detector import Heartbeat
 from bench.trial.fault_log import format_injection
-from bench.trial.row import CLOCK_SET, FinalState, KindCount, compute_outcome, is_within_model, make_row
+from bench.trial.row import (
+    CLOCK_SET,
+    FinalState,
+    KindCount,
+    compute_outcome,
+    is_within_model,
+    make_row,
+    was_disconnected,
+)
 from tests.helpers.fake_runs import make_trial
 from tests.helpers.fake_system_runs import systems
 from tests.helpers.histories import MS, History
@@ -97,6 +105,23 @@ def test_only_a_fault_that_had_an_effect_leaves_the_model(algorithm, fault, what
         history.inject(10, what, 0)
     model = history.scenario.node_class.model
     assert is_within_model(model, history.execution(**observed), history.scenario) is is_within
+
+
+@pytest.mark.parametrize(("fault", "is_disconnected"), [("crash:random=2", False), ("cascade:2", True)])
+def test_a_node_that_crashes_with_its_only_neighbour_was_never_isolated(fault, is_disconnected) -> None:
+    history = History("flood_max", 4, fault, topology="line")
+    history.inject(10, "crash", 1)
+    history.inject(11, "crash", 0)
+    assert history.row().disconnected is is_disconnected
+
+
+@pytest.mark.parametrize(
+    ("dropped", "false_suspicions", "is_disconnected"), [(1, 1, True), (1, 0, False), (0, 1, False)]
+)
+def test_lost_heartbeats_disconnect_a_rerun_if_a_live_node_is_suspected(dropped, false_suspicions, is_disconnected):
+    history = History("flood_max", 4, "loss:0.1", topology="line")
+    execution = history.execution(dropped=dropped, false_suspicions=false_suspicions)
+    assert was_disconnected(execution, history.scenario) is is_disconnected
 
 
 @pytest.mark.parametrize(
