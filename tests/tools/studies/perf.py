@@ -94,13 +94,17 @@ def memory_and_limit() -> MeasurementPair:
 MESSAGE = "simulator, a message, Chang-Roberts, n = {}"
 PROGRAM = "simulator, an election by a program in C, n = {}"
 NAIVE = speed.SPEED_ROWS["naive"]
+# For a ratio near its goal. On a virtual machine single pairs differ fivefold, so a median of few is unreliable
+MANY_PAIRS = 63
 ROWS = speed.SPEED_ROWS | {
-    "naive": NAIVE._replace(bound=1.5),
+    "naive": NAIVE._replace(repetitions=MANY_PAIRS, bound=1.5),
     "trials": speed.SPEED_ROWS["trials"]._replace(bound=3),
     "bare hop": SpeedRow(
         "one hop of Python that only reads and writes", NAIVE.against, bare_and_naive_hop, 21, "µs", 2, faster=True
     ),
-    "logging": SpeedRow(f"logging on, all ask all, n = {RING_SIZE}", "logging off", logging_on_and_off, 63, "ms", 1.15),
+    "logging": SpeedRow(
+        f"logging on, all ask all, n = {RING_SIZE}", "logging off", logging_on_and_off, MANY_PAIRS, "ms", 1.15
+    ),
     "start 1000": SpeedRow(START_TITLE.format("1,000"), FORKS_TITLE, partial(start_and_forks, 1000), 5, "s", 1.6),
     "simulator": SpeedRow(
         MESSAGE.format("10,000"), "SimPy", partial(simulations, 10_000, 10_000, "simulate_with_simpy"), 7, "µs", 8, True
@@ -109,7 +113,7 @@ ROWS = speed.SPEED_ROWS | {
         "simulator, a message, five Raft nodes with 2% loss",
         "SimPy",
         partial(simulations, 600, 600, "simulate_raft_with_simpy", "simulate_raft"),
-        7,
+        MANY_PAIRS,
         "µs",
         1.5,
         True,
