@@ -71,7 +71,7 @@ def _list_algorithms(book: Results) -> Iterator[TableLine]:
                 "Nodes": f"{section.n:,}",
                 "Elected": f"{ending.elected:,}/{ending.trials:,}",
                 "Outcome": ending.text,
-                "Outcome, before": change.was if change else "",
+                "Outcome, before": change or "",
                 **_format_measures(section, baseline, name),
                 **_format_two_leaders(ending),
                 "δ, ms": _format_optional(deltas.get(key)),
@@ -87,14 +87,16 @@ def _format_measures(section: Section, baseline: Baseline, name: str) -> TableLi
         change = baseline.compare(section, measure, name)
         line[measure.head] = cell.text if cell.quantity else ""
         line[f"{measure.name}, interval"] = cell.interval
-        line[f"{measure.name}, before"] = change.was if change else ""
+        line[f"{measure.name}, before"] = change or ""
     return line
 
 
 def _format_two_leaders(ending: Ending) -> TableLine:
     return {
-        "Two leaders, ms": _format_optional(ending.overlap_s or None),
-        "Two leaders, longest": _format_optional(ending.longest_overlap_s or None),
+        "Two leaders, ms": _format_optional(ending.overlap_s or None, ending.format_ms),
+        "Two leaders, longest": _format_optional(
+            ending.longest_overlap_s or None, ending.format_ms
+        ),
     }
 
 

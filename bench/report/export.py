@@ -26,7 +26,7 @@ from bench.report.plots.drawing.style import in_report_style, obeying_rc_params
 from bench.report.plots.latex import list_axis_tables
 from bench.report.plots.paper import COLUMN_STYLE
 from bench.report.table.by_axis import AxisTable
-from bench.report.table.captions import format_caption, format_whole_caption
+from bench.report.table.captions import format_caption, format_subtitle, format_whole_caption
 from bench.report.table.grids import make_axis_grid
 from bench.report.table.query import CDF, Question, make_frame, query
 from bench.report.table.questions import drop_single_values
@@ -108,8 +108,9 @@ def _plot_with_heading(table: AxisTable, kind: str) -> Figure:
     if kind != CDF:
         return plot_table(drop_single_values(table))
     shown, styles = prepare_plot(table, CDF)
-    title, _, caption = format_whole_caption(table.as_distribution()).partition(". ")
-    figure, boxes = make_figure(title, caption, [], len(shown.panels), PANEL)
+    whole = table.as_distribution()
+    title, _, _ = format_whole_caption(whole).partition(". ")
+    figure, boxes = make_figure(title, format_subtitle(whole), [], len(shown.panels), PANEL)
     assert isinstance(figure, ReportFigure)
     lines = fill_panels(boxes, shown.panels, Look(styles))
     figure.handles = {str(line.get_label()): line for line in lines}

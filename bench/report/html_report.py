@@ -7,11 +7,6 @@ from bench._support.atomic_write import make_folder, replace_file
 from bench._support.plural import pluralize
 from bench._support.shell_commands import format_invocation
 from bench.report.all_cells import list_everything
-from bench.report.data.figure_subsets import (
-    drop_simulated,
-    select_other_simulated,
-    select_simulated_loss,
-)
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
 from bench.report.data.winners import list_measures
@@ -27,19 +22,22 @@ from bench.report.narrative.run_metadata import (
     list_meanings,
     list_reasons,
 )
+from bench.report.page_figures import place_figures
+from bench.report.page_folds import collect_folded_tables
 from bench.report.page_rendering import render_page
-from bench.report.page_views import format_run_styles, make_helpers, place_figures
+from bench.report.page_views import HELPERS, format_run_styles, list_colours
 from bench.report.plots.render import draw_in_background, list_figures
 from bench.report.systems.advice import answer_service
 from bench.report.systems.failover_matrix import MAX_WATCHED, Matrix, list_matrices
 from bench.report.systems.failover_race import BUTTONS
 from bench.report.systems.race_svg import format_race
-from bench.report.table.axis_summary import list_size_grids, summarise_sweep
-from bench.report.table.condition_phrases import list_conditions
+from bench.report.table.axis_summary import summarise_sweep
+from bench.report.table.caveats import suggest_profile
+from bench.report.table.entries import explain_outcomes
 from bench.report.table.findings import list_findings
 from bench.report.table.growth import GROWTH_NOTE
-from bench.report.table.sections import Section
-from bench.report.table.sheets import Sheet, default_sheet, list_sheets
+from bench.report.table.overview import explain_graph, make_overview
+from bench.report.table.patterns import make_pattern_grid
 from bench.report.table.warnings import list_warnings
 from bench.report.terminal_summary import summary_table
 from bench.trace.player import format_script_data
@@ -78,20 +76,30 @@ def _list_calibration(results: Results) -> list[tuple[int, str, str]]:
     return [(n, format_ms(it.delta_s), format_ms(it.burst_s)) for n, it in measured]
 
 
-def _list_simulated_sheets(book: Results, sizes: list[int]) -> tuple[dict[int, Sheet], list[Sheet]]:
-    """Return the sheets of loss that join the matrix of one of the `sizes`, and the other ones."""
-    swept = select_simulated_loss(book)
-    lossy = swept.select(swept.trials["n"].isin(sizes))
-    others = select_other_simulated(book)
-    # Without its lossy trials, a sweep is no more than their control
-    if others.trials.index.isin(swept.trials.index).all():
-        others = drop_simulated(book, lossy.trials)
-    return {sheet.n: sheet for sheet in list_sheets(lossy)}, list_sheets(others)
-
-
-def _is_disturbed(section: Section, is_swept: bool) -> bool:
-    """Return whether a section is worth a matrix. The tables of a sweep have its leader crash."""
-    return not section.is_scored or not (section.conditions.is_first or is_swept)
+def _view_open_part(results: Results) -> dict[str, Any]:
+    """Return the sentences and tables that a reader sees without a click."""
+    book = results.textbook
+    sweep = summarise_sweep(results, is_brief=True)
+    # The tables of a sweep replace the overview, but do not show an older run
+    overview = None if sweep.is_complete and results.before is None else make_overview(book)
+    tables = [overview.grid] if overview and overview.groups else []
+    patterns = [grid] if overview and (grid := make_pattern_grid(overview)) else []
+    notes = [*sweep.notes, *(overview.notes if overview else ())]
+    notes += [*explain_outcomes([*sweep.grids, *tables]), *explain_graph(book.main)]
+    has_systems = not results.systems.trials.empty
+    if not has_systems:
+        notes += suggest_profile(results)
+    return {
+        "headline": overview.headline if overview else sweep.headline,
+        # The findings say which algorithms failed
+        "warnings": list(list_warnings(results, counts_failures=has_systems)),
+        "findings": list_findings(book),
+        "sweep_tables": sweep.grids,
+        "tables": tables,
+        "notes": list(dict.fromkeys(notes)),
+        "patterns": patterns,
+        "pattern_notes": [note for note in explain_outcomes(patterns) if note not in notes],
+    }
 
 
 def _make_context(results: Results, advice: bool) -> dict[str, Any]:
@@ -103,32 +111,16 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
     projection_notes = []
     if projections and book.projections:
         projection_notes = describe_projections(book.projections)
-    sheets = list_sheets(book.main)
-    sections = [section for sheet in sheets for section in sheet.sections]
-    sweep = summarise_sweep(results)
-    lossy, simulated = _list_simulated_sheets(book, [sheet.n for sheet in sheets])
     matrices = list_matrices(results.systems)
     return {
-        **make_helpers(book.before),
+        **HELPERS,
+        **_view_open_part(results),
+        "folded": collect_folded_tables(results),
+        "colours": list_colours(book),
         "name": results.metadata.run or results.folder.name,
-        "overview": _describe_run(results),
+        "about": _describe_run(results),
         "against": older and (older.metadata.run or older.folder.name),
-        "warnings": list(list_warnings(results)),
         "network": describe_network(results),
-        "sweep": sweep,
-        "findings": list_findings(book),
-        "conditions": list_conditions(book.main, sections) if sections else {},
-        # The tables of a sweep replace them, but do not show an older run
-        "scorecards": [] if sweep.is_complete and older is None else sheets,
-        "size_grids": list_size_grids(default_sheet(sheets))
-        if sheets and not sweep.is_complete
-        else [],
-        "sheets": sheets,
-        "has_matrix": bool(lossy) or any(_is_disturbed(it, sweep.is_complete) for it in sections),
-        "lossy": lossy,
-        "bare_pipes": list_sheets(book.bare_pipes),
-        "chosen": default_sheet(sheets) if sheets else None,
-        "simulation": default_sheet(simulated) if simulated else None,
         "measures": list_measures(results),
         "growth_note": GROWTH_NOTE,
         "traces": _view_traces(book),
@@ -178,7 +170,7 @@ def build_report(
     folder = results.folder
     with draw_in_background(results, every) as wait:
         context = _make_context(results, advice)
-        context["figures"] = place_figures(wait(), context["chosen"])
+        context["figures"] = place_figures(wait(), results.textbook)
     if every:
         _write_race(folder, context["matrices"])
     drawn = (folder / "figures").glob("*.[ps][nv]g")

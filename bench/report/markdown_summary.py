@@ -43,7 +43,7 @@ def format_grid(grid: Grid) -> str:
     rows = [list(map(escape_markdown, [grid.title, *heads])), ["---"] * (1 + len(heads))]
     for place, label in enumerate(grid.labels):
         entries = [_format_entry(column.entries[place]) for column in grid.columns]
-        rows.append([escape_markdown(label), *entries])
+        rows.append([escape_markdown(grid.describe_row(label)), *entries])
     return "\n".join(f"| {' | '.join(row)} |" for row in rows)
 
 

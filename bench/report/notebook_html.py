@@ -37,7 +37,12 @@ def _format_grid(grid: Grid) -> str:
     heads = [column.title for column in grid.columns]
     rows = []
     for place, label in enumerate(grid.labels):
-        rows.append([escape(label), *(_format_entry(it.entries[place]) for it in grid.columns)])
+        rows.append(
+            [
+                escape(grid.describe_row(label)),
+                *(_format_entry(it.entries[place]) for it in grid.columns),
+            ]
+        )
     return _format_table([grid.title, *heads], rows)
 
 

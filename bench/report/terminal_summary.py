@@ -1,7 +1,7 @@
 """Summarise a run for the terminal."""
 
 from collections.abc import Iterator
-from itertools import groupby, islice, zip_longest
+from itertools import islice, product, zip_longest
 from pathlib import Path
 from textwrap import wrap
 
@@ -16,7 +16,7 @@ from bench.report.table.findings import Finding
 from bench.report.table.grids import Entry, Grid, GridColumn, Tone
 from bench.report.text_blocks import list_blocks
 
-STYLES = {Tone.BEST: "bold", Tone.CAUTION: "yellow", Tone.FAILURE: "red", Tone.NOTE: "dim"}
+STYLES = {Tone.BEST: "bold", Tone.FAILURE: "red", Tone.NOTE: "dim"}
 MAX_LABEL_WIDTH = 26  # characters; longer labels wrap, and in a narrow terminal at the next
 MIN_LABEL_WIDTH = 14
 GAP = " "
@@ -27,35 +27,28 @@ Group = list[GridColumn]  # under one heading
 def summary_table(run: Path | Results, width: int = 80) -> Table:
     """Return what ends a run, for a terminal of `width` characters.
 
-    The rows are the lines of its grids, and the caption has the notes, findings and warnings.
+    The rows are the lines of its findings and grids, and the caption has the notes and warnings.
 
     Raises:
         BadInputError: if `run` is not the directory of a run, or cannot be read.
     """
     results = run if isinstance(run, Results) else load_results(run.resolve())
     blocks = list_blocks(results, is_brief=True)
+    texts = [block for block in blocks if isinstance(block, Entry)]
+    titles = [line for it in texts if it.tone is Tone.TITLE for line in wrap(it.text, width)]
+    findings = [block for block in blocks if isinstance(block, Finding)]
+    paragraphs = [[*map(Text, titles)], [*_format_findings(findings, width)]]
+    for grid in (block for block in blocks if isinstance(block, Grid)):
+        paragraphs += _format_grid(grid, width)
+    remarks = [Text(it.text, STYLES.get(it.tone, "")) for it in texts if it.tone is not Tone.TITLE]
+
     table = Table.grid()
     table.width = width
     table.add_column(overflow="fold")
-    findings = []
-    remarks = []
-    for block in blocks:
-        match block:
-            case Finding():
-                findings.append(block)
-            case Entry(tone=Tone.TITLE):
-                for heading in (*wrap(block.text, width), ""):
-                    table.add_row(Text(heading))
-            case Entry():
-                remarks.append(Text(block.text, STYLES.get(block.tone, "")))
-            case Grid():
-                for groups in _split(block, width):
-                    for line in (*_format_lines(block, groups, width), Text()):
-                        table.add_row(line)
-    paragraphs = [list(_format_findings(findings, width)), remarks]
-    table.caption = Text("\n").join(
-        Text("\n").join([*lines, Text()]) for lines in paragraphs if lines
-    )
+    for lines in filter(None, paragraphs):
+        for line in (*lines, Text()):
+            table.add_row(line)
+    table.caption = Text("\n").join([*remarks, Text()])
     table.caption_justify = "left"
     return table
 
@@ -70,14 +63,18 @@ def _format_findings(findings: list[Finding], width: int) -> Iterator[Text]:
             yield Text(first.ljust(left) + line)
 
 
+def _format_grid(grid: Grid, width: int) -> Iterator[list[Text]]:
+    """Yield the lines of a grid, in as many parts as it takes. Only the first has the ideas."""
+    for groups in _split(grid, width):
+        yield list(_format_lines(grid, groups, width))
+        grid = grid._replace(ideas={})
+
+
 def _split(grid: Grid, width: int) -> list[list[Group]]:
     """Split the columns of a grid into parts that each fit beside its labels."""
-    groups = []
-    for _, columns in groupby(grid.columns, lambda column: column.group or column.head):
-        groups.append(list(columns))
     room = width - min(MIN_LABEL_WIDTH, max(map(len, [grid.title, *grid.labels])))
     parts: list[list[Group]] = [[]]
-    for group in groups:
+    for group in grid.groups:
         if parts[-1] and sum(map(_measure_group, [*parts[-1], group])) > room:
             parts.append([])
         parts[-1].append(group)
@@ -110,44 +107,49 @@ def _format_lines(grid: Grid, groups: list[Group], width: int) -> Iterator[Text]
     longest = max(map(len, [grid.title, *grid.labels]))
     room = width - sum(map(_measure_group, groups))
     left = min(longest, MAX_LABEL_WIDTH, max(room, MIN_LABEL_WIDTH))
-    spare = max(0, min(2, (room - left) // len(columns)))
-    widths = [left, *(_measure_column(column) + spare for column in columns)]
+    widths = [left, *map(_measure_column, columns)]
 
-    heads = [grid.title, *(column.head for column in columns)]
-    unwrapped = [
-        left,
-        *(max(own, len(GAP + head)) for own, head in zip(widths[1:], heads[1:], strict=True)),
-    ]
-    if _measure_row(unwrapped) <= width:
-        widths = unwrapped
-
-    _widen_for_titles(widths, groups, width)
+    heads = [column.head for column in columns]
+    for place in range(1, len(widths)):
+        # A blank keeps a column apart from the one before it
+        if _measure_row(widths) < width:
+            widths[place] += 1
+    _widen_for_headings(widths, groups, width)
     column_widths = iter(widths[1:])
     spans = [_measure_row([*islice(column_widths, len(group))]) for group in groups]
     titles = []
     for (first, *_), span in zip(groups, spans, strict=True):
-        titles.append([line.center(span) for line in wrap(first.group, span)])
+        titles.append([line.rjust(span) for line in _wrap_heading(first.group, span)])
     yield from _join([[], *titles], [left, *spans])
-    yield from _join([*map(wrap, heads, widths)], widths)
+    yield from _join([wrap(grid.title, left), *map(_wrap_heading, heads, widths[1:])], widths)
     yield Text(GAP.join("─" * span for span in (left, *spans)), "dim")
     for place, label in enumerate(grid.labels):
         entries = [column.entries[place] for column in columns]
         styles = ["", *(STYLES.get(entry.tone, "") for entry in entries)]
         yield from _join([wrap(label, left), *map(_list_lines, entries)], widths, styles)
+        for line in wrap(grid.ideas.get(label, ""), max(width - 2, MIN_LABEL_WIDTH)):
+            yield Text(f"  {line}", "dim")
 
 
-def _widen_for_titles(widths: list[int], groups: list[Group], width: int) -> None:
-    """Widen the first column of each group, if its title then takes one line, or else two."""
+def _widen_for_headings(widths: list[int], groups: list[Group], width: int) -> None:
+    """Widen columns as long as there is room, so that headings take two lines, or even one."""
+    headings = []  # each with the columns that it spans
     first = 1
     for group in groups:
-        title = group[0].group
-        span = _measure_row(widths[first : first + len(group)])
-        spare = width - _measure_row(widths)
-        fitting = range(span, span + max(0, spare) + 1) if title else [span]
-        # The narrowest of the spans with the fewest lines; other groups need room, too
-        limit = 1 if len(groups) == 1 else 2
-        widths[first] += min(fitting, key=lambda it: max(limit, len(wrap(title, it)))) - span
+        headings += [(it.head, slice(place, place + 1)) for place, it in enumerate(group, first)]
+        headings.append((group[0].group, slice(first, first + len(group))))
         first += len(group)
+    for lines, (text, span) in product((3, 2, 1), headings):
+        for added in range(width - _measure_row(widths) + 1):
+            if len(_wrap_heading(text, _measure_row(widths[span]) + added)) <= lines:
+                widths[span.start] += added
+                break
+
+
+def _wrap_heading(text: str, width: int) -> list[str]:
+    """Wrap a heading, with a blank to its left unless a word needs that."""
+    longest = max(map(len, text.split()), default=1)
+    return wrap(text, max(width - 1, min(width, longest), 1))
 
 
 def _join(

@@ -35,7 +35,6 @@ PATTERN_NAMES = {
     r"partition:halves,for=[\w.]+": "partition in halves",
     r"partition:majority,for=[\w.]+": "followers isolated",
     r"partition:minority,for=[\w.]+": "leader in minority",
-    r"leader-crash\+loss:([\d.]+)": r"crash + loss \1",
 }
 # Shown instead of a time if most trials of a cell did not end with one leader
 FAILS = "fails"
@@ -83,6 +82,11 @@ def capitalize(text: str) -> str:
     return text[:1].upper() + text[1:]
 
 
+def capitalize_title(title: str) -> str:
+    """Capitalize a title, unless it begins with a fault as the command line spells it."""
+    return title if re.match(r"\w+[-:+]", title) else capitalize(title)
+
+
 def join_names(names: Iterable[str], word: str = "and") -> str:
     """Join names as in a sentence: `a, b and c`."""
     *others, last = names
@@ -98,6 +102,12 @@ def name_some(names: Sequence[str]) -> str:
     return join_names([*names[: MAX_NAMED - 1], f"{len(names) - MAX_NAMED + 1} more"])
 
 
+def spell_number(number: int) -> str:
+    """Return a small number as a word, and any other in digits."""
+    words = ("no", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine", "ten")
+    return words[number] if number < len(words) else f"{number:,}"
+
+
 def fault_label(fault: str) -> str:
     """Return a fault as the command line spells it, or `first election` for `none`."""
     return "first election" if fault == "none" else fault
@@ -108,6 +118,8 @@ def pattern_name(fault: str) -> str:
     for pattern, words in PATTERN_NAMES.items():
         if found := re.fullmatch(pattern, fault):
             return found.expand(words)
+    if found := re.fullmatch(r"(leader-crash\+)?loss:(\d*\.?\d+)", fault):
+        return f"{'crash' if found[1] else 'first election'}, {100 * float(found[2]):g}% loss"
     return fault_label(fault)
 
 
@@ -186,9 +198,16 @@ def format_ms(seconds: float) -> str:
     return format_value(seconds * 1e3)
 
 
+def format_whole_ms(seconds: float) -> str:
+    """Format a duration in seconds as whole milliseconds, without the unit."""
+    if not math.isfinite(seconds):
+        return format_ms(seconds)
+    return "<1" if 0 < seconds < 0.001 else f"{1e3 * seconds:,.0f}"
+
+
 def format_span(low: float, high: float, write: Callable[[float], str] = format_ms) -> str:
     """Format an interval, by default seconds as ms; return an empty string for zero width."""
-    if math.isnan(low) or low == high:
+    if math.isnan(low) or write(low) == write(high):
         return ""
     return f"{write(low)}–{write(high)}"
 

@@ -59,7 +59,7 @@ class Axis(NamedTuple):
     def label(self) -> str:
         """Return its name beside the ticks of a plot."""
         if self.name == "n":
-            return "nodes n"
+            return "nodes"
         return f"{self.words} (ms)" if self.unit == "ms" else self.words
 
     def format_tick(self, value: Value) -> str:

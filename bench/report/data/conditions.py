@@ -141,7 +141,7 @@ class Conditions:
         if self.initiators == "one":
             return f"one node {verb}s"
         if self.initiators in ("all", "some"):
-            return f"{self.initiators} {verb}"
+            return f"{self.initiators} nodes {verb}"
         return f"initiators {self.initiators}"
 
 

@@ -41,9 +41,9 @@ class Measure:
     note: str  # what it is, in a sentence
     stages: tuple[Stage, ...] = ()  # under which the scorecard shows and ranks it
     caveats: tuple[Caveat, ...] = ()  # that matter for it
-    # What `Cell.extra` means, in a sentence and in a table
+    # What `Cell.extra` means, in a sentence
     explanation: str = ""
-    aside: str = ""
+    omission: str = ""  # what a label adds if `Cell.omitted` is not 0
     counts_failures: bool = False  # whether a trial that failed has it, too; it may be infinite
     compute: Compute | None = None  # if it is no column
     is_user_defined: bool = False  # then it may be a time in any unit
@@ -115,9 +115,8 @@ class Measure:
         """Format a value without its unit."""
         return format_ms(value) if self.is_time else format_count(value)
 
-    def format_quantity(self, value: float) -> str:
-        """Format a value with its unit, as in `1 hop` or `21.6 ms`."""
-        text = self.format(value)
+    def add_unit(self, text: str) -> str:
+        """Add the unit to a formatted value, as in `1 hop` or `21.6 ms`."""
         is_singular = text == "1" and self.unit in ("hops", "messages")
         return f"{text} {self.unit.removesuffix('s') if is_singular else self.unit}"
 
@@ -158,7 +157,7 @@ MESSAGES = Measure(
     stages=(Stage.FIRST_ELECTION, Stage.LEADER_CRASH),
     caveats=(Caveat.PERIODIC,),
     explanation="plus {} of the failure detector",
-    aside="+ {} detector",
+    omission="without detector messages",
 )
 FAILOVER = Measure(
     name="Failover",
@@ -169,7 +168,6 @@ FAILOVER = Measure(
     stages=(Stage.LEADER_CRASH,),
     caveats=(Caveat.DETECTION, Caveat.CPU_BOUND),
     explanation=OWN_TIMEOUT,
-    aside="{} own timeout",
 )
 LATENCY = Measure(
     name="Latency",
@@ -180,7 +178,7 @@ LATENCY = Measure(
     stages=(Stage.FIRST_ELECTION,),
     caveats=(Caveat.PERIODIC, Caveat.CPU_BOUND),
     explanation=OWN_TIMEOUT,
-    aside="{} own timeout",
+    omission="without the initial wait",
 )
 HOPS = Measure(
     name="Hops",
@@ -191,7 +189,6 @@ HOPS = Measure(
     stages=(Stage.FIRST_ELECTION,),
     caveats=(Caveat.PERIODIC,),
     explanation="plus its own timeout",
-    aside="+ timeout",
 )
 DOWNTIME = Measure(
     name="Downtime",
@@ -202,7 +199,6 @@ DOWNTIME = Measure(
     stages=(Stage.FIRST_ELECTION, Stage.LEADER_CRASH),
     caveats=(Caveat.DETECTION, Caveat.CPU_BOUND),
     explanation=OWN_TIMEOUT,
-    aside="{} own timeout",
     counts_failures=True,
 )
 DETECTION = Measure(

@@ -17,12 +17,14 @@ from bench.report.data.figure_subsets import (
     trials_at_largest_n,
 )
 from bench.report.data.grouping import pick
-from bench.report.data.measures import LATENCY
+from bench.report.data.measures import LATENCY, MESSAGES
 from bench.report.data.results import Results
 from bench.report.data.statistic import P99
 from bench.report.plots.drawing.bars import EDGE, Segment, draw_bars, make_bar_figure
 from bench.report.plots.drawing.layout import (
     ALGORITHM_GID_PREFIX,
+    MARGINS,
+    ReportFigure,
     add_tooltips,
     describe_conditions,
     label_in_order,
@@ -31,7 +33,7 @@ from bench.report.plots.drawing.layout import (
     set_ticks,
     set_value_axis,
 )
-from bench.report.plots.drawing.page_figure import plot_table
+from bench.report.plots.drawing.page_figure import measure_labels, plot_table
 from bench.report.plots.drawing.style import (
     FOLDED,
     PHASE_STYLES,
@@ -41,6 +43,7 @@ from bench.report.plots.drawing.style import (
     tint,
 )
 from bench.report.table.by_axis import Curve, Panel, tabulate
+from bench.report.table.captions import describe_omissions
 from bench.trial.format_names_and_units import format_count, format_ms, format_value
 
 # -- how latency is distributed ------------------------------------------------------------------
@@ -48,8 +51,7 @@ from bench.trial.format_names_and_units import format_count, format_ms, format_v
 
 @report_figure(
     "by_size",
-    "Read across at 50% for the median. The tail panels enlarge the slowest trials: the further "
-    "a curve reaches to the right, the slower they were.",
+    "Read across at 50% for the median. The tail panels enlarge the slowest trials.",
     rank=FOLDED,
     min_trials=P99.min_trials,
 )
@@ -59,14 +61,19 @@ def plot_latency_by_share(results: Results) -> Figure:
     The ECDF is on the left, and its complement on a log scale on the right.
     """
     faults = results.ran
+    omissions = describe_omissions(tabulate(results, [LATENCY], "algorithm"))
     subtitle = describe_conditions(
         results.select(results.trials["fault"].isin(faults)),
-        "distribution of election latency, and its tail on a log scale",
         "marker: median",
+        *(omission.removesuffix(".") for omission in omissions),
     )
     title = "Distribution of the election latency"
     labels = [fault for fault in faults for _ in ("body", "tail")]
-    figure, axes = make_panel_figure(title, subtitle, labels, panel_size(len(results.algorithms)))
+    right = measure_labels(results.variant(name).label for name in results.algorithms)
+    width, height = panel_size(len(results.algorithms))
+    size = (width + max(0, right - MARGINS.right), height)
+    margins = MARGINS._replace(right=max(right, MARGINS.right))
+    figure, axes = make_panel_figure(title, subtitle, labels, size, margins=margins)
     for fault, body, tail in zip(faults, axes[::2], axes[1::2], strict=True):
         rows = trials_at_largest_n(results, fault).dropna(subset="latency_s")
         for name, sample in rows.groupby("algorithm", sort=False)["latency_s"]:
@@ -81,6 +88,8 @@ def plot_latency_by_share(results: Results) -> Figure:
         medians = rows.groupby("algorithm")["latency_s"].median().sort_values(kind="stable")
         for axis in (body, tail):
             label_in_order(axis, {str(it): results.variant(str(it)).label for it in medians.index})
+    assert isinstance(figure, ReportFigure)
+    figure.notes = omissions
     return figure
 
 
@@ -153,7 +162,7 @@ def plot_messages_by_kind(results: Results) -> Figure:
         Patch(facecolor="#AAAAAA", label="to decide", **rim),
         Patch(facecolor="#E5E5E5", label="to announce", hatch="////", **rim),
     ]
-    what = "mean number of messages in one election by kind, total at the bar's end"
+    what = f"means, {MESSAGES.omission}"
     title = "Messages by kind"
     figure, axes = make_bar_figure(results, title, describe_conditions(results, what), handles)
     sent = results.kinds.merge(results.trials[["trial", "algorithm"]], on="trial")
@@ -232,8 +241,7 @@ def _format_ms_with_unit(value: float) -> str:
 
 @report_figure(
     "delayed",
-    "Each line ends with its slope: how many messages an election sends one after the other. It "
-    "decides how long an election takes between machines. A dashed line lies on top of another.",
+    "Each line ends with its slope: how many messages an election sends one after the other.",
     rank=FOLDED,
 )
 def plot_latency_by_delay(results: Results) -> Figure:

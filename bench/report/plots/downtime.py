@@ -18,22 +18,26 @@ from bench.report.plots.drawing.distribution import (
     find_limits,
     set_fraction_axis,
 )
-from bench.report.plots.drawing.layout import ReportFigure, make_panel_figure
+from bench.report.plots.drawing.layout import ALGORITHM_GID_PREFIX, ReportFigure, make_panel_figure
 from bench.report.plots.drawing.page_figure import (
     CAPTION,
-    DATA_SIZE,
+    DATA_HEIGHT,
     MARGINS,
+    ROW_HEIGHT,
     enlarge_fonts,
     fit_panels,
+    measure_labels,
     plot_table,
 )
-from bench.report.plots.drawing.style import Style, distinct_styles, report_figure
+from bench.report.plots.drawing.panel import MANY_DOTS, MAX_DOTS, draw_trials
+from bench.report.plots.drawing.scales import MARGIN, set_measure_scale
+from bench.report.plots.drawing.style import FOLDED, Style, distinct_styles, report_figure
 from bench.report.plots.failover import choose_faults
 from bench.report.table.by_axis import tabulate
 from bench.report.table.captions import label_measure
-from bench.report.table.condition_phrases import describe_conditions
+from bench.report.table.overview import make_overview
 from bench.report.table.sections import list_sections
-from bench.trial.format_names_and_units import format_trial_counts
+from bench.trial.format_names_and_units import format_count, format_range, format_trial_counts
 
 MAX_SIZES = 2  # which stand side by side
 LEGEND_LINE = 0.24  # inches
@@ -49,10 +53,27 @@ def plot_downtime_by_n(results: Results) -> Figure:
 
 def select_distributions(book: Results) -> Results:
     """Return the trials of one fault at its smallest sizes, and simulations of the same cells."""
+    trials = _select_one_fault(book)
+    return _add_simulated(book, trials[trials["n"].isin(sorted(trials["n"].unique())[:MAX_SIZES])])
+
+
+def select_strips(book: Results) -> Results:
+    """Return the same at one size: that of the overview, or else the largest."""
+    trials = _select_one_fault(book)
+    overview = make_overview(book)
+    n = overview.sheet.n if overview else None
+    if n not in trials["n"].to_numpy():
+        n = trials["n"].max()
+    return _add_simulated(book, trials[trials["n"] == n])
+
+
+def _select_one_fault(book: Results) -> pd.DataFrame:
     plotted = book.plotted
     trials = plotted.trials.dropna(subset=DOWNTIME.column)
-    trials = trials[trials["fault"].isin(choose_faults(plotted)[:1]) & ~trials["invalid"]]
-    trials = trials[trials["n"].isin(sorted(trials["n"].unique())[:MAX_SIZES])]
+    return trials[trials["fault"].isin(choose_faults(plotted)[:1]) & ~trials["invalid"]]
+
+
+def _add_simulated(book: Results, trials: pd.DataFrame) -> Results:
     simulated = book.simulation.trials
     cells = pd.MultiIndex.from_frame(trials[SAME_CONDITIONS])
     is_alike = pd.MultiIndex.from_frame(simulated[SAME_CONDITIONS]).isin(cells)
@@ -60,10 +81,59 @@ def select_distributions(book: Results) -> Results:
     return book.select(book.trials.index.to_series().isin(chosen))
 
 
+@report_figure("strips", "Each dot is one trial.", rank=5, time=DOWNTIME)
+def plot_downtime_by_trial(results: Results) -> Figure:
+    """Plot the downtime (ms) of each trial, with a strip of dots for each algorithm."""
+    (section,) = list_sections(results.main)
+    strips = sorted(_list_distributions(results, section.n), key=lambda it: np.median(it.curve))
+    margins = MARGINS._replace(left=measure_labels(strip.label for strip in strips))
+    height = max(ROW_HEIGHT * len(strips), min(DATA_HEIGHT, 2 * ROW_HEIGHT * len(strips)))
+    size, margins, titles = fit_panels([f"{section.title}, {section.n:,} nodes"], margins, height)
+    caption = _describe_dots(strips)
+    with mpl.rc_context(enlarge_fonts()):
+        heading = ("How much the downtime varies", caption)
+        figure, (axes,) = make_panel_figure(*heading, titles, size, 1, margins)
+        _draw_strips(axes, strips, distinct_styles(results.main.algorithms))
+        axes.set(title=titles[0], xlabel=label_measure(DOWNTIME))
+    assert isinstance(figure, ReportFigure)
+    figure.caption = caption
+    figure.compares = any(len(strip.curve) > 1 for strip in strips)
+    if any(len(strip.curve) > MAX_DOTS for strip in strips):
+        figure.notes.append(MANY_DOTS)
+    return figure
+
+
+def _describe_dots(strips: list[Distribution]) -> str:
+    counts = format_range([len(strip.curve) for strip in strips], format_count)
+    kinds = {"simulated" if len(strip.dots) else "measured" for strip in strips}
+    kind = "" if kinds == {"measured"} else f"{' or '.join(sorted(kinds))} "
+    return f"Each dot is one {kind}trial, {counts} for each algorithm."
+
+
+def _draw_strips(axes: Axes, strips: list[Distribution], styles: Mapping[str, Style]) -> None:
+    """Draw a row of dots for each algorithm, and count the trials that ended without a leader."""
+    headroom = MARGIN
+    for row, strip in enumerate(strips):
+        finite = strip.curve[np.isfinite(strip.curve)]
+        ink = {"color": styles[strip.name].colour, "gid": ALGORITHM_GID_PREFIX + strip.name}
+        draw_trials(axes, finite, row, 0.45, ink)
+        if leaderless := len(strip.curve) - len(finite):
+            edge = axes.get_yaxis_transform()
+            axes.text(
+                1, row, f"no leader in {leaderless:,}", transform=edge, ha="right", va="center"
+            )
+            headroom = 0.7
+    set_measure_scale(axes, "x", np.concatenate([it.curve for it in strips]), np.inf, headroom)
+    axes.set_xlim(left=-0.02 * axes.get_xlim()[1])  # so that a dot at 0 is whole
+    axes.set_yticks(range(len(strips)), [strip.label for strip in strips])
+    axes.set_ylim(len(strips) - 0.5, -0.5)
+    axes.grid(axis="y", visible=False)
+
+
 @report_figure(
     "distributions",
     "Read across at 50% for the median. A curve under another one is drawn wider.",
-    rank=3,
+    rank=FOLDED,
     time=DOWNTIME,
 )
 def plot_downtime_by_share(results: Results) -> Figure:
@@ -75,9 +145,9 @@ def plot_downtime_by_share(results: Results) -> Figure:
     titles = [f"{section.title}, n = {section.n:,}" for section in sections]
     key = _describe_trials(everything)
 
-    height = max(DATA_SIZE[1], LEGEND_LINE * max(map(len, panels)))
+    height = max(DATA_HEIGHT, LEGEND_LINE * max(map(len, panels)))
     size, margins, titles = fit_panels(titles, MARGINS, height)
-    subtitle = " ".join([describe_conditions(main, sections, "Distributions"), *key])
+    subtitle = " ".join(key)
     styles = distinct_styles(main.algorithms)
     limits = find_limits(everything)
     with mpl.rc_context(enlarge_fonts()):
@@ -91,8 +161,7 @@ def plot_downtime_by_share(results: Results) -> Figure:
             axes.xaxis.set_major_formatter("{x:,g}")
             _add_legend(axes, panel, styles)
     assert isinstance(figure, ReportFigure)
-    figure.key = key
-    figure.notes = []
+    figure.notes = key
     figure.compares = any(len(it.curve) > 1 for it in everything)
     return figure
 

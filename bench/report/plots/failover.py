@@ -7,15 +7,13 @@ from matplotlib.figure import Figure
 
 from bench.report.data.conditions import Stage, choose_plainest
 from bench.report.data.grouping import CELL_COLUMNS, mark_faults
-from bench.report.data.measures import DOWNTIME, FAILOVER, MESSAGES, SPLIT_BRAIN, SUCCEEDED
+from bench.report.data.measures import DOWNTIME, FAILOVER, MESSAGES, SUCCEEDED
 from bench.report.data.results import Results
-from bench.report.plots.drawing.layout import ReportFigure
 from bench.report.plots.drawing.page_figure import CAPTION, plot_table
-from bench.report.plots.drawing.panel import MAX_DOTS
-from bench.report.plots.drawing.style import report_figure
+from bench.report.plots.drawing.panel import MANY_DOTS, MAX_DOTS
+from bench.report.plots.drawing.style import FOLDED, report_figure
 from bench.report.plots.timeline import Strip, plot_timelines
 from bench.report.table.by_axis import Panel, tabulate
-from bench.report.table.captions import describe_caveats, describe_timeouts, describe_trials
 from bench.runs.storage.reader import read_events, stored_events
 from bench.trial.format_names_and_units import ENGINE_LABELS, join_names
 
@@ -91,10 +89,10 @@ def plot_failover_by_trial(results: Results) -> Figure:
     """Plot the failover time (ms) of each trial, with a row for each algorithm."""
     table = tabulate(results, [FAILOVER], "algorithm")
     table = table.keep(panel._replace(shows_trials=True) for panel in table.panels)
-    notes = [describe_trials(table), *describe_timeouts(table), *describe_caveats(table)]
+    figure = plot_table(table.keep(map(_name_size, table.panels)), "Failover time")
     if any(point.cell.trials > MAX_DOTS for panel in table.panels for point in panel.points):
-        notes.append(f"Of more than {MAX_DOTS} trials, the dots are evenly spaced ranks.")
-    return plot_table(table.keep(map(_name_size, table.panels)), "Failover time", " ".join(notes))
+        figure.notes.append(MANY_DOTS)
+    return figure
 
 
 def _name_size(panel: Panel) -> Panel:
@@ -104,8 +102,8 @@ def _name_size(panel: Panel) -> Panel:
 
 @report_figure(
     "timelines",
-    "The numbers are the ids of the nodes that claim to lead. ▼: a fault begins or ends.",
-    rank=4,
+    "For each algorithm, the stored trial nearest to the median. ▼: a fault begins or ends.",
+    rank=FOLDED,
 )
 def plot_leaders_by_time(results: Results) -> Figure:
     """Plot the leaders of one trial of each algorithm against the time (ms) since the fault."""
@@ -127,31 +125,15 @@ def plot_leaders_by_time(results: Results) -> Figure:
             panels[f"{conditions.heading}, n = {n:,}"].append(strip)
     time = "downtime" if results.has_downtime else "failover time"
     engines = join_names(ENGINE_LABELS[engine] for engine in trials["engine"].unique())
-    which = f"the stored trial nearest to the median {time}, {engines}"
-    figure = plot_timelines(panels, f"For each algorithm, {which}.")
-    assert isinstance(figure, ReportFigure)
-    figure.key, figure.notes = figure.notes, []
-    return figure
+    return plot_timelines(panels, f"The stored trial nearest to the median {time}, {engines}")
 
 
 @report_figure(
     "simulated_loss",
-    "Simulated. An election succeeds if all live nodes agree on one leader, without split brain. "
-    "Split brain is plotted for the algorithms that had any. Whiskers are 95% intervals.",
-    rank=5,
+    "Simulated. A trial succeeds if all live nodes agree on one leader, without split brain.",
+    rank=FOLDED,
 )
 def plot_simulated_succeeded_by_loss(results: Results) -> Figure:
-    """Plot how many simulated trials succeed, and how many have split brain, against the loss."""
-    table = tabulate(results, [SUCCEEDED, SPLIT_BRAIN], "loss")
-    panels = [_name_size(_drop_unaffected(panel)) for panel in table.panels]
-    table = table.keep(panel for panel in panels if panel.curves)
-    # The usual caption counts the failed trials, which here the curves do
-    return plot_table(table, subtitle=describe_trials(table))
-
-
-def _drop_unaffected(panel: Panel) -> Panel:
-    """Leave out the curves that never have split brain, which would all lie on the axis."""
-    if panel.measure is not SPLIT_BRAIN:
-        return panel
-    curves = [curve for curve in panel.curves if any(it.cell.value > 0 for it in curve.points)]
-    return panel._replace(curves=curves)
+    """Plot how many simulated trials succeed against the loss."""
+    table = tabulate(results, [SUCCEEDED], "loss")
+    return plot_table(table.keep(map(_name_size, table.panels)))

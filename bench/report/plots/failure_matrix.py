@@ -1,4 +1,4 @@
-"""Plot the table's failure patterns as the page shows them: a matrix for each size."""
+"""Plot the failure patterns: a matrix for each size."""
 
 import textwrap
 from collections.abc import Callable, Sequence
@@ -11,9 +11,9 @@ from matplotlib.patches import Patch, Rectangle
 from bench.report.data.measures import DOWNTIME, MESSAGES, Measure
 from bench.report.data.results import Results
 from bench.report.plots.drawing.layout import make_figure
-from bench.report.plots.drawing.style import SPLIT_BRAIN_SHADES, outcome_colour, report_figure
+from bench.report.plots.drawing.style import OUTCOME_COLOURS, report_figure
 from bench.report.table.caveats import list_caveats
-from bench.report.table.condition_phrases import describe_conditions
+from bench.report.table.condition_phrases import summarise_conditions
 from bench.report.table.outcomes import Outcome
 from bench.report.table.sections import Section, list_sections
 
@@ -52,7 +52,7 @@ def plot_messages_by_pattern(results: Results) -> Figure:
     def write(section: Section, name: str) -> str:
         return section.columns[MESSAGES][name].quantity
 
-    return _plot(results, "Messages by failure pattern", write)
+    return _plot(results, f"Messages by failure pattern, {MESSAGES.omission}", write)
 
 
 @report_figure("patterns", CAPTION)
@@ -82,14 +82,14 @@ def _plot(results: Results, title: str, write: WriteCell, time: ChooseTime | Non
     sections = list_sections(results)
     sizes = sorted({section.n for section in sections})
     faults = {section.conditions for section in sections}
-    notes = [describe_conditions(results, sections)]
+    notes = [summarise_conditions(results, sections)]
     if time:
-        notes += list_caveats(results, [it.columns[time(it)] for it in sections])
+        notes += list_caveats(results, [it.columns[time(it)] for it in sections], has_advice=False)
     seen = {outcome for section in sections for outcome in section.outcomes}
-    handles = [handle for it in Outcome if it in seen for handle in _list_handles(it)]
+    handles = [Patch(color=OUTCOME_COLOURS[it], label=it.value) for it in Outcome if it in seen]
     width = LABEL_WIDTH + CELL_SIZE[0] * len(results.algorithms)
     size = (width, 0.8 + CELL_SIZE[1] * len(faults))
-    figure, axes = make_figure(title, " ".join(notes), handles, len(sizes), size)
+    figure, axes = make_figure(title, " · ".join(notes), handles, len(sizes), size)
     for axis, n in zip(axes, sizes, strict=True):
         own = [section for section in sections if section.n == n]
         _draw(axis, results, own, write)
@@ -99,18 +99,12 @@ def _plot(results: Results, title: str, write: WriteCell, time: ChooseTime | Non
     return figure
 
 
-def _list_handles(outcome: Outcome) -> list[Patch]:
-    if outcome is not Outcome.SPLIT_BRAIN:
-        return [Patch(color=outcome_colour(outcome), label=outcome.value)]
-    return [Patch(color=it, label=f"split brain, {length}") for _, length, it in SPLIT_BRAIN_SHADES]
-
-
 def _draw(axis: Axes, results: Results, sections: Sequence[Section], write: WriteCell) -> None:
     names = results.algorithms
     for y, section in enumerate(sections):
         for name, ending in section.endings.items():
             x = names.index(name)
-            colour = outcome_colour(ending.outcome, ending.overlap_s)
+            colour = OUTCOME_COLOURS[ending.outcome]
             axis.add_patch(Rectangle((x - 0.48, y - 0.46), 0.96, 0.92, facecolor=colour))
             lines = [write(section, name)]
             if not ending.is_uneventful:

@@ -10,13 +10,12 @@ from bench.report.data.results import Results
 from bench.report.narrative.cluster_projection import (
     DEPLOYMENT_LABELS,
     describe_model_error,
-    describe_projections,
     format_projected,
 )
 from bench.report.plots.drawing.page_figure import CAPTION, label_with_value, plot_table
 from bench.report.plots.drawing.style import SIMULATION, report_figure
 from bench.report.table.by_axis import AxisTable, Curve, Panel, Point
-from bench.report.table.captions import format_caption
+from bench.report.table.captions import format_subtitle
 from bench.report.table.questions import tabulate_by_size
 from bench.runs.projection.deployments import Deployment
 
@@ -52,10 +51,10 @@ def plot_projected_latency_by_n(results: Results) -> Figure:
             words = (*panel.words, DEPLOYMENT_LABELS[cluster])
             panels.append(_project(results, panel, cluster)._replace(words=words))
     title = f"Projected election latency by {table.x.words}"
-    notes = describe_projections(results.projections)
-    figure = plot_table(table.keep(panels), title, " ".join(notes), _label)
-    figure.key += notes
-    return figure
+    error = describe_model_error(results.projections)
+    return plot_table(
+        table.keep(panels), title, f"Simulated with a machine for each node · {error}", _label
+    )
 
 
 def _tabulate_projected(results: Results) -> AxisTable:
@@ -83,8 +82,8 @@ def _plot_beside_cluster(results: Results) -> Figure:
     table = table.keep(panels)
     error = describe_model_error(results.projections)
     note = f"The projected intervals include the {error}."
-    figure = plot_table(table, title, f"{format_caption(table)} {note}", _label)
-    figure.key.append(note)
+    figure = plot_table(table, title, f"{format_subtitle(table)} · {error}", _label)
+    figure.notes.append(note)
     return figure
 
 

@@ -16,7 +16,7 @@ from bench.report.data.results import Results
 from bench.report.narrative.hosts_network import describe_network
 from bench.report.table.by_axis import AxisTable
 from bench.report.table.captions import format_caption, name_measure
-from bench.report.table.caveats import list_caveats
+from bench.report.table.caveats import list_caveats, list_omissions
 from bench.report.table.condition_phrases import describe_conditions
 from bench.report.table.grids import Entry, Grid, Tone, make_axis_grid
 from bench.report.table.outcomes import Ending
@@ -188,7 +188,9 @@ def _make_table(
     what = " and ".join(measure.name.lower() for measure in measures).capitalize()
     caption = [f"{what} at n = {sheet.n}. Brackets hold 95% confidence intervals."]
     caption += [describe_conditions(results, sections), ELECTED_NOTE, "Bold marks the best."]
-    caption += list_caveats(results, [it.columns[one] for it in sections for one in measures])
+    shown = [section.columns[measure] for section in sections for measure in measures]
+    caption += list_omissions((sheet.label(name), it[name]) for it in shown for name in it)
+    caption += list_caveats(results, shown)
     if has_outcomes or any(it.conditions.is_first and not it.is_uneventful for it in sections):
         outcomes = sheet.list_outcomes(sections).items()
         caption += [f"{outcome.value.capitalize()}: {meaning}." for outcome, meaning in outcomes]

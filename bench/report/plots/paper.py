@@ -12,9 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import matplotlib as mpl
-import numpy as np
 import pandas as pd
-from matplotlib.colors import to_hex, to_rgb
 from matplotlib.figure import Figure
 
 from bench._support.atomic_write import make_folder, replace_file
@@ -24,7 +22,7 @@ from bench.report.data.results import Results
 from bench.report.data.winners import list_winner_measures
 from bench.report.plots.drawing.panel import Look
 from bench.report.plots.drawing.plain_figure import fill_figure
-from bench.report.plots.drawing.style import LINE_STYLES, MARKERS, Style, distinct_styles
+from bench.report.plots.drawing.style import LINE_STYLES, MARKERS, Style, darken, distinct_styles
 from bench.report.plots.latex import (
     PREAMBLE,
     caption_figure,
@@ -54,7 +52,6 @@ COLUMN_STYLE = FIGURE_STYLE | {
     "lines.linewidth": 1.0,
     "lines.markersize": 4,
 }
-MAX_LUMINANCE = 0.22  # above this, a line is hard to see on white paper
 SYSTEM_FAULTS = {  # the default faults, and their labels
     "leader-crash": "leader crash",
     "pause:leader": "leader paused",
@@ -157,16 +154,6 @@ def choose_styles(names: Iterable[str]) -> dict[str, Style]:
         colour = darken(usual.colour)
         styles[name] = Style(colour, marker, line)
     return styles
-
-
-def darken(colour: str) -> str:
-    """Darken a colour enough for a thin line, also in greyscale."""
-    parts = np.array(to_rgb(colour))
-    light = float(parts**2.2 @ (0.2126, 0.7152, 0.0722))
-    if light > MAX_LUMINANCE:
-        parts *= (MAX_LUMINANCE / light) ** (1 / 2.2)
-    red, green, blue = parts.tolist()
-    return to_hex((red, green, blue))
 
 
 def tabulate_fault(results: Results, fault: str, measure: str) -> AxisTable:

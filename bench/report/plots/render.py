@@ -1,7 +1,7 @@
 """Select the figures of a run, and render them to files and for the page."""
 
 import os
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial
 from multiprocessing import get_context
@@ -42,7 +42,7 @@ from bench.report.plots import (  # noqa: F401 (they register their figures)
     trade_off,
     who_won,
 )
-from bench.report.plots.drawing.layout import ReportFigure, panel_box
+from bench.report.plots.drawing.layout import PanelInfo, ReportFigure, panel_box
 from bench.report.plots.drawing.style import FIGURES, FOLDED, ON_REQUEST, SIMULATION, FigureSpec
 from bench.report.plots.drawing.svg_panels import FigurePanel, cut_panels
 from bench.report.table.effects import changes_only_time
@@ -61,7 +61,7 @@ class RenderedFigure(NamedTuple):
     notes: list[str]  # what explains its values
     is_simulation: bool  # whether it shows the simulated trials beside measured ones
     is_folded: bool = False
-    notes_by_fault: Mapping[str, list[str]] = {}  # as in `ReportFigure`
+    infos: Sequence[PanelInfo] = ()  # one for each panel, if it shows a table by axis
 
 
 Figures = list[tuple[FigureSpec, Results]]  # each with the subset that it draws
@@ -158,6 +158,7 @@ def _select_part(results: Results, part: str) -> Results:
         "failovers": lambda: failover.select_failovers(plotted),
         "crashes": lambda: failover.select_crashes(plotted, _select_main(plotted)),
         "distributions": lambda: downtime.select_distributions(book),
+        "strips": lambda: downtime.select_strips(book),
         "timelines": lambda: failover.select_timelines(plotted),
         "simulated_by_size": lambda: select_by_size(_select_other_simulated(book)),
         "simulated_patterns": lambda: select_failure_patterns(book.simulation),
@@ -198,22 +199,15 @@ def _draw_figure(folder: Path, spec: FigureSpec, part: Results, every: bool) -> 
     assert isinstance(figure, ReportFigure)
     svg = _save_formats(folder, spec.stem, figure, every)
     boxes = [(str(axis.get_label()), panel_box(axis)) for axis in figure.boxes]
-    is_simulation = spec.rank == SIMULATION
-    is_folded = spec.rank >= FOLDED
-    # In the opening plots, that the algorithms do not differ is the answer
-    is_telling = figure.compares and not (is_folded and figure.coincides)
-    panels = cut_panels(svg, boxes) if spec.rank < ON_REQUEST and is_telling else []
-    title = figure.heading.title
-    caption = " ".join([spec.caption, *figure.key])
     return RenderedFigure(
-        spec.stem,
-        caption,
-        panels,
-        title,
-        figure.notes,
-        is_simulation,
-        is_folded,
-        figure.notes_by_fault,
+        stem=spec.stem,
+        caption=figure.caption or spec.caption,
+        panels=cut_panels(svg, boxes) if spec.rank < ON_REQUEST and figure.compares else [],
+        title=figure.heading.title,
+        notes=figure.notes,
+        is_simulation=spec.rank == SIMULATION,
+        is_folded=spec.rank >= FOLDED,
+        infos=figure.panel_infos,
     )
 
 

@@ -8,15 +8,14 @@ from bench.report.data.results import Results
 from bench.report.narrative.run_metadata import format_heartbeats
 from bench.report.plots.drawing.page_figure import plot_table
 from bench.report.plots.drawing.style import FOLDED, report_figure
-from bench.report.table.captions import format_caption
+from bench.report.table.captions import format_subtitle
 from bench.report.table.questions import tabulate_by_size
 from bench.trial.format_names_and_units import capitalize
 
 
 @report_figure(
     "by_size",
-    "Encoded payloads, without frames and heartbeats. Algorithms that send equally many messages "
-    "differ in bytes if their messages grow with n.",
+    "Encoded payloads, without frames and heartbeats.",
     needs="bytes",
     rank=FOLDED,
 )
@@ -27,8 +26,7 @@ def plot_bytes_by_n(results: Results) -> Figure:
 
 @report_figure(
     "idle",
-    "What the whole cluster sends while it has a leader and nothing fails. Algorithms without "
-    "heartbeats of their own share one failure detector, so their curves coincide.",
+    "What the whole cluster sends while it has a leader and nothing fails.",
     rank=FOLDED,
 )
 def plot_idle_traffic_by_n(results: Results) -> Figure:
@@ -38,9 +36,7 @@ def plot_idle_traffic_by_n(results: Results) -> Figure:
 
 @report_figure(
     "undelayed",
-    "An algorithm with few messages may still make one node send most of them. Memory is the "
-    "unique set size (USS) of a newly forked node after one election: what it does not share. "
-    "An algorithm with heartbeats of its own also pays for those, until its trial has settled.",
+    "Memory is what a node does not share with others (USS). Own heartbeats count, too.",
     rank=FOLDED,
 )
 def plot_cost_by_n(results: Results) -> Figure:
@@ -56,7 +52,7 @@ def _plot_costs(results: Results, subject: str, costs: list[Measure]) -> Figure:
     fault = ", ".join(filter(None, [table.panels[0].title, format_heartbeats(part)]))
     measured = [panel for panel in table.panels if panel.has_values] or table.panels
     table = table.keep(panel._replace(words=(panel.measure.note,)) for panel in measured)
-    subtitle = f"{capitalize(fault)}. {format_caption(table)} Whiskers are 95% intervals."
+    subtitle = f"{capitalize(fault)} · {format_subtitle(table)}"
     figure = plot_table(table, f"{subject} by {table.x.words}", subtitle)
-    figure.key.append(f"{capitalize(fault)}.")
+    figure.notes.append(f"{capitalize(fault)}.")
     return figure

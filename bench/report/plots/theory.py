@@ -24,9 +24,8 @@ LOWER_BOUND = {"linewidth": 1.1, "linestyle": "dotted"}
 
 @report_figure(
     "by_size",
-    "Markers are means, and whiskers their 95% intervals. A broad pale line is the theorem's mean, "
-    "and thin dashed ones are its best and worst case; at a single size, they are short bars. Grey "
-    "dotted lines are lower bounds; a bound on the mean does not limit single runs.",
+    "Markers: measured means. Pale: the theorem's mean. Dashed: its best and worst case. "
+    "Dotted: lower bounds.",
     rank=FOLDED,
 )
 def plot_bounds_by_n(results: Results) -> Figure:

@@ -20,7 +20,7 @@ from bench.report.plots.drawing.page_figure import (
     fit_panels,
     measure_labels,
 )
-from bench.report.plots.drawing.style import ON_OUTCOME, outcome_colour
+from bench.report.plots.drawing.style import ON_OUTCOME, OUTCOME_COLOURS
 from bench.report.table.outcomes import Outcome, name_two_leaders
 from bench.trace.figure_style_and_save import GREY
 from bench.trial.events import FAULT_EVENTS, Log
@@ -141,7 +141,7 @@ def _draw_panel(axes: Axes, strips: Sequence[Strip]) -> None:
         window = Window(zero, zero - before, zero + after)
         for period in _list_visible(strip.log, periods, window):
             outcome = strip.classify(period)
-            colours[outcome] = outcome_colour(outcome)
+            colours[outcome] = OUTCOME_COLOURS[outcome]
             _draw_period(axes, row, period, outcome, window)
         _mark_faults(axes, row, strip.log, window)
     _add_legend(axes, colours)
@@ -162,7 +162,7 @@ def _draw_period(axes: Axes, row: int, period: Period, outcome: Outcome, window:
     tooltip = f"{outcome.value}: {period.text}".removesuffix(": ")
     if window.shows(period.begin) and window.shows(period.end):
         tooltip += f", for {format_time(period.seconds)}"
-    look: Any = {"facecolor": outcome_colour(outcome), "edgecolor": GREY, "linewidth": 0.4}
+    look: Any = {"facecolor": OUTCOME_COLOURS[outcome], "edgecolor": GREY, "linewidth": 0.4}
     corner = (left, row - STRIP_HEIGHT / 2)
     axes.add_artist(Rectangle(corner, width, STRIP_HEIGHT, url=tooltip, **look))
 

@@ -32,8 +32,7 @@ LINE = 0.065
 
 @report_figure(
     "by_size",
-    "Hops are the message delays until all nodes agree if all links are "
-    "equally fast: multiply them by the delay of your network, and add any timeout.",
+    "Hops: the message delays until all nodes agree, on equally fast links.",
     needs="message_delays",
     rank=FOLDED,
 )
@@ -46,7 +45,7 @@ def plot_messages_by_delays(results: Results) -> Figure:
     hops, messages = (list_cells(results, it, MEDIAN) for it in (HOPS, MESSAGES))
     keys = [it for it in hops if it.n == n and hops[it].value > 0 and messages[it].has_value]
     title = "Messages against hops"
-    subtitle = describe_conditions(results, "medians; whiskers are 95% intervals")
+    subtitle = describe_conditions(results, "medians")
     margins = MARGINS._replace(right=0.15)
     figure, (axis,) = make_panel_figure(title, subtitle, [fault], PANEL, margins=margins)
     labels = {}
@@ -59,6 +58,8 @@ def plot_messages_by_delays(results: Results) -> Figure:
     set_value_axis(axis, "y", pd.Series([messages[key].value for key in keys]))
     axis.margins(0.12)
     axis.set(xlabel="hops until all agree", ylabel="messages")
+    if any(messages[key].omitted for key in keys):
+        axis.set_ylabel(f"messages, {MESSAGES.omission}")
     axis.set_title(f"{results.conditions(fault).title}, n = {n}")
     _label_points(axis, labels)
     return figure

@@ -26,7 +26,6 @@ from bench.report.plots.drawing.style import (
     in_report_style,
     report_figure,
 )
-from bench.report.table.captions import format_caption
 from bench.report.table.questions import tabulate_by_size
 from bench.report.table.sections import order_algorithms
 from bench.trace.figure_style_and_save import GREY
@@ -52,17 +51,14 @@ def list_winner_figures(results: Results) -> Iterator[FigureSpec]:
 def _make_spec(measure: Measure) -> FigureSpec:
     def plot_measure(results: Results) -> Figure:
         table = tabulate_by_size(results, [measure])
-        figure = plot_table(table, subtitle=f"{measure.note} {CAPTION} {format_caption(table)}")
-        for notes in (figure.notes, *figure.notes_by_fault.values()):
-            notes.append(measure.definition)
-        return figure
+        return plot_table(table)
 
     plot = in_report_style(plot_measure)
     plot.__name__ = f"plot_{measure.column.removesuffix('_s')}_by_n"
     return FigureSpec(plot, "main", CAPTION, "", rank=1)
 
 
-@report_figure("one_graph", "A disc has that area.", rank=2)
+@report_figure("one_graph", "The larger a disc, the more trials that node won.", rank=2)
 def plot_wins_by_node(results: Results) -> Figure:
     """Draw the graph once for each algorithm, with the fraction of trials that each node won."""
     first = results.trials.iloc[0]

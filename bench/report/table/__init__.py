@@ -8,6 +8,10 @@ The page, the terminal, Markdown, LaTeX, the notebook and the main plots only re
     caveats     why some are not ranked
     condition_phrases   under which conditions they ran
     sheets      all of that for one size
+    entries     a cell as the text of a table
+    overview    the table with which every output opens
+    patterns    the failure patterns that it lacks
+    details     every measure of a section
     findings    what was seen of uniqueness, fault tolerance and termination, at any size
     winner_sentences    which node of a graph was elected
 

@@ -3,14 +3,15 @@
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from bench._support.formula_finder import CANNOT_TELL
 from bench.report.data.measures import ELECTED
 from bench.report.data.results import Results
 from bench.report.table.by_axis import AxisTable
-from bench.report.table.captions import describe_caveats
+from bench.report.table.captions import describe_caveats, describe_omissions
+from bench.report.table.condition_phrases import format_headline
 from bench.report.table.grids import Entry, Grid, GridColumn, make_axis_grid
 from bench.report.table.questions import count_successes, list_size_tables, list_sweep_tables
 from bench.report.table.sheets import Sheet
+from bench.trial.format_names_and_units import format_count, format_range
 
 MAX_GRIDS = 6
 
@@ -23,6 +24,15 @@ class AxisSummary(NamedTuple):
     notes: Sequence[str] = ()
     is_complete: bool = False  # whether it has every cell, so that a sheet would only repeat it
 
+    @property
+    def headline(self) -> str | None:
+        """Say where a sweep of algorithms ran, and with how many nodes."""
+        if self.table is None or self.table.results.trials["real"].any():
+            return None
+        sections = self.table.sections
+        sizes = format_range([section.n for section in sections], format_count)
+        return f"{format_headline(self.table.results, sections)} · {sizes} nodes"
+
 
 def summarise_sweep(results: Results, is_brief: bool = False) -> AxisSummary:
     """Summarise the main sweep of a whole run; briefly, in one measure and without intervals."""
@@ -32,7 +42,7 @@ def summarise_sweep(results: Results, is_brief: bool = False) -> AxisSummary:
     tables = _lead_with_answer(tables)[: 1 if is_brief else None]
     panels = [panel for table in tables for panel in table.panels]
     shown = tables[0].keep(panels[:MAX_GRIDS])
-    notes = describe_caveats(shown)
+    notes = [*describe_omissions(shown), *describe_caveats(shown)]
     if len(panels) > MAX_GRIDS:
         notes.append(f"Shown: {MAX_GRIDS} of {len(panels)} tables; report --export writes any.")
     cells = {point.key for panel in shown.panels for point in panel.points}
@@ -48,20 +58,24 @@ def _lead_with_answer(tables: Sequence[AxisTable]) -> list[AxisTable]:
 
 
 def list_size_grids(sheet: Sheet) -> list[Grid]:
-    """List the messages by size, unless a run asks about failure patterns.
-
-    With fixed ids the counts are exact, so in any case readers compare each size with a formula.
-    """
-    if sheet.patterns and all(section.conditions.has_random_ids for section in sheet.scorecard):
-        return []
-    tables = list_size_tables(sheet.results)
+    """List the messages by size, with their growth where that can be told."""
     grids = []
-    for table in tables:
+    for table in list_size_tables(sheet.results):
         for panel in table.panels:
             grid = make_axis_grid(table, panel, has_intervals=False)
-            growth = sheet.list_growth(panel.sections[-1])
-            if set(growth.values()) - {CANNOT_TELL}:
+            if growth := sheet.list_growth(panel.sections[-1]):
                 orders = [Entry(growth.get(curve.name, "")) for curve in panel.curves]
                 grid.columns.append(GridColumn("", "Growth", orders))
             grids.append(grid)
     return grids
+
+
+def list_time_grids(sheet: Sheet) -> list[Grid]:
+    """List the downtime after a leader crash by size; none if there is only one size."""
+    tables = list_size_tables(sheet.results, sheet.time)
+    return [
+        make_axis_grid(table, panel, has_intervals=False)
+        for table in tables
+        for panel in table.panels
+        if not panel.sections[0].conditions.is_first
+    ]

@@ -1,19 +1,9 @@
 """Look up what the cells of a table were in an older run."""
 
-from typing import NamedTuple
-
 from bench.report.data.measures import MESSAGES, Measure
-from bench.report.data.ranking import is_slower
 from bench.report.data.results import Results
 from bench.report.table.cells import Cell
 from bench.report.table.sections import Section, list_sections
-
-
-class Change(NamedTuple):
-    """An older value that reads differently."""
-
-    was: str
-    tone: str  # `good` or `bad` if the intervals do not overlap, else an empty string
 
 
 class Baseline:
@@ -25,28 +15,23 @@ class Baseline:
 
     def __init__(self, older: Results | None) -> None:
         sections = list_sections(older) if older else []
-        self.sections = {(section.conditions.name, section.n): section for section in sections}
+        self.sections = {section.key: section for section in sections}
 
     def _find(self, section: Section, measure: Measure, name: str) -> Cell | None:
-        before = self.sections.get((section.conditions.name, section.n))
+        before = self.sections.get(section.key)
         return before.columns[measure].get(name) if before else None
 
-    def compare(self, section: Section, measure: Measure, name: str) -> Change | None:
-        """Return how a cell has changed, or None if it is new or reads the same."""
+    def compare(self, section: Section, measure: Measure, name: str) -> str | None:
+        """Return the older value of a cell, or None if it is new or reads the same."""
         old = self._find(section, measure, name)
         new = section.columns[measure][name]
-        if old is None or not old.quantity:
+        if old is None or not old.quantity or old.text == new.text:
             return None
-        was = old.text
-        if was == new.text:
-            return None
-        if is_slower(new.low, old.high):
-            return Change(was, "bad")
-        return Change(was, "good" if is_slower(old.low, new.high) else "")
+        return old.text
 
-    def compare_outcome(self, section: Section, name: str) -> Change | None:
+    def compare_outcome(self, section: Section, name: str) -> str | None:
         """Return how the trials of a cell ended before, or None if they ended alike."""
         old = self._find(section, MESSAGES, name)
         if old is None or old.ending.text == section.endings[name].text:
             return None
-        return Change(old.ending.text, "")
+        return old.ending.text

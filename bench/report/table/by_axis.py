@@ -114,6 +114,11 @@ class Panel(NamedTuple):
         return any(point.cell.quantity for point in self.points)
 
     @property
+    def omission(self) -> str:
+        """Say what its values leave out, or return an empty string if that is nothing."""
+        return self.measure.omission if any(it.cell.omitted for it in self.points) else ""
+
+    @property
     def is_flat(self) -> bool:
         """Return whether the axis clearly changes none of its curves."""
         return not any(differ(point.cell for point in curve.points) for curve in self.curves)

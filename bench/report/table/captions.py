@@ -10,8 +10,8 @@ from bench.report.data.grouping import CellKey
 from bench.report.data.measures import ELECTED, SUCCEEDED, Caveat, Measure
 from bench.report.data.statistic import MEDIAN, Statistic
 from bench.report.table.by_axis import AxisTable, Point
-from bench.report.table.caveats import list_caveats
-from bench.report.table.condition_phrases import describe_conditions
+from bench.report.table.caveats import list_caveats, list_omissions
+from bench.report.table.condition_phrases import describe_conditions, summarise_conditions
 from bench.report.table.outcomes import Ending
 from bench.trial.format_names_and_units import (
     capitalize,
@@ -47,7 +47,7 @@ def label_measure(measure: Measure, statistic: Statistic = MEDIAN) -> str:
 def format_title(table: AxisTable) -> str:
     """Return a title such as `Messages by cluster size`."""
     names = dict.fromkeys(name_measure(panel.measure) for panel in table.panels)
-    subject = join_names(names)
+    subject = join_names("election latency" if it == "latency" else it for it in names)
     if table.is_distribution:
         subject = f"distribution of {subject}"
     elif table.statistic.percent:
@@ -64,16 +64,25 @@ def format_whole_caption(table: AxisTable) -> str:
 def format_caption(table: AxisTable) -> str:
     """Return the conditions of a table, its failed trials, and what explains its values."""
     notes = [*describe_shortfalls(table), *describe_failures(table)]
-    notes += [*describe_timeouts(table), *describe_caveats(table)]
+    notes += [*describe_omissions(table), *describe_timeouts(table), *describe_caveats(table)]
     return " ".join([describe_trials(table), *notes])
+
+
+def _count_trials(table: AxisTable) -> tuple[str, list[int]]:
+    """Return what the values of a table are, such as `Medians`, and the trials behind each."""
+    averaged = [panel for panel in table.panels if not panel.measure.is_pooled]
+    statistic = f"{capitalize(_name_statistic(table))}s" if averaged else "Cells"
+    return statistic, [it.cell.trials for panel in averaged or table.panels for it in panel.points]
+
+
+def format_subtitle(table: AxisTable) -> str:
+    """Return the one line under the title of a figure."""
+    return summarise_conditions(table.results, table.sections, *_count_trials(table))
 
 
 def describe_trials(table: AxisTable) -> str:
     """Say which statistic of how many trials a table has, and under which conditions."""
-    averaged = [panel for panel in table.panels if not panel.measure.is_pooled]
-    statistic = f"{capitalize(_name_statistic(table))}s" if averaged else "Cells"
-    counts = [point.cell.trials for panel in averaged or table.panels for point in panel.points]
-    sentences = [describe_conditions(table.results, table.sections, statistic, counts)]
+    sentences = [describe_conditions(table.results, table.sections, *_count_trials(table))]
     if followers := table.coordinates.list_followers(table.x):
         names = join_names(axis.words for axis in followers)
         sentences.append(f"Varied together with {table.x.words}: {names}.")
@@ -98,6 +107,12 @@ def describe_shortfalls(table: AxisTable) -> Iterator[str]:
         yield f"A 95% interval needs {statistic.min_interval_trials:,} independent trials."
 
 
+def describe_omissions(table: AxisTable) -> list[str]:
+    """Say what the messages and the latencies of a table leave out."""
+    curves = [curve for panel in table.panels for curve in panel.curves]
+    return list(list_omissions((it.label, point.cell) for it in curves for point in it.points))
+
+
 def describe_timeouts(table: AxisTable) -> Iterator[str]:
     """Yield a sentence on the parts of the times in which algorithms waited, if any did."""
     waits = defaultdict[str, list[float]](list)
@@ -108,12 +123,12 @@ def describe_timeouts(table: AxisTable) -> Iterator[str]:
         yield f"Spent in its own timeout: {'; '.join(parts)}."
 
 
-def describe_caveats(table: AxisTable) -> list[str]:
+def describe_caveats(table: AxisTable, has_advice: bool = True) -> list[str]:
     """Say why some values of a table are not ranked."""
     columns = [column for panel in table.panels for column in panel.columns.values()]
     points = [point for panel in table.panels for point in panel.points]
     where = _describe_places(table.x, [it for it in points if it.cell.caveat is Caveat.CPU_BOUND])
-    return list(list_caveats(table.results, columns, str, where))
+    return list(list_caveats(table.results, columns, str, where, has_advice))
 
 
 def describe_failures(table: AxisTable) -> Iterator[str]:

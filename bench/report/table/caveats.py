@@ -6,10 +6,10 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from algorithms import ALGORITHMS
 from bench.report.data.measures import Caveat
 from bench.report.data.results import Results
-from bench.report.table.cells import Cell, Detection
+from bench.report.table.cells import PERFECT_DETECTOR, Cell, Detection
 from bench.report.table.sections import Column
 from bench.trial.failure_detector import choose_times
-from bench.trial.format_names_and_units import join_names, name_some
+from bench.trial.format_names_and_units import format_range, name_some
 
 PERIOD_PARAMETERS = ("heartbeat", "period")  # what the built-in algorithms call it
 
@@ -19,11 +19,14 @@ def list_caveats(
     columns: Sequence[Column],
     label: Callable[[str], str] | None = None,
     where: str = "",
+    has_advice: bool = True,
 ) -> Iterator[str]:
     """Yield a sentence for each caveat in some columns, whose keys `label` makes readable.
 
     `where` says at which of their values the cores decide, as in ` (n = 32)`.
     """
+    # A run without a profile gets one hint for all, from `suggest_profile`
+    has_advice = has_advice and not results.metadata.lacks_profile
     label = label or (lambda name: results.variant(name).label)
     labelled = [{label(name): cell for name, cell in column.items()} for column in columns]
     if names := name_those(labelled, Caveat.PERIODIC):
@@ -32,17 +35,35 @@ def list_caveats(
         flag = "raise --latency" if results.link_delay else "add --latency 20ms"
         if results.link_delay in results.trials["topology"].unique():
             flag = "add -e simulate"  # the graph has the delays, and they are the experiment
-        cells = [cell for column in columns for cell in column.values()]
-        times = {cell.measure.name.lower() for cell in cells if cell.caveat is Caveat.CPU_BOUND}
-        cause = f"This machine's cores decide the {join_names(sorted(times))} of {names}{where}"
-        yield f"{cause}; to let the links decide, {flag}."
+        cause = f"This machine's CPU inflates the times of {names}{where}"
+        yield f"{cause}; to let the links decide, {flag}." if has_advice else f"{cause}."
     if name_those(labelled, Caveat.NO_MAJORITY):
         yield "With no majority alive, each model decides what a quorum is, so nothing is ranked."
     for column in labelled:
         timed = {name: cell for name, cell in column.items() if cell.has_value}
         if {cell.caveat is Caveat.DETECTION for cell in timed.values()} == {True, False}:
-            yield _describe_detection(timed)
+            yield _describe_detection(timed, has_advice)
             return
+
+
+def suggest_profile(results: Results) -> Iterator[str]:
+    """Yield a hint if a run has no profile, since its results then differ from `make bench`."""
+    if results.metadata.lacks_profile:
+        yield "Add --profile default for the links, timeouts and options of make bench."
+
+
+def list_omissions(labelled: Iterable[tuple[str, Cell]]) -> Iterator[str]:
+    """Yield what the messages and the latencies among some cells leave out."""
+    omitting = [(label, cell) for label, cell in labelled if cell.omitted]
+    if suspicions := [cell.omitted for _, cell in omitting if not cell.measure.is_time]:
+        counts = format_range(suspicions, "{:,.0f}".format)
+        yield f"Not counted: {counts} messages of the failure detector."
+    if waiting := [(label, cell) for label, cell in omitting if cell.measure.is_time]:
+        labels, cells = zip(*waiting, strict=True)
+        who = name_some([*dict.fromkeys(labels)])
+        verb = "waits" if len(set(labels)) == 1 else "wait"
+        times = format_range([cell.omitted for cell in cells], cells[0].format_value)
+        yield f"Not counted: {who} first {verb} {times} ms for a timeout."
 
 
 def name_those(columns: Iterable[Column], caveat: Caveat) -> str:
@@ -51,13 +72,17 @@ def name_those(columns: Iterable[Column], caveat: Caveat) -> str:
     return name_some([*dict.fromkeys(names)])
 
 
-def _describe_detection(column: Column) -> str:
+def _describe_detection(column: Column, has_advice: bool) -> str:
     """Say who detects faults otherwise than the fastest, and how to give all the same timing."""
     odd = [name for name, cell in column.items() if cell.caveat is Caveat.DETECTION]
     usual = [name for name in column if name not in odd]
     verb = "detects" if len(odd) == 1 else "detect"
     detector = column[usual[0]].detection.words
-    difference = f"{name_some(odd)} {verb} faults otherwise than {name_some(usual)} ({detector})"
+    if detector == PERFECT_DETECTOR:
+        detector = "told at once, without a timeout"
+    difference = f"{name_some(odd)} {verb} faults differently from {name_some(usual)} ({detector})"
+    if not has_advice:
+        return f"{difference}."
     flags = dict.fromkeys(flag for cell in column.values() for flag in _list_flags(cell.detection))
     steps = [f"use {' '.join(flags)}"] if flags else []
     if own := name_some([name for name, cell in column.items() if _needs_editing(cell)]):

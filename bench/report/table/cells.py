@@ -17,6 +17,7 @@ from bench.report.data.grouping import (
     read_records,
 )
 from bench.report.data.measures import (
+    DETECTION,
     DOWNTIME,
     FAILOVER,
     HOPS,
@@ -96,6 +97,15 @@ class Cell(NamedTuple):
     # Of a time, the part in which the algorithm waited; beside messages, those of the detector
     extra: float = 0.0
     statistic: Statistic = MEDIAN
+    # The median of what the measure leaves out: the detector's messages, or the wait (s) for the
+    # timeout that starts the election
+    omitted: float = 0.0
+
+    def format_value(self, value: float) -> str:
+        """Format a value of its measure, without the unit."""
+        if self.measure.is_time and self.measure in MEASURES:
+            return self.ending.format_ms(value)
+        return self.measure.format(value)
 
     @property
     def lacks_trials(self) -> bool:
@@ -137,14 +147,14 @@ class Cell(NamedTuple):
         """Return the value without its unit, or a dash."""
         if self.is_leaderless:
             return f"no leader in {self.ending.leaderless:,} of {self.ending.trials:,}"
-        return self.measure.format(self.value)
+        return self.format_value(self.value)
 
     @property
     def quantity(self) -> str:
         """Return the value with its unit, or an empty string without a value."""
         if self.is_leaderless:
             return self.text
-        return self.measure.format_quantity(self.value) if self.has_value else ""
+        return self.measure.add_unit(self.text) if self.has_value else ""
 
     @property
     def remarks(self) -> list[str]:
@@ -159,7 +169,7 @@ class Cell(NamedTuple):
         """Return the interval, or an empty string if it has no width."""
         if self.is_leaderless:
             return ""
-        return format_span(self.low, self.high, self.measure.format)
+        return format_span(self.low, self.high, self.format_value)
 
     def format(self, has_interval: bool) -> str:
         """Return the value without its unit, and perhaps its interval in brackets."""
@@ -170,12 +180,7 @@ class Cell(NamedTuple):
         """Return what follows the value in a sentence to explain it, or an empty string."""
         if not (self.has_value and self.extra > 0):
             return ""
-        return self.measure.explanation.format(self.measure.format(self.extra))
-
-    @property
-    def aside(self) -> str:
-        """Return the explanation in the few words that fit below the value."""
-        return self.explanation and self.measure.aside.format(self.measure.format(self.extra))
+        return self.measure.explanation.format(self.format_value(self.extra))
 
 
 class Behaviour(NamedTuple):
@@ -196,10 +201,22 @@ class Behaviour(NamedTuple):
             cell, caveat = (cell, None) if takes_time else (Cell(measure, self.ending), caveat)
         if self.ending.lacks_majority and measure in MEASURES:
             caveat = caveat or Caveat.NO_MAJORITY
-        extra = self.extras.get(measure, 0.0) if statistic == MEDIAN else 0.0
+        has_extra = statistic == MEDIAN and measure.explanation
+        extra = self.extras.get(measure, 0.0) if has_extra else 0.0
         return cell._replace(
-            detection=self.detection, caveat=caveat, extra=extra, statistic=statistic
+            detection=self.detection,
+            caveat=caveat,
+            extra=extra,
+            statistic=statistic,
+            omitted=self._get_omitted(measure) if cell.trials else 0.0,
         )
+
+    def _get_omitted(self, measure: Measure) -> float:
+        # By column, so that the copy of a measure for a distribution has it, too
+        if measure.column == MESSAGES.column:
+            return self.extras[MESSAGES]
+        has_timeout = self.detection.timing or self.detection.owner
+        return self.extras[DETECTION] if has_timeout and measure.column == LATENCY.column else 0.0
 
 
 @once
@@ -252,13 +269,14 @@ def _mark_caveats(trials: pd.DataFrame, periodic: set[str]) -> pd.DataFrame:
 
 
 def _list_extras(results: Results) -> pd.DataFrame:
-    """Return what `Cell.extra` is the median of, in the finished trials, by measure."""
+    """Return what `Cell.extra` and `Cell.omitted` are medians of, in the finished trials."""
     trials = results.finished
     waited = trials["waited_s"].astype(float)
     extras = {
         MESSAGES: count_suspicions(results),
         LATENCY: waited,
         HOPS: waited,
+        DETECTION: trials[DETECTION.column].astype(float),
         # A longer wait belongs to a later election
         FAILOVER: waited.where(waited <= trials[FAILOVER.column], 0.0),
         DOWNTIME: waited.where(waited <= trials[DOWNTIME.column], 0.0),

@@ -17,12 +17,13 @@ from bench.report.narrative.run_metadata import (
 from bench.report.table.sections import Section
 from bench.trial.format_names_and_units import (
     ENGINE_LABELS,
-    format_count,
+    capitalize,
     format_range,
     format_setting,
     format_trial_counts,
     join_names,
     name_some,
+    spell_number,
 )
 from bench.trial.network.graph_families import is_random
 from bench.trial.network.latency import choose_delta
@@ -77,24 +78,44 @@ def describe_conditions(
     return f"{'; '.join(list_conditions(results, sections, statistic, counts).values())}."
 
 
+def summarise_conditions(
+    results: Results,
+    sections: Sequence[Section],
+    statistic: str = "Medians",
+    counts: Sequence[int] = (),
+) -> str:
+    """Return a line such as `Medians of 5 trials on real processes · links of 20 ms`."""
+    conditions = list_conditions(results, sections, statistic, counts)
+    return " · ".join(filter(None, [conditions["Trials"], _shorten_links(conditions)]))
+
+
 def format_headline(results: Results, sections: Sequence[Section]) -> str:
-    """Return a line such as `Leader election among 8 real processes, 20 ms per link`."""
-    sizes = format_range([section.n for section in sections], format_count)
-    is_simulated = results.trials["wall_s"].isna()
-    nodes = join_names(
-        ["simulated nodes" if it else "real processes" for it in is_simulated.unique()]
-    )
-    links = list_conditions(results, sections).get("Links", "")
-    # As in `link delay 20ms`
-    links = re.sub(r"^link delay (.*?)( unless .*)?$", r"\1 per link", links)
-    links = "over pipes" if links == "links are pipes" else links
-    links = re.sub(r"^([\d.]+)(m?s) ", r"\1 \2 ", links)
-    subject = f"Leader election among {sizes} {nodes}"
+    """Return a line such as `Six algorithms on real processes · links of 20 ms`."""
+    count = len({results.variant(name).algorithm for name in results.algorithms})
+    engines = join_names(ENGINE_LABELS[engine] for engine in results.trials["engine"].unique())
+    parts = [capitalize(f"{spell_number(count)} algorithm{'s' if count > 1 else ''} {engines}")]
     # The title of a section names its graph, if there are several
     graphs = read_conditions(results.trials)["topology"].unique()
     if len(graphs) == 1 and graphs[0]:
-        subject += f" on {graphs[0]}"
-    return ", ".join(filter(None, [subject, links]))
+        parts.append(f"graph {graphs[0]}")
+    parts += [_shorten_links(list_conditions(results, sections)), _describe_timeout(sections)]
+    return " · ".join(filter(None, parts))
+
+
+def _shorten_links(conditions: Phrases) -> str:
+    """Turn `link delay 20ms` into `links of 20 ms`."""
+    links = conditions.get("Links", "").replace("links are pipes", "no link delay")
+    links = re.sub(r"^link delay (.*?)( unless .*)?$", r"links of \1", links)
+    return re.sub(r" ([\d.]+)(m?s)$", r" \1 \2", links)
+
+
+def _describe_timeout(sections: Sequence[Section]) -> str:
+    """Name the shortest timeout after which a fault is detected, if all algorithms share it."""
+    faulty = [section for section in sections if not section.conditions.is_first]
+    cells = [cell for section in faulty for cell in section.columns[MESSAGES].values()]
+    if len({cell.detection.key for cell in cells}) != 1 or not cells[0].detection.timeout_s > 0:
+        return ""
+    return f"timeouts from {format_setting(round(cells[0].detection.timeout_s, 5))} ms"
 
 
 def _describe_detectors(sections: Sequence[Section], trials: pd.DataFrame) -> str:

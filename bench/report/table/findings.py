@@ -1,9 +1,8 @@
 """Say what a run has seen of each property of an election, from fixed templates.
 
-The sentences name no best algorithm. They count trials, since "not in 5 trials" is not "never".
+Each property gets one sentence, which names no best algorithm. The tables have the counts.
 """
 
-from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
@@ -14,7 +13,7 @@ from bench.report.data.classification import Outcome, mark_outcome, mark_served
 from bench.report.data.grouping import map_faults
 from bench.report.data.measures import Caveat
 from bench.report.data.results import Results
-from bench.report.table.outcomes import mark_lasting
+from bench.report.table.outcomes import mark_two_leaders
 from bench.report.table.sections import Section
 from bench.report.table.sheets import default_sheet, list_sheets
 from bench.report.table.winner_sentences import describe_winners
@@ -23,23 +22,21 @@ from bench.trial.faults.spec import FaultSpec
 from bench.trial.format_names_and_units import (
     capitalize,
     fault_title,
-    format_ms,
     format_range,
-    format_time,
-    format_trial_counts,
     join_names,
     name_some,
+    spell_number,
 )
 
 NO_FAULT = "without a fault"
 CRASH = "after a crash"
-PARTITION = "in a partition"
+PARTITION = "in a network partition"
+LOSS = "under message loss"
 DISCONNECTED = "on a graph that fell apart"
 NO_MAJORITY = f"with {Caveat.NO_MAJORITY.value}"
 CRASHES = {"leader-crash", "winner-crash", "cascade", "crash", "crash-at"}
 # A failure is told where it is gravest. Other situations follow in the order in which they ran
 GRAVEST_FIRST = (NO_FAULT, CRASH, PARTITION)
-NUMBERS = dict(enumerate(["three", "four", "five", "six", "seven", "eight", "nine", "ten"], 3))
 
 
 class Finding(NamedTuple):
@@ -64,14 +61,15 @@ def list_findings(book: Results) -> list[Finding]:
     cells = [trials[key] for key in ("algorithm", "fault", "n")]
     is_untested = mark_outcome(trials, Outcome.NOT_TESTED).groupby(cells).transform("all")
     trials = trials.assign(situation=situations, in_untested_cell=is_untested)
-    sentences = {
+    clauses = {
         "Uniqueness": _describe_uniqueness(book, trials),
         "Fault tolerance": _describe_fault_tolerance(book, trials),
         "Termination": _describe_termination(book, trials),
     }
+    findings = [Finding(topic, f"{capitalize('; '.join(own))}.") for topic, own in clauses.items()]
     if winners := describe_winners(book):
-        sentences = {"Who won": iter(winners)} | sentences
-    return [Finding(topic, " ".join(map(capitalize, own))) for topic, own in sentences.items()]
+        findings.insert(0, Finding("Who won", " ".join(map(capitalize, winners))))
+    return findings
 
 
 def _list_node_faults(fault: FaultSpec) -> set[str]:
@@ -86,7 +84,7 @@ def _name_situation(fault: FaultSpec) -> str:
     if fault.pauses:
         return "after a pause"
     if "loss" in others:
-        return "under message loss"
+        return LOSS
     if hits == {"crash-recover"} and not others:
         return "after a recovery"
     if others or not hits <= CRASHES:
@@ -100,50 +98,40 @@ def _name_situation(fault: FaultSpec) -> str:
 def _describe_uniqueness(book: Results, trials: pd.DataFrame) -> Iterator[str]:
     """Say who had two leaders. Declaring a quorum only lets the old one be called stale."""
     is_split = mark_outcome(trials, Outcome.SPLIT_BRAIN)
-    has_two = is_split | (trials["overlap_anywhere"] > 0)
+    has_two = mark_two_leaders(trials)
+    kinds = {"had two leaders at once": is_split, "had a stale leader": has_two & ~is_split}
     situations = [PARTITION]
-    for marks, remark in ((is_split, ""), (has_two & ~is_split, "; the old one was stale")):
+    for what, marks in kinds.items():
         for situation, own, seen in _list_situations(trials, marks):
             situations.append(situation)
             # "All but" must not clear one whose second leader goes by the other name
             is_alone = has_two[trials["situation"] == situation].sum() == seen.sum()
             who = _name_algorithms(book, own, trials, situation if is_alone else None)
-            what = f"had two leaders {_count(book, own, seen)}{_describe_length(own[seen])}"
-            yield f"{situation}, {who} {what}{remark}."
+            yield f"{_locate(situation, own)}, {who} {_qualify(what, own, seen)}"
     # Older rows, and clocks of several hosts, cannot always tell
     known = trials[trials["overlap_anywhere"].notna()]
-    if known.empty:
-        yield "not measured."
-    yield from _describe_spared(book, known, has_two, situations, "had at most one leader in {}")
-    is_spared = ~known["algorithm"].isin(trials.loc[has_two, "algorithm"])
-    untested = known[is_spared & known["in_untested_cell"]]
+    if not has_two.any():
+        yield "not measured" if known.empty else "no trial had two leaders at once"
+    spared = known[~known["algorithm"].isin(trials.loc[has_two, "algorithm"])]
+    yield from _describe_gaps(book, spared, trials, situations)
+    untested = spared[spared["in_untested_cell"]]
     if not untested.empty:
         faults = name_some([f"“{title}”" for title in _list_titles(book, untested)])
-        yield f"{faults} ended too soon to test {_name_algorithms(book, untested, trials)}."
-
-
-def _describe_length(trials: pd.DataFrame) -> str:
-    """Say for how long two nodes led. Two leaders of one term need not overlap."""
-    longest = trials["overlap_anywhere"].max()
-    if not longest > 0:
-        return ""
-    if mark_lasting(trials).all():
-        return ", until the trial ended"
-    return f", for {'up to ' if len(trials) > 1 else ''}{format_time(longest)}"
+        yield f"{faults} ended too soon to test {_name_algorithms(book, untested, trials)}"
 
 
 def _describe_fault_tolerance(book: Results, trials: pd.DataFrame) -> Iterator[str]:
     """Say who had a leader again after a crash, or else after the faults that ran, and how soon."""
     sheets = [it for it in list_sheets(book.main) if any(map(_hits_nodes, it.sections))]
     if not sheets:
-        yield "not tested: no node failed. Add -f leader-crash."
+        yield "not tested, since no node failed: add -f leader-crash"
         return
     sheet = default_sheet(sheets)
     sections = _choose_plainest_faults(sheet.sections)
     is_shown = trials["fault"].isin([section.conditions.name for section in sections])
     shown = trials[is_shown & (trials["n"] == sheet.n)]
     if shown.empty:
-        yield "not tested: no fault found its target."
+        yield "not tested, since no fault found its target"
         return
 
     recovered = mark_served(shown) & (shown["faults_fired"] > 0)
@@ -155,13 +143,17 @@ def _describe_fault_tolerance(book: Results, trials: pd.DataFrame) -> Iterator[s
         what = "replaced a crashed leader"
         hardship = " or ".join(sorted(set(shown["situation"]) - {CRASH, DISCONNECTED}))
     where = f"among {pluralize(sheet.n, 'node')} {hardship}".strip() + ", "
-    always = recovered.groupby(shown["algorithm"]).transform("all")
-    for own in (shown[always], shown[~always]):
+    fraction = recovered.groupby(shown["algorithm"]).transform("mean")
+    time = _describe_time(sections, set(shown.loc[fraction == 1, "algorithm"]))
+    groups = {
+        f"{what}{time}": shown[fraction == 1],
+        f"{what} only in some trials": shown[fraction.between(0, 1, inclusive="neither")],
+        f"{what} in no trial": shown[fraction == 0],
+    }
+    for words, own in groups.items():
         if not own.empty:
-            who = _name_algorithms(book, own, trials)
-            time = _describe_time(sections, set(own["algorithm"]))
-            yield f"{where}{who} {what} {_count(book, own, recovered[own.index])}{time}."
-            where = hardship and f"{hardship}, "
+            yield f"{where}{_name_algorithms(book, own, trials)} {words}"
+            where = ""
 
 
 def _choose_plainest_faults(sections: Sequence[Section]) -> list[Section]:
@@ -169,7 +161,9 @@ def _choose_plainest_faults(sections: Sequence[Section]) -> list[Section]:
 
     def order(section: Section) -> tuple[bool, bool, bool]:
         is_crash = _is_leader_crash(section)
-        is_alone = is_crash and _name_situation(section.conditions.spec) == CRASH
+        is_alone = (
+            is_crash and section.is_scored and _name_situation(section.conditions.spec) == CRASH
+        )
         return section.lacks_majority, not is_crash, not is_alone
 
     faulty = list(filter(_hits_nodes, sections))
@@ -187,9 +181,11 @@ def _hits_nodes(section: Section) -> bool:
 def _describe_time(sections: Sequence[Section], names: set[str]) -> str:
     """Give the range of some algorithms' medians, if each has one."""
     cells = [cell for it in sections for name, cell in it.columns[it.time].items() if name in names]
-    if not all(cell.has_value for cell in cells):
+    if not cells or not all(cell.has_value for cell in cells):
         return ""
-    times = format_range([cell.value for cell in cells], format_ms)
+    times = format_range([cell.value for cell in cells], cells[0].format_value)
+    if _is_leader_crash(sections[0]):
+        return f" in a median of {times} ms"
     name = "downtime" if sections[0].has_downtime else "failover time"
     return f", with a median {name} of {times} ms"
 
@@ -201,7 +197,7 @@ def _describe_termination(book: Results, trials: pd.DataFrame) -> Iterator[str]:
     is_unfinished = is_served & ~is_unstable & ~trials["elected"]
     is_uninformed = is_unfinished & (trials["verdict"] == TrialVerdict.SPLIT)
     failures = {
-        "left some node uninformed": is_uninformed,
+        "left a node that did not know the leader": is_uninformed,
         "ended without a leader": ~is_served & ~is_unstable,
         "kept changing leaders": is_unstable,
         "had a leader but did not finish": is_unfinished & ~is_uninformed,
@@ -211,11 +207,13 @@ def _describe_termination(book: Results, trials: pd.DataFrame) -> Iterator[str]:
     for situation, own, seen in _list_situations(trials, has_failed):
         situations.append(situation)
         who = _name_algorithms(book, own, trials, situation)
-        what = join_names(
-            [words for words, marks in failures.items() if marks[own.index].any()], "or"
-        )
-        yield f"{situation}, {who} {what} {_count(book, own, seen)}."
-    yield from _describe_spared(book, trials, has_failed, situations, "ended {} with one leader")
+        first, *others = [words for words, marks in failures.items() if marks[own.index].any()]
+        what = "failed to agree on a leader" if others else first
+        yield f"{_locate(situation, own)}, {who} {_qualify(what, own, seen)}"
+    if not situations:
+        yield "every trial ended with one leader"
+    spared = trials[~trials["algorithm"].isin(trials.loc[has_failed, "algorithm"])]
+    yield from _describe_gaps(book, spared, trials, situations)
 
 
 # -- their parts ---------------------------------------------------------------------------------
@@ -243,25 +241,34 @@ def _list_situations(
         named |= names
 
 
-def _describe_spared(
-    book: Results,
-    trials: pd.DataFrame,
-    has_failed: "pd.Series[bool]",
-    situations: Sequence[str],
-    template: str,
+def _locate(situation: str, trials: pd.DataFrame) -> str:
+    """Return a situation; under loss with its rate, since a table may show only a lower one."""
+    if situation != LOSS:
+        return situation
+    rates = map_faults(trials, lambda fault: fault.loss)
+    return f"with {'up to ' if rates.nunique() > 1 else ''}{100 * rates.max():g}% message loss"
+
+
+def _qualify(what: str, trials: pd.DataFrame, marks: "pd.Series[bool]") -> str:
+    """Add to what was seen that it was not in every trial, unless it was for some algorithm."""
+    return what if marks.groupby(trials["algorithm"]).all().any() else f"sometimes {what}"
+
+
+def _describe_gaps(
+    book: Results, spared: pd.DataFrame, trials: pd.DataFrame, situations: Sequence[str]
 ) -> Iterator[str]:
-    """Name the algorithms that never failed, and which of the `situations` they did not meet."""
-    failed = trials.loc[has_failed[trials.index], "algorithm"]
-    spared = trials[~trials["algorithm"].isin(failed)]
-    groups = defaultdict[tuple[str, ...], list[str]](list)
-    for name, met in spared.groupby("algorithm", sort=False)["situation"].agg(set).items():
-        groups[tuple(it for it in dict.fromkeys(situations) if it not in met)].append(str(name))
-    for missed, names in groups.items():
-        own = spared[spared["algorithm"].isin(names)]
-        text = f"{_name_algorithms(book, own, trials)} {template.format(_count_all(book, own))}"
-        if missed:
-            text += f", but {'were' if names[1:] else 'was'} not tested {join_names(missed, 'or')}"
-        yield f"{text}."
+    """Say which of the `situations` the algorithms that never failed did not meet."""
+    for situation in dict.fromkeys(situations):
+        met = trials.loc[trials["situation"] == situation, "algorithm"]
+        own = spared[~spared["algorithm"].isin(met)]
+        # Only an algorithm for graphs can meet one that fell apart
+        if own.empty or situation == DISCONNECTED:
+            continue
+        if met.empty:  # the others are there because some algorithm failed in them
+            yield "a partition was not tested"
+        else:
+            verb = "were" if own["algorithm"].nunique() > 1 else "was"
+            yield f"{_name_algorithms(book, own, trials)} {verb} not tested {situation}"
 
 
 def _name_algorithms(
@@ -273,37 +280,9 @@ def _name_algorithms(
     labels = [book.variant(name).label for name in everyone if name in names]
     others = [book.variant(name).label for name in everyone if name not in names]
     if not others and len(labels) > 2:
-        noun = "variants" if any(book.variant(it).settings for it in everyone) else "algorithms"
-        return f"all {NUMBERS.get(len(labels), len(labels))} {noun}"
+        return f"all {spell_number(len(labels))}"
     there = trials[trials["situation"] == situation]
     are_tested = set(there["algorithm"]) == {*everyone} and not there["in_untested_cell"].any()
     if are_tested and 0 < 2 * len(others) < len(labels):
         return f"all but {name_some(others)}"
     return name_some(labels)
-
-
-def _name_trials(book: Results, trials: pd.DataFrame, counts: Sequence[int]) -> str:
-    """Format some numbers of trials, and say if only these are simulated."""
-    text = format_trial_counts(counts)
-    is_simulated = trials["wall_s"].isna().all() and not book.simulated
-    return text.replace("trial", "simulated trial") if is_simulated else text
-
-
-def _count_all(book: Results, trials: pd.DataFrame) -> str:
-    text = _name_trials(book, trials, [len(trials)])
-    return f"all {text}" if len(trials) > 1 else text
-
-
-def _count(book: Results, trials: pd.DataFrame, marks: "pd.Series[bool]") -> str:
-    """Say in how many trials something was seen. A sum would hide how much algorithms differ."""
-    by_algorithm = marks.groupby(trials["algorithm"])
-    if marks.all():
-        return f"in {_count_all(book, trials)}"
-    if by_algorithm.ngroups == 1 or not marks.any():
-        return f"in {marks.sum():,} of {_name_trials(book, trials, [len(trials)])}"
-    sizes = by_algorithm.size().tolist()
-    if len(set(sizes)) == 1:
-        seen = format_range(by_algorithm.sum(), "{:,}".format)
-    else:
-        seen = f"{format_range(100 * by_algorithm.mean(), '{:.3g}'.format)}%"
-    return f"in {seen} of {_name_trials(book, trials, sizes)} each"

@@ -1,7 +1,9 @@
 """Define tables of plain text, and lay out a panel of a table by axis as one."""
 
 import math
+from collections.abc import Mapping
 from enum import Enum, auto
+from itertools import groupby
 from typing import NamedTuple
 
 from bench.report.data.axes import Value
@@ -19,7 +21,6 @@ class Tone(Enum):
 
     PLAIN = auto()
     BEST = auto()
-    CAUTION = auto()
     FAILURE = auto()
     NOTE = auto()
     TITLE = auto()
@@ -31,6 +32,8 @@ class Entry(NamedTuple):
     text: str = ""
     tone: Tone = Tone.PLAIN
     second: str = ""  # a second line
+    tooltip: str = ""
+    bar: float = 0.0  # the length of a bar before the text, as a fraction of the longest one
 
 
 class GridColumn(NamedTuple):
@@ -43,7 +46,7 @@ class GridColumn(NamedTuple):
     @property
     def title(self) -> str:
         """Return both headings in one."""
-        return f"{self.head} ({self.group})" if self.group else self.head
+        return f"{self.group}: {self.head}" if self.group else self.head
 
 
 class Grid(NamedTuple):
@@ -52,6 +55,16 @@ class Grid(NamedTuple):
     title: str
     labels: list[str]  # of the rows
     columns: list[GridColumn]
+    ideas: Mapping[str, str] = {}  # a few words beside some labels
+
+    @property
+    def groups(self) -> list[list[GridColumn]]:
+        """Return the columns under each heading."""
+        return [list(own) for _, own in groupby(self.columns, lambda it: it.group or it.head)]
+
+    def describe_row(self, label: str) -> str:
+        """Return the label of a row, and its idea if it has one."""
+        return f"{label}: {self.ideas[label]}" if label in self.ideas else label
 
     @property
     def rows(self) -> list[tuple[str, tuple[Entry, ...]]]:
@@ -65,6 +78,7 @@ def make_axis_grid(table: AxisTable, panel: Panel, has_intervals: bool = True) -
     is_mean = table.statistic == MEAN and not panel.measure.is_pooled
     name = label_measure(panel.measure, panel.statistic)
     name = capitalize(f"mean {name}" if is_mean else name)
+    name = ", ".join(filter(None, [name, panel.omission]))
 
     def make_entry(curve: Curve, x: Value | None) -> Entry:
         point = curve.points[0] if x is None else curve.at(x)

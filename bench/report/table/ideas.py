@@ -1,12 +1,15 @@
-"""Say in a few words how each built-in algorithm works, for its row of the scorecard."""
+"""Say in a few words how each built-in algorithm works, for its row of the overview."""
+
+from collections.abc import Iterable
 
 from bench.report.data.grouping import Variant
+from bench.trial.format_names_and_units import join_names
 
 IDEAS = {
-    "bully": "asks all higher ids",
+    "bully": "the highest id wins",
     "ring": "collects all ids around a ring",
     "lamport": "asks all; the highest initiator wins",
-    "chang_roberts": "forwards only higher ids",
+    "chang_roberts": "passes on only higher ids",
     "randomized": "the highest random number wins",
     "lelann": "each candidate's id goes all the way round",
     "hirschberg_sinclair": "probes twice as far in each phase",
@@ -15,7 +18,7 @@ IDEAS = {
     "peterson": "compares with each neighbour in turn",
     "higham_przytycka": "envelopes drop out when they meet",
     "itai_rodeh": "draws random numbers instead of ids",
-    "raft": "a timer fires, and a majority votes",
+    "raft": "a majority votes",
     "zookeeper_fle": "adopts the best vote until a majority agrees",
     "paxos": "a majority promises to the highest ballot",
     "viewstamped": "replicas lead in turn, by view number",
@@ -26,11 +29,35 @@ IDEAS = {
     "echo_extinction": "higher waves replace lower ones",
     "flood_max": "floods the highest id in rounds",
 }
-VARIANT_IDEAS = {("lamport", "clock"): "the highest logical timestamp wins"}
+VARIANT_IDEAS = {("lamport", "clock"): "the highest logical clock wins"}
+# The options that change how an algorithm works, and not only when
+OPTIONS = {
+    ("bully", "suspects=skip"): "no wait for dead nodes",
+    ("bully", "victory=wait"): "a wait before leading",
+    ("bully", "coordinator=lower"): "announcements only to lower ids",
+    ("lamport", "mode=collect"): "an appointed winner",
+    ("chang_roberts", "variant=relay"): "only initiators competing",
+    ("randomized", "redraw=all"): "all redrawing after a tie",
+    ("raft", "pre_vote=on"): "PreVote",
+    ("raft", "check_quorum=on"): "CheckQuorum",
+    ("omega", "senders=leader"): "heartbeats from the leader only",
+}
+OPTION_MEANINGS = {
+    "PreVote": "a candidate first asks if it can win",
+    "CheckQuorum": "a leader without a majority resigns",
+}
 
 
 def describe_idea(variant: Variant) -> str | None:
-    """Return the idea of a built-in algorithm, or of the named variant that ran."""
-    if named := variant.named:
-        return VARIANT_IDEAS[variant.algorithm, named.value]
-    return IDEAS.get(variant.algorithm)
+    """Return the idea of a built-in algorithm, and the options that define it."""
+    named = variant.named
+    idea = VARIANT_IDEAS[variant.algorithm, named.value] if named else IDEAS.get(variant.algorithm)
+    given = {(variant.algorithm, word) for word in variant.parameters.split(",")}
+    options = [words for option, words in OPTIONS.items() if option in given]
+    return f"{idea}, with {join_names(options)}" if options else idea
+
+
+def explain_options(ideas: Iterable[str]) -> str:
+    """Say what the options in some ideas mean; return an empty string if none needs that."""
+    text = " ".join(ideas)
+    return " ".join(f"{it}: {meaning}." for it, meaning in OPTION_MEANINGS.items() if it in text)

@@ -10,11 +10,13 @@ from bench.report.data.classification import Outcome as Outcome
 from bench.report.data.classification import mark_outcome, mark_served
 from bench.report.data.results import Results
 from bench.trial.execution_record import TrialVerdict
-from bench.trial.format_names_and_units import format_time
+from bench.trial.format_names_and_units import format_ms, format_time, format_whole_ms, link_delay
 
+# From this link delay on, a fraction of a millisecond is only the jitter of the machine
+SLOW_LINK_S = 0.01
 MEANINGS = {
     Outcome.SPLIT_BRAIN: "two nodes led at the same time, and nothing stops the old one",
-    Outcome.NO_LEADER: "the trial ended without a stable leader that a quorum follows",
+    Outcome.NO_LEADER: "the trial ended without a stable leader that a majority follows",
     Outcome.DISAGREEMENT: "a leader was elected, but the trial ended before all nodes followed it",
     Outcome.STALE_LEADER: "two nodes led; the algorithm declares that the old one, which has no "
     "majority, cannot commit",
@@ -39,10 +41,15 @@ class Ending(NamedTuple):
     stale: int = 0
     lacks_majority: bool = False  # whether half of the nodes or more were down in some trial
     is_lasting: bool = False  # whether every trial with two leaders still had them when it ended
+    has_slow_links: bool = False
+
+    def format_ms(self, seconds: float) -> str:
+        """Format a time of its trials in ms, with the digits that mean something on their links."""
+        return format_whole_ms(seconds) if self.has_slow_links else format_ms(seconds)
 
     @property
-    def phrases(self) -> list[str]:
-        """Return each outcome, and in how many trials it occurred unless it did in all."""
+    def counts(self) -> dict[str, int]:
+        """Return in how many trials each outcome occurred; a good one only if no other did."""
         counts = {
             Outcome.NO_LEADER.value: self.leaderless,
             "livelock": self.livelocks,
@@ -53,12 +60,15 @@ class Ending(NamedTuple):
         else:
             counts[Outcome.STALE_LEADER.value] = self.stale
         seen = {word: count for word, count in counts.items() if count}
-        phrases = []
-        for word, count in (seen or {self.outcome.value: self.affected}).items():
-            phrases.append(
-                word if count == self.trials else f"{word} in {count:,} of {self.trials:,}"
-            )
-        return phrases
+        return seen or {self.outcome.value: self.affected}
+
+    @property
+    def phrases(self) -> list[str]:
+        """Return each outcome, and in how many trials it occurred unless it did in all."""
+        return [
+            word if count == self.trials else f"{word} in {count:,} of {self.trials:,}"
+            for word, count in self.counts.items()
+        ]
 
     @property
     def text(self) -> str:
@@ -100,6 +110,8 @@ class Ending(NamedTuple):
     @property
     def duration(self) -> str:
         """Return for how long two nodes led, or an empty string if they did not."""
+        if 0 < self.overlap_s < 0.1:
+            return f"{self.format_ms(self.overlap_s)} ms"
         return format_time(self.overlap_s) if self.overlap_s > 0 else ""
 
 
@@ -116,6 +128,16 @@ def mark_lasting(trials: pd.DataFrame) -> "pd.Series[bool]":
     return trials["disconnected"].isin([True]) & (trials["verdict"] == TrialVerdict.SPLIT)
 
 
+def mark_two_leaders(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the trials with split brain or a stale leader, whatever else went wrong in them."""
+    return mark_outcome(trials, Outcome.SPLIT_BRAIN) | (trials["overlap_anywhere"] > 0)
+
+
+def _mark_slow_links(trials: pd.DataFrame) -> "pd.Series[bool]":
+    delays = trials["link_delay"]
+    return delays.isin([it for it in delays.unique() if link_delay(f"delay:{it}") >= SLOW_LINK_S])
+
+
 def list_endings(results: Results, keys: list[str]) -> dict[object, Ending]:
     """Return the ending of each cell that has valid trials, by the values of `keys`."""
     valid = results.valid
@@ -126,7 +148,7 @@ def list_endings(results: Results, keys: list[str]) -> dict[object, Ending]:
     is_served = mark_served(valid)
     is_unstable = valid["livelock"].isin([True])
     # A real system has one outcome a cell, and one that ends with two leaders has no disagreement
-    is_timed = (places == worst).where(valid["real"], is_split | (valid["overlap_anywhere"] > 0))
+    is_timed = (places == worst).where(valid["real"], mark_two_leaders(valid))
     # A cell that never had two leaders had them for 0 ms, if that was measured
     is_timed |= ~is_timed.groupby(cells, sort=False).transform("any")
     marks = {
@@ -140,6 +162,7 @@ def list_endings(results: Results, keys: list[str]) -> dict[object, Ending]:
         "stale": is_timed & (valid["overlap_anywhere"] > 0),
         "no_majority": valid["no_majority"],
         "lasting": mark_lasting(valid) | ~(valid["overlap_anywhere"] > 0),
+        "slow_links": _mark_slow_links(valid),
     }
     found = (
         pd.DataFrame(marks)
@@ -157,6 +180,7 @@ def list_endings(results: Results, keys: list[str]) -> dict[object, Ending]:
             stale=("stale", "sum"),
             lacks_majority=("no_majority", "any"),
             is_lasting=("lasting", "all"),
+            has_slow_links=("slow_links", "all"),
         )
     )
     rows = found.itertuples(name=None)

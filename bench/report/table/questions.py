@@ -49,11 +49,11 @@ def list_sweep_tables(results: Results, time: Measure = SHOWN_TIME) -> list[Axis
     return [] if part.trials.empty else tabulate_sweep(part, find_axes(part).main, time)
 
 
-def list_size_tables(results: Results) -> list[AxisTable]:
-    """List the table of the scorecard's messages by size; none if there is only one size."""
+def list_size_tables(results: Results, measure: Measure = MESSAGES) -> list[AxisTable]:
+    """List the table of first elections and crashes by size; none if there is only one size."""
     if results.trials["n"].nunique() < 2:
         return []
-    table = tabulate_by_size(results, [MESSAGES])
+    table = tabulate_by_size(results, [measure])
     scored = [panel for panel in table.panels if panel.sections[0].is_scored and panel.has_lines]
     return [table.keep(scored)] if scored else []
 

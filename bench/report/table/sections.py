@@ -1,6 +1,7 @@
 """Group the cells of equal conditions and size, and decide by one rule which of them are best."""
 
 import math
+import re
 from collections import defaultdict
 from itertools import chain, takewhile
 from operator import attrgetter
@@ -11,7 +12,6 @@ from bench.report.data.grouping import CellKey
 from bench.report.data.measures import (
     DOWNTIME,
     FAILOVER,
-    HOPS,
     LATENCY,
     MESSAGES,
     Caveat,
@@ -70,12 +70,6 @@ class Section(NamedTuple):
         return [measure for measure in due if measure is MESSAGES or self.has_values(measure)]
 
     @property
-    def telling(self) -> list[Measure]:
-        """Return the `scored` measures, but hops only if they stand in for the latency."""
-        has_latency = bool(list_rivals(self.columns[LATENCY]))
-        return [measure for measure in self.scored if not (measure is HOPS and has_latency)]
-
-    @property
     def lacks_majority(self) -> bool:
         return any(ending.lacks_majority for ending in self.endings.values())
 
@@ -90,15 +84,20 @@ class Section(NamedTuple):
         return f"{self.title} ({scope})" if scope else self.title
 
     @property
+    def short_title(self) -> str:
+        """Return the title of its column, without the usual initiators."""
+        title = self.title if self.is_scored else self.format_row_title()
+        return re.sub(", all nodes (start|notice)", "", title)
+
+    @property
+    def key(self) -> tuple[str, int]:
+        """Return what tells it from the other sections of a run."""
+        return self.conditions.name, self.n
+
+    @property
     def is_uneventful(self) -> bool:
         """Return whether all trials had one leader."""
         return self.outcomes == {Outcome.ONE_LEADER}
-
-    def describe_messages(self, name: str) -> str:
-        """Return the messages of the election, and after a plus those of the failure detector."""
-        cell = self.columns[MESSAGES][name]
-        extra = cell.explanation and f"+{MESSAGES.format(cell.extra)}"
-        return cell.quantity and f"{cell.text}{extra} msgs"
 
     @property
     def is_comparable(self) -> bool:
@@ -170,6 +169,9 @@ def _make_column(
     if not conditions.is_first:
         column = _mark_other_detectors(column)
     is_ranked = is_scored and conditions.stage in set(measure.stages) - set(measure.unranked)
+    # Few messages mean little if the failure detector sends more
+    if measure is MESSAGES and any(cell.omitted for cell in column.values()):
+        is_ranked = False
     return _mark_best(column) if is_ranked else column
 
 

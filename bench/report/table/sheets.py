@@ -1,15 +1,17 @@
-"""Assemble the table of a run: for each size a scorecard, and a matrix of failures."""
+"""Group the sections of a run by size."""
 
 from collections.abc import Sequence
 from typing import NamedTuple
+
+import pandas as pd
 
 from bench.report.data.conditions import Conditions, Stage
 from bench.report.data.measures import DOWNTIME, FAILOVER, MESSAGES, Measure
 from bench.report.data.results import Results, once
 from bench.report.table.caveats import list_caveats
-from bench.report.table.condition_phrases import describe_conditions, format_headline
+from bench.report.table.condition_phrases import describe_conditions
 from bench.report.table.growth import describe_growth
-from bench.report.table.outcomes import MEANINGS, WORST_FIRST, Outcome
+from bench.report.table.outcomes import MEANINGS, Outcome
 from bench.report.table.sections import Section, list_sections, order_algorithms
 from bench.trial.labels import list_needs
 
@@ -20,10 +22,6 @@ class Sheet(NamedTuple):
     results: Results
     n: int
     sections: list[Section]
-
-    @property
-    def headline(self) -> str:
-        return format_headline(self.results, self.sections)
 
     @property
     def conditions(self) -> str:
@@ -56,16 +54,6 @@ class Sheet(NamedTuple):
         by_stage = ([it for it in scored if it.conditions.stage is stage] for stage in Stage)
         return [min(sections, key=order) for sections in by_stage if sections]
 
-    @property
-    def worst_pattern(self) -> Section | None:
-        """Return the pattern with the worst outcome, of several the isolation of the leader."""
-
-        def order(section: Section) -> tuple[int, bool]:
-            worst = min(map(WORST_FIRST.index, section.outcomes))
-            return worst, section.conditions.spec.kind != "partition:leader-alone"
-
-        return min((it for it in self.patterns if not it.is_uneventful), key=order, default=None)
-
     def list_algorithms(self, sections: Sequence[Section]) -> list[str]:
         """List the algorithms that ran in some sections."""
         ran = {name for section in sections for name in section.endings}
@@ -73,6 +61,12 @@ class Sheet(NamedTuple):
 
     def label(self, name: str) -> str:
         return self.results.variant(name).label
+
+    def select_trials(self, sections: Sequence[Section]) -> pd.DataFrame:
+        """Return the valid trials of some of its sections."""
+        trials = self.results.valid
+        faults = [section.conditions.name for section in sections]
+        return trials[trials["fault"].isin(faults) & (trials["n"] == self.n)]
 
     def list_needs(self, name: str) -> list[str]:
         """List what an algorithm assumes, as far as the run recorded it."""

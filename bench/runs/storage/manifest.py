@@ -129,6 +129,12 @@ class Manifest(Struct):
         """Return what a report reads of `hosts`, which stays plain for the engines."""
         return convert(self.hosts, dict[str, Host])
 
+    @property
+    def lacks_profile(self) -> bool:
+        """Return whether it was started by the command `run`, without `--profile`."""
+        words = [word.partition("=")[0] for word in self.command.split()]
+        return "run" in words and "--profile" not in words
+
     def list_property_columns(self) -> list[str]:
         """List the columns that `trials.csv` has for node properties, after all others."""
         return self.settings.property_columns if self.settings else []

@@ -103,6 +103,11 @@ class FaultSpec:
         return next(filter(None, durations), None)
 
     @property
+    def loss(self) -> float:
+        """Return the fraction of messages that it drops at random."""
+        return self.values["loss"].number if "loss" in self.values else 0.0
+
+    @property
     def duration_s(self) -> float:
         """Return its `duration` in seconds, or NaN."""
         return self.duration.number if self.duration else math.nan

@@ -94,7 +94,8 @@ def draw_cells(axes: Axes, panel: Panel, styles: Mapping[str, Style], extents: V
         ink: Any = {"color": colour, "linestyle": line, "marker": marker, "markevery": [step]}
         axes.step(x, y, where="post", label=curve.label, **ink)
     autoscale(axes.xaxis, finite, is_free)
-    axes.set_xlabel(axes.get_xlabel() or label_measure(panel.measure))
+    label = ", ".join(filter(None, [label_measure(panel.measure), panel.omission]))
+    axes.set_xlabel(axes.get_xlabel() or label)
     if percent := panel.statistic.percent:
         axes.axhline(percent / 100, color=GREY, linewidth=0.7, linestyle="dotted", zorder=1)
         where: Any = {"transform": axes.get_yaxis_transform(), "va": "top", "size": "small"}

@@ -23,16 +23,16 @@ from matplotlib.transforms import offset_copy
 from bench.report.data.aggregates import tally_trials
 from bench.report.data.grouping import CELL_COLUMNS
 from bench.report.data.results import Results
-from bench.report.narrative.run_metadata import format_delta
-from bench.report.plots.drawing.style import Style, algorithm_style
+from bench.report.plots.drawing.style import Style, algorithm_style, darken
 from bench.trace.figure_style_and_save import GREY
-from bench.trial.format_names_and_units import format_trial_counts
+from bench.trial.format_names_and_units import ENGINE_LABELS, capitalize, format_trial_counts
 
 ALGORITHM_GID_PREFIX = "of:"  # prefix of the SVG id of whatever belongs to an algorithm
 POINTS = 72  # per inch
 LABEL_SPACING = 1.28  # font sizes
 X_LABEL_GAP = 0.28  # inches between a panel and its axis label, like the next
 Y_LABEL_GAP = 0.6
+TITLE_INDENT = 0.02  # inches from the left of a panel's margin
 LABEL_FONT_SIZE = 10.3  # the largest for which those gaps suffice
 Box = tuple[float, float, float, float]  # left, top, width and height in points
 Size = tuple[float, float]  # width and height in inches
@@ -60,6 +60,18 @@ class Heading(NamedTuple):
     subtitle: str
 
 
+class PanelInfo(NamedTuple):
+    """What the page needs to show a panel apart from its figure."""
+
+    title: str  # of a figure with only this panel
+    omissions: list[str]  # what its values leave out
+    notes: list[str]  # what else explains its values and marks
+    is_time: bool
+    has_lines: bool
+    compares: bool  # whether it has several values
+    coincides: bool  # whether most of its curves are the same
+
+
 class ReportFigure(Figure):
     """A figure that keeps what the page needs to show its panels separately."""
 
@@ -69,13 +81,11 @@ class ReportFigure(Figure):
         if not heading.title:
             raise ValueError("a figure needs a title: what it shows")
         self.heading = heading
-        # What explains its values, and what its marks mean. On the page, they replace the subtitle
-        self.notes = [heading.subtitle]
-        self.notes_by_fault = dict[str, list[str]]()  # the same for the panels of each fault alone
-        self.key = list[str]()
+        self.caption = ""  # on the page, in place of the one in its `FigureSpec`
+        self.notes = list[str]()  # on the page, besides those of its panels
+        self.panel_infos = list[PanelInfo]()  # one for each box, if it shows a table by axis
         self.boxes = dict[Axes, Box]()  # empty if the figure is shown whole
         self.compares = True  # whether it has several values; the page leaves out a single one
-        self.coincides = False  # whether most curves of every panel are the same
         self.end_labels = list[Artist]()
         self.handles = dict[str, Artist]()  # of the legend, or of the one for `end_labels`
         self._legend_font = FontProperties(size=mpl.rcParams["legend.fontsize"])
@@ -91,7 +101,7 @@ class ReportFigure(Figure):
 
         def place(text: Text, top: float, characters_per_inch: float) -> int:
             wrapped = wrap_text(text.get_text(), max(10, int(width * characters_per_inch)))
-            position = (0.1 / width, 1 - top / height)
+            position = (TITLE_INDENT / width, 1 - top / height)
             text.set(text=wrapped, position=position, ha="left", va="top", in_layout=False)
             return len(wrapped.splitlines()) if text.get_visible() else 0
 
@@ -120,6 +130,7 @@ class ReportFigure(Figure):
                 if isinstance(text, Text) and text not in axis.texts:  # a title
                     characters = int(room / (0.65 * text.get_fontproperties().get_size()))
                     text.set_text(wrap_text(text.get_text(), max(10, characters)))
+                    text.set_x(max(0, text.get_position()[0]))
         self.legends.clear()
         if self.handles:
             columns = fit_legend(list(self.handles), width, self._legend_font.get_size())
@@ -138,17 +149,15 @@ class ReportFigure(Figure):
 def describe_conditions(
     results: Results, *words: str, delta: str | None = None, count: str = "finished"
 ) -> str:
-    """Return the subtitle of a figure: what is drawn, δ, the trial count and the engine.
+    """Return the subtitle of a figure: what is drawn, how many trials, and where they ran.
 
-    `delta` replaces the δ of the trials. `count` is the column of `tally_trials` that counts them.
+    `count` is the column of `tally_trials` that counts them.
     """
     counts = tally_trials(results.trials, CELL_COLUMNS)[count]
-    trials = format_trial_counts(counts[counts > 0])
-    engine = f"engine: {results.engine}"
-    if results.simulated:
-        engine += " (times of a network, not of a machine)"
-    parts = [*words, delta or format_delta(results.finished), f"{trials} each", engine]
-    return " · ".join(filter(None, parts))
+    engines = results.trials.loc[~results.trials["real"], "engine"].unique()
+    where = " and ".join(ENGINE_LABELS[engine] for engine in engines)
+    trials = f"{format_trial_counts(counts[counts > 0])} each {where}".strip()
+    return capitalize(" · ".join(filter(None, [*words, delta, trials])))
 
 
 def panel_size(lines: int) -> Size:
@@ -209,6 +218,7 @@ def make_panel_figure(  # noqa: PLR0913
         rect = ((left + margins.left) / width, below / height, across / width, down / height)
         axis = figure.add_subplot(grid[place], label=label)
         axis.set_position(rect)
+        axis.set_title("", loc="left", x=(TITLE_INDENT - margins.left) / across)
         # At fixed places, axis labels line up, and drawing measures no ticks for them
         zoom = max(1.0, mpl.rcParams["font.size"] / LABEL_FONT_SIZE)
         axis.xaxis.set_label_coords(
@@ -228,7 +238,7 @@ def wrap_text(text: str, width: int) -> str:
 
     There is no break around an equals sign, or between a number and its unit.
     """
-    inseparable = r" = |(?<=\d) (?=ms)|: (?=processes|simulate)"
+    inseparable = r" = |(?<=\d) (?=ms)"
     joined = re.sub(inseparable, lambda found: found[0].replace(" ", "\xa0"), text)
     lines = textwrap.wrap(joined, width, break_on_hyphens=False)
     return "\n".join(lines).replace("\xa0", " ")
@@ -298,9 +308,9 @@ def _label_line_end(axis: Axes, end: LineEnd, y: float, style: Style | None = No
         colour, marker, _ = style or algorithm_style(end.algorithm)
         look["gid"] = ALGORITHM_GID_PREFIX + end.algorithm
         drawn: list[Artist] = [
-            *axis.plot([1.02], [y], marker=marker, color=colour, markersize=5, **look)
+            *axis.plot([1.02], [y], marker=marker, color=colour, markersize=4, **look)
         ]
-        drawn.append(axis.text(1.06, y, end.text, va="center", **look))
+        drawn.append(axis.text(1.055, y, end.text, va="center", color=darken(colour), **look))
         handle = Line2D([], [], color=colour, marker=marker, label=end.short or end.text)
     else:
         drawn = [axis.text(1.03, y, end.text, va="center", color=GREY, **look)]

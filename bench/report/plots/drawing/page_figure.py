@@ -7,14 +7,20 @@ from typing import Any, NamedTuple
 
 import matplotlib as mpl
 from matplotlib.axes import Axes
+from matplotlib.font_manager import FontProperties
+from matplotlib.textpath import text_to_path
 
+from bench._support.text_files import escape_controls
 from bench.report.data.grouping import own_topologies
+from bench.report.data.measures import LATENCY
 from bench.report.data.statistic import MEAN
 from bench.report.plots.drawing.layout import (
     ALGORITHM_GID_PREFIX,
+    POINTS,
     Heading,
     LineEnd,
     Margins,
+    PanelInfo,
     ReportFigure,
     Size,
     label_line_ends,
@@ -37,19 +43,19 @@ from bench.report.plots.drawing.style import distinct_styles
 from bench.report.table.by_axis import AxisTable, Curve, Panel
 from bench.report.table.captions import (
     describe_caveats,
-    describe_timeouts,
-    format_caption,
+    describe_omissions,
+    format_subtitle,
     format_title,
 )
-from bench.report.table.condition_phrases import describe_overlays
 from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY
+from bench.trial.format_names_and_units import capitalize_title
 from bench.trial.network.topology import shorten
 
 # Two panels fill a page, and on a phone one still has letters of 10 px
 FONT_SIZE = 10.3
-DATA_SIZE = (2.7, 2.3)  # inches, like the next seven
-MARGINS = Margins(left=0.77, below=0.5, right=0.22, above=0.3)  # without the labels of lines
-MIN_WIDTH = 4.9
+SMALL_MARKERS = {"lines.markersize": 3}
+DATA_HEIGHT = 2.7  # inches, like the next six
+MARGINS = Margins(left=0.77, below=0.5, right=0.22, above=0.34)  # without the labels of lines
 PHONE_WIDTH = 5.27  # beyond it, letters would shrink, so long labels first take room from the data
 MIN_DATA_WIDTH = 2.2
 CHARACTER = 0.083
@@ -57,9 +63,9 @@ LINE_HEIGHT = 0.19
 ROW_HEIGHT = 0.3  # of a dot plot
 MAX_LINES = 8  # of a panel; more are split by topology
 MAX_PANELS = 24
-CAPTION = "Whiskers are 95% intervals, and a dashed line lies on another or is constant."
+CAPTION = "Thin bars show the uncertainty of each value (95% interval)."
 MARKS = {
-    HOLLOW: "Hollow marker: some trials had two leaders, or none that all nodes follow.",
+    HOLLOW: "Hollow marker: some trials had two leaders, or no agreed one.",
     **{cross: f"×: {cross}." for cross in (CROSS, LEADERLESS)},
 }
 SAME = 0.03  # the relative difference below which two curves look like one
@@ -109,27 +115,36 @@ def plot_table(
     """Draw the panels of a table, two in a row. Those of one measure share their scale."""
     panels = [part for panel in table.panels for part in _split_by_topology(table, panel)]
     drawings = [_prepare(table, panel, label, guides) for panel in panels[:MAX_PANELS]]
-    keys = list(_list_notes(panels))
+    notes = []
+    if len(panels) > MAX_PANELS:
+        notes.append(f"Shown: {MAX_PANELS} of {len(panels)} panels; report --where selects others.")
     if guides is None and _has_theorems(drawings):
-        keys.append("A short bar marks the theorem's value.")
-    heading = Heading(
-        title or format_title(table), " ".join([subtitle or format_caption(table), *keys])
-    )
+        notes.append("A short bar marks the theorem's value.")
+    # A file has no caption, so its subtitle explains any unusual marks
+    keys = [key.removesuffix(".") for key in (*notes, *_explain_marks(panels[:MAX_PANELS]))]
+    keys += {f"latency {it.omission}" for it in panels if it.measure is LATENCY and it.omission}
+    subtitle = " · ".join([subtitle or format_subtitle(table), *keys])
+    heading = Heading(title or format_title(table), subtitle)
     figure = _draw(heading, drawings, Look(distinct_styles(table.names), is_on_page=True))
-    figure.notes = _explain_values(table)
-    for fault in dict.fromkeys(map(_name_fault, panels)):
-        own = table.keep(panel for panel in panels if _name_fault(panel) == fault)
-        figure.notes_by_fault[fault] = _explain_values(own)
-    figure.key = keys
-    figure.compares = any(map(_has_several_values, panels))
-    figure.coincides = all(map(_mostly_coincides, drawings))
+    figure.notes = notes
+    figure.panel_infos = [_describe_panel(table, drawing, title) for drawing in drawings]
     return figure
 
 
-def _explain_values(table: AxisTable) -> list[str]:
-    notes = [*describe_timeouts(table), *describe_caveats(table)]
-    overlays = describe_overlays(table.results)
-    return [*notes, f"{overlays}."] if overlays else notes
+def _describe_panel(table: AxisTable, drawing: Drawing, title: str) -> PanelInfo:
+    panel = drawing.panel
+    alone = table.keep([panel])
+    return PanelInfo(
+        title=title or format_title(alone),
+        omissions=describe_omissions(alone),
+        notes=[*_explain_marks([panel]), *describe_caveats(alone, has_advice=False)],
+        is_time=panel.measure.is_time,
+        has_lines=panel.has_lines,
+        compares=_has_several_values(panel),
+        coincides=_mostly_coincides(
+            drawing, len({it.algorithm for it in table.results.variants.values()})
+        ),
+    )
 
 
 def _name_fault(panel: Panel) -> str:
@@ -146,12 +161,9 @@ def _prepare(table: AxisTable, panel: Panel, label: Label, guides: ListGuides | 
     return Drawing(panel, behind, _list_ends(panel, behind, label))
 
 
-def _list_notes(panels: Sequence[Panel]) -> Iterator[str]:
-    """Say which panels are left out, and what the marks of failed trials mean."""
-    if len(panels) > MAX_PANELS:
-        yield f"Shown: {MAX_PANELS} of {len(panels)} panels; report --where selects others."
-    for mark in list_failure_handles(panels[:MAX_PANELS]):
-        yield MARKS[str(mark.get_label())]
+def _explain_marks(panels: Sequence[Panel]) -> list[str]:
+    """Say what the marks of failed trials mean."""
+    return [MARKS[str(mark.get_label())] for mark in list_failure_handles(panels)]
 
 
 def _has_theorems(drawings: Iterable[Drawing]) -> bool:
@@ -162,10 +174,13 @@ def _has_several_values(panel: Panel) -> bool:
     return sum(len(list_trials(panel, point)) or 1 for point in panel.points) > 1
 
 
-def _mostly_coincides(drawing: Drawing) -> bool:
-    """Return whether a panel has only curves, of which over two thirds are the same."""
+def _mostly_coincides(drawing: Drawing, algorithms: int) -> bool:
+    """Return whether a panel has only curves, of which over two thirds are the same.
+
+    That includes a single curve, if the run has several `algorithms`.
+    """
     curves = drawing.panel.curves
-    if drawing.guides or len(curves) < 2:
+    if drawing.guides or algorithms < 2:
         return False
     alike = max(sum(_coincide(curve, other) for other in curves) for curve in curves)
     return 3 * alike > 2 * len(curves)
@@ -194,7 +209,8 @@ def _draw(heading: Heading, drawings: Sequence[Drawing], look: Look) -> ReportFi
     with mpl.rc_context(enlarge_fonts()):
         figure, boxes = make_panel_figure(*heading, faults, size, 2, margins)
         for axes, (panel, guides, ends), title in zip(boxes, drawings, titles, strict=True):
-            draw_panel(axes, panel, look, extents[panel.measure.name])
+            with mpl.rc_context(_unless_changed(SMALL_MARKERS if panel.has_lines else {})):
+                draw_panel(axes, panel, look, extents[panel.measure.name])
             _draw_guides(axes, panel, guides, look)
             axes.set_title(title)
             label_line_ends(axes, ends, look.styles)
@@ -204,8 +220,11 @@ def _draw(heading: Heading, drawings: Sequence[Drawing], look: Look) -> ReportFi
 
 def enlarge_fonts() -> Any:
     """Return the font sizes of these figures, unless a user has chosen others."""
-    names: Any = ("font.size", "axes.titlesize")
-    return {name: FONT_SIZE for name in names if mpl.rcParams[name] == FIGURE_STYLE[name]}
+    return _unless_changed(dict.fromkeys(("font.size", "axes.titlesize"), FONT_SIZE))
+
+
+def _unless_changed(style: Any) -> Any:
+    return {name: it for name, it in style.items() if mpl.rcParams[name] == FIGURE_STYLE[name]}
 
 
 def _split_by_topology(table: AxisTable, panel: Panel) -> list[Panel]:
@@ -246,18 +265,27 @@ def _measure(drawings: Sequence[Drawing]) -> tuple[Size, Margins, list[str]]:
     for panel, _, ends in drawings:
         if panel.has_lines:
             right = max(right, measure_labels(end.text for end in ends))
-            height = max(height, DATA_SIZE[1], LINE_HEIGHT * len(ends))
+            height = max(height, DATA_HEIGHT, LINE_HEIGHT * len(ends))
         else:
             rows = [label for label, _, _ in list_rows(panel)]
             left = max(left, measure_labels(rows))
             height = max(height, ROW_HEIGHT * len(rows))
-    titles = [drawing.panel.title for drawing in drawings]
+    titles = [_format_panel_title(drawing.panel) for drawing in drawings]
     return fit_panels(titles, MARGINS._replace(left=left, right=right), height)
+
+
+def _format_panel_title(panel: Panel) -> str:
+    """Add to a title what a reader would not expect of the values."""
+    remark = "until all know the leader" if panel.measure is LATENCY else panel.omission
+    return ", ".join(filter(None, [panel.title, remark]))
 
 
 def measure_labels(labels: Iterable[str]) -> float:
     """Return the inches that labels need beside a panel."""
-    return MARGINS.right + CHARACTER * max(map(len, labels))
+    font = FontProperties(size=FONT_SIZE)
+    measure = text_to_path.get_text_width_height_descent
+    points = max(measure(escape_controls(label), font, ismath=False)[0] for label in labels)
+    return MARGINS.right + points / POINTS
 
 
 def fit_panels(
@@ -265,9 +293,9 @@ def fit_panels(
 ) -> tuple[Size, Margins, list[str]]:
     """Return the size of panels with `height` inches of data, their margins and wrapped titles."""
     beside = margins.left + margins.right
-    width = max(MIN_WIDTH, min(beside + DATA_SIZE[0], PHONE_WIDTH), beside + MIN_DATA_WIDTH)
-    room = int((width - margins.left) / CHARACTER)
-    wrapped = [wrap_text(title, room) for title in titles]
+    width = max(PHONE_WIDTH, beside + MIN_DATA_WIDTH)
+    room = int(width / CHARACTER)
+    wrapped = [wrap_text(capitalize_title(title), room) for title in titles]
     above = margins.above + LINE_HEIGHT * max(title.count("\n") for title in wrapped)
     return (width, margins.below + height + above), margins._replace(above=above), wrapped
 

@@ -30,13 +30,15 @@ from bench.report.table.by_axis import Curve, Panel, Point
 from bench.report.table.captions import label_measure
 from bench.trace.figure_style_and_save import GREY
 
-SEE_THROUGH = (0, (3, 3))  # a line that lies on another one
 FAILED_HEIGHT = 0.96  # of the crosses for cells without a value, as a fraction of the axes
 MAX_SHIFT = 16  # points between the first and the last of curves that stand side by side
 # The ratio of the largest to the smallest value from which a scale is logarithmic
 LOG_BESIDE_LOG = 3
+LOG_FOR_TIMES = 10  # which often do not grow with the size
 LOG_BESIDE_LINEAR = 30
-MAX_DOTS = 100  # trials in a row; more would only make the file larger
+MAX_DOTS = 200  # trials in a row; more would only make the file larger
+MANY_DOTS = f"Of more than {MAX_DOTS} trials, the dots are evenly spaced ranks."
+MIN_HOLLOW_SIZE = 5  # points; a smaller marker would look filled
 GOLDEN_RATIO = (1 + 5**0.5) / 2
 HOLLOW = "some trials failed"
 CROSS = "most trials failed"
@@ -47,7 +49,7 @@ class Look(NamedTuple):
     """How the panels of one figure are drawn."""
 
     styles: Mapping[str, Style]  # by the name of a curve
-    is_on_page: bool = False  # then marks have tooltips, and a line is solid unless it hides one
+    is_on_page: bool = False  # then marks have tooltips, and all lines are solid
     is_shifted: bool = False  # whether curves stand side by side, so that equal ones stay visible
     is_guest: bool = False  # whether the axes are a user's, who may draw more into them
 
@@ -85,12 +87,20 @@ def draw_panel(axes: Axes, panel: Panel, look: Look, further: Sequence[float] = 
     if measure in free:
         _scale_measure(axes, panel, extents, headroom)
     if not measure.get_label_text():
-        measure.set_label_text(label_measure(panel.measure, panel.statistic))
+        measure.set_label_text(_label_axis(panel, look, measure.get_scale()))
     if panel.has_lines and not option.get_label_text():
         option.set_label_text(panel.x.label)
     if look.is_guest:
         autoscale(option, places, option in free)
         autoscale(measure, extents, measure in free)
+
+
+def _label_axis(panel: Panel, look: Look, scale: str) -> str:
+    """Name the measure, and what it leaves out. On the page, the panel's title says the latter."""
+    label = label_measure(panel.measure, panel.statistic)
+    if look.is_on_page:
+        return label if scale == "linear" else f"{label}, log scale"
+    return f"{label},\n{panel.omission}" if panel.omission else label
 
 
 def _scale_measure(axes: Axes, panel: Panel, extents: Sequence[float], headroom: float) -> None:
@@ -99,6 +109,8 @@ def _scale_measure(axes: Axes, panel: Panel, extents: Sequence[float], headroom:
         set_percent_scale(axes, which, headroom)
     else:
         ratio = LOG_BESIDE_LINEAR if axes.get_xscale() == "linear" else LOG_BESIDE_LOG
+        if panel.measure.is_time:
+            ratio = max(ratio, LOG_FOR_TIMES)
         set_measure_scale(axes, which, extents, ratio, headroom)
 
 
@@ -158,6 +170,8 @@ def list_failure_handles(panels: Sequence[Panel]) -> list[Line2D]:
 
 
 def _draw_lines(axes: Axes, panel: Panel, look: Look) -> None:
+    if look.is_on_page:
+        axes.grid(axis="x", visible=False)
     count = len(panel.curves)
     step = min(mpl.rcParams["lines.markersize"] / 2, MAX_SHIFT / count) / POINTS
     # Fractions mostly coincide, at 0 and 100%
@@ -165,13 +179,13 @@ def _draw_lines(axes: Axes, panel: Panel, look: Look) -> None:
     for place, curve in enumerate(panel.curves):
         style = look.styles[curve.name]
         if look.is_on_page:
-            style = style._replace(line=_choose_line(curve, panel.curves[:place]))
+            style = style._replace(line="solid")
         # Only the picture shifts: the data of a line stay those of the table
         inches = step * (place - (count - 1) / 2)
         shift = ScaledTranslation(inches, 0, axes.figure.dpi_scale_trans)
         if curve.is_level:
             curve = curve._replace(points=[curve.points[0]._replace(x=x) for x in panel.x_values])
-            style = style._replace(marker="", line=SEE_THROUGH)
+            style = style._replace(marker="")
         _draw_curve(axes, curve, style, axes.transData + shift if is_shifted else axes.transData)
         if failed := [point.x for point in curve.points if is_crossed(point)]:
             top = axes.get_xaxis_transform() + shift
@@ -181,16 +195,6 @@ def _draw_lines(axes: Axes, panel: Panel, look: Look) -> None:
             values = [_scale(point)[0] for point in curve.points]
             texts = [_describe(panel, curve, point) for point in curve.points]
             add_tooltips(axes, across, values, texts, curve.name)
-
-
-def _choose_line(curve: Curve, below: Sequence[Curve]) -> Any:
-    """Return a dashed line for a curve that hides another."""
-    values = {point.x: point.cell.value for point in curve.points}
-    for other in below:
-        pairs = [(values.get(point.x, math.nan), point.cell.value) for point in other.points]
-        if sum(math.isclose(*pair, rel_tol=0.1) for pair in pairs) > len(values) / 2:
-            return SEE_THROUGH
-    return "solid"
 
 
 def _draw_curve(axes: Axes, curve: Curve, style: Style, transform: Any) -> None:
@@ -204,6 +208,7 @@ def _draw_curve(axes: Axes, curve: Curve, style: Style, transform: Any) -> None:
     is_hollow = np.array([*map(_is_hollow, curve.points)])
     if is_hollow.any():
         hollow: Any = {"linestyle": "none", "markerfacecolor": axes.get_facecolor()}
+        hollow["markersize"] = max(MIN_HOLLOW_SIZE, mpl.rcParams["lines.markersize"])
         axes.plot(x[is_hollow], values[is_hollow], marker=style.marker or "o", **hollow, **ink)
 
 
@@ -282,8 +287,7 @@ def _draw_dots(axes: Axes, panel: Panel, look: Look) -> list[float]:
             edge = axes.get_yaxis_transform()
             axes.text(1, row, cell.text, transform=edge, ha="right", va="center")
         else:
-            weight = "bold" if cell.is_best else "normal"
-            axes.annotate(cell.text, (np.fmax(value, high), row), weight=weight, **beside)
+            axes.annotate(cell.text, (np.fmax(value, high), row), **beside)
         axes.hlines(row, low, high, **ink)
         axes.plot([value], [row], label=label, clip_on=False, **dot, **ink)
         if look.is_on_page:

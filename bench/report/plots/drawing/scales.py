@@ -76,7 +76,7 @@ def set_measure_scale(
     if min(known, default=0) < 0:  # as a user's measure may be
         _set_limits(axes, which, (min(known), max([0, *known])), headroom)
     elif most / least <= max_linear_ratio:
-        ruler.set_major_locator(MaxNLocator(5 if which == "y" else 4, steps=[1, 2, 5, 10]))
+        ruler.set_major_locator(MaxNLocator(5, steps=[1, 2, 4, 5, 10]))
         axes.set(**{f"{which}lim": (0, most * (1 + headroom))})
     elif 0 in known:
         powers = range(round(math.log10(least)), math.ceil(math.log10(most)) + 1)

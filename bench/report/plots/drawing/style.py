@@ -8,7 +8,6 @@ An algorithm has the same colour, marker and line in every figure. The colours a
 of Okabe and Ito and of Tol, so that colour-blind readers can tell any two apart.
 """
 
-import math
 import re
 import zlib
 from collections.abc import Callable, Iterable, Iterator
@@ -18,8 +17,9 @@ from functools import wraps
 from typing import Any, NamedTuple
 
 import matplotlib as mpl
+import numpy as np
 from matplotlib.artist import Artist
-from matplotlib.colors import to_rgb
+from matplotlib.colors import to_hex, to_rgb
 from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 
@@ -27,9 +27,25 @@ from algorithms import ALGORITHMS
 from bench.report.data.measures import Measure
 from bench.report.data.results import Results
 from bench.report.table.outcomes import Outcome
-from bench.trace.figure_style_and_save import FIGURE_STYLE
+from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY
 from bench.trial.resolve import is_users_code
 
+# Light axes, so that only the data is dark
+REPORT_STYLE: Any = FIGURE_STYLE | {
+    "axes.spines.left": False,
+    "axes.spines.bottom": False,
+    "axes.titleweight": "normal",
+    "axes.titlecolor": GREY,
+    "axes.titlepad": 9,
+    "axes.labelcolor": GREY,
+    "xtick.color": GREY,
+    "ytick.color": GREY,
+    "xtick.major.size": 0,
+    "ytick.major.size": 0,
+    "xtick.major.pad": 5,
+    "ytick.major.pad": 5,
+}
+MAX_LUMINANCE = 0.22  # above this, a thin line or a text is hard to see on white
 COLOURS = (
     "#0072B2",
     "#E69F00",
@@ -48,23 +64,6 @@ COLOURS = (
 USER_COLOURS = ("#F0047F", "#7F3FFF", "#B4004E")
 MARKERS = ("o", "s", "^", "D", "v", "p", "<", ">", "d", "h", "*", "P")
 OTHER_MARKERS = ("X", "8", "H")  # of algorithms that are not in the catalogue
-SIGNS = {  # the markers as characters
-    "o": "●",
-    "s": "■",
-    "^": "▲",
-    "D": "◆",
-    "v": "▼",
-    "p": "⬟",
-    "<": "◀",
-    ">": "▶",
-    "d": "♦",
-    "h": "⬢",
-    "*": "★",
-    "P": "✚",
-    "X": "✖",
-    "8": "⯃",
-    "H": "⬣",
-}
 # One for each lap round the colours
 LINE_STYLES: tuple[Any, ...] = (
     "solid",
@@ -73,7 +72,6 @@ LINE_STYLES: tuple[Any, ...] = (
 )
 DASHED = (0, (4, 3))
 ON_OUTCOME = "#17191c"  # the colour of text
-# No outcome is red: that is the colour of a violated property
 OUTCOME_COLOURS = {
     Outcome.SPLIT_BRAIN: "#C3ACEE",
     Outcome.NO_LEADER: "#D5D9E2",
@@ -82,27 +80,12 @@ OUTCOME_COLOURS = {
     Outcome.NOT_TESTED: "#F3F4F6",
     Outcome.ONE_LEADER: "#DFF1E5",
 }
-SPLIT_BRAIN_SHADES = (  # the seconds below which a shade holds, its label, and its colour
-    (0.01, "under 10 ms", "#F1EBFC"),
-    (0.1, "under 100 ms", "#DDCFF6"),
-    (1.0, "under 1 s", OUTCOME_COLOURS[Outcome.SPLIT_BRAIN]),
-    (math.inf, "1 s or more", "#A283E0"),
-)
 PHASE_STYLES = {  # colour and hatch
     "detect": ("#BBBBBB", None),
     "elect": ("#444444", None),
     "agree": ("#56B4E9", None),
     "quiet": ("#FFFFFF", "////"),
 }
-
-
-def outcome_colour(outcome: Outcome, overlap_s: float = math.nan) -> str:
-    """Return the colour of an outcome. Split brain is darker the longer it lasted."""
-    if outcome is Outcome.SPLIT_BRAIN:
-        for limit, _, colour in SPLIT_BRAIN_SHADES:
-            if overlap_s < limit:
-                return colour
-    return OUTCOME_COLOURS[outcome]
 
 
 # -- algorithms ----------------------------------------------------------------------------------
@@ -204,6 +187,16 @@ def algorithm_handles(results: Results) -> list[Artist]:
     return handles
 
 
+def darken(colour: str) -> str:
+    """Darken a colour enough for a thin line, also in greyscale."""
+    parts = np.array(to_rgb(colour))
+    light = float(parts**2.2 @ (0.2126, 0.7152, 0.0722))
+    if light > MAX_LUMINANCE:
+        parts *= (MAX_LUMINANCE / light) ** (1 / 2.2)
+    red, green, blue = parts.tolist()
+    return to_hex((red, green, blue))
+
+
 def tint(colour: str, strength: float) -> tuple[float, float, float]:
     """Mix `colour` with white; strength 1 leaves it unchanged."""
     red, green, blue = (1 - strength * (1 - part) for part in to_rgb(colour))
@@ -262,7 +255,7 @@ def in_report_style(plot: Plot) -> Plot:
         token = _drawn.set(results.variants)
         try:
             changed = _overrides.get() or {}
-            with mpl.rc_context(FIGURE_STYLE | changed):
+            with mpl.rc_context(REPORT_STYLE | changed):
                 figure = plot(results)
                 # Fixed margins suit only the report's own sizes of text
                 if any(re.search("(font|label|title).?size", name) for name in changed):

@@ -1,0 +1,102 @@
+"""Collect the tables in the folds of the page."""
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from bench.report.data.figure_subsets import (
+    drop_simulated,
+    select_other_simulated,
+    select_simulated_loss,
+)
+from bench.report.data.results import Results
+from bench.report.table.axis_summary import list_size_grids, summarise_sweep
+from bench.report.table.condition_phrases import Phrases, list_conditions
+from bench.report.table.details import make_detail_grid
+from bench.report.table.entries import explain_outcomes
+from bench.report.table.grids import Grid
+from bench.report.table.overview import Overview, make_overview
+from bench.report.table.patterns import make_pattern_grid
+from bench.report.table.sections import Section
+from bench.report.table.sheets import Sheet, default_sheet, list_sheets
+from bench.report.table.warnings import describe_failures
+
+
+class FoldedTables(NamedTuple):
+    """The tables and notes of the three folds, in their order."""
+
+    faults: list[Grid]
+    fault_notes: list[str]
+    growth: list[Grid]
+    simulation: Overview | None  # of the simulated trials beside measured ones
+    simulated: list[Grid]
+    simulated_notes: list[str]
+    conditions: Phrases
+    bare_pipes: list[Grid]
+
+
+def collect_folded_tables(results: Results) -> FoldedTables:
+    """Tabulate what the open page leaves out."""
+    book = results.textbook
+    sheets = list_sheets(book.main)
+    details = list(_list_details(book.main))
+    faults = [grid for section, grid in details if not section.conditions.is_first]
+    for section, grid in _list_details(select_simulated_loss(book)):
+        if section.conditions.spec.loss:
+            faults.append(grid._replace(title=f"{grid.title}, simulated"))
+    fault_notes = explain_outcomes(faults)
+    if failures := describe_failures(book):
+        fault_notes.append(f"{failures}.")
+
+    growth = list(summarise_sweep(results).grids)
+    if sheets and not growth:
+        growth = list_size_grids(default_sheet(sheets))
+    growth += [grid for section, grid in details if section.conditions.is_first]
+
+    simulation = make_overview(_select_simulation(book))
+    simulated = []
+    simulated_notes = []
+    if simulation:
+        grids = [simulation.grid, make_pattern_grid(simulation)]
+        simulated = [grid for grid in grids if grid and grid.columns]
+        simulated_notes = [*simulation.notes, *explain_outcomes(simulated)]
+    return FoldedTables(
+        faults=faults,
+        fault_notes=fault_notes,
+        growth=growth,
+        simulation=simulation,
+        simulated=simulated,
+        simulated_notes=simulated_notes,
+        conditions=_list_conditions(book.main, sheets),
+        bare_pipes=[grid for _, grid in _list_details(book.bare_pipes)],
+    )
+
+
+def _list_details(results: Results) -> Iterator[tuple[Section, Grid]]:
+    """Yield a table for each fault: at the size of the overview, or else at its largest one."""
+    sheets = list_sheets(results)
+    seen = set()
+    for sheet in [default_sheet(sheets), *reversed(sheets)] if sheets else []:
+        for section in sheet.sections:
+            if section.conditions not in seen:
+                seen.add(section.conditions)
+                yield section, make_detail_grid(sheet, section)
+
+
+def _select_simulation(book: Results) -> Results:
+    """Return the simulated trials that no other part of the page shows."""
+    others = select_other_simulated(book)
+    # Without its lossy trials, a sweep is no more than their control
+    if others.trials.index.isin(select_simulated_loss(book).trials.index).all():
+        return drop_simulated(book, book.simulation.trials)
+    return others
+
+
+def _list_conditions(main: Results, sheets: list[Sheet]) -> Phrases:
+    """List the conditions of the trials, and what each algorithm assumes."""
+    if not sheets:
+        return {}
+    conditions = list_conditions(main, [section for sheet in sheets for section in sheet.sections])
+    needs = {sheets[0].label(name): sheets[0].list_needs(name) for name in main.algorithms}
+    if phrases := [f"{label} needs {', '.join(own)}" for label, own in needs.items() if own]:
+        conditions["Assumptions"] = "; ".join(phrases)
+    return conditions

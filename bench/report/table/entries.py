@@ -1,0 +1,87 @@
+"""Format the cells of a section as the entries of a table, with one value in each."""
+
+from collections.abc import Iterable, Mapping, Sequence
+
+from bench.report.data.measures import MESSAGES, Measure
+from bench.report.table.baseline import Baseline
+from bench.report.table.cells import Cell
+from bench.report.table.grids import Entry, Grid, GridColumn, Tone
+from bench.report.table.outcomes import MEANINGS, Outcome
+from bench.report.table.sections import Section
+from bench.trial.format_names_and_units import format_trial_counts
+
+Entries = dict[str, Entry]  # a column, by algorithm
+NOT_RUN = Entry("not run", Tone.NOTE)
+
+
+def list_values(section: Section, measure: Measure, baseline: Baseline) -> Entries:
+    """Return the median of each algorithm, and below it that of an older run."""
+    entries = {}
+    for name, cell in section.columns[measure].items():
+        before = _format_before(baseline.compare(section, measure, name))
+        entries[name] = Entry(_format_value(cell), Tone.PLAIN, before, _format_tooltip(cell))
+    return entries
+
+
+def list_suspicions(section: Section) -> Entries:
+    """Return what the failure detector sent besides heartbeats; no entries if it sent nothing."""
+    cells = section.columns[MESSAGES]
+    if not any(cell.omitted for cell in cells.values()):
+        return {}
+    return {
+        name: Entry(cell.format_value(cell.omitted) if cell.has_value else "—")
+        for name, cell in cells.items()
+    }
+
+
+def list_outcomes(section: Section, baseline: Baseline) -> Entries:
+    """Return what happened to each algorithm, and in how many trials."""
+    entries = {}
+    for name, ending in section.endings.items():
+        lines = [f"{it} in {count:,} of {ending.trials:,}" for it, count in ending.counts.items()]
+        if ending.is_uneventful or not ending.is_tested:
+            lines = [ending.outcome.value]
+        lines.append(_format_before(baseline.compare_outcome(section, name)))
+        first, *others = filter(None, lines)
+        tone = Tone.FAILURE if ending.outcome.is_failure else Tone.PLAIN
+        if ending.is_uneventful:
+            tone = Tone.NOTE
+        entries[name] = Entry(first, tone, "\n".join(others), ", ".join(ending.details))
+    return entries
+
+
+def fill_columns(
+    group: str, columns: Mapping[str, Entries], names: Sequence[str]
+) -> list[GridColumn]:
+    """Return the columns that have entries, under one heading and with a row for each name."""
+    return [
+        GridColumn(group, head, [entries.get(name, NOT_RUN) for name in names])
+        for head, entries in columns.items()
+        if entries
+    ]
+
+
+def explain_outcomes(grids: Iterable[Grid]) -> list[str]:
+    """Say what each outcome in some tables means."""
+    entries = [entry for grid in grids for column in grid.columns for entry in column.entries]
+    text = " ".join(f"{entry.text} {entry.second}" for entry in entries)
+    seen = [it for it in Outcome if it.value in text and it is not Outcome.ONE_LEADER]
+    return [f"{outcome.value.capitalize()}: {MEANINGS[outcome]}." for outcome in seen]
+
+
+def _format_value(cell: Cell) -> str:
+    if not cell.has_value:
+        return "—"
+    return cell.quantity if cell.measure.is_time else cell.text
+
+
+def _format_before(text: str | None) -> str:
+    return f"was {text}" if text else ""
+
+
+def _format_tooltip(cell: Cell) -> str:
+    if not cell.has_value:
+        return ""
+    interval = cell.interval and f"95% interval {cell.interval}"
+    parts = [f"median of {format_trial_counts([cell.trials])}", interval, cell.explanation]
+    return "; ".join(filter(None, parts))
