@@ -31,7 +31,7 @@ from bench.report.systems.advice import answer_service
 from bench.report.systems.failover_matrix import MAX_WATCHED, Matrix, list_matrices
 from bench.report.systems.failover_race import BUTTONS
 from bench.report.systems.race_svg import format_race
-from bench.report.table.axis_summary import summarise_sweep
+from bench.report.table.axis_summary import AxisSummary, summarise_sweep
 from bench.report.table.caveats import suggest_profile
 from bench.report.table.entries import explain_outcomes
 from bench.report.table.findings import list_findings
@@ -82,6 +82,9 @@ def _view_open_part(results: Results) -> dict[str, Any]:
     sweep = summarise_sweep(results, is_brief=True)
     # The tables of a sweep replace the overview, but do not show an older run
     overview = None if sweep.is_complete and results.before is None else make_overview(book)
+    headline = overview.headline if overview else sweep.headline
+    if overview:  # which has the same numbers; a fold has the sweep's tables
+        sweep = AxisSummary()
     tables = [overview.grid] if overview and overview.groups else []
     patterns = [grid] if overview and (grid := make_pattern_grid(overview)) else []
     notes = [*sweep.notes, *(overview.notes if overview else ())]
@@ -90,7 +93,7 @@ def _view_open_part(results: Results) -> dict[str, Any]:
     if not has_systems:
         notes += suggest_profile(results)
     return {
-        "headline": overview.headline if overview else sweep.headline,
+        "headline": headline,
         # The findings say which algorithms failed
         "warnings": list(list_warnings(results, counts_failures=has_systems)),
         "findings": list_findings(book),

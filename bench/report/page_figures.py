@@ -26,6 +26,7 @@ class Place(StrEnum):
 
 
 OPEN_PLACES = (Place.TOP, Place.OPENING, Place.DOWNTIME)
+MAX_TOP_PANELS = 4  # more would push the table far down
 # Any other figure is at `Place.OPENING`, or if it is folded at `Place.GROWTH`
 PLACES = {
     "by_parameter": Place.TOP,
@@ -79,6 +80,8 @@ def _place_panels(figure: RenderedFigure, book: Results) -> Iterator[tuple[int, 
     if figure.is_simulation:
         usual = Place.SIMULATION
     for number, panel in enumerate(figure.panels):
+        if usual is Place.TOP and number >= MAX_TOP_PANELS:
+            usual = Place.GROWTH
         if not figure.infos:
             yield number, usual
             continue

@@ -8,7 +8,9 @@ from bench.report.data.results import Results
 from bench.report.table.by_axis import AxisTable
 from bench.report.table.captions import describe_caveats, describe_omissions
 from bench.report.table.condition_phrases import format_headline
+from bench.report.table.entries import TERMS
 from bench.report.table.grids import Entry, Grid, GridColumn, make_axis_grid
+from bench.report.table.ideas import describe_idea, explain_options
 from bench.report.table.questions import count_successes, list_size_tables, list_sweep_tables
 from bench.report.table.sheets import Sheet
 from bench.trial.format_names_and_units import format_count, format_range
@@ -48,7 +50,22 @@ def summarise_sweep(results: Results, is_brief: bool = False) -> AxisSummary:
     cells = {point.key for panel in shown.panels for point in panel.points}
     is_complete = cells == shown.coordinates.cells.keys() and not results.trials["real"].any()
     grids = [make_axis_grid(shown, panel, has_intervals=not is_brief) for panel in shown.panels]
+    if is_complete:  # then there is no overview to introduce the algorithms and the measure
+        grids[0] = grids[0]._replace(ideas=_list_ideas(shown))
+        terms = [TERMS.get(shown.panels[0].measure.key), explain_options(grids[0].ideas.values())]
+        notes = [*filter(None, terms), *notes]
     return AxisSummary(shown, grids, notes, is_complete)
+
+
+def _list_ideas(table: AxisTable) -> dict[str, str]:
+    """Return the idea of each curve by its label, unless the axis changes it."""
+    ideas = {}
+    for curve in table.panels[0].curves:
+        variants = [table.results.variant(point.key.algorithm) for point in curve.points]
+        idea, *others = set(map(describe_idea, variants))
+        if idea and not others:
+            ideas[curve.label] = idea
+    return ideas
 
 
 def _lead_with_answer(tables: Sequence[AxisTable]) -> list[AxisTable]:

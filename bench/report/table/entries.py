@@ -12,6 +12,18 @@ from bench.trial.format_names_and_units import format_trial_counts
 
 Entries = dict[str, Entry]  # a column, by algorithm
 NOT_RUN = Entry("not run", Tone.NOTE)
+# What the headings of columns mean
+TERMS = {
+    "time": "Time: from the start until a majority follows a leader.",
+    "latency": "Latency: from the start of an election until all nodes know the leader.",
+    "downtime": "Downtime: the time without a leader that a majority follows.",
+    "failover": "Failover: from the fault until another node leads.",
+    "detector messages": "Detector messages tell the nodes of the crash; heartbeats do not count.",
+    "failed (simulated)": "Failed: trials with two leaders, or with none that all nodes follow.",
+    "succeeded": "Succeeded: all nodes agreed on one leader, and there was no split brain.",
+    "split_brain": f"Split brain: {MEANINGS[Outcome.SPLIT_BRAIN]}.",
+    "spurious_elections": "Spurious elections: those that began while the leader was alive.",
+}
 
 
 def list_values(section: Section, measure: Measure, baseline: Baseline) -> Entries:

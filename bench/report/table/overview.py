@@ -16,6 +16,7 @@ from bench.report.table.baseline import Baseline
 from bench.report.table.caveats import list_caveats, list_omissions, name_those
 from bench.report.table.condition_phrases import describe_overlays, format_headline
 from bench.report.table.entries import (
+    TERMS,
     Entries,
     fill_columns,
     list_outcomes,
@@ -28,16 +29,6 @@ from bench.report.table.outcomes import mark_two_leaders
 from bench.report.table.sections import Section
 from bench.report.table.sheets import Sheet, default_sheet, list_sheets
 from bench.trial.format_names_and_units import capitalize_title, name_some
-
-# What the headings of columns mean
-NOTES = {
-    "time": "Time: from the start until a majority follows a leader.",
-    "latency": "Latency: from the start of an election until all nodes know the leader.",
-    "downtime": "Downtime: the time without a leader that a majority follows.",
-    "failover": "Failover: from the fault until another node leads.",
-    "detector messages": "Detector messages tell the nodes of the crash; heartbeats do not count.",
-    "failed (simulated)": "Failed: trials with two leaders, or with none that all nodes follow.",
-}
 
 
 class Group(NamedTuple):
@@ -81,7 +72,7 @@ class Overview(NamedTuple):
         heads = [column.head for column in grid.columns]
         if self.sheet.patterns:
             heads.append(self.sheet.time.name.lower())
-        notes = [NOTES.get(head) for head in dict.fromkeys(heads)]
+        notes = [TERMS.get(head) for head in dict.fromkeys(heads)]
         if grid.columns:
             notes.append(explain_options(grid.ideas.values()))
         return list(filter(None, [*notes, *self._list_caveats()]))

@@ -54,11 +54,12 @@ from bench.trial.network.topology import shorten
 # Two panels fill a page, and on a phone one still has letters of 10 px
 FONT_SIZE = 10.3
 SMALL_MARKERS = {"lines.markersize": 3}
-DATA_HEIGHT = 2.7  # inches, like the next six
+DATA_HEIGHT = 2.7  # inches, like the next seven
 MARGINS = Margins(left=0.77, below=0.5, right=0.22, above=0.34)  # without the labels of lines
 PHONE_WIDTH = 5.27  # beyond it, letters would shrink, so long labels first take room from the data
 MIN_DATA_WIDTH = 2.2
 CHARACTER = 0.083
+TITLE_CHARACTER = 0.076
 LINE_HEIGHT = 0.19
 ROW_HEIGHT = 0.3  # of a dot plot
 MAX_LINES = 8  # of a panel; more are split by topology
@@ -232,6 +233,7 @@ def _split_by_topology(table: AxisTable, panel: Panel) -> list[Panel]:
         return [panel]
     trials = table.results.trials
     topologies = own_topologies(trials).groupby(trials["algorithm"]).first().map(shorten)
+    topologies = topologies.replace("complete", "complete graph")
     groups = defaultdict[str, list[Curve]](list)
     for curve in panel.curves:
         groups[topologies[curve.points[0].key.algorithm]].append(curve)
@@ -294,7 +296,7 @@ def fit_panels(
     """Return the size of panels with `height` inches of data, their margins and wrapped titles."""
     beside = margins.left + margins.right
     width = max(PHONE_WIDTH, beside + MIN_DATA_WIDTH)
-    room = int(width / CHARACTER)
+    room = int(width / TITLE_CHARACTER)
     wrapped = [wrap_text(capitalize_title(title), room) for title in titles]
     above = margins.above + LINE_HEIGHT * max(title.count("\n") for title in wrapped)
     return (width, margins.below + height + above), margins._replace(above=above), wrapped
