@@ -6,10 +6,10 @@ A formula that is found gives every count, but nothing proves it for other sizes
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from fractions import Fraction
 from itertools import combinations
-from math import lcm, log, log2, prod, sqrt
+from math import inf, lcm, log, log2, prod, sqrt
 from typing import NamedTuple
 
-from bench._support.stats import FittedLine, fit_line
+from bench._support.stats import FittedLine, fit_line, student_t_critical
 
 Counts = Mapping[int, float]  # by the number of live nodes
 
@@ -18,16 +18,33 @@ FOUND = "found"
 CANNOT_TELL = "sizes cannot tell"
 
 
-def describe_counts(counts: Counts, *, are_exact: bool = True) -> str:
-    """Return a text such as `found n² − n` or `near n log n`, or else `CANNOT_TELL`.
+class Spread(NamedTuple):
+    """How the trials of one size vary."""
 
-    Averages of counts that vary are not exact: they match a formula only by chance.
+    deviation: float  # the standard deviation of one trial's count
+    trials: int
+
+
+Spreads = Mapping[int, Spread]  # by size, like the counts
+
+
+def describe_counts(counts: Counts, spreads: Spreads | None = None) -> str:
+    """Return a text such as `found n² − n` or `near n log n`, or else an empty string.
+
+    Without `spreads`, each count is the only one possible. With them, it is a mean of trials.
     """
-    if are_exact and (formula := find_formula(counts)):
+    if (spreads is None or _may_be_exact(spreads)) and (formula := find_formula(counts)):
         return f"{FOUND} {formula}"
-    if nearest := find_class(counts):
-        return f"near {nearest}"
-    return CANNOT_TELL
+    nearest = find_class(counts, spreads)
+    return f"near {nearest}" if nearest else ""
+
+
+def _may_be_exact(spreads: Spreads) -> bool:
+    """Return whether trials agree. Means of counts that vary match a formula only by chance."""
+    if any(it.deviation for it in spreads.values()):
+        return False
+    # One trial for each size does not show whether counts vary, so it takes a further size
+    return len(spreads) > MIN_SIZES or all(it.trials > 1 for it in spreads.values())
 
 
 # -- exact formulas ------------------------------------------------------------------------------
@@ -196,10 +213,14 @@ MIN_SPAN = 4  # the ratio of the largest size of a fit to the smallest
 MIN_SLOPE_ERROR = 0.01  # three points may lie on a line by chance
 MAX_STRAIGHT_BEND = 0.005  # n log n bends by 0.01 between 65,536 and 262,144 nodes
 MAX_SLOPE_DISTANCE = 0.25  # from a class, including the error
+MAX_DEGREES = 100  # of freedom; more hardly change Student's t, and take longer
 
 
-def find_class(counts: Counts) -> str | None:
-    """Return the class nearest to the growth at the largest sizes, unless another is as near."""
+def find_class(counts: Counts, spreads: Spreads | None = None) -> str | None:
+    """Return the class nearest to the growth at the largest sizes, unless another is as near.
+
+    If the counts are means of trials, it must be nearer by more than their `spreads` explain.
+    """
     sizes = _choose_largest([n for n in counts if n > 1 and counts[n] > 0])
     if sizes is None:
         return None
@@ -209,24 +230,44 @@ def find_class(counts: Counts) -> str | None:
         slopes = [_fit_power(sizes, member).slope for member in members]
         distances[name] = max(0, min(slopes) - line.slope, line.slope - max(slopes))
     nearest, second, *_ = sorted(distances, key=distances.__getitem__)
-    if _is_straight(counts, CLASSES[nearest]):
+    sampling_margin = 0.0 if spreads is None else _measure_margin(sizes, counts, spreads)
+    if _is_straight(counts, CLASSES[nearest], sampling_margin):
         return "n"
+    if nearest != "n" and _is_straight(counts, CLASSES[nearest], margin=0):
+        return None  # the counts may be straight by chance
     error = min(_measure_noise(sizes, counts, member) for member in CLASSES[nearest])
-    margin = 2 * max(error, MIN_SLOPE_ERROR)
+    margin = max(2 * error, 2 * MIN_SLOPE_ERROR, sampling_margin)
     is_clear = distances[nearest] + margin < min(distances[second], MAX_SLOPE_DISTANCE)
     return nearest if is_clear else None
 
 
-def _is_straight(counts: Counts, members: Sequence[Callable[[int], float]]) -> bool:
+def _measure_margin(sizes: Sequence[int], counts: Counts, spreads: Spreads) -> float:
+    """Return half the 95% interval of the slope on log scales, from the spread within the sizes.
+
+    It is infinite for single trials, which do not show how much counts vary.
+    """
+    degrees = sum(spreads[n].trials - 1 for n in sizes)
+    if not degrees:
+        return inf
+    # A few trials of one size may agree by chance, so the sizes pool their relative variance
+    squares = sum((spreads[n].trials - 1) * (spreads[n].deviation / counts[n]) ** 2 for n in sizes)
+    centre = sum(map(log, sizes)) / len(sizes)
+    weights = {n: (log(n) - centre) ** 2 for n in sizes}
+    leverage = sum(weights[n] / spreads[n].trials for n in sizes) / sum(weights.values()) ** 2
+    return student_t_critical(min(degrees, MAX_DEGREES)) * sqrt(leverage * squares / degrees)
+
+
+def _is_straight(counts: Counts, members: Sequence[Callable[[int], float]], margin: float) -> bool:
     """Return whether counts rise along a straight line, more closely than the `members` do.
 
     On log scales, a line with a large constant term has the slope of another class.
+    Sampling moves the bend about as far as that slope, so the slope's `margin` counts against it.
     """
     sizes = sorted(n for n in counts if n >= MIN_REGULAR_NODES)
     if len(sizes) < MIN_SIZES or counts[sizes[-1]] <= counts[sizes[0]]:
         return False
     curved = min(_measure_bend(sizes, member) for member in members)
-    return _measure_bend(sizes, counts.__getitem__) < max(curved / 2, MAX_STRAIGHT_BEND)
+    return _measure_bend(sizes, counts.__getitem__) + margin < max(curved / 2, MAX_STRAIGHT_BEND)
 
 
 def _measure_bend(sizes: Sequence[int], count: Callable[[int], float]) -> float:

@@ -6,7 +6,7 @@ from typing import NamedTuple
 from rich.table import Column, Table
 
 from algorithms.model import Periodic
-from bench._support.formula_finder import MIN_REGULAR_NODES, find_class, find_formula
+from bench._support.formula_finder import MIN_REGULAR_NODES, Spread, find_class, find_formula
 from bench._support.text_files import escape_controls
 from bench._support.text_tables import make_table
 from bench.regress.baseline import TABLE_MARK, Entry, algorithm_label, count_entry
@@ -15,7 +15,13 @@ from bench.regress.exact_checks import COUNTED_PERIODS, HEARTBEATS_CASE
 from bench.regress.oracle.theorem_check import sends_only_heartbeats
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.grid import SERIES_SIZES
-from bench.regress.sampled.mean_comparison import CountSample, Mean, format_fraction, sum_means
+from bench.regress.sampled.mean_comparison import (
+    CountSample,
+    Mean,
+    format_fraction,
+    sum_means,
+    sum_spreads,
+)
 from bench.regress.sampled.payload import PAYLOAD
 from bench.regress.worst_cases import WORST_FOUND
 from bench.trial.scenario import find_algorithm
@@ -142,10 +148,13 @@ def make_row(algorithm: str, election: str, cases: Sequence[CaseResult]) -> Row 
     row = make_case_row(shown, election)
     if row.measure != Measure.MESSAGES:
         return row
+    sampled = cases if has_class else []
+    formula_before = fit(before, {it.n: it.sample_before for it in sampled})
+    formula_now = fit(now, {it.n: it.entry or it.sample for it in sampled})
     # The count of a stopped election is only a lower bound
-    is_complete = not any(case.is_stopped for case in cases)
-    formula = fit(now, has_class) if is_complete else ""
-    return row._replace(formula_before=fit(before, has_class), formula_now=formula)
+    if any(case.is_stopped for case in cases):
+        formula_now = ""
+    return row._replace(formula_before=formula_before, formula_now=formula_now)
 
 
 def make_case_row(case: CaseResult, election: str) -> Row:
@@ -217,12 +226,16 @@ def format_mean(count: float | None) -> str:
     return "" if count is None else f"{count:,.1f}".removesuffix(".0")
 
 
-def fit(counts: Counts, has_class: bool) -> str:
-    """Return a formula that gives every count, or else their nearest class, if either is clear."""
+def fit(counts: Counts, samples: Mapping[int, CountSample | None]) -> str:
+    """Return a formula that gives every count, or else their nearest class, if either is clear.
+
+    A class needs the `samples` of which the counts are the means, by the number of nodes.
+    """
     regular = {n: count for n, count in counts.items() if n >= MIN_REGULAR_NODES}
     if NO_LEADER in regular.values():
         return ""
     if formula := find_formula(regular):
         return str(formula)
-    nearest = find_class(regular) if has_class else None
+    spreads = {n: Spread(sum_spreads(it), it.trials) for n, it in samples.items() if it}
+    nearest = find_class(regular, spreads) if regular.keys() <= spreads.keys() else None
     return f"near {nearest}" if nearest else ""

@@ -6,11 +6,7 @@ from collections.abc import Iterable, Sequence
 
 import msgspec
 
-from bench._support.formula_finder import (
-    CANNOT_TELL,
-    MIN_SIZES,
-    describe_counts,
-)
+from bench._support.formula_finder import MIN_SIZES, Spread, describe_counts
 from bench._support.stats import fit_line, student_t_critical
 from bench._support.text_tables import console, make_table
 from bench.regress.exact_cases import CaseResult
@@ -31,7 +27,7 @@ class Growth(msgspec.Struct):
     interval: float
     r_squared: float
     declared: str
-    description: str = CANNOT_TELL  # the formula that was found, or the nearest class
+    description: str = ""  # the formula that was found, or the nearest class, if either is clear
 
 
 def group_series(results: Iterable[CaseResult]) -> dict[str, Series]:
@@ -53,8 +49,9 @@ def fit_growth(results: Sequence[CaseResult]) -> list[Growth]:
         cases = list(series.values())
         points = [(math.log(case.n), math.log(case.messages or 1)) for case in cases]
         growth = fit_series(name, cases[0].algorithm, points)
-        are_exact = not any(case.varies for case in cases)
-        growth.description = describe_counts(counts_now(series), are_exact=are_exact)
+        varies = any(case.varies for case in cases)
+        spreads = dict.fromkeys(series, Spread(0.0, trials=1)) if varies else None
+        growth.description = describe_counts(counts_now(series), spreads)
         growths.append(growth)
     return growths
 
@@ -82,7 +79,7 @@ def fit_series(name: str, algorithm: str, points: Sequence[Point]) -> Growth:
 
 def show_growth(growths: Sequence[Growth]) -> None:
     """Print a table with a line for each series."""
-    rows = [(growth.series, growth.description, growth.declared) for growth in growths]
+    rows = [(growth.series, growth.description or "—", growth.declared) for growth in growths]
     table = make_table(("series", "messages grow like", "declared: best / mean / worst"), rows)
     table.caption = (
         "n live nodes; a found formula gives every count from 4 nodes, and is not proved"

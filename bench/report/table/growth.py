@@ -7,7 +7,7 @@ from contextlib import suppress
 import pandas as pd
 
 from algorithms.formula import Formula
-from bench._support.formula_finder import FOUND, MIN_SIZES, describe_counts
+from bench._support.formula_finder import FOUND, Spread, describe_counts
 from bench.report.data.conditions import Conditions
 from bench.report.data.grouping import Variant
 from bench.report.data.theory_bounds import predict
@@ -19,12 +19,13 @@ SLOPE_TOLERANCE = 0.04
 FOUND_NOTE = "“Found”: the formula gives every count for n live nodes, but is not proved."
 GROWTH_NOTE = (
     "The order in the theorem for the ids and initiators that ran, if the medians lie between its "
-    f"best and its worst case. {FOUND_NOTE} “Near” marks the class nearest to the largest sizes."
+    f"best and its worst case. {FOUND_NOTE} “Near” marks the class nearest to the largest sizes, "
+    "unless the trials are too few or vary too much to tell."
 )
 
 
 def describe_growth(variant: Variant, conditions: Conditions, trials: pd.DataFrame) -> str:
-    """Describe the messages of an algorithm's finished trials; one size gives an empty string.
+    """Describe the messages of an algorithm's finished trials, or return an empty string.
 
     A few sizes cannot tell n from n log n, so the theorem comes first, even with one size.
     """
@@ -36,11 +37,14 @@ def describe_growth(variant: Variant, conditions: Conditions, trials: pd.DataFra
     dead = trials["dead"].str.count(r"\d+")
     crashed = 0 if conditions.is_first else 1
     messages = trials["messages"].groupby(trials["n"] - dead - crashed)
-    # One trial for each size does not show whether counts vary, so it takes a further size
-    has_evidence = messages.size().min() > 1 or len(medians) > MIN_SIZES
-    are_exact = has_evidence and messages.nunique().max() == 1
-    counts = messages.median()
-    return describe_counts(dict(zip(counts.index, counts, strict=True)), are_exact=are_exact)
+    # A median jumps where counts take few values, by more than their deviation shows
+    sizes = messages.agg(["mean", "std", "size"]).fillna({"std": 0.0})
+    counts = dict[int, float]()
+    spreads = dict[int, Spread]()
+    for live, mean, deviation, size in sizes.itertuples():
+        counts[live] = mean
+        spreads[live] = Spread(deviation, size)
+    return describe_counts(counts, spreads)
 
 
 def explain_growth(texts: Iterable[str]) -> Iterator[str]:

@@ -3,7 +3,7 @@
 import pytest
 
 from algorithms.formula import Formula
-from bench._support.formula_finder import CANNOT_TELL, describe_counts, find_class, find_formula
+from bench._support.formula_finder import Spread, describe_counts, find_class, find_formula
 
 SIZES = (2, 3, 4, 5, 8, 16, 32)
 
@@ -31,13 +31,13 @@ def test_a_formula_is_found_as_it_was_written(text):
         (counts_of("5n") | {2: 7}, "found 5n for n ≥ 3"),
         pytest.param(counts_of("2n² − n − 1", (4, 8, 16)), "near n²", id="no size is left to confirm it"),
         pytest.param(counts_of("17n + 13", (4, 8, 16)), "near n", id="too long for one confirmation"),
-        pytest.param(counts_of("20 − n", (4, 8, 16)), CANNOT_TELL, id="it would turn negative"),
+        pytest.param(counts_of("20 − n", (4, 8, 16)), "", id="it would turn negative"),
         (counts_of("n H_n + n"), "near n log n"),
-        (counts_of("n H_n + n", (4, 5, 6)), CANNOT_TELL),
-        (counts_of("2^n"), CANNOT_TELL),
-        (counts_of("2n", (4, 16)), CANNOT_TELL),
-        ({0: 0, 1: 0, 4: float("nan"), 8: 3}, CANNOT_TELL),
-        ({}, CANNOT_TELL),
+        (counts_of("n H_n + n", (4, 5, 6)), ""),
+        (counts_of("2^n"), ""),
+        (counts_of("2n", (4, 16)), ""),
+        ({0: 0, 1: 0, 4: float("nan"), 8: 3}, ""),
+        ({}, ""),
     ],
 )
 def test_it_says_no_more_than_the_sizes_show(counts, expected):
@@ -54,3 +54,9 @@ def test_one_more_message_at_one_size_refutes_a_formula(n):
 @pytest.mark.parametrize("counts", [(20, 100, 260, 580), (144, 188, 276, 452), (109, 117, 134, 165)])
 def test_a_straight_line_is_linear(counts):
     assert find_class(dict(zip((4, 8, 16, 32), counts, strict=True))) == "n"
+
+
+@pytest.mark.parametrize("noise", [0, 0.01, 0.03, 0.05, 0.1, 0.3])
+def test_noise_gives_a_straight_line_no_other_class(noise):
+    counts = {4: 20, 8: 100, 16: 260, 32: 580}
+    assert find_class(counts, {n: Spread(noise * count, 5) for n, count in counts.items()}) in ("n", None)

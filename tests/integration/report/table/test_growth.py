@@ -18,8 +18,8 @@ THRICE = [4, 8, 16] * 3
         ({"n": THRICE, "messages": [6, 42, 210] * 3, **CRASH}, "found n² − n"),
         ({"n": THRICE, "messages": [2, 30, 182] * 3, "dead": "0,1"}, "found n² − n"),
         pytest.param({"n": THRICE, "messages": [12, 28, 60] * 2 + [12, 28, 61]}, "near n", id="one trial differs"),
-        pytest.param({"n": [4, 8, 16], "messages": [12, 28, 60]}, "near n", id="single trials"),
-        ({"n": [8, 16] * 2, "messages": [8, 16] * 2}, "sizes cannot tell"),
+        pytest.param({"n": [4, 8, 16], "messages": [12, 28, 60]}, None, id="single trials"),
+        ({"n": [8, 16] * 2, "messages": [8, 16] * 2}, None),
         ({"n": [8] * 2, "messages": [8] * 2}, None),
     ],
 )
