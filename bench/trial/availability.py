@@ -6,7 +6,7 @@ the nodes that are up.
 """
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import groupby
 from operator import itemgetter
 from typing import NamedTuple
@@ -19,6 +19,7 @@ from bench.trial.execution_record import (
     Execution,
     FiredFault,
     LeadershipInterval,
+    Monitor,
     StopReason,
 )
 from bench.trial.faults.catalogue import partition_of
@@ -54,8 +55,9 @@ class Availability(NamedTuple):
 class ClusterState:
     """Which nodes lead, follow, are down or paused, and which links are cut, at one time."""
 
-    def __init__(self, scenario: Scenario) -> None:
+    def __init__(self, scenario: Scenario, by_majority: bool) -> None:
         self.scenario = scenario
+        self.by_majority = by_majority  # whether the algorithm elects by a majority of all nodes
         self.leading: dict[Position, LeadershipInterval] = {}
         self.followed: dict[Position, Id | None] = {}
         self.followers = defaultdict[Id | None, set[Position]](set)
@@ -108,10 +110,14 @@ class ClusterState:
                 self.unreachable[source].add(target)
                 self.unreachable[target].add(source)
 
+    @property
+    def quorum(self) -> int:
+        return quorum_size(self.scenario.n, len(self.down), self.by_majority)
+
     def is_viable(self, leader: Position) -> bool:
         """Return whether a node is up and linked to a quorum of nodes that are up."""
         linked = self.scenario.n - len(self.down | self.unreachable[leader])
-        return leader not in self.down and linked >= quorum_size(self.scenario, len(self.down))
+        return leader not in self.down and linked >= self.quorum
 
     def serves(self, leader: Position) -> bool:
         """Return whether a leader can act, and a quorum follows it."""
@@ -120,7 +126,7 @@ class ClusterState:
         for name in (self.scenario.ids[leader], ANOTHER_NODE):
             followers = self.followers[name]
             support += len(followers) - len(followers & absent)
-        return leader not in absent and support >= quorum_size(self.scenario, len(self.down))
+        return leader not in absent and support >= self.quorum
 
     def serving(self) -> LeadershipInterval | None:
         """Return the leadership of the node that serves, or None."""
@@ -204,17 +210,27 @@ class Succession:
         self.disabled_at = None
 
 
-def quorum_size(scenario: Scenario, down: int) -> int:
-    """Return how many nodes are a quorum while so many are `down`."""
-    if scenario.node_class.model.failures == "minority":
-        return scenario.n // 2 + 1
-    return (scenario.n - down) // 2 + 1
+def elects_by_majority(scenario: Scenario) -> bool:
+    return scenario.node_class.model.failures == "minority"
 
 
-def list_changes(execution: Execution) -> Iterator[Change]:
+def quorum_size(n: int, down: int, by_majority: bool) -> int:
+    """Return how many of `n` nodes are a quorum while so many are `down`."""
+    voters = n if by_majority else n - down
+    return voters // 2 + 1
+
+
+def group_changes(
+    monitor: Monitor, faults: Iterable[FiredFault]
+) -> Iterator[tuple[int, Iterator[Change]]]:
+    """Yield each time (ns) at which something changes, in order, with its changes."""
+    by_time = itemgetter(0)
+    return groupby(sorted(list_changes(monitor, faults), key=by_time), key=by_time)
+
+
+def list_changes(monitor: Monitor, faults: Iterable[FiredFault]) -> Iterator[Change]:
     """Yield all changes of a trial; those of one kind at one node are in order."""
-    monitor = execution.monitor
-    for fired in execution.fired:
+    for fired in faults:
         yield fired.time, fired.position, fired
     for interval in monitor.intervals:
         yield interval.begin, interval.position, interval
@@ -251,11 +267,10 @@ def replay(execution: Execution, scenario: Scenario, end: int) -> tuple[int, Suc
     timing = scenario.heartbeats
     timeout = timing.timeout if timing else HOPS_PER_TIMEOUT * scenario.delta
     succession = Succession(begin, int(timeout * 1e9))
-    state = ClusterState(scenario)
+    state = ClusterState(scenario, elects_by_majority(scenario))
     served = 0
     was_served = False
-    by_time = itemgetter(0)
-    for time, changes in groupby(sorted(list_changes(execution), key=by_time), key=by_time):
+    for time, changes in group_changes(execution.monitor, execution.fired):
         for change in changes:
             state.apply(change)
             _, _, what = change
@@ -280,7 +295,7 @@ def find_service_start(execution: Execution, scenario: Scenario) -> int | None:
     (leadership,) = monitor.intervals
     names = (scenario.ids[leadership.position], ANOTHER_NODE)
     joined = sorted(since for leader, _, since in monitor.leaders.values() if leader in names)
-    quorum = quorum_size(scenario, len(scenario.dead))
+    quorum = quorum_size(scenario.n, len(scenario.dead), elects_by_majority(scenario))
     if len(joined) < quorum:
         return None
     return max(joined[quorum - 1], leadership.begin, execution.counted_from)

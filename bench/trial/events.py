@@ -132,6 +132,8 @@ class Log(msgspec.Struct, kw_only=True):
     classes: dict[str, str]  # election, announcement or detector, by kind of message
     left_out: int  # events that did not fit
     label: str | None = None  # that a user's algorithm or a named variant declares
+    # Whether a node that elects 0 follows a leader that it cannot name; older logs do not say
+    is_implicit: bool = False
     # State changes by event index, or None if they were not computed
     states: dict[int, State] | None = None
     events: list[Event] = []
@@ -288,6 +290,7 @@ def make_log(events: Iterable[Event], execution: Execution, row: Trial, scenario
         classes={name: classify(kind) for kind, name in name_kinds(scenario.node_class).items()},
         left_out=left_out + execution.log_lost,
         label=own_label(scenario.algorithm, scenario.parameters),
+        is_implicit=scenario.node_class.model.election == "implicit",
         events=kept,
     )
 

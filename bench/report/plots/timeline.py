@@ -1,7 +1,6 @@
 """Draw who leads over time: a strip for each stored trial, in the colours of the outcomes."""
 
-from collections.abc import Iterator, Mapping, Sequence
-from itertools import groupby, pairwise
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any, NamedTuple
 
 import matplotlib as mpl
@@ -9,7 +8,6 @@ from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.patches import Patch, Rectangle
 from matplotlib.transforms import offset_copy
-from msgspec.structs import replace
 
 from bench.report.plots.drawing.layout import make_panel_figure
 from bench.report.plots.drawing.page_figure import (
@@ -24,32 +22,21 @@ from bench.report.plots.drawing.style import ON_OUTCOME, OUTCOME_COLOURS
 from bench.report.table.outcomes import Outcome, name_two_leaders
 from bench.trace.figure_style_and_save import GREY
 from bench.trial.events import FAULT_EVENTS, Log
-from bench.trial.execution_record import EventKind, StopReason
-from bench.trial.format_names_and_units import format_time
+from bench.trial.execution_record import StopReason
+from bench.trial.format_names_and_units import format_time, join_names
+from bench.trial.leader_periods import Period, list_periods
 
 PADDING = 0.15  # before the fault and after the last change, as a fraction of the time between
 MIN_WINDOW_NS = 1e6
 STRIP_HEIGHT = 0.76  # of a row
 LEGEND_HEIGHT = 0.5  # inches
 MAX_NAMED_LEADERS = 3
-
-
-class Period(NamedTuple):
-    """An interval (ns) in which the same nodes lead."""
-
-    begin: float
-    end: float
-    leaders: tuple[int, ...]  # their ids, by seniority
-
-    @property
-    def seconds(self) -> float:
-        return (self.end - self.begin) / 1e9
-
-    @property
-    def text(self) -> str:
-        if len(self.leaders) > MAX_NAMED_LEADERS:
-            return f"{len(self.leaders)} nodes"
-        return " + ".join(map(str, self.leaders))
+LEGEND = {
+    Outcome.ONE_LEADER: "a majority follows one leader",
+    Outcome.NO_LEADER: "downtime",
+    Outcome.STALE_LEADER: "stale leader",
+    Outcome.SPLIT_BRAIN: "split brain",
+}
 
 
 class Strip(NamedTuple):
@@ -59,10 +46,13 @@ class Strip(NamedTuple):
     log: Log
     has_quorum: bool  # whether a leader cannot commit without a majority
 
+    def list_periods(self) -> list[Period]:
+        return list(list_periods(self.log, self.has_quorum))
+
     def classify(self, period: Period) -> Outcome:
         if len(period.leaders) > 1:
             return name_two_leaders(self.has_quorum)
-        return Outcome.ONE_LEADER if period.leaders else Outcome.NO_LEADER
+        return Outcome.ONE_LEADER if period.is_served else Outcome.NO_LEADER
 
 
 class Window(NamedTuple):
@@ -79,25 +69,6 @@ class Window(NamedTuple):
 
     def shows(self, time: float) -> bool:
         return self.begin < time < self.end
-
-
-def list_periods(log: Log) -> Iterator[Period]:
-    """Split a trial wherever its leaders change. The last period has those of its end."""
-    if not log.events:
-        return
-    # Open spans end with the log. One more instant tells them from those that its last event ends
-    last = replace(log.events[-1], time=log.events[-1].time + 1, what=EventKind.IDLE)
-    spans = replace(log, events=[*log.events, last]).spans
-    leading = [span for span in spans if span.kind == "leads"]
-    times = {0, last.time, *(span.begin for span in leading), *(span.end for span in leading)}
-
-    def list_leaders(interval: tuple[float, float]) -> tuple[int, ...]:
-        current = [span for span in leading if span.begin <= interval[0] < span.end]
-        return tuple(log.scenario.ids[span.position] for span in current)
-
-    for leaders, group in groupby(pairwise(sorted(times)), list_leaders):
-        intervals = list(group)
-        yield Period(intervals[0][0], intervals[-1][1], leaders)
 
 
 def plot_timelines(panels: Mapping[str, Sequence[Strip]], subtitle: str) -> Figure:
@@ -120,7 +91,7 @@ def _list_fault_times(log: Log) -> list[int]:
 
 def _draw_panel(axes: Axes, strips: Sequence[Strip]) -> None:
     """Draw strips on one time axis, which reaches beyond the last change in any of them."""
-    histories = [list(list_periods(strip.log)) for strip in strips]
+    histories = [strip.list_periods() for strip in strips]
     length = MIN_WINDOW_NS
     for strip, periods in zip(strips, histories, strict=True):
         changes = [period.begin for period in periods] + _list_fault_times(strip.log)
@@ -135,16 +106,18 @@ def _draw_panel(axes: Axes, strips: Sequence[Strip]) -> None:
     axes.xaxis.set_major_formatter("{x:,g}")
     axes.grid(visible=False)
 
-    colours = dict[Outcome, str]()
+    shown = set[Outcome]()
     for row, (strip, periods) in enumerate(zip(strips, histories, strict=True)):
         zero = strip.log.began
         window = Window(zero, zero - before, zero + after)
         for period in _list_visible(strip.log, periods, window):
             outcome = strip.classify(period)
-            colours[outcome] = OUTCOME_COLOURS[outcome]
+            shown.add(outcome)
+            if not period.is_served:
+                shown.add(Outcome.NO_LEADER)
             _draw_period(axes, row, period, outcome, window)
         _mark_faults(axes, row, strip.log, window)
-    _add_legend(axes, colours)
+    _add_legend(axes, shown)
 
 
 def _list_visible(log: Log, periods: Sequence[Period], window: Window) -> list[Period]:
@@ -152,25 +125,55 @@ def _list_visible(log: Log, periods: Sequence[Period], window: Window) -> list[P
     if periods and log.stop in (StopReason.QUIESCENT, StopReason.SETTLED) and not log.left_out:
         periods = [*periods[:-1], periods[-1]._replace(end=window.end)]
     # Of the set-up before a fault, only the leader that it hit is of interest
-    return [it for it in periods if it.end > window.zero or (it.leaders and it.end > window.begin)]
+    return [it for it in periods if it.end > (window.begin if it.is_served else window.zero)]
+
+
+def _list_names(leaders: Sequence[int]) -> list[str]:
+    """Return the ways to name some leaders, longest first."""
+    if not leaders:
+        return []
+    if len(leaders) > MAX_NAMED_LEADERS:
+        return [f"{len(leaders)} nodes"]
+    ids = join_names(map(str, leaders))
+    noun = "nodes" if len(leaders) > 1 else "node"
+    return [f"{noun} {ids}", ids]
+
+
+def _describe_period(period: Period, outcome: Outcome) -> str:
+    if not period.leaders:
+        return outcome.value
+    names, *_ = _list_names(period.leaders)
+    if period.is_served:
+        return f"{outcome.value}: {names}"
+    word = LEGEND[outcome] if outcome is Outcome.NO_LEADER else outcome.value
+    return f"{word}: {names} without a majority"
+
+
+def _choose_look(outcome: Outcome) -> dict[str, Any]:
+    return {"facecolor": OUTCOME_COLOURS[outcome], "edgecolor": GREY, "linewidth": 0.4}
 
 
 def _draw_period(axes: Axes, row: int, period: Period, outcome: Outcome, window: Window) -> None:
     """Draw a period, with the ids of its leaders if they fit."""
     left = window.place(period.begin)
     width = window.place(period.end) - left
-    tooltip = f"{outcome.value}: {period.text}".removesuffix(": ")
+    tooltip = _describe_period(period, outcome)
     if window.shows(period.begin) and window.shows(period.end):
         tooltip += f", for {format_time(period.seconds)}"
-    look: Any = {"facecolor": OUTCOME_COLOURS[outcome], "edgecolor": GREY, "linewidth": 0.4}
+    look = _choose_look(outcome)
     corner = (left, row - STRIP_HEIGHT / 2)
     axes.add_artist(Rectangle(corner, width, STRIP_HEIGHT, url=tooltip, **look))
+    # Two leaders of which neither has a majority are also downtime, so they get both colours
+    if len(period.leaders) > 1 and not period.is_served:
+        grey = OUTCOME_COLOURS[Outcome.NO_LEADER]
+        axes.fill_between([left, left + width], row, row + STRIP_HEIGHT / 2, facecolor=grey)
 
     first, last = axes.get_xlim()
     inches = width / (last - first) * axes.bbox.width / axes.figure.dpi
-    if period.leaders and inches > CHARACTER * (len(period.text) + 0.5):
+    fitting = [it for it in _list_names(period.leaders) if inches > CHARACTER * (len(it) + 0.5)]
+    if fitting:
         middle = left + width / 2
-        axes.text(middle, row, period.text, ha="center", va="center_baseline", color=ON_OUTCOME)
+        axes.text(middle, row, fitting[0], ha="center", va="center_baseline", color=ON_OUTCOME)
 
 
 def _mark_faults(axes: Axes, row: int, log: Log, window: Window) -> None:
@@ -179,10 +182,9 @@ def _mark_faults(axes: Axes, row: int, log: Log, window: Window) -> None:
     axes.plot(times, [top] * len(times), "v", color=ON_OUTCOME, markersize=4)
 
 
-def _add_legend(axes: Axes, colours: Mapping[Outcome, str]) -> None:
+def _add_legend(axes: Axes, shown: Collection[Outcome]) -> None:
     """Explain the colours below the panel, which a phone shows alone."""
-    rim: Any = {"edgecolor": GREY, "linewidth": 0.4}
-    handles = [Patch(facecolor=colour, label=it.value, **rim) for it, colour in colours.items()]
+    handles = [Patch(label=LEGEND[it], **_choose_look(it)) for it in LEGEND if it in shown]
     below = offset_copy(axes.transAxes, axes.get_figure(root=True), y=-MARGINS.below)
     place: Any = {"loc": "upper right", "bbox_to_anchor": (1, 0), "bbox_transform": below}
     tight: Any = {"borderpad": 0, "borderaxespad": 0.2, "handlelength": 1.2, "columnspacing": 1}

@@ -68,7 +68,7 @@ def test_a_timeline_agrees_with_the_rows_of_its_trials(results):
     for row, (name, two_leaders) in enumerate([("bully", "split brain"), ("raft", "stale leader")]):
         assert 0 < rows.loc[("leader-crash", name), "leaderless_s"] == seconds(crash, row, "no leader")
         assert 0 < rows.loc[(ISOLATED, name), "overlap_s"] == seconds(partition, row, two_leaders)
-    assert "3 + 2" in [text.get_text() for text in partition.texts]
+    assert "nodes 3 and 2" in [text.get_text() for text in partition.texts]
 
 
 def test_a_timeline_ends_where_its_log_was_cut_short(results):

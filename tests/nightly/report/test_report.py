@@ -269,10 +269,11 @@ def test_the_leader_timeline_comes_from_the_events(tmp_path: Path) -> None:
     played = "".join(zlib.decompress(b64decode(part)).decode() for part in parts)
     assert played == format_player(read_events(folder, 3))
     (axis,) = api.draw(load_results(folder), "leaders_by_time").axes
-    assert [bar.get_url().partition(",")[0] for bar in axis.patches][-3:] == [
-        "one leader: 3",
+    assert [bar.get_url().partition(",")[0] for bar in axis.patches][-4:] == [
+        "one leader: node 3",
         "no leader",
-        "one leader: 2",
+        "downtime: node 2 without a majority",
+        "one leader: node 2",
     ]
 
 
