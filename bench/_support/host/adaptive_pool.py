@@ -1,6 +1,5 @@
 """Run mostly idle tasks concurrently, adding workers while the machine has capacity."""
 
-import math
 import time
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -61,23 +60,17 @@ def run_concurrently(
     start_worker: Callable[[Task], PooledWorker[Task, TaskResult]],
     least: int = 1,
     idle: float = MIN_IDLE_PERCENT,
-    most: Callable[[Task], float] = lambda _: math.inf,
 ) -> Iterator[tuple[int, TaskResult]]:
     """Run mostly idle tasks concurrently, and yield (index, result) as each finishes.
 
     Tasks start in order. The pool begins with one worker, and adds one whenever the machine has
-    been `idle` for a while or there are fewer than `least`, until there are `most` for the
-    next task or a running one.
+    been `idle` for a while or there are fewer than `least`.
     """
     workers = AdaptivePool(tasks, start_worker)
     opened = -WORKER_START_INTERVAL_S
     try:
         while workers.waiting or workers.working:
-            current = [*workers.waiting[:1], *(index for _, index in workers.working.values())]
-            has_room = workers.waiting and len(workers.working) < min(
-                most(tasks[it]) for it in current
-            )
-            may_open = has_room and time.monotonic() >= opened + WORKER_START_INTERVAL_S
+            may_open = workers.waiting and time.monotonic() >= opened + WORKER_START_INTERVAL_S
             if may_open and (has_spare_capacity(idle) or len(workers.working) < least):
                 opened = workers.open()
             timeout = WORKER_START_INTERVAL_S if workers.waiting else None

@@ -35,6 +35,11 @@ def stays_on_ring(scenario: Scenario) -> bool:
     return is_ring and is_fault_free and scenario.detector_timing is None
 
 
+def needs_ring_cluster(scenario: Scenario) -> bool:
+    """Return whether a trial's cluster gets pipes only between neighbours."""
+    return scenario.n > MAX_FULL_MESH and stays_on_ring(scenario)
+
+
 class LauncherClient(Testbed):
     """Runs trials on real processes, on one cluster at a time that is reused.
 
@@ -108,9 +113,9 @@ class LauncherClient(Testbed):
             raise HarnessError(reply.reason)
         return reply
 
-    def prepare(self, n: int) -> None:
+    def prepare(self, n: int, ring: bool = False) -> None:
         """Ask for a cluster of n nodes without waiting; the next request waits for it."""
-        request = Open(n, self.algorithms, origins=self.origins)
+        request = Open(n, self.algorithms, ring, origins=self.origins)
         self.send(request)
         self.prepared = request
 
@@ -142,9 +147,8 @@ class LauncherClient(Testbed):
 
     def begin(self, scenario: Scenario) -> None:
         """Begin a trial, on a new cluster if the one that is open does not suit it."""
-        ring = stays_on_ring(scenario)
-        if self.n != scenario.n or (self.ring and not ring):
-            self.open(scenario.n, ring and scenario.n > MAX_FULL_MESH)
+        if self.n != scenario.n or (self.ring and not stays_on_ring(scenario)):
+            self.open(scenario.n, needs_ring_cluster(scenario))
         self.request = Observe(scenario)
         self.send(self.request)
 

@@ -9,21 +9,18 @@ from statistics import median
 from typing import Any
 
 from msgspec import to_builtins
-from msgspec.structs import replace
 
-from bench._support.host.adaptive_pool import run_concurrently
 from bench._support.host.info import count_cores
 from bench._support.host.platforms import IS_LINUX
 from bench.engines.algorithm_engine import AlgorithmEngine
 from bench.engines.base.interface import Finished, Job, Planned
 from bench.engines.processes.collect.build_execution import read_observation
 from bench.engines.processes.launcher_client import MAX_FULL_MESH, LauncherClient
+from bench.engines.processes.launcher_pool import LauncherPool
 from bench.engines.processes.measure_hop_bound import measure_delta, measure_hop
 from bench.engines.processes.node_memory import measure_uss_kb
-from bench.engines.processes.testbed import Testbed
+from bench.engines.processes.testbed import Testbed, without_faults
 from bench.engines.simulate.trial_cost_estimate import estimate_cost
-from bench.trial.failure_detector import Detector
-from bench.trial.faults.parser import Fault
 from bench.trial.faults.spec import read_fault
 from bench.trial.network.latency import seconds
 from bench.trial.row import Trial
@@ -32,7 +29,7 @@ from bench.trial.scenario import Scenario
 # Trials that run concurrently even on a busy machine: with 4, an election on a ring of 16 took 12.3
 # instead of 8.5 ms
 MIN_CONCURRENT_TRIALS = 2
-# CPU that must be idle before another worker starts: competing work lengthens an election
+# CPU that must be idle before one more trial runs at once: competing work lengthens an election
 MIN_IDLE_PERCENT = 75
 # The same if all trials wait this long for a heartbeat. With 25 instead of 50, a sweep on bare
 # pipes took 22 s less, and no median failover time moved by more than 13 of 235 ms
@@ -50,8 +47,6 @@ WAITING_TRIALS_PER_CORE = 5
 # on two cores, a hop exceeded δ in 5 with ten at once, and in none with four
 BURST_MESSAGES_PER_CORE = 512
 HOP_RING_NODES = 64  # nodes of the ring on which a hop is measured
-
-WITHOUT_FAULTS = (Fault("none"),)
 
 
 def mostly_waits(scenario: Scenario) -> bool:
@@ -119,10 +114,6 @@ def samples_memory(planned: Planned) -> bool:
     return planned.rep == 1 and scenario.is_undisturbed and scenario.n <= MAX_FULL_MESH
 
 
-def without_faults(scenario: Scenario) -> Scenario:
-    return replace(scenario, faults=WITHOUT_FAULTS, detector=Detector.PERFECT, latency="")
-
-
 def cell_key(planned: Planned) -> tuple[object, ...]:
     """Return the key of a trial's cell, whose trials are compared with one another."""
     scenario = planned.scenario
@@ -188,32 +179,26 @@ class TrialScheduler:
         for cell in cells[:half]:
             yield from run_cell(self.engine, self.pool, job, cell)
         # Apart, because an election latency tolerates less load than a failover time
-        for waiting in filter(None, [on_links, on_timeouts]):
-            yield from self.run_concurrently(job, waiting)
+        yield from self.run_concurrently(job, on_links, on_timeouts)
         for cell in cells[half:]:
             yield from run_cell(self.engine, self.pool, job, cell)
 
-    def run_concurrently(self, job: Job, planned: Sequence[Planned]) -> Iterator[Finished]:
-        """Run trials concurrently, size by size.
+    def run_concurrently(self, job: Job, *phases: Sequence[Planned]) -> Iterator[Finished]:
+        """Run the trials of each phase concurrently, size by size.
 
-        The largest go first: they determine how many workers fit, and no worker is stopped later.
-        Workers that start slow the first trials down, so those are the first of every cell. Trials
-        that tolerate few others come before more workers have started.
+        The largest go first: they determine how many trials fit, and that number only grows.
         """
-        planned = sorted(
-            planned, key=lambda it: (-it.scenario.n, limit_concurrency(it.scenario), it.rep)
-        )
-        is_tolerant = all(timeout_of(it.scenario) >= LONG_TIMEOUT_S for it in planned)
-        workers = run_concurrently(
-            [one.scenario for one in planned],
-            lambda _: LauncherClient(self.pool.algorithms),
-            MIN_CONCURRENT_TRIALS,
-            MIN_IDLE_PERCENT_LONG_TIMEOUT if is_tolerant else MIN_IDLE_PERCENT,
-            limit_concurrency,
-        )
-        for index, seen in workers:
-            one = planned[index]
-            yield self.engine.finish(job, one, *read_observation(seen, one.scenario))
+        with LauncherPool(self.pool.algorithms, limit_concurrency) as workers:
+            for phase in filter(None, phases):
+                planned = sorted(
+                    phase, key=lambda it: (-it.scenario.n, limit_concurrency(it.scenario))
+                )
+                scenarios = [one.scenario for one in planned]
+                is_tolerant = all(timeout_of(it) >= LONG_TIMEOUT_S for it in scenarios)
+                idle = MIN_IDLE_PERCENT_LONG_TIMEOUT if is_tolerant else MIN_IDLE_PERCENT
+                for index, seen in workers.run(scenarios, MIN_CONCURRENT_TRIALS, idle):
+                    one = planned[index]
+                    yield self.engine.finish(job, one, *read_observation(seen, one.scenario))
 
 
 def run_cell(

@@ -3,6 +3,8 @@
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 
+from msgspec.structs import replace
+
 from bench.engines.processes.collect.build_execution import make_execution
 from bench.engines.processes.ipc.launcher_protocol import (
     Observation,
@@ -10,9 +12,12 @@ from bench.engines.processes.ipc.launcher_protocol import (
 )
 from bench.errors import BadInputError
 from bench.trial.execution_record import Execution, StopReason
+from bench.trial.failure_detector import Detector
+from bench.trial.faults.parser import Fault
 from bench.trial.scenario import Scenario
 
 MAX_ATTEMPTS = 3  # at a trial that something outside the suite disturbs
+WITHOUT_FAULTS = (Fault("none"),)
 
 
 class Testbed(ABC):
@@ -31,6 +36,10 @@ class Testbed(ABC):
     def run(self, scenario: Scenario) -> Execution:
         """Run one trial; `observe` has the raw logs."""
         return make_execution(self.observe(scenario), scenario)
+
+
+def without_faults(scenario: Scenario) -> Scenario:
+    return replace(scenario, faults=WITHOUT_FAULTS, detector=Detector.PERFECT, latency="")
 
 
 def observe_undisturbed(first: Observation, again: Callable[[], Observation]) -> Observation:

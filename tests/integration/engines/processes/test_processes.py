@@ -14,11 +14,11 @@ import psutil
 import pytest
 
 from bench import HarnessError
-from bench._support.host.adaptive_pool import run_concurrently
 from bench.cli import cli
 from bench.engines.processes.control.start_launcher import launch
 from bench.engines.processes.ipc.launcher_protocol import Open
 from bench.engines.processes.launcher_client import LauncherClient
+from bench.engines.processes.launcher_pool import LauncherPool
 from bench.regress.oracle.theorem_check import compare_with_theory
 from bench.trial.faults.parser import parse_joined
 from bench.trial.row import make_row
@@ -107,12 +107,13 @@ def test_a_trial_during_which_the_run_was_halted_runs_again() -> None:
 
 def test_trials_that_wait_share_their_workers(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     together = list[int]()
+    run_concurrently = LauncherPool.run
 
-    def run(things: Sequence[Scenario], *rest: Any) -> Iterator[Any]:
+    def run(pool: LauncherPool, things: Sequence[Scenario], *rest: Any) -> Iterator[Any]:
         together.append(len(things))
-        return run_concurrently(things, *rest)
+        return run_concurrently(pool, things, *rest)
 
-    monkeypatch.setattr("bench.engines.processes.scheduler.run_concurrently", run)
+    monkeypatch.setattr(LauncherPool, "run", run)
     words = ("run", "-a", "bully,raft", "-n", "3", "-f", "none", "-t", "3", "--no-report", "-o", str(tmp_path / "run"))
     with suppress(SystemExit):
         cli.main(words, standalone_mode=False)
