@@ -15,7 +15,6 @@ Counts = Mapping[int, float]  # by the number of live nodes
 
 MIN_SIZES = 3
 FOUND = "found"
-CANNOT_TELL = "sizes cannot tell"
 
 
 class Spread(NamedTuple):

@@ -87,8 +87,9 @@ def _view_open_part(results: Results) -> dict[str, Any]:
         sweep = AxisSummary()
     tables = [overview.grid] if overview and overview.groups else []
     patterns = [grid] if overview and (grid := make_pattern_grid(overview)) else []
+    findings = list_findings(book)
     notes = [*sweep.notes, *(overview.notes if overview else ())]
-    notes += [*explain_outcomes([*sweep.grids, *tables]), *explain_graph(book.main)]
+    notes += [*explain_outcomes([*sweep.grids, *tables], findings), *explain_graph(book.main)]
     has_systems = not results.systems.trials.empty
     if not has_systems:
         notes += suggest_profile(results)
@@ -96,7 +97,7 @@ def _view_open_part(results: Results) -> dict[str, Any]:
         "headline": headline,
         # The findings say which algorithms failed
         "warnings": list(list_warnings(results, counts_failures=has_systems)),
-        "findings": list_findings(book),
+        "findings": findings,
         "sweep_tables": sweep.grids,
         "tables": tables,
         "notes": list(dict.fromkeys(notes)),
@@ -119,7 +120,7 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
         **HELPERS,
         **_view_open_part(results),
         "folded": collect_folded_tables(results),
-        "colours": list_colours(book),
+        "colours": list_colours(results),
         "name": results.metadata.run or results.folder.name,
         "about": _describe_run(results),
         "against": older and (older.metadata.run or older.folder.name),

@@ -95,13 +95,15 @@ def _place_panels(figure: RenderedFigure, book: Results) -> Iterator[tuple[int, 
 
 
 def _place_by_size(book: Results, fault: str, info: PanelInfo, first_fault: str) -> Place:
-    """Open with the messages and time of one election, and go on with the downtime of a crash."""
+    """Open with the messages and time of the overview's first stage, then a crash's downtime."""
     overview = make_overview(book)
-    leading = [it.conditions.name for it in overview.sheet.leading] if overview else []
-    opening, *crashes = leading or [first_fault]
-    if fault == opening:
+    scored = {
+        it.conditions.name: it.conditions.stage for it in (overview.scored if overview else ())
+    }
+    opening = [name for name, stage in scored.items() if stage == min(scored.values())]
+    if fault in (opening or [first_fault]):
         return Place.OPENING
-    if fault in crashes and info.is_time and info.has_lines:
+    if fault in scored and info.is_time and info.has_lines:
         return Place.DOWNTIME
     return Place.GROWTH if book.conditions(fault).is_first else Place.FAULTS
 

@@ -7,6 +7,7 @@ from bench.report.plots.drawing.style import distinct_styles
 from bench.report.plots.drawing.svg_panels import THEME_COLOURS
 from bench.report.systems.failover_matrix import Matrix
 from bench.report.systems.matrix_cells import MatrixCell
+from bench.report.table.axis_summary import summarise_sweep
 from bench.report.table.grids import GridColumn
 
 MAX_LIGHT_HEAT = 69  # percent; a darker cell has white text
@@ -17,10 +18,16 @@ WORD_COLUMNS = ("Algorithm", "Settings", "Election", "Outcome", "What went wrong
 # -- algorithms ----------------------------------------------------------------------------------
 
 
-def list_colours(book: Results) -> dict[str, str]:
+def list_colours(results: Results) -> dict[str, str]:
     """Return the colour that each algorithm has in the plots, by its label."""
+    book = results.textbook
     styles = distinct_styles(book.algorithms) | distinct_styles(book.main.algorithms)
     colours = {book.variant(name).label: style.colour for name, style in styles.items()}
+    # A curve along a parameter is none of the variants
+    if sweep := summarise_sweep(results).table:
+        swept = distinct_styles(sweep.names)
+        curves = [curve for panel in sweep.panels for curve in panel.curves]
+        colours |= {curve.label: swept[curve.name].colour for curve in curves}
     return {label: THEME_COLOURS.get(colour, colour) for label, colour in colours.items()}
 
 

@@ -39,11 +39,12 @@ def list_blocks(results: Results, is_brief: bool = False) -> list[Block]:
     blocks = list[Block]()
     if is_brief and (headline := overview.headline if overview else sweep.headline):
         blocks.append(Entry(headline, Tone.TITLE))
-    blocks += list_findings(book)
+    findings = list_findings(book)
+    blocks += findings
     blocks += _list_sweep_blocks(sweep, is_brief)
     if overview:
         blocks += _list_overview_blocks(overview, is_brief)
-    notes = explain_outcomes([block for block in blocks if isinstance(block, Grid)])
+    notes = explain_outcomes([block for block in blocks if isinstance(block, Grid)], findings)
     notes += [*explain_graph(book.main), *describe_network(results)]
     if results.systems.trials.empty:
         notes += suggest_profile(results)

@@ -14,7 +14,7 @@ import pandas as pd
 
 from bench._compat.retired.report_summary import estimate, list_sizes
 from bench._compat.retired.todays_table import largest_sections, rank
-from bench._support.formula_finder import CANNOT_TELL, CLASSES, MIN_SIZES, find_class
+from bench._support.formula_finder import CLASSES, MIN_SIZES, find_class
 from bench._support.plural import pluralize
 from bench._support.shell_commands import format_invocation
 from bench.report.data.classification import Outcome
@@ -166,7 +166,9 @@ def _test_growth(results: Results, name: str, measure: Measure, classes: Sequenc
             if proven in CLASSES
             else find_class(dict(zip(medians.index, medians, strict=True)))
         )
-        text = f"{measure.name}, growth: {order or CANNOT_TELL} ({section.conditions.heading})"
+        text = (
+            f"{measure.name}, growth: {order or 'sizes cannot tell'} ({section.conditions.heading})"
+        )
         yield text, order in classes if order else None
 
 

@@ -8,7 +8,7 @@ import pandas as pd
 
 from bench.report.data.grouping import count_logged, map_faults, mark_faults, needs_quorum
 from bench.runs.storage.manifest import Manifest
-from bench.trial.execution_record import TrialVerdict
+from bench.trial.execution_record import StopReason, TrialVerdict
 from bench.trial.fault_log import count_most_down
 from bench.trial.labels import MAJORITY
 
@@ -83,6 +83,12 @@ def mark_served(trials: pd.DataFrame) -> "pd.Series[bool]":
     is_divided = ~trials["real"] & (trials["verdict"] == TrialVerdict.SPLIT)
     stored = trials["serves_at_end"].astype("boolean")
     return stored.fillna(trials["elected"] | is_divided).astype(bool)
+
+
+def mark_unreached(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the trials that the horizon stopped before their first fault."""
+    is_due = (trials["faults_planned"] > 0) & (trials["faults_fired"] == 0)
+    return is_due & (trials["stop"] == StopReason.HORIZON)
 
 
 def mark_no_majority(trials: pd.DataFrame) -> "pd.Series[bool]":

@@ -5,7 +5,7 @@ may stand for them.
 """
 
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cache
 from typing import Any, NamedTuple
 
@@ -97,6 +97,8 @@ class Variant:
     own_label: str = ""  # that a user's algorithm declares
     # All that it ran with, as a row holds them. The points of one curve may differ in them
     parameters: str = field(default="", compare=False)
+    # Those that all its variants in the run have, so that a label needs none of them
+    shared: str = field(default="", compare=False)
 
     @property
     def built_in(self) -> type[Node] | None:
@@ -123,7 +125,14 @@ class Variant:
 
     @property
     def label(self) -> str:
-        """Return the label for readers."""
+        """Return the label for readers, with only the settings that set it apart."""
+        shared = self.shared.split(",")
+        own = [word for word in self.settings.split(",") if word.strip() not in shared]
+        return replace(self, settings=",".join(own)).full_label if self.shared else self.full_label
+
+    @property
+    def full_label(self) -> str:
+        """Return the label with all settings."""
         if named := self.named:
             others = split_parameters(self.settings)
             others.pop(named.parameter, None)

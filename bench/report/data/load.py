@@ -6,7 +6,12 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
-from bench.report.data.classification import classify_trials, mark_no_majority, mark_quorums
+from bench.report.data.classification import (
+    classify_trials,
+    mark_no_majority,
+    mark_quorums,
+    mark_unreached,
+)
 from bench.report.data.condition_columns import add_conditions, choose_sections, read_conditions
 from bench.report.data.conditions import (
     distinguishing_conditions,
@@ -129,6 +134,8 @@ def _count_positions(texts: "pd.Series[str]") -> "pd.Series[int]":
 def _add_times(trials: pd.DataFrame) -> None:
     """Add the derived times, and clear those that are not comparable."""
     trials["on_other_host"] = False
+    # That of a first election must not pass for the downtime after a fault
+    trials["downtime_s"] = trials["downtime_s"].mask(mark_unreached(trials))
     # Otherwise a trial would be rewarded for ending early without a leader
     trials["downtime_s"] = trials["downtime_s"].mask(trials["serves_at_end"].isin([False]), np.inf)
     # Across hosts, so short a split brain may be an error of the clocks, or may be real

@@ -44,6 +44,7 @@ from bench.runs.storage.manifest import Manifest
 from bench.trial.faults.spec import read_fault
 from bench.trial.format_names_and_units import disambiguating_files
 from bench.trial.labels import is_one_shot, name_services
+from bench.trial.parameter_units import join_parameters, split_parameters
 from bench.trial.row import NEW_RULES_SCHEMA
 
 MAIN_SECTIONS = (PageSection.MAIN, PageSection.SIZES, PageSection.TABLES)
@@ -92,6 +93,12 @@ def _differing_settings(trials: pd.DataFrame) -> "pd.Series[str]":
     return trials["parameters"].where(several, "")
 
 
+def _join_shared(settings: "pd.Series[str]") -> str:
+    """Return the parameters that have the same value in all of some trials."""
+    first, *others = map(split_parameters, settings.unique())
+    return join_parameters(dict(set(first.items()).intersection(*(it.items() for it in others))))
+
+
 def keep_rows(trials: pd.DataFrame, those: "pd.Series[bool]") -> pd.DataFrame:
     """Return the marked rows; if all are marked, they share their memory with `trials`."""
     if those.all():
@@ -110,7 +117,8 @@ class Results:
         outcome: what happened to the leadership, in the words of `Outcome`; missing if invalid.
         has_quorum: whether a leader cannot commit without a majority.
         no_majority: whether half of the nodes or more were down at some time.
-        downtime_s: as it is stored, but infinite if no leader serves at the end.
+        downtime_s: as it is stored, but infinite if no leader serves at the end. Otherwise it is
+            missing if the horizon came before the fault.
         real: whether the trial is of a real system.
         untested: whether its fault had no effect there, so that it says nothing about split brain.
         on_other_host: whether its times are excluded, because most trials of its size and fault
@@ -339,6 +347,7 @@ class Results:
         parts = pd.DataFrame({"algorithm": names, "settings": apart})
         parts["own_label"] = [labels.get(name, "") for name in names]
         parts["parameters"] = trials["parameters"]
+        parts["shared"] = names.map(settings.groupby(names).agg(_join_shared)).astype("str")
         names, variants = name_variants(parts)
         older = self.before and self.before.named_like(trials, names, variants)
         trials = trials.assign(algorithm=names)

@@ -224,10 +224,9 @@ def list_unlabelled_parameters(results: Results, trials: pd.DataFrame) -> list[s
     words = []
     for name, text in trials[["algorithm", "parameters"]].drop_duplicates().itertuples(index=False):
         variant = results.variant(name)
-        if text not in variant.settings:
-            values = split_parameters(text).items()
-            words += [f"{variant.algorithm}.{key}={value}" for key, value in values]
-    return words
+        values = split_parameters(variant.shared if text in variant.settings else text).items()
+        words += [f"{variant.algorithm}.{key}={value}" for key, value in values]
+    return list(dict.fromkeys(words))
 
 
 def list_left_out(results: Results) -> list[tuple[str, str]]:

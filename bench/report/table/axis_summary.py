@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from bench.report.data.measures import ELECTED
-from bench.report.data.results import Results
+from bench.report.data.results import Results, once
 from bench.report.table.by_axis import AxisTable
 from bench.report.table.captions import describe_caveats, describe_omissions
 from bench.report.table.condition_phrases import format_headline
@@ -36,6 +36,7 @@ class AxisSummary(NamedTuple):
         return f"{format_headline(self.table.results, sections)} · {sizes} nodes"
 
 
+@once
 def summarise_sweep(results: Results, is_brief: bool = False) -> AxisSummary:
     """Summarise the main sweep of a whole run; briefly, in one measure and without intervals."""
     tables = list_sweep_tables(results)
@@ -63,7 +64,9 @@ def _list_ideas(table: AxisTable) -> dict[str, str]:
     for curve in table.panels[0].curves:
         variants = [table.results.variant(point.key.algorithm) for point in curve.points]
         idea, *others = set(map(describe_idea, variants))
-        if idea and not others:
+        if curve.is_level:
+            ideas[curve.label] = "not swept: one setting in all columns"
+        elif idea and not others:
             ideas[curve.label] = idea
     return ideas
 
@@ -75,11 +78,14 @@ def _lead_with_answer(tables: Sequence[AxisTable]) -> list[AxisTable]:
 
 
 def list_size_grids(sheet: Sheet) -> list[Grid]:
-    """List the messages by size, with their growth where that can be told."""
+    """List the messages by size, with their growth where that can be told.
+
+    The overview and the table of patterns have the failed trials.
+    """
     grids = []
     for table in list_size_tables(sheet.results):
         for panel in table.panels:
-            grid = make_axis_grid(table, panel, has_intervals=False)
+            grid = make_axis_grid(table, panel, has_intervals=False, has_outcomes=False)
             if growth := sheet.list_growth(panel.sections[-1]):
                 orders = [Entry(growth.get(curve.name, "")) for curve in panel.curves]
                 grid.columns.append(GridColumn("", "Growth", orders))
@@ -91,7 +97,7 @@ def list_time_grids(sheet: Sheet) -> list[Grid]:
     """List the downtime after a leader crash by size; none if there is only one size."""
     tables = list_size_tables(sheet.results, sheet.time)
     return [
-        make_axis_grid(table, panel, has_intervals=False)
+        make_axis_grid(table, panel, has_intervals=False, has_outcomes=False)
         for table in tables
         for panel in table.panels
         if not panel.sections[0].conditions.is_first

@@ -174,6 +174,8 @@ def _describe_places(x: Axis, points: Sequence[Point]) -> str:
     if not values or x.name == "algorithm":
         return ""
     first, *others = values
+    if x.name == "n" and len(values) <= MAX_LISTED:
+        return f" ({join_names(map(x.format, values))} nodes)"
     if x.is_numeric and len(values) > MAX_LISTED:
         return f" ({x.describe(first)} to {x.format(others[-1])})"
     return f" ({join_names([x.describe(first), *map(x.format, others)])})"

@@ -5,6 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from bench.report.data.measures import MESSAGES, Measure
 from bench.report.table.baseline import Baseline
 from bench.report.table.cells import Cell
+from bench.report.table.findings import Finding
 from bench.report.table.grids import Entry, Grid, GridColumn, Tone
 from bench.report.table.outcomes import MEANINGS, Outcome
 from bench.report.table.sections import Section
@@ -14,13 +15,14 @@ Entries = dict[str, Entry]  # a column, by algorithm
 NOT_RUN = Entry("not run", Tone.NOTE)
 # What the headings of columns mean
 TERMS = {
-    "time": "Time: from the start until a majority follows a leader.",
+    "time": "Time: from the start until a majority follows a leader, including any wait.",
     "latency": "Latency: from the start of an election until all nodes know the leader.",
     "downtime": "Downtime: the time without a leader that a majority follows.",
     "failover": "Failover: from the fault until another node leads.",
     "detector messages": "Detector messages tell the nodes of the crash; heartbeats do not count.",
-    "failed (simulated)": "Failed: trials with two leaders, or with none that all nodes follow.",
-    "succeeded": "Succeeded: all nodes agreed on one leader, and there was no split brain.",
+    "two leaders": "Two leaders: the trials in which a split network had two at once.",
+    "failed (simulated)": "Failed: trials with two leaders, or without agreement on a stable one.",
+    "succeeded": "Succeeded: all nodes agreed on a stable leader, and there was no split brain.",
     "split_brain": f"Split brain: {MEANINGS[Outcome.SPLIT_BRAIN]}.",
     "spurious_elections": "Spurious elections: those that began while the leader was alive.",
 }
@@ -73,10 +75,12 @@ def fill_columns(
     ]
 
 
-def explain_outcomes(grids: Iterable[Grid]) -> list[str]:
-    """Say what each outcome in some tables means."""
+def explain_outcomes(grids: Iterable[Grid], findings: Iterable[Finding] = ()) -> list[str]:
+    """Say what each outcome in some tables means, and a stale leader also in a finding."""
     entries = [entry for grid in grids for column in grid.columns for entry in column.entries]
     text = " ".join(f"{entry.text} {entry.second}" for entry in entries)
+    if any(Outcome.STALE_LEADER.value in finding.text for finding in findings):
+        text += Outcome.STALE_LEADER.value
     seen = [it for it in Outcome if it.value in text and it is not Outcome.ONE_LEADER]
     return [f"{outcome.value.capitalize()}: {MEANINGS[outcome]}." for outcome in seen]
 

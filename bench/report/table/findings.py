@@ -9,11 +9,16 @@ from typing import NamedTuple
 import pandas as pd
 
 from bench._support.plural import pluralize
-from bench.report.data.classification import Outcome, mark_outcome, mark_served
+from bench.report.data.classification import Outcome, mark_outcome, mark_served, mark_unreached
 from bench.report.data.grouping import map_faults
 from bench.report.data.measures import Caveat
 from bench.report.data.results import Results
-from bench.report.table.outcomes import mark_two_leaders
+from bench.report.table.outcomes import (
+    format_length,
+    mark_lasting,
+    mark_slow_links,
+    mark_two_leaders,
+)
 from bench.report.table.sections import Section
 from bench.report.table.sheets import default_sheet, list_sheets
 from bench.report.table.winner_sentences import describe_winners
@@ -32,8 +37,10 @@ NO_FAULT = "without a fault"
 CRASH = "after a crash"
 PARTITION = "in a network partition"
 LOSS = "under message loss"
+BEFORE_FAULT = "before the fault"
 DISCONNECTED = "on a graph that fell apart"
 NO_MAJORITY = f"with {Caveat.NO_MAJORITY.value}"
+UNPLANNED = (BEFORE_FAULT, DISCONNECTED)  # so an algorithm that was spared them lacks no test
 CRASHES = {"leader-crash", "winner-crash", "cascade", "crash", "crash-at"}
 # A failure is told where it is gravest. Other situations follow in the order in which they ran
 GRAVEST_FIRST = (NO_FAULT, CRASH, PARTITION)
@@ -58,6 +65,7 @@ def list_findings(book: Results) -> list[Finding]:
         return []
     situations = map_faults(trials, _name_situation).mask(trials["no_majority"], NO_MAJORITY)
     situations = situations.mask(trials["disconnected"].isin([True]), DISCONNECTED)
+    situations = situations.mask(mark_unreached(trials), BEFORE_FAULT)
     cells = [trials[key] for key in ("algorithm", "fault", "n")]
     is_untested = mark_outcome(trials, Outcome.NOT_TESTED).groupby(cells).transform("all")
     trials = trials.assign(situation=situations, in_untested_cell=is_untested)
@@ -99,7 +107,7 @@ def _describe_uniqueness(book: Results, trials: pd.DataFrame) -> Iterator[str]:
     """Say who had two leaders. Declaring a quorum only lets the old one be called stale."""
     is_split = mark_outcome(trials, Outcome.SPLIT_BRAIN)
     has_two = mark_two_leaders(trials)
-    kinds = {"had two leaders at once": is_split, "had a stale leader": has_two & ~is_split}
+    kinds = {"had two leaders": is_split, "had a second, stale leader": has_two & ~is_split}
     situations = [PARTITION]
     for what, marks in kinds.items():
         for situation, own, seen in _list_situations(trials, marks):
@@ -107,7 +115,10 @@ def _describe_uniqueness(book: Results, trials: pd.DataFrame) -> Iterator[str]:
             # "All but" must not clear one whose second leader goes by the other name
             is_alone = has_two[trials["situation"] == situation].sum() == seen.sum()
             who = _name_algorithms(book, own, trials, situation if is_alone else None)
-            yield f"{_locate(situation, own)}, {who} {_qualify(what, own, seen)}"
+            where, there = _locate(situation, own, seen)
+            # In a partition, the length is mostly that of the fault
+            length = "" if situation == PARTITION else _describe_length(there[seen[there.index]])
+            yield f"{where}, {who} {_qualify(what, there, seen)}{length}"
     # Older rows, and clocks of several hosts, cannot always tell
     known = trials[trials["overlap_anywhere"].notna()]
     if not has_two.any():
@@ -141,19 +152,21 @@ def _describe_fault_tolerance(book: Results, trials: pd.DataFrame) -> Iterator[s
     if _is_leader_crash(sections[0]):
         recovered &= shown["failover_time_s"].notna()
         what = "replaced a crashed leader"
-        hardship = " or ".join(sorted(set(shown["situation"]) - {CRASH, DISCONNECTED}))
-    where = f"among {pluralize(sheet.n, 'node')} {hardship}".strip() + ", "
+        hardship = " or ".join(sorted(set(shown["situation"]) - {CRASH, *UNPLANNED}))
+    where = hardship and f"{hardship}, "
+    size = pluralize(sheet.n, "node")
     fraction = recovered.groupby(shown["algorithm"]).transform("mean")
     time = _describe_time(sections, set(shown.loc[fraction == 1, "algorithm"]))
     groups = {
-        f"{what}{time}": shown[fraction == 1],
-        f"{what} only in some trials": shown[fraction.between(0, 1, inclusive="neither")],
+        f"{what} in {time}" if time else what: shown[fraction == 1],
+        f"{what}, but not in every trial": shown[fraction.between(0, 1, inclusive="neither")],
         f"{what} in no trial": shown[fraction == 0],
     }
+    scope = f" (median, {size})" if time else f" ({size})"
     for words, own in groups.items():
         if not own.empty:
-            yield f"{where}{_name_algorithms(book, own, trials)} {words}"
-            where = ""
+            yield f"{where}{_name_algorithms(book, own, trials)} {words}{scope}"
+            where = scope = ""
 
 
 def _choose_plainest_faults(sections: Sequence[Section]) -> list[Section]:
@@ -179,15 +192,11 @@ def _hits_nodes(section: Section) -> bool:
 
 
 def _describe_time(sections: Sequence[Section], names: set[str]) -> str:
-    """Give the range of some algorithms' medians, if each has one."""
+    """Give the range of some algorithms' medians after a leader crash, if each has one."""
     cells = [cell for it in sections for name, cell in it.columns[it.time].items() if name in names]
-    if not cells or not all(cell.has_value for cell in cells):
+    if not (_is_leader_crash(sections[0]) and cells and all(cell.has_value for cell in cells)):
         return ""
-    times = format_range([cell.value for cell in cells], cells[0].format_value)
-    if _is_leader_crash(sections[0]):
-        return f" in a median of {times} ms"
-    name = "downtime" if sections[0].has_downtime else "failover time"
-    return f", with a median {name} of {times} ms"
+    return f"{format_range([cell.value for cell in cells], cells[0].format_value)} ms"
 
 
 def _describe_termination(book: Results, trials: pd.DataFrame) -> Iterator[str]:
@@ -208,8 +217,9 @@ def _describe_termination(book: Results, trials: pd.DataFrame) -> Iterator[str]:
         situations.append(situation)
         who = _name_algorithms(book, own, trials, situation)
         first, *others = [words for words, marks in failures.items() if marks[own.index].any()]
-        what = "failed to agree on a leader" if others else first
-        yield f"{_locate(situation, own)}, {who} {_qualify(what, own, seen)}"
+        what = "failed to agree on a stable leader" if others else first
+        where, there = _locate(situation, own, seen)
+        yield f"{where}, {who} {_qualify(what, there, seen)}"
     if not situations:
         yield "every trial ended with one leader"
     spared = trials[~trials["algorithm"].isin(trials.loc[has_failed, "algorithm"])]
@@ -241,17 +251,39 @@ def _list_situations(
         named |= names
 
 
-def _locate(situation: str, trials: pd.DataFrame) -> str:
-    """Return a situation; under loss with its rate, since a table may show only a lower one."""
+def _locate(
+    situation: str, trials: pd.DataFrame, marks: "pd.Series[bool]"
+) -> tuple[str, pd.DataFrame]:
+    """Name a situation, and return the trials that this name covers.
+
+    Of several rates of loss, it names the lowest at which each algorithm has a marked trial.
+    """
     if situation != LOSS:
-        return situation
+        return situation, trials
     rates = map_faults(trials, lambda fault: fault.loss)
-    return f"with {'up to ' if rates.nunique() > 1 else ''}{100 * rates.max():g}% message loss"
+    for rate in sorted(set(rates)):
+        if set(trials.loc[marks & (rates == rate), "algorithm"]) == set(trials["algorithm"]):
+            return f"with {100 * rate:g}% message loss", trials[rates == rate]
+    return f"with up to {100 * rates.max():g}% message loss", trials
 
 
 def _qualify(what: str, trials: pd.DataFrame, marks: "pd.Series[bool]") -> str:
-    """Add to what was seen that it was not in every trial, unless it was for some algorithm."""
-    return what if marks.groupby(trials["algorithm"]).all().any() else f"sometimes {what}"
+    """Add to what was seen how often, unless it was in every trial."""
+    always = marks[trials.index].groupby(trials["algorithm"]).all()
+    if always.all():
+        return what
+    return f"{'sometimes or always' if always.any() else 'sometimes'} {what}"
+
+
+def _describe_length(trials: pd.DataFrame) -> str:
+    """Say for how long two nodes led. Two leaders of one term need not overlap."""
+    longest = trials["overlap_anywhere"].max()
+    if not longest > 0:
+        return ""
+    if mark_lasting(trials).any():
+        return " until the trial ended" if mark_lasting(trials).all() else ""
+    length = format_length(longest, bool(mark_slow_links(trials).all()))
+    return f" for {'up to ' if len(trials) > 1 and '<' not in length else ''}{length}"
 
 
 def _describe_gaps(
@@ -261,8 +293,7 @@ def _describe_gaps(
     for situation in dict.fromkeys(situations):
         met = trials.loc[trials["situation"] == situation, "algorithm"]
         own = spared[~spared["algorithm"].isin(met)]
-        # Only an algorithm for graphs can meet one that fell apart
-        if own.empty or situation == DISCONNECTED:
+        if own.empty or situation in UNPLANNED:
             continue
         if met.empty:  # the others are there because some algorithm failed in them
             yield "a partition was not tested"
@@ -280,7 +311,8 @@ def _name_algorithms(
     labels = [book.variant(name).label for name in everyone if name in names]
     others = [book.variant(name).label for name in everyone if name not in names]
     if not others and len(labels) > 2:
-        return f"all {spell_number(len(labels))}"
+        noun = "variants" if any(book.variant(it).settings for it in everyone) else "algorithms"
+        return f"all {spell_number(len(labels))} {noun}"
     there = trials[trials["situation"] == situation]
     are_tested = set(there["algorithm"]) == {*everyone} and not there["in_untested_cell"].any()
     if are_tested and 0 < 2 * len(others) < len(labels):

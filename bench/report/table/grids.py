@@ -73,7 +73,9 @@ class Grid(NamedTuple):
         return list(zip(self.labels, entries, strict=True))
 
 
-def make_axis_grid(table: AxisTable, panel: Panel, has_intervals: bool = True) -> Grid:
+def make_axis_grid(
+    table: AxisTable, panel: Panel, has_intervals: bool = True, has_outcomes: bool = True
+) -> Grid:
     """Return a row for each curve of a panel, and a column for each value of its axis."""
     is_mean = table.statistic == MEAN and not panel.measure.is_pooled
     name = label_measure(panel.measure, panel.statistic)
@@ -82,7 +84,11 @@ def make_axis_grid(table: AxisTable, panel: Panel, has_intervals: bool = True) -
 
     def make_entry(curve: Curve, x: Value | None) -> Entry:
         point = curve.points[0] if x is None else curve.at(x)
-        return _format_point(point, has_intervals, has_theorem=is_mean) if point else Entry()
+        return (
+            _format_point(point, has_intervals, has_outcomes, has_theorem=is_mean)
+            if point
+            else Entry()
+        )
 
     heads: dict[Value | None, str]
     match panel.x.name:
@@ -101,13 +107,13 @@ def make_axis_grid(table: AxisTable, panel: Panel, has_intervals: bool = True) -
     return Grid(title, [curve.label for curve in panel.curves], columns)
 
 
-def _format_point(point: Point, has_interval: bool, has_theorem: bool) -> Entry:
+def _format_point(point: Point, has_interval: bool, has_outcomes: bool, has_theorem: bool) -> Entry:
     """Format a value, and below it its failed trials and the theorem's value."""
     cell = point.cell
     ending = cell.ending
     if cell.measure in (SUCCEEDED, SPLIT_BRAIN):
         return _format_fraction(cell, has_interval)
-    notes = cell.remarks
+    notes = cell.remarks if has_outcomes else []
     if cell.measure.is_fraction:  # it counts the trials that failed
         notes = notes[-1:] if ending.duration else []
     if ending.lacks_majority:

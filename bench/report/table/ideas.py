@@ -9,7 +9,7 @@ IDEAS = {
     "bully": "the highest id wins",
     "ring": "collects all ids around a ring",
     "lamport": "asks all; the highest initiator wins",
-    "chang_roberts": "passes on only higher ids",
+    "chang_roberts": "a ring forwards only higher ids",
     "randomized": "the highest random number wins",
     "lelann": "each candidate's id goes all the way round",
     "hirschberg_sinclair": "probes twice as far in each phase",

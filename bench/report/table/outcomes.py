@@ -15,7 +15,7 @@ from bench.trial.format_names_and_units import format_ms, format_time, format_wh
 # From this link delay on, a fraction of a millisecond is only the jitter of the machine
 SLOW_LINK_S = 0.01
 MEANINGS = {
-    Outcome.SPLIT_BRAIN: "two nodes led at the same time, and nothing stops the old one",
+    Outcome.SPLIT_BRAIN: "two leaders at the same time, however briefly",
     Outcome.NO_LEADER: "the trial ended without a stable leader that a majority follows",
     Outcome.DISAGREEMENT: "a leader was elected, but the trial ended before all nodes followed it",
     Outcome.STALE_LEADER: "two nodes led; the algorithm declares that the old one, which has no "
@@ -110,12 +110,20 @@ class Ending(NamedTuple):
     @property
     def duration(self) -> str:
         """Return for how long two nodes led, or an empty string if they did not."""
-        if 0 < self.overlap_s < 0.1:
-            return f"{self.format_ms(self.overlap_s)} ms"
-        return format_time(self.overlap_s) if self.overlap_s > 0 else ""
+        return format_length(self.overlap_s, self.has_slow_links) if self.overlap_s > 0 else ""
 
 
 NO_VALID_TRIAL = Ending(Outcome.NOT_TESTED, 0, 0, 0, math.nan)
+
+
+def format_length(seconds: float, has_slow_links: bool) -> str:
+    """Format a time with its unit; on slow links, without fractions of a millisecond."""
+    has_fraction = seconds < 0.1
+    return (
+        f"{format_whole_ms(seconds)} ms"
+        if has_slow_links and has_fraction
+        else format_time(seconds)
+    )
 
 
 def name_two_leaders(has_quorum: bool) -> Outcome:
@@ -133,7 +141,8 @@ def mark_two_leaders(trials: pd.DataFrame) -> "pd.Series[bool]":
     return mark_outcome(trials, Outcome.SPLIT_BRAIN) | (trials["overlap_anywhere"] > 0)
 
 
-def _mark_slow_links(trials: pd.DataFrame) -> "pd.Series[bool]":
+def mark_slow_links(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the trials whose links have a constant delay of `SLOW_LINK_S` or more."""
     delays = trials["link_delay"]
     return delays.isin([it for it in delays.unique() if link_delay(f"delay:{it}") >= SLOW_LINK_S])
 
@@ -162,7 +171,7 @@ def list_endings(results: Results, keys: list[str]) -> dict[object, Ending]:
         "stale": is_timed & (valid["overlap_anywhere"] > 0),
         "no_majority": valid["no_majority"],
         "lasting": mark_lasting(valid) | ~(valid["overlap_anywhere"] > 0),
-        "slow_links": _mark_slow_links(valid),
+        "slow_links": mark_slow_links(valid),
     }
     found = (
         pd.DataFrame(marks)

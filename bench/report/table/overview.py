@@ -45,6 +45,7 @@ class Overview(NamedTuple):
     book: Results
     sheet: Sheet
     is_digest: bool  # whether the profile asks for only the main columns
+    scored: list[Section]  # its first elections and leader crashes
     names: list[str]  # of the algorithms in its rows
     groups: list[Group]
 
@@ -79,7 +80,7 @@ class Overview(NamedTuple):
 
     def _list_caveats(self) -> Iterator[str]:
         sheet = self.sheet
-        scored = sheet.leading if self.is_digest else sheet.scorecard
+        scored = self.scored
         times = {it.short_title: it.columns[it.time] for it in (*scored, *sheet.patterns)}
         cells = [(sheet.label(name), own[name]) for own in times.values() for name in own]
         yield from list_omissions(cells)
@@ -107,7 +108,7 @@ def make_overview(book: Results) -> Overview | None:
         cells = scored[-1].columns[scored[-1].time]
         times = {name: cell.value for name, cell in cells.items() if cell.has_value}
         names.sort(key=lambda name: times.get(name, math.inf))
-    return Overview(book, sheet, is_digest, names, groups)
+    return Overview(book, sheet, is_digest, scored, names, groups)
 
 
 def explain_graph(results: Results) -> Iterator[str]:

@@ -71,7 +71,8 @@ def find_variants(results: Results, word: str) -> list[str]:
     return [
         name
         for name, variant in variants.items()
-        if variant.algorithm in algorithms or normalize_name(word) == normalize_name(variant.label)
+        if variant.algorithm in algorithms
+        or normalize_name(word) in map(normalize_name, (variant.label, variant.full_label))
     ]
 
 

@@ -38,12 +38,22 @@ def list_warnings(results: Results, counts_failures: bool = True) -> Iterator[Ru
             yield RunWarning(f"{text}.", is_tally=True)
     for text in (
         describe_disconnection(book.main),
+        describe_unpaired(book.main),
         format_unfinished(results),
         format_busy_machine(results),
     ):
         if text:
             yield RunWarning(text)
     yield from map(RunWarning, describe_searches(results))
+
+
+def describe_unpaired(book: Results) -> str | None:
+    """Name the algorithms that an older run lacks, which would otherwise look unchanged."""
+    if book.before is None:
+        return None
+    labels = [book.variant(it).label for it in book.algorithms if it not in book.before.algorithms]
+    reason = "the older run has no trials with the same parameters and conditions"
+    return f"Not compared: {name_some(labels)}, for which {reason}." if labels else None
 
 
 def describe_disconnection(results: Results) -> str | None:

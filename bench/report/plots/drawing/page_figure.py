@@ -103,7 +103,8 @@ def label_with_value(panel: Panel, curve: Curve) -> str:
         return f"{curve.label} fails"
     cells = [point.cell for point in curve.points if point.cell.has_value] or [last.cell]
     unit = "%" if panel.measure.is_fraction else ""
-    return f"{curve.label} {cells[-1].text}{unit}"
+    remark = " (not swept)" if curve.is_level else ""
+    return f"{curve.label} {cells[-1].text}{unit}{remark}"
 
 
 def plot_table(
