@@ -41,4 +41,6 @@ def test_a_stale_leader_is_not_bold_and_shows_with_its_length(tmp_path):
     run = run_of(tmp_path / "run", stale, crashes("ring", [0.2] * 5), crashes("bully", [0.3] * 5))
     (section,) = list_sections(run.textbook)
     assert [name for name, cell in section.columns[DOWNTIME].items() if cell.is_best] == ["ring"]
-    assert "stale leader in 1 of 5 for 20.0 ms" in "".join(list_markdown_parts(run))
+    markdown = "".join(list_markdown_parts(run))
+    assert "| stale leader in 1 of 5 |" in markdown
+    assert "Raft sometimes had a second, stale leader for 20.0 ms" in markdown

@@ -46,10 +46,11 @@ def test_every_output_has_the_same_axis(results):
         re.sub("<[^>]+>", " ", build_report(results).read_text()),
         list_axis_tables(list_sweep_tables(results)[0], "t")[0].tabular,
     ]
+    ideas = "the highest id wins|collects all ids around a ring"
     for text in outputs:
-        words = " ".join(re.findall(r"\w+", re.sub(r"\(.*?\)|\\midrule", "", text)))
+        words = " ".join(re.findall(r"\w+", re.sub(rf"\(.*?\)|\\midrule|{ideas}", "", text)))
         assert re.search("0 10 30 .{,40}Bully 100 100 100 Ring 100 80 20", words)
-    assert "Under message loss, Ring ended without a leader in 10 of 20 trials." in outputs[0]
+    assert "With 10% message loss, Ring sometimes ended without a leader." in outputs[0]
 
 
 @pytest.mark.parametrize(

@@ -126,7 +126,7 @@ PLACES = (exit_code, summary, headline, table, compare, regress, notebook)
 ALARMS = {
     exit_code: "1",
     summary: "no leader|split brain|disagreement",
-    headline: "had two leaders|ended without a leader",
+    headline: "(?<!No trial )had two leaders|ended without a leader",
     table: "✗",
 }
 ALARMS |= {

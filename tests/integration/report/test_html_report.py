@@ -66,8 +66,8 @@ def test_an_older_run_lies_under_a_newer_one(tmp_path: Path) -> None:
     page = build_report(new, old).read_text()
     assert "pale, or after “was”: before, in old" in page
     assert "Latency, before" in page
-    scorecard = re.search('<table class="scores">.*?</table>', page, re.S)[0]
-    assert re.findall(r"was [\d.]+ ?\w*", scorecard) == ["was 9.10"], "the messages are the same"
+    overview = re.search('<section id="overview">.*?</table>', page, re.S)[0]
+    assert re.findall(r"was [\d.]+ ?\w*", overview) == ["was 9.10"], "the messages are the same"
 
 
 MINE = "./my lab/<b>elector</b> $5_$"

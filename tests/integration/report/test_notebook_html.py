@@ -7,5 +7,5 @@ from tests import ROOT
 
 def test_a_run_shows_its_table_and_figures_by_itself() -> None:
     shown = eb.read(ROOT / "results" / "reference")._repr_html_()
-    assert "<th>Downtime, ms (leader crash)</th>" in shown
+    assert "<th>Leader crash: downtime</th>" in shown
     assert shown.count("<svg") == 2

@@ -55,9 +55,9 @@ def test_compare_fails_for_the_changed_algorithm_alone(runs):
 
 
 @pytest.mark.usefixtures("no_figures")
-def test_a_report_against_the_other_run_colours_the_change(runs):
+def test_a_report_against_the_other_run_shows_the_older_value(runs):
     before, after = runs
-    for newer, older, expected in ((after, before, ("bad", "56")), (before, after, ("good", "112"))):
+    for newer, older, expected in ((after, before, ("112", "56")), (before, after, ("56", "112"))):
         page = build_report(overlay_runs(newer, older)).read_text()
-        changes = re.findall(r'class="[^"]*\b(good|bad)\b[^"]*"[^>]*>\s*was ([\d,]+)\s*<', page)
+        changes = re.findall(r">\s*([\d,]+)\s*<small>was ([\d,]+)</small>", page)
         assert expected in changes

@@ -7,15 +7,20 @@ the others are compared with, and `tests/tools/fuzz_claims` holds the table itse
 import html
 import re
 from collections import Counter
+from itertools import groupby
 from random import Random
+from typing import NamedTuple
+from unittest.mock import patch
 
 import pytest
 from rich.console import Console
+from rich.text import Text
 
 from bench import api
 from bench._support.escaping import escape_latex
 from bench.report.all_cells import list_everything
 from bench.report.data.load import load_results
+from bench.report.data.measures import DOWNTIME, FAILOVER, MESSAGES
 from bench.report.html_report import build_report
 from bench.report.markdown_summary import list_markdown_parts
 from bench.report.plots.latex import describe_run, list_algorithm_tables, list_axis_tables
@@ -25,6 +30,7 @@ from bench.report.systems.text_table import SYSTEM_COLUMNS, list_systems
 from bench.report.table.findings import Finding
 from bench.report.table.outcomes import Outcome
 from bench.report.table.questions import count_successes, list_size_tables, list_sweep_tables
+from bench.report.table.sheets import default_sheet, list_sheets
 from bench.report.terminal_summary import summary_table
 from bench.report.text_blocks import list_blocks
 from tests.helpers.written_runs import run_of, system_trials, trials
@@ -33,6 +39,9 @@ from tests.tools.fuzz_claims.made import Run, write
 
 pytestmark = pytest.mark.usefixtures("no_figures")
 OUTCOME = "|".join(outcome.value for outcome in Outcome if outcome is not Outcome.ONE_LEADER)
+BOLD = "<b>"  # before the text of a cell
+INTERVAL = r" \(\S+–.*?\)"
+CONSOLE = Console(width=4000, force_terminal=True, color_system="standard")
 FAULTS = [
     "none",
     "leader-crash",
@@ -61,133 +70,284 @@ def plain(markup):
     return " ".join(html.unescape(re.sub("<[^>]+>", " ", markup)).split())
 
 
-def read_html(tables):
-    """Return the rows of some tables, each as its cells."""
-    rows = re.findall(
-        r"<tr[ >].*?</tr>", re.sub(r"<thead>.*?</thead>|<tfoot>.*?</tfoot>", "", tables, flags=re.S), re.S
-    )
-    return [re.findall(r'<t[hd](?! class="where")[ >].*?</t[hd]>', row, re.S) for row in rows]
-
-
 def number(text):
     """Return the number that a cell begins with."""
-    found = re.match(r"[\d,.]*\d", text)
+    found = re.match(r"<?[\d,.]*\d", text.removeprefix(BOLD))
     return found[0] if found else None
+
+
+class Table(NamedTuple):
+    """A table as Markdown words it. An idea follows its label, and commas join the lines of a cell."""
+
+    title: str
+    heads: list[str]
+    rows: list[list[str]]  # a label, then the cells
+
+    @property
+    def cells(self):
+        """Return the row, the column and the text of each cell that has one."""
+        return [
+            (label.partition(": ")[0], head, text)
+            for label, *texts in self.rows
+            for head, text in zip(self.heads, texts, strict=True)
+            if text
+        ]
+
+    @property
+    def is_overview(self):
+        return bool(re.fullmatch(r"[\d,]+ nodes?", self.title))
+
+    @property
+    def has_patterns(self):
+        return bool(re.fullmatch(r"(Failover|Downtime)(, [\d,]+ nodes?)?", self.title))
+
+    def replace(self, pattern, text):
+        return self._replace(rows=[[re.sub(pattern, text, cell) for cell in row] for row in self.rows])
+
+
+def join_lines(lines, is_bold):
+    return BOLD * is_bold + ", ".join(filter(None, lines))
+
+
+def join_heads(*heads):
+    return ": ".join(filter(None, heads))
+
+
+def read_markdown_table(text):
+    lines = re.sub(r"\*\*(.*?)\*\*", rf"{BOLD}\1", text).splitlines()
+    heads, _, *rows = ([it.strip() for it in line[1:-1].split("|")] for line in lines)
+    return Table(heads[0], heads[1:], rows)
+
+
+def read_terminal_table(lines):
+    """Read a table so wide that nothing wraps. A cell ends below the end of its heading."""
+
+    def split(line):
+        return {found.end(): found[0] for found in re.finditer(r"\S+( \S+)*", line.plain)}
+
+    rule = next(place for place, line in enumerate(lines) if line.plain.startswith("─"))
+    left = lines[rule].plain.index(" ")
+    *above, last = lines[:rule]
+    title = last.plain[:left].strip()
+    groups = split(above[0]) if above else {}
+    heads = {end: head for end, head in split(last).items() if end > left}
+    rows = []
+    for line in lines[rule + 1 :]:
+        if re.match(r"  \S", line.plain):
+            rows[-1][0] = join_heads(rows[-1][0], line.plain.strip())
+            continue
+        if label := line.plain[:left].strip():
+            rows.append([label, *[""] * len(heads)])
+        for place, end in enumerate(heads, 1):
+            is_bold = bool(label and line.get_style_at_offset(CONSOLE, end - 1).bold)
+            rows[-1][place] = join_lines([rows[-1][place], split(line).get(end)], is_bold)
+    titles = [join_heads(next((groups[it] for it in groups if it >= end), ""), heads[end]) for end in heads]
+    return Table(title, titles, rows)
+
+
+def read_html(table):
+    """Return the rows of a table, each as its cells."""
+    return [re.findall(r"<t[hd]\b.*?</t[hd]>", row, re.S) for row in re.findall(r"<tr\b.*?</tr>", table, re.S)]
+
+
+def read_notebook_table(table):
+    def read(cell):
+        return join_lines(map(plain, cell.split("<br>")), "<b>" in cell)
+
+    heads, *rows = ([*map(read, row)] for row in read_html(table))
+    return Table(heads[0], heads[1:], rows)
+
+
+def read_page_tables(page):
+    def read_lines(cell):
+        return map(plain, cell.split("<small>"))
+
+    def spread(row):
+        spans = [re.search(r'colspan="(\d+)"', cell) for cell in row]
+        return [plain(cell) for cell, span in zip(row, spans, strict=True) for _ in range(int(span[1]) if span else 1)]
+
+    tables = []
+    pattern = r'(?:<h3 class="above">([^<]*)</h3>\s*)?<div[^>]*>\s*<table class="results"(.*?)<tbody>(.*?)</table>'
+    for title, head, body in re.findall(pattern, page, re.S):
+        corner, *heads = map(join_heads, *map(spread, read_html(head)))
+        rows = [
+            [join_heads(*read_lines(label)), *(join_lines(read_lines(it), 'class="best' in it) for it in cells)]
+            for label, *cells in read_html(body)
+        ]
+        tables.append(Table(plain(title) or corner, heads, rows))
+    return tables
+
+
+def read_latex(tables):
+    """Return the label and the cells of each row. A note belongs to the row above it."""
+    rows = []
+    for line in "\n".join(table.tabular for table in tables).splitlines():
+        label, *cells = line.removesuffix(r" \\").split(" & ")
+        if label:
+            rows.append((label, cells))
+        else:
+            rows[-1][1].extend(cells)
+    return [(label, cells) for label, cells in rows if cells and not label.endswith("rule")]
 
 
 class Markdown:
     """What the Markdown of a run says."""
 
     def __init__(self, results):
-        parts = [re.sub(r"\\(.)", r"\1", part.replace("**", "<b>")) for part in list_markdown_parts(results)[1:]]
+        parts = [re.sub(r"\\(.)", r"\1", part) for part in list_markdown_parts(results)[1:]]
         self.findings = [line[2:] for part in parts if part.startswith("- ") for line in part.splitlines()]
         self.warnings = "" if parts[0].startswith(("- ", "| ")) else parts[0]
-        tally = r"Of the run's .*?\)(; the horizon stopped [\d,]+)?\."  # of failed trials
-        self.alarms = re.sub(tally, "", self.warnings)
-        self.tables = [part for part in parts if part.startswith("| ")]
+        tally = re.search(r"Of the run's .*?\)(; the horizon stopped [\d,]+)?\.", self.warnings)  # of failed trials
+        self.tally = tally[0] if tally else ""
+        self.alarms = " ".join(self.warnings.replace(self.tally, "").split())
+        self.tables = [read_markdown_table(part) for part in parts if part.startswith("| ")]
         self.notes = parts[-1]
-        # The tables of one size; a sweep may have only those along its axis
-        sizes = [re.match(r"\| (?:Failover, |Downtime, )?([\d,]+) node", table) for table in self.tables]
-        self.sheet_tables = [size.string for size in sizes if size]
-        self.n = next((size[1] for size in sizes if size), None)
-        self.titles = [table.split("|")[1].strip() for table in self.tables]
-        self.cells = []  # row, column, text
-        for table in self.tables:
-            heads, _, *rows = ([it.strip() for it in line[1:-1].split("|")] for line in table.splitlines())
-            self.cells += [(row[0], *it) for row in rows for it in zip(heads[1:], row[1:], strict=True) if it[1]]
+        self.conditions = re.findall(r"(?:Medians|Cells) of [^;]*?trials?([^;]*)", self.notes)[-1]
 
     @property
-    def bold(self):
-        return Counter((row, number(text[3:])) for row, _, text in self.cells if text.startswith("<b>"))
+    def main_tables(self):
+        """Return the overview and the failure patterns; a sweep may have only the tables along its axis."""
+        return [table for table in self.tables if table.is_overview or table.has_patterns]
 
     @property
-    def numbers(self):
-        return Counter(filter(None, (number(text.removeprefix("<b>")) for _, _, text in self.cells)))
+    def axis_tables(self):
+        return [table for table in self.tables if table not in self.main_tables]
 
     @property
-    def outcomes(self):
-        return Counter(found for _, _, text in self.cells for found in re.findall(OUTCOME, text))
+    def brief_tables(self):
+        return [table.replace(INTERVAL, "") for table in self.tables]
 
 
 def check_terminal(results, said):
-    """It is brief: of a sweep it has one measure, and of the others no hops and no messages in the matrix."""
-    console = Console(width=2000, force_terminal=True, color_system="standard")
-    with console.capture() as captured:
-        console.print(summary_table(results, 2000))
-    bold = Counter(map(number, re.findall(r"\x1b\[1m *([^\x1b ]+)", captured.get())))
-    assert bold <= Counter(value for _, value in said.bold.elements())
-    if list_sweep_tables(results):
-        return
-    text = " ".join(re.sub(r"\x1b\[[\d;]*m", "", captured.get()).split())
-    assert all(sentence in text for sentence in said.alarms.strip().split(". "))
+    """It is brief: of a sweep it has one measure, without intervals."""
+    with CONSOLE.capture() as captured, patch("bench.report.terminal_summary.MAX_LABEL_WIDTH", CONSOLE.width):
+        CONSOLE.print(summary_table(results, CONSOLE.width))
+    printed = Text.from_ansi(captured.get())
+    text = " ".join(printed.plain.split())
+    assert said.alarms in text
     findings = [block for block in list_blocks(results) if isinstance(block, Finding)]
     assert [finding.sentence for finding in findings] == said.findings
     assert all(f"{finding.topic} {finding.text}" in text for finding in findings)
-    grids = " ".join(map(str, summary_table(results, 2000).columns[0].cells))
-    assert Counter(re.findall(OUTCOME, grids)) == said.outcomes
-    shown = [text.removeprefix("<b>") for _, head, text in said.cells if not head.startswith("Hops")]
-    assert Counter(filter(None, map(number, shown))) <= Counter(map(number, grids.replace(" ms", "").split()))
+    paragraphs = [list(lines) for _, lines in groupby(printed.split(), lambda line: not line.plain.strip())]
+    tables = [read_terminal_table(lines) for lines in paragraphs if any("─" in line for line in lines)]
+    if list_sweep_tables(results):
+        assert tables
+        assert all(table in said.brief_tables for table in tables)
+        assert all(table in tables for table in said.main_tables)
+    else:
+        assert tables == said.tables
 
 
 def check_notebook(results, said):
     page = results._repr_html_()
     text = plain(re.sub("<table>.*?</table>", "", page))
     assert all(sentence in text for sentence in (*said.findings, said.warnings, *said.notes.split(". ")))
-    cells = [plain(cell.replace("<br>", ", ")) for row in read_html(page) for cell in row[1:] if "<td>" in cell]
-    assert [*filter(None, cells)] == [text.replace("<b>", "") for _, _, text in said.cells]
-    assert page.count("<b>") == said.bold.total()
+    assert [*map(read_notebook_table, re.findall("<table>.*?</table>", page))] == said.tables
 
 
 def check_page(results, said):
-    page = build_report(results).read_text()
-    card = "".join(re.findall(r'<section class="scorecard" data-n="\d+">.*?</section>', page, re.S))
-    matrix = re.search(r'<div data-n="\d+">.*?</table>', page, re.S)
-    # The page puts the tallies of failed trials below the scorecard, but in no fold
-    unfolded = page.partition('<section id="growth"')[0]
+    unfolded, folds = build_report(results).read_text().split('<section id="folds">')
     warnings = [plain(text) for text in re.findall(r'<p class="(?:alarm|warning|tally)">(.*?)</p>', unfolded, re.S)]
-    assert " ".join(sorted(warnings, key=said.warnings.index)) == said.warnings
-    findings = re.findall(r"<dt>(.*?)</dt>\s*<dd>(.*?)</dd>", page.partition("<section")[0], re.S)
+    assert " ".join(sorted(warnings, key=said.alarms.index)) == said.alarms
+    findings = re.findall(r"<dt>(.*?)</dt>\s*<dd>(.*?)</dd>", unfolded.partition("<section")[0], re.S)
     assert [Finding(*map(plain, parts)).sentence for parts in findings] == said.findings
 
-    by_axis = re.findall(r'<div class="wide by-axis".*?</div>', page, re.S)
-    rows = read_html("".join([card, *by_axis]))
-    label = r'(?:</i>|"row">)([^<\n]+)'
-    bold = [(row[0], cell) for row in rows for cell in row[1:] if re.match(r'<td class="(\w+ )*best', cell)]
-    assert Counter((html.unescape(re.search(label, th)[1]), number(plain(td))) for th, td in bold) == said.bold
-    patterns = read_html(matrix[0]) if matrix and len(said.sheet_tables) > ("<table" in card) else []
-    cells = [plain(cell) for row in (*rows, *patterns) for cell in row[1:]]
-    assert said.numbers <= Counter(map(number, cells))
-    assert set(re.findall(OUTCOME, " ".join(cells))) == set(said.outcomes)
+    tables = read_page_tables(unfolded)
+    assert tables
+    assert tables == (said.main_tables or said.brief_tables[: len(tables)])
+    folded = read_page_tables(folds)
+    # In place of the other tables by size, the page has plots, and their numbers among all cells
+    plotted = r"(Downtime|Failover|Messages)" if list_sweep_tables(results) else r"(Downtime|Failover)"
+    heads, *rows = ([*map(plain, row)] for row in read_html(folds.split('id="everything"')[1].split("</table>")[0]))
+    lines = [dict(zip(heads, row, strict=True)) for row in rows]
+    for table in (it for it in said.axis_tables if it not in folded):
+        measure = re.match(plotted, table.title)
+        assert measure, table.title
+        column = "Messages" if measure[0] == "Messages" else f"{measure[0]}, ms"
+        known = {(it["Algorithm"], f"n={it['Nodes'].replace(',', '')}", number(it.get(column, ""))) for it in lines}
+        assert {(row, head, number(text)) for row, head, text in table.cells if number(text)} <= known
+    assert said.tally in plain(folds)
+
+
+def list_facts(texts):
+    """List the values that some cells begin with, and the outcomes that they name."""
+    return [*filter(None, map(number, texts)), *re.findall(OUTCOME, " ".join(texts))]
 
 
 def check_latex(results, said):
     assert describe_run(results).startswith(said.warnings)
-    tables = [it for it in list_algorithm_tables(results.textbook.main) if f"-{said.n}-nodes" in it.stem]
+    check_latex_by_axis(results, said)
+    check_latex_by_size(results, said)
+
+
+def check_latex_by_axis(results, said):
+    main = results.textbook.main
     sweeps = list_sweep_tables(results)
-    for by_axis in [*(sweeps and count_successes(sweeps)), *list_size_tables(results.textbook.main)]:
-        titles = tuple(f"{title}." for title in said.titles)
-        tables += [table for table in list_axis_tables(by_axis, "") if table.caption.startswith(titles)]
-    text = "\n".join(table.tabular for table in tables)
-    lines = [line.removesuffix(r" \\").split(" & ") for line in text.splitlines() if " & " in line]
-    bold = Counter((it[0], value) for it in lines for value in re.findall(r"\\textbf\{(.*?)\}", " ".join(it)))
+    by_size = [it for measure in (MESSAGES, DOWNTIME, FAILOVER) for it in list_size_tables(main, measure)]
+    tables = [it for table in [*(sweeps and count_successes(sweeps)), *by_size] for it in list_axis_tables(table, "")]
+    for table in said.axis_tables:
+        typeset = next(it for it in tables if it.caption.startswith(f"{table.title}."))
+        tables.remove(typeset)
+        rows = read_latex([typeset])
+        assert count_latex_bold(rows) == count_bold(table.cells)
+        values = Counter((label, number(unbold(cell))) for label, cells in rows for cell in cells)
+        shown = [(row, text) for row, head, text in table.cells if head != "Growth" and number(text)]
+        assert Counter((escape_latex(row), number(text)) for row, text in shown) <= values
+        if not table.heads[0].startswith("n="):  # there, Markdown leaves the outcomes to its main tables
+            assert Counter(re.findall(OUTCOME, typeset.tabular)) == Counter(re.findall(OUTCOME, str(table.rows)))
+        if not said.main_tables:
+            assert said.conditions in typeset.caption
+
+
+def check_latex_by_size(results, said):
+    """Markdown's main tables mark no best value, so that of a paper is held against the folds of the page."""
+    main = results.textbook.main
+    if not said.main_tables:
+        return
+    tables = list_algorithm_tables(main)
+    typeset = Counter()
+    for label, (_elected, *cells) in read_latex(tables):
+        facts = list_facts([*map(unbold, cells)])
+        typeset.update((label, fact) for fact in facts)
+    labels = {label for label, _ in typeset}
+    shown = Counter()
+    for row, head, text in (cell for table in said.main_tables for cell in table.cells):
+        label = escape_latex(row if escape_latex(row) in labels else head)  # many patterns become rows
+        if head.endswith("two leaders"):
+            facts = [] if text.startswith(("0 of", "not run")) else re.findall(OUTCOME, text) or ["split brain"]
+        else:
+            facts = [] if head.endswith("detector messages") else list_facts([text])
+        shown.update((label, fact) for fact in facts)
+    assert shown <= typeset
+    assert {it for it in typeset if re.match(OUTCOME, it[1])} <= set(shown)
+
+    n = default_sheet(list_sheets(main)).n
+    tables = [it for it in tables if f"-{n}-nodes" in it.stem]
+    assert all(said.conditions in table.caption for table in tables)
+    page = read_page_tables(build_report(results).read_text().split('<section id="folds">')[1])
+    details = [
+        cell for it in page if re.search(rf", {n:,} nodes?$", it.title) and it not in said.tables for cell in it.cells
+    ]
     # A column of a paper has no room for the hops
-    shown = [(row, text[3:]) for row, head, text in said.cells if "<b>" in text and not head.startswith("Hops")]
-    assert bold == Counter((escape_latex(row), number(text)) for row, text in shown)
-    # Beside split brain, the column `Elected` says how many trials had no leader
-    in_column = sum("no leader" in cell and "split brain" in cell for _, _, cell in said.cells)
-    # A scorecard says it in place of the downtime, and again as the outcome
-    repeated = sum(head.startswith("Downtime, ms (") and "no leader" in cell for _, head, cell in said.cells)
-    outcomes = said.outcomes - Counter({"no leader": in_column + repeated})
-    assert Counter(re.findall(OUTCOME, text)) >= outcomes
-    assert set(outcomes) <= set(re.findall(OUTCOME, text)) <= set(said.outcomes)
-    conditions = re.search(r"(Medians|Cells) of [^;]*", said.notes)[0].rpartition("trial")[2].removeprefix("s")
-    assert all(conditions in table.caption for table in tables)
+    assert count_latex_bold(read_latex(tables)) == count_bold(it for it in details if not it[1].startswith("Hops"))
 
 
-CHECKS = (check_terminal, check_notebook, check_page, check_latex)
+def unbold(cell):
+    return cell.removeprefix(r"\textbf{").replace(escape_latex("<"), "<")
 
 
-@pytest.mark.parametrize("seed", [0])
+def count_bold(cells):
+    return Counter((escape_latex(row), number(text)) for row, _, text in cells if text.startswith(BOLD))
+
+
+def count_latex_bold(rows):
+    return Counter((label, number(unbold(it))) for label, cells in rows for it in cells if it.startswith(r"\textbf"))
+
+
+CHECKS = (check_terminal, check_notebook, check_latex, check_page)
+
+
+@pytest.mark.parametrize("seed", [0, 1])
 def test_all_outputs_say_the_same(tmp_path, seed):
     results = write_random_run(tmp_path / "run", seed)
     said = Markdown(results)

@@ -28,7 +28,6 @@ from bench.report.plots.drawing.style import (
     FIGURES,
     MARKERS,
     ON_REQUEST,
-    SIGNS,
     algorithm_style,
 )
 from bench.report.plots.headline import plot_messages_by_n
@@ -69,7 +68,6 @@ def test_an_algorithm_looks_the_same_everywhere() -> None:
     assert algorithm_style("my.own:Election") == algorithm_style("my.own:Election")
     assert algorithm_style("my.own:Election").marker not in MARKERS
     assert algorithm_style("my.own:Election").colour not in COLOURS, "one's own algorithm is the one that is seen"
-    assert {style.marker for style in styles} <= SIGNS.keys()
 
 
 def see(colour: str, missing: str) -> np.ndarray[Any, np.dtype[np.float64]]:
@@ -101,7 +99,7 @@ def test_the_page_stands_alone_and_holds_everything(built: Path) -> None:
     assert files == sorted(f"{stem}.{kind}" for stem in seen for kind in ("svg", "png"))
     assert not addresses(text)
     identical = {"bytes_by_n", "cost_by_n"}  # made-up rows have the same costs
-    assert set(re.findall('<figure id="(.*?)(?:-further)?"', text)) == set(seen) - identical
+    assert set(re.findall('<figure id="(.*?)(?:-[a-z]+)?"', text)) == set(seen) - identical
     for stem in seen:
         assert f'href="figures/{stem}.svg"' in text
         assert "http" not in (built / "figures" / f"{stem}.svg").read_text().split("<defs>", 1)[1]
@@ -178,7 +176,10 @@ def test_a_cell_holds_one_detector(tmp_path: Path) -> None:
     assert results.headline.theory("bully", "leader-crash", [8])["mean"].tolist() == [56]
     assert results.theory("bully", "leader-crash · heartbeats", [8]).empty
     panels = plot_messages_by_n(results.headline).axes
-    assert [axis.get_title(loc="left") for axis in panels] == ["first election, all start", "leader crash, all notice"]
+    assert [axis.get_title(loc="left") for axis in panels] == [
+        "First election, all nodes start",
+        "Leader crash, all nodes notice",
+    ]
 
 
 @pytest.mark.usefixtures("no_figures")
@@ -203,17 +204,18 @@ def marks(svg: str) -> list[str]:
 
 def test_resting_on_a_mark_shows_its_values(built: Path) -> None:
     text = (built / "report.html").read_text()
-    for stem in ("latency_by_n", "messages_by_n"):
+    # The page leaves out the second panel of messages, whose curves coincide
+    for stem, shown in (("latency_by_n", slice(None)), ("messages_by_n", slice(4))):
         beside = marks((built / "figures" / f"{stem}.svg").read_text())
-        panels = re.findall(f'<figure id="{stem}(?:-further)?".*?</figure>', text, re.S)
-        assert marks("".join(panels)) == beside
+        panels = re.findall(f'<figure id="{stem}(?:-[a-z]+)?".*?</figure>', text, re.S)
+        assert marks("".join(panels)) == beside[shown]
         assert beside
     assert "Bully, n = 8: 64 messages" in marks(text)
 
 
 def test_a_run_without_faults_says_nothing_of_them(built: Path) -> None:
     text = (built / "report.html").read_text()
-    assert 'data-fault="pause' not in text
+    assert 'id="patterns"' not in text
     assert not any(f'id="{word}"' in text for word in FAULT_STEMS)
 
 

@@ -65,7 +65,7 @@ def test_a_graph_that_falls_apart_is_named_as_the_cause(tmp_path):
     run = eb.run(topology="line", nodes=5, trials=2, out=tmp_path, **options)
     said = read_texts(run)
     assert "The graph fell apart in 2 of 2 trials of FloodMax" in said
-    assert "On a graph that fell apart, FloodMax had two leaders in all 2 trials, until the trial ended" in said
+    assert "On a graph that fell apart, FloodMax had two leaders until the trial ended" in said
     (sheet,) = list_sheets(run.textbook.main)
     assert sheet.sections[0].endings["flood_max"].details[-1].endswith("until the end")
 

@@ -18,25 +18,21 @@ def say(folder, *groups, **manifest):
 @pytest.mark.parametrize(
     ("raft", "who", "rest"),
     [
-        (ISOLATED, "all but Raft", "Raft had at most one leader in all 2 trials."),
-        (
-            CRASH,
-            "Bully, Ring and Lamport",
-            "Raft had at most one leader in all 2 trials, but was not tested in a partition.",
-        ),
+        (ISOLATED, "all but Raft", ""),
+        (CRASH, "Bully, Ring and Lamport", "; Raft was not tested in a network partition"),
         (
             ISOLATED | {"overlap_s": [0.0, 0.02]},
             "Bully, Ring and Lamport",
-            "In a partition, Raft had two leaders in 1 of 2 trials, for 20.0 ms; the old one was stale.",
+            "; in a network partition, Raft sometimes had a second, stale leader",
         ),
     ],
     ids=["survives", "was spared", "has a stale leader"],
 )
 def test_only_one_that_kept_one_leader_in_the_partition_is_excepted(tmp_path, raft, who, rest):
     said = say(tmp_path, trials(TEXTBOOK, **SPLIT), trials("raft", 2, **raft))
-    assert said["Uniqueness"] == f"In a partition, {who} had two leaders in all 3 trials, for up to 500 ms. {rest}"
+    assert said["Uniqueness"] == f"In a network partition, {who} had two leaders{rest}."
 
 
 def test_split_brain_without_a_fault_is_not_hidden_by_a_partition(tmp_path):
     said = say(tmp_path, trials(TEXTBOOK, **SPLIT), trials("bully", overlap_s=[0.0, 0.1], n=4))
-    assert said["Uniqueness"].startswith("Without a fault, Bully had two leaders in 1 of 2 trials, for 100 ms. In a")
+    assert said["Uniqueness"].startswith("Without a fault, Bully sometimes had two leaders for 100 ms; in a network")

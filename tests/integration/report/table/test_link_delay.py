@@ -27,7 +27,10 @@ def simulate(folder, **options):
 def test_the_scorecard_has_the_delayed_trials_and_bare_pipes_stand_apart(tmp_path, columns):
     run = run_of(tmp_path / "run", trials(**columns)).textbook
     sheet = default_sheet(list_sheets(run.main))
-    assert [it.conditions.heading for it in sheet.sections] == ["first election, all start", "leader crash, all notice"]
+    assert [it.conditions.heading for it in sheet.sections] == [
+        "first election, all nodes start",
+        "leader crash, all nodes notice",
+    ]
     assert "; link delay 20ms" in sheet.conditions
     assert [part.trials["trial"].tolist() for part in (run.main, run.bare_pipes)] == [[0, 1], [2]]
 

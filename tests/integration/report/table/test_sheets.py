@@ -66,7 +66,7 @@ def test_one_cpu_bound_latency_leaves_its_column_without_a_ranking(tmp_path):
     groups = trials("bully", 5, cpu_s=2.0), trials("ring", 5, elect_s=2.0), trials("lamport", 5, elect_s=3.0)
     sheet = sheet_of(tmp_path, *groups, machine={"cores": 2})
     assert best(sheet.sections[0], LATENCY) == []
-    note = "This machine's cores decide the latency of Bully; to let the links decide, add --latency 20ms."
+    note = "This machine's CPU inflates the times of Bully; to let the links decide, add --latency 20ms."
     assert sheet.list_caveats(sheet.sections) == [note]
 
 
@@ -112,7 +112,7 @@ def test_conditions_are_named_by_value_in_any_order_of_merged_runs(tmp_path):
         for first, second in (("near", "far"), ("far", "near"))
     )
     assert one == other
-    assert "by link latency: first election, all start, n = 4 | 1 ms | 10 ms |" in one[2]
+    assert "by link latency: first election, all nodes start, n = 4 | 1 ms | 10 ms |" in one[2]
 
 
 @pytest.mark.usefixtures("no_figures")
@@ -126,7 +126,7 @@ def test_a_new_measure_is_one_entry(tmp_path):
     finally:
         measures.MEASURES.remove(busiest)
     outputs.append(" ".join(map(str, [*terminal.columns[0].cells, terminal.caption])))
-    assert all("777" in text and "Busiest" in text for text in outputs)
+    assert all("777" in text and "busiest" in text for text in outputs)
 
 
 def test_a_short_horizon_is_not_called_a_bug(tmp_path):
