@@ -1,13 +1,14 @@
 """What a program can see of whether people can read a page: small, faint, cut off and overlapping texts.
 
-Only texts on the screen count, and none that a reader scrolls to inside of a table or a bar.
+By default only texts on the screen count, and none that a reader scrolls to inside of a table or a bar.
 """
 
 from typing import Any
 
-FIND = """least => {
+FIND = """([least, wholePage]) => {
   const canvas = new OffscreenCanvas(1, 1).getContext("2d", { willReadFrequently: true });
-  const paint = (colours) => {  // one over the other
+  const paint = (colours, filter = "none") => {  // one over the other
+    canvas.filter = filter;
     canvas.clearRect(0, 0, 1, 1);
     for (const colour of colours) { canvas.fillStyle = colour; canvas.fillRect(0, 0, 1, 1); }
     return [...canvas.getImageData(0, 0, 1, 1).data.slice(0, 3)].map(part => part / 255)
@@ -26,17 +27,21 @@ FIND = """least => {
   const walk = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
   while (walk.nextNode()) {
     const text = walk.currentNode.data.trim(), element = walk.currentNode.parentElement;
-    if (!text || element.closest("script, style, title, option, .wide, .bar, [aria-hidden=true]")) continue;
+    if (!text || element.closest("script, style, title, option, .bar, [aria-hidden=true]")) continue;
+    const scrolls = element.closest(".wide");
+    if (scrolls && !(wholePage && element.closest(".results"))) continue;
     if (!element.checkVisibility({ opacityProperty: true, visibilityProperty: true })) continue;
     const range = document.createRange();
     range.selectNodeContents(walk.currentNode);
     const box = range.getBoundingClientRect();
-    if (!box.width || box.bottom < 0 || box.top > innerHeight || !seen(element, box)) continue;
+    if (!box.width || !wholePage && (box.bottom < 0 || box.top > innerHeight) || !seen(element, box)) continue;
     const look = getComputedStyle(element), drawn = element.closest("svg");
     const matrix = drawn ? element.getScreenCTM() : { a: 1, b: 0 };
     const size = parseFloat(look.fontSize) * Math.hypot(matrix.a, matrix.b);
     if (size < least - 0.05) found.push(`small, ${size.toFixed(1)} px: ${text}`);
-    if (box.right > innerWidth + 1 || box.left < -1) found.push(`cut off: ${text}`);
+    const frames = scrolls ? [] : [{ left: 0, right: innerWidth }];
+    if (element.closest(".panel")) frames.push(drawn.getBoundingClientRect());
+    if (frames.some(frame => box.right > frame.right + 1 || box.left < frame.left - 1)) found.push(`cut off: ${text}`);
     if (!drawn) {
       const below = [];
       for (let at = element; at; at = at.parentElement) below.unshift(getComputedStyle(at).backgroundColor);
@@ -44,8 +49,13 @@ FIND = """least => {
       const contrast = (one + 0.05) / (other + 0.05);
       if (contrast < (size >= 24 || size >= 18.6 && look.fontWeight >= 700 ? 3 : 4.5))
         found.push(`faint, ${contrast.toFixed(1)} to 1: ${text}`);
+    } else if (element.closest(".panel [data-a]")) {  // a label has the colour of its curve, and the limit of graphics
+      const ink = paint([look.fill], getComputedStyle(element.closest("[data-a]")).filter);
+      const paper = paint([getComputedStyle(document.body).backgroundColor]);
+      const contrast = (Math.max(ink, paper) + 0.05) / (Math.min(ink, paper) + 0.05);
+      if (contrast < 3) found.push(`faint, ${contrast.toFixed(1)} to 1: ${text}`);
     }
-    for (const part of range.getClientRects()) if (seen(element, part)) texts.push([text, part, element]);
+    for (const part of range.getClientRects()) if (seen(element, part)) texts.push([text, part.toJSON(), element]);
   }
   texts.forEach(([text, box, element], place) => texts.slice(place + 1).forEach(([other, there, owner]) => {
     const wide = Math.min(box.right, there.right) - Math.max(box.left, there.left);
@@ -58,9 +68,12 @@ FIND = """least => {
 }"""
 
 
-def find_unreadable(page: Any, least: float) -> list[str]:
-    """What people cannot read on the screen of a page, on which texts have at `least` so many pixels."""
-    return list(page.evaluate(FIND, least))
+def find_unreadable(page: Any, least: float, whole_page: bool = False) -> list[str]:
+    """What people cannot read on the screen of a page, on which texts have at `least` so many pixels.
+
+    `whole_page` adds the texts above and below the screen, and those in the tables of results.
+    """
+    return list(page.evaluate(FIND, [least, whole_page]))
 
 
 SMALL = """least => [...document.querySelectorAll("a, button, select, summary, label:has(input)")]

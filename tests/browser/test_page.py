@@ -4,7 +4,6 @@ import re
 from pathlib import Path
 from typing import Any
 
-import numpy as np
 import pytest
 
 from tests import ROOT
@@ -26,67 +25,13 @@ def open_page(tab: Any, path: Path, screen: str = "laptop") -> Any:
     return tab
 
 
-# -- the bar ---------------------------------------------------------------------------------------------------------
-
-
 def texts(page: Any, selector: str) -> list[str]:
     return [text.strip() for text in page.locator(selector).all_inner_texts()]
 
 
-def test_the_size_changes_the_scorecard_and_the_matrix_and_the_address_keeps_it(
-    page: Any, reports: dict[str, Path]
-) -> None:
-    names = texts(page, ".scorecard:visible tbody th")
-    below = page.inner_html("#plots")
-    first = page.inner_text(".scorecard:visible thead th")
-    assert page.inner_text("#patterns th:visible") == first == "5 nodes"
-    page.get_by_label("3", exact=True).last.check()
-    assert page.inner_text(".scorecard:visible thead th") == "3 nodes"
-    assert "3 nodes" in page.inner_text("#patterns [data-n]:visible")
-    assert texts(page, ".sizes input:checked + span") == ["3"] * 2
-    assert (texts(page, ".scorecard:visible tbody th"), page.inner_html("#plots")) == (names, below)
-    address = page.evaluate("location.href")
-    page.goto("about:blank")
-    page.goto(address)
-    assert page.inner_text(".scorecard:visible thead th") == "3 nodes"
-    page.goto("about:blank")
-    page.goto(f"{reports['reference'].as_uri()}#nodes=999&links=moon")
-    assert page.inner_text(".scorecard:visible thead th") == first
-
-
-def test_the_bar_is_moved_by_keys(page: Any) -> None:
-    page.get_by_label("3", exact=True).first.check()
-    page.keyboard.press("ArrowRight")
-    assert page.evaluate("location.hash") == "#nodes=5"
-
-
-def test_the_parts_of_a_downtime_are_as_long_as_its_time(page: Any) -> None:
-    widths = "all => all.map(one => one.children[0].offsetWidth + one.children[1].offsetWidth)"
-    bars = np.array(page.eval_on_selector_all(".scorecard:not([hidden]) .parts", widths))
-    times = np.array([float(re.match(r"[\d.]+", text)[0]) for text in texts(page, ".scorecard:visible td.barred")])
-    assert len(times) == page.locator(".scorecard:visible tbody tr").count() > 1
-    assert np.allclose(bars / bars.max(), times / times.max(), atol=0.03)
-
-
-def test_the_sentences_both_plots_and_the_matrix_fit_on_one_screen(page: Any) -> None:
-    parts = ["#findings", "#messages_by_n", "#latency_by_n", "#patterns table:visible"]
-    sentences, messages, latency, matrix = (page.locator(part).bounding_box() for part in parts)
-    assert sentences["y"] < messages["y"] == latency["y"] < matrix["y"]
-    assert matrix["y"] + matrix["height"] <= SCREENS["laptop"][1]
-    assert texts(page, "#patterns tbody th:visible")[0] == "Cold start"
-    further = ["#downtime_by_share", "#leaders_by_time", "#messages_by_n-further", ".scorecard:visible"]
-    tops = [matrix["y"], *(page.locator(part).bounding_box()["y"] for part in further)]
-    assert tops == sorted(tops)
-
-
-def test_the_page_is_short_and_its_scorecard_fits(page: Any) -> None:
-    assert page.evaluate("document.documentElement.scrollHeight") <= 5200
-    assert page.locator(".scorecard:visible .wide").evaluate("it => it.scrollWidth <= it.clientWidth")
-
-
 @pytest.mark.parametrize("by", ["keys"])
 def test_the_button_plays_the_chosen_election(page: Any, by: str) -> None:
-    page.locator("#traces summary").click()
+    page.locator("#faults summary").click()
     page.get_by_label("Algorithm", exact=True).select_option("ring")
     paused = page.locator("#traces option", has_text="leader paused").get_attribute("value")
     page.get_by_label("Fault", exact=True).select_option(paused)
@@ -105,6 +50,19 @@ def test_the_button_plays_the_chosen_election(page: Any, by: str) -> None:
 
 
 # -- real systems ----------------------------------------------------------------------------------------------------
+
+
+def test_keys_choose_the_size_and_the_address_keeps_it(tab: Any, reports: dict[str, Path]) -> None:
+    page = open_page(tab, reports["systems"])
+    sheet = page.locator(".sheet:not([hidden])")
+    page.get_by_label("3", exact=True).focus()
+    page.keyboard.press("ArrowRight")
+    assert sheet.get_attribute("data-size") == "10"
+    unknown = f"{reports['systems'].as_uri()}#size=999&links=moon"
+    for address, size in ((page.evaluate("location.href"), "10"), (unknown, "3")):
+        page.goto("about:blank")
+        page.goto(address)
+        assert sheet.get_attribute("data-size") == size
 
 
 def test_never_is_the_darkest_cell_and_is_named_before_anything_is_chosen(tab: Any, reports: dict[str, Path]) -> None:
@@ -129,7 +87,7 @@ FIRST_SCREENS = [("reference", "phone", "light"), ("reference", "laptop", "dark"
 
 
 @pytest.mark.parametrize(("run", "screen", "scheme"), FIRST_SCREENS)
-def test_the_first_screen_has_the_answer_its_chart_and_where_it_holds(
+def test_the_first_screen_has_the_answer_its_numbers_and_where_it_holds(
     tab: Any, reports: dict[str, Path], run: str, screen: str, scheme: str
 ) -> None:
     tab.emulate_media(color_scheme=scheme)
@@ -137,7 +95,7 @@ def test_the_first_screen_has_the_answer_its_chart_and_where_it_holds(
     assert page.evaluate("document.documentElement.scrollWidth") == width
     chart = ".sheet:not([hidden]) .chart"
     parts = {
-        "reference": ("#opening .panel",),
+        "reference": ("#overview thead", "#overview tbody tr:last-child"),
         "systems": (f"{chart} thead", f"{chart} tbody tr"),
     }
     for part in (RUNS[run], *parts[run]):
@@ -148,21 +106,7 @@ def test_the_first_screen_has_the_answer_its_chart_and_where_it_holds(
     assert (max(map(int, shown.strip("rgb()").split(","))) < 100) == (scheme == "dark")
     page.screenshot(path=ROOT / "build" / "screenshots" / f"{run}-{screen}-{scheme}.png")
     if run == "reference":
-        for figure in page.locator("#opening .panel, #plots .panel").all():
-            figure.evaluate("figure => figure.scrollIntoView()")
-            assert find_unreadable(page, least=10) == []
-
-
-def test_a_phone_shows_every_measure_with_its_heading(tab: Any, reports: dict[str, Path]) -> None:
-    page = open_page(tab, reports["reference"], "phone")
-    cells = ":is(.scorecard, #patterns div):not([hidden]) > .wide tbody td[data-head]:not(:empty)"
-    look = """it => [it.offsetWidth > 0, it.getBoundingClientRect().right <= innerWidth,
-      getComputedStyle(it, "::before").content]"""
-    seen = page.eval_on_selector_all(cells, f"all => all.map({look})")
-    assert all(is_visible and fits for is_visible, fits, _ in seen)
-    heads = {head.strip('"') for _, _, head in seen}
-    assert {"Messages", "Latency, ms", "Hops", "Downtime, ms", "Bully", "Raft"} <= heads
-    assert "leader crash" in " ".join(texts(page, ".scorecard:visible .where:visible"))
+        assert find_unreadable(page, least=10, whole_page=True) == []
 
 
 def test_a_text_that_people_cannot_read_is_found(tab: Any) -> None:
@@ -176,7 +120,7 @@ def test_tables_sort_and_filter(page: Any) -> None:
     def column(place: int) -> list[str]:
         return texts(page, f"#everything tbody tr:visible td:nth-child({place})")
 
-    page.locator("#cells summary").click()
+    page.locator("#about summary").click()
     table = page.locator("#everything")
     messages = table.locator("th", has_text=re.compile("^Messages$"))
     messages.click()

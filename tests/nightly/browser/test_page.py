@@ -1,13 +1,16 @@
 """The report in a real headless browser, on every screen and on paper."""
 
 import re
+import shutil
 from itertools import product
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from bench.report.html_report import build_report
 from tests import ROOT
+from tests.browser import test_layout
 from tests.browser import test_page as sample
 from tests.browser.readable import find_unreadable
 from tests.browser.test_page import RUNS, SCREENS, open_page, texts
@@ -48,6 +51,14 @@ def test_a_printer_gets_everything_on_white_paper(tab: Any, reports: dict[str, P
     assert page.evaluate("getComputedStyle(document.body).backgroundColor") == "rgb(255, 255, 255)"
 
 
+def test_the_page_with_all_its_figures_is_legible_on_every_screen(tab: Any, tmp_path: Path) -> None:
+    path = build_report(Path(shutil.copytree(ROOT / "results" / "reference", tmp_path / "run")))
+    for screen in SCREENS:
+        test_layout.test_every_text_is_legible_with_the_folds_open(tab, {"reference": path}, screen)
+        assert tab.locator("#simulation .panel:visible").count()
+        assert test_layout.check_fit(tab) == [], screen
+
+
 @pytest.mark.parametrize("by", ["click"])
 def test_the_button_plays_the_chosen_election(page, by):
     sample.test_the_button_plays_the_chosen_election(page, by)
@@ -57,5 +68,5 @@ def test_the_button_plays_the_chosen_election(page, by):
     ("run", "screen", "scheme"),
     [case for case in product(RUNS, SCREENS, ("light", "dark")) if case not in sample.FIRST_SCREENS],
 )
-def test_the_first_screen_has_the_answer_its_chart_and_where_it_holds(tab, reports, run, screen, scheme):
-    sample.test_the_first_screen_has_the_answer_its_chart_and_where_it_holds(tab, reports, run, screen, scheme)
+def test_the_first_screen_has_the_answer_its_numbers_and_where_it_holds(tab, reports, run, screen, scheme):
+    sample.test_the_first_screen_has_the_answer_its_numbers_and_where_it_holds(tab, reports, run, screen, scheme)

@@ -1,0 +1,211 @@
+"""The page of the reference run is short and legible. Each check returns what is wrong, and finds a planted fault."""
+
+from collections.abc import Callable
+from itertools import pairwise
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from tests.browser.readable import find_unreadable
+from tests.browser.test_page import open_page, texts
+from tests.browser.test_page import page as page
+
+# From the top down; the elements of one part stand side by side
+PARTS = [
+    ["#findings"],
+    ["#overview"],
+    ["#messages_by_n", "#latency_by_n"],
+    ["#downtime_by_n", "#downtime_by_trial"],
+    ["#patterns"],
+    ["#folds"],
+]
+MAX_WORDS = 620  # with every number, and the labels of the plots
+MAX_HEIGHT = 2600  # px
+MIN_PANEL_WIDTH = 500  # px
+OPEN_TABLES = ":is(#overview, #patterns)"
+
+WRAPPED = """all => all.filter(element => {
+  const walk = document.createTreeWalker(element, NodeFilter.SHOW_TEXT), boxes = [];
+  while (walk.nextNode()) {
+    const range = document.createRange();
+    range.selectNodeContents(walk.currentNode);
+    boxes.push(...range.getClientRects());
+  }
+  // A value can also wrap below its bar
+  for (const bar of element.querySelectorAll("i")) boxes.push(...bar.getClientRects());
+  return boxes.some(one => boxes.some(other => other.top > one.bottom - 2));
+}).map(element => element.textContent.trim())"""
+OVERFLOWING = """all => all
+  .filter(it => it.scrollWidth > it.clientWidth || it.getBoundingClientRect().right > innerWidth)
+  .map(it => it.textContent.trim().slice(0, 30))"""
+COLOURS = """cells => {
+  const canvas = new OffscreenCanvas(1, 1).getContext("2d", { willReadFrequently: true });
+  const isColour = colour => {
+    canvas.clearRect(0, 0, 1, 1);
+    canvas.fillStyle = colour;
+    canvas.fillRect(0, 0, 1, 1);
+    const parts = canvas.getImageData(0, 0, 1, 1).data.slice(0, 3);
+    return Math.max(...parts) - Math.min(...parts) > 30;  // the greys are bluish
+  };
+  const plain = ["rgba(0, 0, 0, 0)", getComputedStyle(document.body).backgroundColor];
+  return cells.map(cell => ({
+    text: cell.textContent.trim(),
+    isFailure: cell.classList.contains("failure"),
+    isShaded: [cell, cell.parentElement].some(it => !plain.includes(getComputedStyle(it).backgroundColor)),
+    hasColour: [cell, ...cell.children].map(it => getComputedStyle(it))
+      .some(look => isColour(look.color) || isColour(look.backgroundColor)),
+  }));
+}"""
+CLONE_COLUMN = """table => {
+  for (const row of table.rows) row.append(row.lastElementChild.cloneNode(true));
+  table.style.setProperty("--columns", Number(table.style.getPropertyValue("--columns")) + 1);
+}"""
+
+Check = Callable[[Any], list[str]]
+
+
+def select(page: Any, selector: str, script: str) -> list[Any]:
+    """Run a script on all elements that match, of which there must be some."""
+    assert page.locator(selector).count(), selector
+    return list(page.locator(selector).evaluate_all(script))
+
+
+def check_order(page: Any) -> list[str]:
+    boxes = {name: page.locator(name).bounding_box() for part in PARTS for name in part}
+    wrong = [f"{part} are not side by side" for part in PARTS if len({boxes[name]["y"] for name in part}) > 1]
+    for above, below in pairwise(part[0] for part in PARTS):
+        if boxes[above]["y"] + boxes[above]["height"] > boxes[below]["y"]:
+            wrong.append(f"{above} is not above {below}")
+    return wrong
+
+
+def check_folds(page: Any) -> list[str]:
+    folds = select(page, "details", "all => all.map(it => it.open ? `${it.id}, open` : it.id)")
+    return [] if folds == ["faults", "growth", "about"] else folds
+
+
+def check_panels(page: Any) -> list[str]:
+    widths = select(page, ".panel:visible", "all => all.map(it => it.offsetWidth)")
+    return [] if len(widths) == 4 and min(widths) >= MIN_PANEL_WIDTH else [f"panels of {widths} px"]
+
+
+def check_length(page: Any) -> list[str]:
+    words = len(page.inner_text("body").split())
+    height = page.evaluate("document.documentElement.scrollHeight")
+    return [] if words <= MAX_WORDS and height <= MAX_HEIGHT else [f"{words} words on {height} px"]
+
+
+def check_captions(page: Any) -> list[str]:
+    return select(page, "figcaption:visible, #findings dd, #patterns > p", WRAPPED)
+
+
+def check_bars(page: Any) -> list[str]:
+    values = texts(page, "#overview td.barred")
+    widths = select(page, "#overview td.barred i", "all => all.map(it => it.getBoundingClientRect().width)")
+    assert texts(page, "#overview th.barred") == ["Leader crash", "downtime"]
+    assert len(values) == page.locator("#overview tbody tr").count() > 1
+    times = [float(value.removesuffix(" ms").replace(",", "")) for value in values]
+    bars = zip(times, widths, strict=True)
+    return [f"{time} ms: {width} px" for time, width in bars if abs(width / max(widths) - time / max(times)) > 0.01]
+
+
+def check_colours(page: Any) -> list[str]:
+    """Check the values of all tables. In the open ones, the text tells a failure: it counts more than 0 trials."""
+    wrong = [it for it in select(page, ".results td", COLOURS) if it["isShaded"] or it["hasColour"] != it["isFailure"]]
+    for cell in select(page, f"{OPEN_TABLES} td", COLOURS):
+        has_failed = " of " in cell["text"] and not cell["text"].startswith("0 of") and "stale" not in cell["text"]
+        if cell["hasColour"] != has_failed:
+            wrong.append(cell)
+    return [cell["text"] for cell in wrong]
+
+
+def check_fit(page: Any) -> list[str]:
+    overflowing = select(page, f"html, {OPEN_TABLES} :is(.wide, th, td)", OVERFLOWING)
+    return overflowing + select(page, "#overview td, #patterns td:not(.failure, :has(small))", WRAPPED)
+
+
+def check_headings(page: Any) -> list[str]:
+    """Check that each value of the open tables is visible, and stands below its heading."""
+    misplaced = """cells => cells.filter(cell => {
+      const head = cell.closest("table").tHead.lastElementChild.cells[cell.cellIndex];
+      const [own, above] = [cell, head].map(it => it.getBoundingClientRect());
+      return !own.width || !head.innerText || Math.abs(own.left - above.left) > 1;
+    }).map(cell => cell.textContent)"""
+    return select(page, f"{OPEN_TABLES} td", misplaced)
+
+
+def check_legibility(page: Any) -> list[str]:
+    return find_unreadable(page, least=10, whole_page=True)
+
+
+def open_folds(page: Any) -> None:
+    for summary in page.locator("summary").all():
+        summary.click()
+
+
+def test_the_open_page_has_six_short_parts(page: Any) -> None:
+    assert texts(page, "#findings dt") == ["Uniqueness", "Fault tolerance", "Termination"]
+    for check in (check_order, check_folds, check_panels, check_length, check_bars):
+        assert check(page) == []
+
+
+def test_a_caption_is_one_line(page: Any) -> None:
+    open_folds(page)
+    assert check_captions(page) == []
+
+
+def test_only_a_failure_has_a_colour_in_a_table(page: Any) -> None:
+    for scheme in ("light", "dark"):
+        page.emulate_media(color_scheme=scheme)
+        assert check_colours(page) == []
+
+
+@pytest.mark.parametrize("screen", ["laptop", "phone"])
+def test_the_overview_fits_and_has_room_for_another_column(tab: Any, reports: dict[str, Path], screen: str) -> None:
+    page = open_page(tab, reports["reference"], screen)
+    heads = set(texts(page, "#overview thead th:visible"))
+    assert {"5 nodes", "First election", "messages", "time", "Leader crash", "downtime", "two leaders"} <= heads
+    assert check_fit(page) + check_headings(page) == []
+    page.locator("#overview table").evaluate(CLONE_COLUMN)
+    assert check_fit(page) + check_headings(page) + check_legibility(page) == []
+
+
+@pytest.mark.parametrize("screen", ["laptop", "phone"])
+def test_every_text_is_legible_with_the_folds_open(tab: Any, reports: dict[str, Path], screen: str) -> None:
+    page = open_page(tab, reports["reference"], screen)
+    open_folds(page)
+    for scheme in ("light", "dark"):
+        page.emulate_media(color_scheme=scheme)
+        assert check_legibility(page) == []
+    assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
+
+
+# A check, an element, and what is done to it
+PLANTED: list[tuple[Check, str, str]] = [
+    (check_order, "#patterns", "document.body.prepend(it)"),
+    (check_order, "#opening .plots", "it.style.display = 'block'"),
+    (check_folds, "#about", "it.append(document.createElement('details'))"),
+    (check_panels, ".panel", "it.after(it.cloneNode(true))"),
+    (check_length, "#findings dd", "it.append(' word'.repeat(150))"),
+    (check_captions, "figcaption", "it.append(' word'.repeat(20))"),
+    (check_bars, "#overview td i", "it.style.setProperty('--length', 0.3)"),
+    (check_colours, "#overview td", "it.className = 'failure'"),
+    (check_colours, "#overview .failure", "it.style.color = 'inherit'"),
+    (check_colours, "#faults td", "it.style.background = '#eee'"),
+    (check_fit, "#overview table", "it.style.width = '101%'"),
+    (check_fit, "#overview td", "it.innerHTML = '21<br>ms'"),
+    (check_headings, "#overview td", "it.hidden = true"),
+    (check_legibility, "#patterns td", "it.style.color = '#aaa'"),
+    (check_legibility, "#downtime_by_n text", "it.style.translate = '600px'"),
+    (check_legibility, "#downtime_by_n [data-a] text", "it.style.fill = 'gold'"),
+]
+
+
+def test_each_check_finds_a_planted_fault(page: Any) -> None:
+    body = page.inner_html("body")
+    for check, selector, fault in PLANTED:
+        assert check(page) == []
+        page.locator(selector).first.evaluate(f"it => {{ {fault}; }}")
+        assert check(page) != [], fault
+        page.evaluate("html => { document.body.innerHTML = html; }", body)
