@@ -1,5 +1,6 @@
 """Test the figures of a run with failure patterns, idle traffic and simulated trials."""
 
+import re
 from pathlib import Path
 
 import pytest
@@ -44,7 +45,9 @@ def test_a_cell_that_was_left_out_says_why(results: Results) -> None:
     ((where, why),) = list_left_out(results)
     assert where.startswith("leader-crash+loss:0.05")
     assert why == "Bully: assumes reliable channels."
-    assert '<td data-head="Bully"><small>assumes reliable channels' in build_report(results).read_text()
+    page = build_report(results).read_text()
+    assert re.search(r'<td [^>]*title="assumes reliable channels">\s*not run', page)
+    assert why in page
 
 
 def test_a_simulation_is_no_host(tmp_path: Path) -> None:
@@ -87,8 +90,11 @@ def test_memory_is_the_uss_and_is_left_out_where_it_was_not_measured(results: Re
     assert "MiB" not in "".join(axis.get_xlabel() for axis in older.axes)
 
 
-def test_a_curve_does_not_hide_an_equal_one(results: Results) -> None:
+def test_labels_tell_equal_curves_apart(results: Results) -> None:
     axis = plot_idle_traffic_by_n(results.textbook.idle).axes[0]
     below, above = axis.lines[:2]
     assert list(below.get_ydata()) == list(above.get_ydata()) == [160, 320]
-    assert above.is_dashed()
+    axis.figure.draw_without_rendering()
+    one, other = (next(text for text in axis.texts if text.get_gid() == line.get_gid()) for line in (below, above))
+    assert [text.get_text().split()[-1] for text in (one, other)] == ["320", "320"]
+    assert not one.get_window_extent().overlaps(other.get_window_extent())

@@ -10,7 +10,7 @@ from bench._compat.retired.report_parts import plot_leaders_by_time
 from bench.report.html_report import build_report
 from bench.report.plots import render
 from bench.report.plots.drawing.panel import MAX_DOTS
-from bench.report.plots.drawing.style import FIGURES, FOLDED, SPLIT_BRAIN_SHADES
+from bench.report.plots.drawing.style import FIGURES, FOLDED
 from bench.report.plots.failover import select_timelines
 from bench.runs.storage.reader import read_events
 from tests.helpers.fake_runs import PAUSE, grid, make_trial, noticed, read
@@ -30,13 +30,24 @@ def opening(results):
     return [spec.stem for spec, _ in render.list_figures(results) if spec.rank < FOLDED]
 
 
+def folded(results):
+    return {spec.stem for spec, _ in render.list_figures(results) if spec.rank == FOLDED}
+
+
+def failures(page, section):
+    """List the texts of the red cells in a section of the page."""
+    html = re.search(f'<section id="{section}">.*?</section>', page, re.S)[0]
+    return [text.strip() for text in re.findall('<td class="failure"[^>]*>([^<]*)', html)]
+
+
 def dots(axes):
     return {line.get_gid(): list(line.get_xdata()) for line in axes.lines if line.get_alpha()}
 
 
 def test_a_run_opens_with_the_plots_that_its_trials_allow(results):
-    by_size, of_faults = ["messages_by_n", "latency_by_n"], ["downtime_by_share", "leaders_by_time"]
+    by_size, of_faults = ["messages_by_n", "latency_by_n"], ["downtime_by_trial"]
     assert opening(results) == by_size + of_faults
+    assert {"downtime_by_share", "leaders_by_time"} <= folded(results)
     trials = results.trials
     assert opening(results.select(trials["fault_spec"] == "none")) == by_size
     one_crash = results.select((trials["fault_spec"] == "leader-crash") & (trials["n"] == 3))
@@ -79,7 +90,7 @@ def test_a_timeline_ends_where_its_log_was_cut_short(results):
     assert max(bar.get_bbox().x1 for bar in axes.patches) < 0.001 < axes.get_xlim()[1]
 
 
-def test_simulated_loss_has_its_own_row_and_split_brain_is_no_success(tmp_path, monkeypatch):
+def test_simulated_loss_has_its_own_column_and_split_brain_is_no_success(tmp_path, monkeypatch):
     unrelated = make_trial(1, fault="leader-crash", engine="simulate", wall_s=None)  # has another detector
     rows = [make_trial(0), unrelated]
     endings = {0.01: [{}] * 4, 0.1: [{}, {}, {"overlap_s": 0.2}, {"verdict": "no_leader"}]}
@@ -87,13 +98,14 @@ def test_simulated_loss_has_its_own_row_and_split_brain_is_no_success(tmp_path, 
         for change in changes:
             rows.append(noticed(len(rows), fault=f"leader-crash+loss:{loss}", engine="simulate", wall_s=None, **change))
     run = read(tmp_path / "r", rows)
-    assert opening(run)[-1] == "simulated_succeeded_by_loss"
-    succeeded, split = eb.draw(run, "simulated_succeeded_by_loss").axes
+    assert "simulated_succeeded_by_loss" in folded(run)
+    (succeeded,) = eb.draw(run, "simulated_succeeded_by_loss").axes
     assert succeeded.lines[0].get_xydata().tolist() == [[0.01, 100], [0.1, 50]]
-    assert split.lines[0].get_xydata().tolist() == [[0.01, 0], [0.1, 25]]
     monkeypatch.setattr(render, "FIGURES", [])
-    simulated = re.search('<tbody class="simulated">.*?</tbody>', build_report(run).read_text(), re.S)[0]
-    assert re.findall('<td class="(.*?)"', simulated) == ["split-brain"], "only the highest loss has a row"
+    page = build_report(run).read_text()
+    assert failures(page, "overview") == ["2 of 4"]
+    assert 'id="patterns"' not in page, "the overview has the highest loss, and no table repeats it"
+    assert "split brain in 1 of 4" in page.partition('<details id="faults">')[2]
 
 
 @pytest.mark.usefixtures("no_figures")
@@ -105,19 +117,22 @@ def test_the_page_says_once_which_elections_the_suite_restarts(tmp_path, faults,
     assert page.count("the suite restarts the one-shot elections of Ring<") == times
 
 
-def test_the_conditions_stand_once_on_the_page_and_in_each_exported_figure(results):
+def test_the_conditions_stand_once_on_the_page_and_a_figure_has_one_subtitle(results):
     page = build_report(results).read_text()
     captions = " ".join(re.findall("<figcaption>.*?</figcaption>", page, re.S))
     assert "Read across at 50% for the median" in captions
     assert "multiples of δ" not in captions
     assert re.search('id="conditions".*multiples of δ.*To repeat it', page, re.S)
-    assert "multiples of δ" in eb.draw(results, "latency_by_n").heading.subtitle
+    trials, links, marks = eb.draw(results, "messages_by_n").heading.subtitle.split(" · ")
+    assert (trials, links) == ("Medians of 5 trials in simulation", "links of 5 ms")
+    assert marks.startswith("Hollow marker: ")
 
 
 def test_a_leader_crash_is_plotted_by_size_beside_first_elections_without_heartbeats(tmp_path):
     options = {"algorithms": "bully,raft", "nodes": [3, 5], "faults": "none,leader-crash", "trials": 1}
     run = eb.run(profile="default", engine="simulate", out=tmp_path / "run", **options)
-    assert [axis.get_ylabel() for axis in eb.draw(run, "failover_by_n").axes] == ["messages", "failover (ms)"]
+    labels = [axis.get_ylabel() for axis in eb.draw(run, "failover_by_n").axes]
+    assert labels == ["messages, log scale", "failover (ms)"]
 
 
 @pytest.mark.parametrize(("factor", "is_shown"), [(1, False), (2, True)])
@@ -130,17 +145,17 @@ def test_the_page_has_no_further_plot_of_identical_curves(tmp_path, monkeypatch,
 
 
 @pytest.mark.usefixtures("no_figures")
-def test_split_brain_is_shaded_by_its_length_and_only_a_violation_is_red(tmp_path):
+def test_split_brain_of_any_length_is_a_failure_and_only_a_violation_is_an_alarm(tmp_path):
     lengths = {"bully": 0.001, "ring": 0.05, "lamport": 0.7, "chang_roberts": 2.0}
     rows = [noticed(k, name, fault=PAUSE, overlap_s=length) for k, (name, length) in enumerate(lengths.items())]
     run = read(tmp_path / "r", rows)
-    backgrounds = re.compile(r'<td class="split-brain"[^>]*background: ([^;"]+)')
-    shades = [colour for _, _, colour in SPLIT_BRAIN_SHADES]
     page = build_report(run).read_text()
-    assert backgrounds.findall(page) == shades
+    assert failures(page, "patterns") == ["split brain in 1 of 1"] * 4
+    printed = re.findall(r"split brain for ([\d.,]+ m?s)\s*</td>", page)
+    assert printed[:4] == ["1.00 ms", "50.0 ms", "700 ms", "2.00 s"]
     assert not re.search('class="alarm"|class="warning">[^<]*split brain', page)
 
     rows[0].violations, rows[0].within_model = 1, True
     page = build_report(read(tmp_path / "broken", rows)).read_text()
-    assert backgrounds.findall(page) == ["var(--wrong)", *shades[1:]]
+    assert len(failures(page, "patterns")) == 4
     assert 'class="alarm"' in page

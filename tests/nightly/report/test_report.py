@@ -64,7 +64,10 @@ def test_figures_say_what_is_seen_and_in_which_units(small: Path) -> None:
     results = load_results(small)
     figure = plot_messages_by_n(results)
     panels = figure.axes
-    assert [axis.get_title(loc="left") for axis in panels] == ["first election, all start", "leader crash, all notice"]
+    assert [axis.get_title(loc="left") for axis in panels] == [
+        "First election, all nodes start",
+        "Leader crash, all nodes notice",
+    ]
     assert panels[0].get_xscale() == panels[0].get_yscale() == "log"
     assert panels[0].get_xticks().tolist() == [8, 4]
     assert "Medians of 4 trials on real processes" in figure.texts[1].get_text()
@@ -221,7 +224,7 @@ def test_a_run_with_faults_says_more(tmp_path: Path) -> None:
     results = read(tmp_path / "r", with_faults())
     text = build_report(results.folder).read_text()
     assert all(f'id="{word}"' in text for word in ("messages_by_n", "everything"))
-    assert '<table class="patterns">' in text
+    assert '<section id="patterns">' in text
     assert "<dt>pause</dt>" in text
     assert not addresses(text)
 
@@ -238,7 +241,7 @@ def test_a_new_figure_is_one_function(small: Path, monkeypatch: pytest.MonkeyPat
         return figure
 
     text = build_report(small).read_text()
-    assert '<figure id="trials_by_n">' in text
+    assert '<figure id="trials_by_n"' in text
     assert "A caption of its own." in text
     assert {"trials_by_n.svg", "trials_by_n.png"} <= {file.name for file in (small / "figures").iterdir()}
 

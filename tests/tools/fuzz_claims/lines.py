@@ -54,6 +54,8 @@ def doubt_one(line: Line, trials: Trials) -> Doubts:
             continue
         if (head, text) == ("Messages", "—") and elects_by_heartbeats(mine):
             continue
+        if (head, text) == ("Latency, interval", "—") and hides_interval(line.cells.get("Latency, ms", "—"), mine):
+            continue
         if text == "not tested" and head != "Outcome":
             if any(map(had_effect, keep_elected(mine))):
                 yield "it was tested"
@@ -127,6 +129,11 @@ def is_interval(text: str, rows: list[Row]) -> bool:
         return lowest == highest
     low, _, high = text.partition("–")
     return stands_for(low, lowest) and stands_for(high, highest)
+
+
+def hides_interval(latency: str, rows: list[Row]) -> bool:
+    """Return whether both ends of the interval round to the printed median, so that it is left out."""
+    return latency != FAILS and is_interval(f"{latency}–{latency}", rows)
 
 
 def list_round_medians(rows: list[Row]) -> list[float]:

@@ -92,6 +92,8 @@ def stands_for(text: str, value: float) -> bool:
     """Whether a number as people read it is this value, as far as its digits go."""
     if text in ("—", "", "∞"):
         return math.isnan(value) or (text == "∞" and math.isinf(value))
+    if text == "<1":
+        return 0 < value < 1
     number = float(text.replace(",", ""))
     _, _, decimals = text.partition(".")
     return math.isclose(number, value, rel_tol=1e-9, abs_tol=0.500001 * 10.0 ** -len(decimals))

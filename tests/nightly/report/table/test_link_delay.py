@@ -28,9 +28,8 @@ def test_the_short_summary_keeps_a_livelock():
 def test_the_summary_of_make_bench_has_the_main_columns_and_three_sentences():
     table = summary_table(load_results(ROOT / "results" / "reference"), width=100)
     rows = [*map(str, table.columns[0].cells)]
-    assert rows[0] == "Leader election among 5 real processes, 20 ms per link (medians)"
+    assert rows[0] == "Six algorithms on real processes · links of 20 ms · timeouts from 250 ms · medians"
+    assert [row[:17].strip() for row in rows[1:6]] == ["", "Uniqueness", "Fault tolerance", "Termination", ""]
+    assert rows[7].split()[:5] == ["5", "nodes", "messages", "time", "downtime"]
     assert sum(row.startswith("Raft") for row in rows) == 1
-    findings, _, definitions = str(table.caption).partition("Latency: ")
-    assert "Downtime: " in definitions
-    topics = [line[:17].strip() for line in findings.splitlines()]
-    assert [*filter(None, topics)] == ["Uniqueness", "Fault tolerance", "Termination"]
+    assert {"Time", "Downtime"} <= {line.partition(": ")[0] for line in str(table.caption).splitlines()}
