@@ -32,6 +32,7 @@ class FoldedTables(NamedTuple):
     simulated_notes: list[str]
     conditions: Phrases
     bare_pipes: list[Grid]
+    failures: str | None  # how many trials of the whole run failed
 
 
 def collect_folded_tables(results: Results) -> FoldedTables:
@@ -43,9 +44,6 @@ def collect_folded_tables(results: Results) -> FoldedTables:
     for section, grid in _list_details(select_simulated_loss(book)):
         if section.conditions.spec.loss:
             faults.append(grid._replace(title=f"{grid.title}, simulated"))
-    fault_notes = explain_outcomes(faults)
-    if failures := describe_failures(book):
-        fault_notes.append(f"{failures}.")
 
     growth = list(summarise_sweep(results).grids)
     if sheets and not growth:
@@ -61,13 +59,14 @@ def collect_folded_tables(results: Results) -> FoldedTables:
         simulated_notes = [*simulation.notes, *explain_outcomes(simulated)]
     return FoldedTables(
         faults=faults,
-        fault_notes=fault_notes,
+        fault_notes=explain_outcomes(faults),
         growth=growth,
         simulation=simulation,
         simulated=simulated,
         simulated_notes=simulated_notes,
         conditions=_list_conditions(book.main, sheets),
         bare_pipes=[grid for _, grid in _list_details(book.bare_pipes)],
+        failures=describe_failures(book),
     )
 
 

@@ -32,9 +32,9 @@ if TYPE_CHECKING:
 class PageSection(StrEnum):
     """Where the report shows the trials of a grid."""
 
-    MAIN = "main"  # the scorecard, the failure matrix and the plots
+    MAIN = "main"  # the tables and the plots
     SIZES = "sizes"  # the same; the plots by cluster size then show only the faults of these grids
-    TABLES = "tables"  # the scorecard and the failure matrix, but no plot
+    TABLES = "tables"  # the tables, but no plot
     SIMULATION = "simulation"  # beside real processes, in a section of its own, like the next
     BARE_PIPES = "bare-pipes"
 
@@ -72,7 +72,7 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True):
     project: bool = False  # whether the run ends with `store_projections`
     profile: str = ""
     section: str = ""  # a `PageSection`, if the profile names one
-    brief: bool = False  # whether the terminal shows only the main columns of the report
+    brief: bool = False  # whether the overview has only the main columns
     old_rules: bool = False  # whether it was stored before schema 6: see `Scenario.old_rules`
     old_horizon: bool = False  # whether it was stored when only times with a unit extended `auto`
     also: tuple["Settings", ...] = ()  # more grids of the same run

@@ -27,11 +27,6 @@ class Outcome(Enum):
     def is_failure(self) -> bool:
         return self in (Outcome.SPLIT_BRAIN, Outcome.NO_LEADER, Outcome.DISAGREEMENT)
 
-    @property
-    def key(self) -> str:
-        """Return its name in style sheets."""
-        return self.value.replace(" ", "-")
-
 
 WORST_FIRST = list(Outcome)
 OUTCOME_TYPE = pd.CategoricalDtype([outcome.value for outcome in WORST_FIRST], ordered=True)

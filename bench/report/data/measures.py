@@ -39,7 +39,7 @@ class Measure:
     column: str  # of `Results.trials`, or an expression for their `eval`; a time is in seconds
     unit: str  # `ms` for a time, and otherwise what is counted
     note: str  # what it is, in a sentence
-    stages: tuple[Stage, ...] = ()  # under which the scorecard shows and ranks it
+    stages: tuple[Stage, ...] = ()  # under which the overview shows and ranks it
     caveats: tuple[Caveat, ...] = ()  # that matter for it
     # What `Cell.extra` means, in a sentence
     explanation: str = ""

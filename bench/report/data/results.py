@@ -367,7 +367,7 @@ class Results:
 
     @cached_property
     def main(self) -> "Results":
-        """Return the trials of the scorecard. If no grid is for it, another section stands in."""
+        """Return the trials of the overview. If no grid is for it, another section stands in."""
         for sections in (MAIN_SECTIONS, [PageSection.BARE_PIPES]):
             if (is_there := self.trials["section"].isin(sections)).any():
                 return self.select(is_there)

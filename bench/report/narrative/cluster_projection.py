@@ -88,7 +88,7 @@ def describe_projections(projections: Projections) -> list[str]:
     trials = format_range(counts, format_count)  # there may be fewer than were measured
     notes = [
         f"Simulated with a machine for each node: medians of {trials} trials.",
-        "These election latencies exclude the time to detect a crash.",
+        "These election latencies exclude detection and any initial wait.",
         f"The ranges cover sampling and the {describe_model_error(projections)}.",
     ]
     if Deployment.ZONES in projections.delta_s:

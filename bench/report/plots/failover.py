@@ -43,7 +43,7 @@ def select_crashes(results: Results, main: Results) -> Results:
 def select_failovers(results: Results) -> Results:
     """Return the trials of two faults that replaced a leader, at one size.
 
-    As in the scorecard, that is the size with the most cells, and of several the largest.
+    As in the overview, that is the size with the most cells, and of several the largest.
     """
     trials = results.trials
     cells = results.finished.dropna(subset=FAILOVER.column).drop_duplicates(CELL_COLUMNS)
@@ -130,7 +130,7 @@ def plot_leaders_by_time(results: Results) -> Figure:
 
 @report_figure(
     "simulated_loss",
-    "Simulated. A trial succeeds if all live nodes agree on one leader, without split brain.",
+    "Simulated. Success: all live nodes agree on one leader, with no split brain.",
     rank=FOLDED,
 )
 def plot_simulated_succeeded_by_loss(results: Results) -> Figure:

@@ -10,6 +10,7 @@ from bench.report.data.results import Results
 from bench.report.narrative.cluster_projection import (
     DEPLOYMENT_LABELS,
     describe_model_error,
+    describe_projections,
     format_projected,
 )
 from bench.report.plots.drawing.page_figure import CAPTION, label_with_value, plot_table
@@ -51,10 +52,10 @@ def plot_projected_latency_by_n(results: Results) -> Figure:
             words = (*panel.words, DEPLOYMENT_LABELS[cluster])
             panels.append(_project(results, panel, cluster)._replace(words=words))
     title = f"Projected election latency by {table.x.words}"
+    trials, *_ = describe_projections(results.projections)
     error = describe_model_error(results.projections)
-    return plot_table(
-        table.keep(panels), title, f"Simulated with a machine for each node · {error}", _label
-    )
+    subtitle = f"{trials.removesuffix('.')} · {error} · {LATENCY.omission}"
+    return plot_table(table.keep(panels), title, subtitle, _label)
 
 
 def _tabulate_projected(results: Results) -> AxisTable:

@@ -13,7 +13,7 @@ from bench.report.table.grids import Entry, Grid, GridColumn, make_axis_grid
 from bench.report.table.ideas import describe_idea, explain_options
 from bench.report.table.questions import count_successes, list_size_tables, list_sweep_tables
 from bench.report.table.sheets import Sheet
-from bench.trial.format_names_and_units import format_count, format_range
+from bench.trial.format_names_and_units import format_count, format_range, format_trial_counts
 
 MAX_GRIDS = 6
 
@@ -33,7 +33,9 @@ class AxisSummary(NamedTuple):
             return None
         sections = self.table.sections
         sizes = format_range([section.n for section in sections], format_count)
-        return f"{format_headline(self.table.results, sections)} · {sizes} nodes"
+        counts = [ending.trials for section in sections for ending in section.endings.values()]
+        scope = f"{sizes} nodes · {format_trial_counts(counts)} each"
+        return f"{format_headline(self.table.results, sections)} · {scope}"
 
 
 @once

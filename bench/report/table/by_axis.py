@@ -218,7 +218,7 @@ class PanelMaker:
         self.panel_axes = [axis for axis in further if not axis.is_parameter]
 
     def group_cells(self) -> list[list[CellKey]]:
-        """Return the cells of each panel, in the order of the scorecard, but numbers ascending."""
+        """Return the cells of each panel, in the order of the overview, but numbers ascending."""
         groups = defaultdict[tuple[Value | None, ...], list[CellKey]](list)
         for key in self.sections:
             groups[tuple(self.options[key].get(axis.name) for axis in self.panel_axes)].append(key)
@@ -267,7 +267,7 @@ class PanelMaker:
         cell = list_cells(self.results, measure, self.statistic)[key]
         if measure in self.sections[key].columns:
             ranked = self.sections[key].columns[measure][key.algorithm]
-            # The scorecard ranks medians, and on another axis than these, among other cells
+            # A section ranks medians, and on another axis than these, among other cells
             is_ranked = self.statistic == MEDIAN and self.x.name in ("n", "algorithm")
             cell = cell._replace(caveat=ranked.caveat, is_best=ranked.is_best and is_ranked)
         # If the axis sets the timeouts, their effect is the question, and no caveat

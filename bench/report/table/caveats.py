@@ -35,7 +35,7 @@ def list_caveats(
         flag = "raise --latency" if results.link_delay else "add --latency 20ms"
         if results.link_delay in results.trials["topology"].unique():
             flag = "add -e simulate"  # the graph has the delays, and they are the experiment
-        cause = f"This machine's CPU inflates the times of {names}{where}"
+        cause = f"This machine's CPU slows {names}{where}"
         yield f"{cause}; to let the links decide, {flag}." if has_advice else f"{cause}."
     if name_those(labelled, Caveat.NO_MAJORITY):
         yield "With no majority alive, each model decides what a quorum is, so nothing is ranked."

@@ -24,7 +24,7 @@ def get_family(section: Section) -> Hashable:
 
 
 def list_changed(sections: Sequence[Section]) -> set[Measure]:
-    """Return the measures of the scorecard that the conditions change for some algorithm."""
+    """Return the measures of the overview that the conditions change for some algorithm."""
     series = defaultdict[tuple[Measure, str, Hashable], list[Cell]](list)
     for section in sections:
         for measure in section.scored:

@@ -109,6 +109,7 @@ def _describe_uniqueness(book: Results, trials: pd.DataFrame) -> Iterator[str]:
     has_two = mark_two_leaders(trials)
     kinds = {"had two leaders": is_split, "had a second, stale leader": has_two & ~is_split}
     situations = [PARTITION]
+    previous = None
     for what, marks in kinds.items():
         for situation, own, seen in _list_situations(trials, marks):
             situations.append(situation)
@@ -118,7 +119,9 @@ def _describe_uniqueness(book: Results, trials: pd.DataFrame) -> Iterator[str]:
             where, there = _locate(situation, own, seen)
             # In a partition, the length is mostly that of the fault
             length = "" if situation == PARTITION else _describe_length(there[seen[there.index]])
-            yield f"{where}, {who} {_qualify(what, there, seen)}{length}"
+            opening = "" if where == previous else f"{where}, "
+            previous = where
+            yield f"{opening}{who} {_qualify(what, there, seen)}{length}"
     # Older rows, and clocks of several hosts, cannot always tell
     known = trials[trials["overlap_anywhere"].notna()]
     if not has_two.any():

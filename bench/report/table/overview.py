@@ -28,7 +28,9 @@ from bench.report.table.ideas import describe_idea, explain_options
 from bench.report.table.outcomes import mark_two_leaders
 from bench.report.table.sections import Section
 from bench.report.table.sheets import Sheet, default_sheet, list_sheets
-from bench.trial.format_names_and_units import capitalize_title, name_some
+from bench.trial.format_names_and_units import capitalize_title, format_trial_counts, name_some
+
+NOT_TESTED = Entry(Outcome.NOT_TESTED.value, Tone.NOTE)
 
 
 class Group(NamedTuple):
@@ -51,7 +53,10 @@ class Overview(NamedTuple):
 
     @property
     def headline(self) -> str:
-        return f"{format_headline(self.sheet.results, self.sheet.sections)} · medians"
+        sections = self.sheet.sections
+        counts = [ending.trials for section in sections for ending in section.endings.values()]
+        where = format_headline(self.sheet.results, sections)
+        return f"{where} · medians of {format_trial_counts(counts)}"
 
     @property
     def sections(self) -> list[Section]:
@@ -68,7 +73,7 @@ class Overview(NamedTuple):
 
     @property
     def notes(self) -> list[str]:
-        """Say what its words mean, and why some of its values cannot be compared."""
+        """Return the lines below it: what its words mean, and its caveats."""
         grid = self.grid
         heads = [column.head for column in grid.columns]
         if self.sheet.patterns:
@@ -76,17 +81,18 @@ class Overview(NamedTuple):
         notes = [TERMS.get(head) for head in dict.fromkeys(heads)]
         if grid.columns:
             notes.append(explain_options(grid.ideas.values()))
-        return list(filter(None, [*notes, *self._list_caveats()]))
+        return list(filter(None, [*notes, *self.list_caveats()]))
 
-    def _list_caveats(self) -> Iterator[str]:
+    def list_caveats(self) -> list[str]:
+        """Say what its times leave out, and why some of its values cannot be compared."""
         sheet = self.sheet
         scored = self.scored
         times = {it.short_title: it.columns[it.time] for it in (*scored, *sheet.patterns)}
         cells = [(sheet.label(name), own[name]) for own in times.values() for name in own]
-        yield from list_omissions(cells)
         busy = [title for title, own in times.items() if name_those([own], Caveat.CPU_BOUND)]
         columns = [*(section.columns[MESSAGES] for section in scored), *times.values()]
-        yield from list_caveats(sheet.results, columns, where=f" ({name_some(busy)})")
+        caveats = list_caveats(sheet.results, columns, where=f" ({name_some(busy)})")
+        return [*list_omissions(cells), *caveats]
 
 
 @once
@@ -195,12 +201,14 @@ def _score_partition(sheet: Sheet, baseline: Baseline) -> Iterator[Group]:
 
 def _count_two_leaders(sheet: Sheet, sections: Sequence[Section]) -> Entries:
     """Count the trials with two leaders, among those whose fault lasted long enough to tell."""
-    entries = {}
+    entries = {name: NOT_TESTED for section in sections for name in section.endings}
     for name, trials in sheet.select_trials(sections).groupby("algorithm"):
         tested = trials[~mark_outcome(trials, Outcome.NOT_TESTED)]
         entry = _count(mark_two_leaders(tested))
         if entry.tone is Tone.FAILURE and not mark_outcome(tested, Outcome.SPLIT_BRAIN).any():
             entry = Entry(entry.text, Tone.PLAIN, Outcome.STALE_LEADER.value)
+        if untested := len(trials) - len(tested):
+            entry = entry._replace(tooltip=f"{pluralize(untested, 'further trial')} could not tell")
         entries[str(name)] = entry
     return entries
 
@@ -218,7 +226,7 @@ def _score_loss(book: Results, n: int) -> Iterator[Group]:
 
 def count_failures(sheet: Sheet, section: Section) -> Entries:
     """Count the trials of each algorithm that failed in any way."""
-    entries = {}
+    entries = dict.fromkeys(section.endings, NOT_TESTED)
     for name, trials in sheet.select_trials([section]).groupby("algorithm"):
         kinds = ", ".join(section.endings[str(name)].details)
         entries[str(name)] = _count(SUCCEEDED.evaluate(trials) == 0)._replace(tooltip=kinds)
@@ -227,7 +235,7 @@ def count_failures(sheet: Sheet, section: Section) -> Entries:
 
 def _count(failed: "pd.Series[bool]") -> Entry:
     if failed.empty:
-        return Entry(Outcome.NOT_TESTED.value, Tone.NOTE)
+        return NOT_TESTED
     return Entry(
         f"{failed.sum():,} of {len(failed):,}", Tone.FAILURE if failed.any() else Tone.NOTE
     )

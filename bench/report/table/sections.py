@@ -37,7 +37,7 @@ class Section(NamedTuple):
     conditions: Conditions
     n: int
     columns: dict[Measure, Column]
-    is_scored: bool  # whether the scorecard shows it; otherwise it is a failure pattern
+    is_scored: bool  # whether it is a first election or a leader crash, and not a failure pattern
     has_downtime: bool  # older runs lack it
     keys: list[CellKey]  # of its cells
 
@@ -62,7 +62,7 @@ class Section(NamedTuple):
 
     @property
     def scored(self) -> list[Measure]:
-        """Return the measures that the scorecard shows: messages, and others that have values."""
+        """Return the measures that its tables show: messages, and others that have values."""
         if not self.is_scored:
             return []
         due = [measure for measure in self.columns if self.conditions.stage in measure.stages]

@@ -8,7 +8,6 @@ import pandas as pd
 from bench.report.data.conditions import Conditions, Stage
 from bench.report.data.measures import DOWNTIME, FAILOVER, MESSAGES, Measure
 from bench.report.data.results import Results, once
-from bench.report.table.caveats import list_caveats
 from bench.report.table.condition_phrases import describe_conditions
 from bench.report.table.growth import describe_growth
 from bench.report.table.outcomes import MEANINGS, Outcome
@@ -35,11 +34,12 @@ class Sheet(NamedTuple):
 
     @property
     def scorecard(self) -> list[Section]:
+        """Return its first elections and leader crashes, whose values are ranked."""
         return [section for section in self.sections if section.is_scored]
 
     @property
     def patterns(self) -> list[Section]:
-        """Return the failure patterns that the scorecard does not show."""
+        """Return the other sections: the failure patterns."""
         return [section for section in self.sections if not section.is_scored]
 
     @property
@@ -80,11 +80,6 @@ class Sheet(NamedTuple):
         names = [name for name, cell in section.columns[MESSAGES].items() if cell.has_value]
         orders = _list_growth(self.results, section.conditions) if section.is_scored else {}
         return {name: orders[name] for name in names if orders.get(name)}
-
-    def list_caveats(self, sections: Sequence[Section]) -> list[str]:
-        """Say why some values of the scorecard are not ranked."""
-        columns = [section.columns[measure] for section in sections for measure in section.scored]
-        return list(list_caveats(self.results, columns))
 
     def list_outcomes(self, sections: Sequence[Section]) -> dict[Outcome, str]:
         """Return the outcomes that occur in some sections, with their meanings."""

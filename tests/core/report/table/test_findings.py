@@ -23,7 +23,7 @@ def say(folder, *groups, **manifest):
         (
             ISOLATED | {"overlap_s": [0.0, 0.02]},
             "Bully, Ring and Lamport",
-            "; in a network partition, Raft sometimes had a second, stale leader",
+            "; Raft sometimes had a second, stale leader",
         ),
     ],
     ids=["survives", "was spared", "has a stale leader"],

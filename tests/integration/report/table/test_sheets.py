@@ -9,6 +9,7 @@ from bench.report.data.load import load_results
 from bench.report.data.measures import DOWNTIME, FAILOVER, HOPS, LATENCY, MESSAGES, Caveat, Measure
 from bench.report.html_report import build_report
 from bench.report.markdown_summary import list_markdown_parts
+from bench.report.table.overview import make_overview
 from bench.report.table.sheets import default_sheet, list_sheets
 from bench.report.table.warnings import list_warnings
 from bench.report.terminal_summary import summary_table
@@ -51,7 +52,9 @@ def test_an_election_by_heartbeats_has_a_dash(tmp_path, measure):
     sheet = simulate(tmp_path, algorithms="omega,bully,ring", nodes=4)
     (section,) = sheet.sections
     assert (section.columns[measure]["omega"].text, best(section, measure)) == ("—", ["bully"])
-    assert sheet.list_caveats([section]) == ["Heartbeats decide the elections of Omega, and are not counted."]
+    assert make_overview(sheet.results).list_caveats() == [
+        "Heartbeats decide the elections of Omega, and are not counted."
+    ]
 
 
 def test_the_messages_of_the_failure_detector_stand_beside_those_of_the_election(tmp_path):
@@ -66,8 +69,8 @@ def test_one_cpu_bound_latency_leaves_its_column_without_a_ranking(tmp_path):
     groups = trials("bully", 5, cpu_s=2.0), trials("ring", 5, elect_s=2.0), trials("lamport", 5, elect_s=3.0)
     sheet = sheet_of(tmp_path, *groups, machine={"cores": 2})
     assert best(sheet.sections[0], LATENCY) == []
-    note = "This machine's CPU inflates the times of Bully; to let the links decide, add --latency 20ms."
-    assert sheet.list_caveats(sheet.sections) == [note]
+    note = "This machine's CPU slows Bully (first election); to let the links decide, add --latency 20ms."
+    assert make_overview(sheet.results).list_caveats() == [note]
 
 
 def test_after_a_crash_the_failover_time_is_ranked_among_equal_detectors(tmp_path):
@@ -92,7 +95,7 @@ def test_a_comparable_column_comes_first(tmp_path):
 def test_the_timeouts_of_one_algorithm_are_ranked(tmp_path):
     sheet = simulate(tmp_path, algorithms="raft", faults="leader-crash", param="raft.timeout=50ms,300ms", delta="5ms")
     assert best(sheet.sections[0], DOWNTIME) == ["raft [timeout=50ms]"]
-    assert sheet.list_caveats(sheet.sections) == []
+    assert make_overview(sheet.results).list_caveats() == []
 
 
 def test_the_scorecard_has_the_plainest_elections_and_the_matrix_the_others(tmp_path):

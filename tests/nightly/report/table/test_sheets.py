@@ -8,6 +8,7 @@ import pytest
 
 from bench import api
 from bench.report.data.measures import LATENCY
+from bench.report.table.overview import make_overview
 from bench.report.table.sections import list_sections
 from tests.core.report.table.test_sheets import best
 from tests.helpers.written_runs import run_of, trials
@@ -30,7 +31,7 @@ def test_equal_algorithms_tie_although_the_trials_of_a_round_are_alike(tmp_path)
 def test_the_flags_that_a_report_gives_make_the_detection_equal(tmp_path, options):
     options = {"algorithms": "bully,raft,omega", "nodes": 3, "faults": "leader-crash", "trials": 1} | options
     unequal = simulate(tmp_path / "before", **options)
-    (note,) = (note for note in unequal.list_caveats(unequal.sections) if "detect" in note)
+    (note,) = (note for note in make_overview(unequal.results).list_caveats() if "detect" in note)
     flags = {"param": re.findall(r"--param (\S+\d)", note), "detector": re.search(r"--detector (\w+)", note)[1]}
     equal = simulate(tmp_path / "after", **options | flags)
     assert [{section.is_comparable for section in it.sections} for it in (unequal, equal)] == [{False}, {True}]
