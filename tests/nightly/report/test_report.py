@@ -10,7 +10,6 @@ from typing import Any
 import numpy as np
 import pytest
 from matplotlib.figure import Figure
-from matplotlib.image import imread
 from matplotlib.text import Text
 
 from algorithms import ALGORITHMS
@@ -287,18 +286,11 @@ def test_a_fault_after_which_nobody_sends_is_shown(tmp_path: Path) -> None:
     assert axis.get_xlim()[0] <= 0
 
 
-SHOWN = sorted(
-    set(re.findall(r"results/reference/figures/(\w+)\.png", (ROOT / "bench/docs/studies/results.md").read_text()))
-)
+SHOWN = sorted(set(re.findall(r"figures/reference_(\w+)\.svg", (ROOT / "bench/docs/studies/results.md").read_text())))
 
 
 @pytest.mark.parametrize("stem", SHOWN)
-def test_a_figure_of_the_manual_is_drawn_from_the_rows_beside_it(tmp_path: Path, stem: str) -> None:
-    results = load_results(ROOT / "results" / "reference")
-    figure, stored = api.draw(results, stem), ROOT / "results" / "reference" / "figures" / stem
-    hint = "it has changed: look at it, then election-bench report results/reference"
-    assert format_svg(figure, letters=True) == stored.with_suffix(".svg").read_text(), hint
-    save_figure(figure, tmp_path / f"{stem}.png")
-    one, other = (np.asarray(imread(path.with_suffix(".png")), dtype=float) for path in (tmp_path / stem, stored))
-    assert one.shape == other.shape, hint
-    assert np.abs(one - other).max() < 0.02, hint
+def test_a_figure_of_the_manual_is_drawn_from_the_reference_run(stem: str) -> None:
+    figure = api.draw(load_results(ROOT / "results" / "reference"), stem)
+    stored = ROOT / "bench" / "docs" / "figures" / f"reference_{stem}.svg"
+    assert format_svg(figure, letters=True) == stored.read_text(), "it has changed: make pictures, and look at it"

@@ -18,10 +18,10 @@ from bench.report.data.results import Results
 from bench.report.markdown_summary import format_grid
 from bench.report.table.caveats import list_caveats, name_those
 from bench.report.table.cells import Caveat, Cell
+from bench.report.table.details import make_detail_grid
 from bench.report.table.outcomes import Outcome
 from bench.report.table.sections import list_sections
 from bench.report.table.sheets import Sheet, default_sheet, list_sheets
-from bench.report.text_blocks import make_matrix, make_scorecard
 from bench.trial.execution_record import EventKind
 from bench.trial.fault_log import list_targets
 from bench.trial.format_names_and_units import algorithm_label, fault_title, format_ms, format_range, format_time
@@ -97,8 +97,8 @@ def format_loss() -> str:
 
 def format_failover() -> str:
     """Tabulate the leader crash, and the other failure patterns."""
-    crash = [it for it in sheet().scorecard if not it.conditions.is_first]
-    return "\n\n".join(map(format_grid, [make_scorecard(sheet(), crash), make_matrix(sheet())]))
+    faults = [section for section in sheet().sections if not section.conditions.is_first]
+    return "\n\n".join(format_grid(make_detail_grid(sheet(), section)) for section in faults)
 
 
 def format_prevote() -> str:
@@ -126,22 +126,19 @@ def format_headline() -> str:
         ]
     longest = max(ending.longest_overlap_s for section in partitions for ending in section.endings.values())
     downtimes = crash.columns[DOWNTIME]
-    others = [cell.value for name, cell in downtimes.items() if name != "raft"]
-    assert downtimes["raft"].value > max(others)
     detection = [crash.columns[DETECTION][name].value / cell.value for name, cell in downtimes.items()]
     assert min(detection) > 0.5
-    messages, latency = every.columns[MESSAGES], every.columns[LATENCY]
+    messages, time = every.columns[MESSAGES], every.columns[DOWNTIME]
     return (
         "- **Without a quorum, a partition means split brain.** All five textbook algorithms elect a second leader, "
         f"even if the first keeps its majority: for up to {format_time(longest)} of a partition of 1 s "
         "on real processes. Raft keeps one.\n"
-        f"- **Raft pays for that with a tail.** After a crash among {sheet().n} nodes, its median downtime is "
-        f"{downtimes['raft'].quantity}, against {format_range(others, format_ms)} ms for the others. "
-        "A split vote adds a whole timeout. "
-        f"For all six, {100 * min(detection):.0f} to {math.floor(100 * max(detection))}% of the median is detection.\n"
+        f"- **Most of a failover is detection.** After a crash among {sheet().n} nodes, the median downtime is "
+        f"{format_range([cell.value for cell in downtimes.values()], format_ms)} ms. "
+        f"Noticing the crash takes {100 * min(detection):.0f} to {math.floor(100 * max(detection))}% of it.\n"
         f"- **Few messages can cost time.** If all {sheet().n} nodes start, Chang–Roberts sends "
         f"{messages['chang_roberts'].quantity} and Bully {messages['bully'].text}. But on links of 20 ms, "
-        f"Chang–Roberts needs {latency['chang_roberts'].quantity} and Bully {latency['bully'].quantity}."
+        f"Chang–Roberts needs {time['chang_roberts'].quantity} and Bully {time['bully'].quantity}."
     )
 
 

@@ -1,22 +1,27 @@
 """Take the screenshots of the README and the manual's home page, in Chromium.
 
-python -m tests.tools.docs.pictures      writes report.png and live.png to bench/docs/figures
+python -m tests.tools.docs.pictures      writes report.png, live.png and the plots of results.md to bench/docs/figures
 """
 
 import io
 import os
+import shutil
 import signal
 import subprocess
 import sys
+from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any
 
 from PIL import Image
 from playwright.sync_api import sync_playwright
 
+from bench.report.html_report import build_report
 from tests import ROOT
 from tests.browser.conftest import CHROMIUM, NO_CHROMIUM
 
 FIGURES = ROOT / "bench" / "docs" / "figures"
+REFERENCE_PLOTS = ("messages_by_n", "downtime_by_n", "downtime_by_share")
 WIDTH = 1360
 SCALE = 1.25  # pixels for each of the page's, so that text stays sharp
 COLOURS = 64  # of the palette, which keeps the files small
@@ -36,10 +41,14 @@ def save(screenshot: bytes, name: str) -> None:
 
 
 def take_report(browser: Any) -> None:
-    """Show the report of the reference run, with its first screen and the plots down to who leads over time."""
-    page = open_page(browser, (ROOT / "results" / "reference" / "report.html").as_uri(), 900)
-    card = page.locator("#leaders_by_time").bounding_box()
-    clip = {"x": 0, "y": 0, "width": WIDTH, "height": card["y"] + card["height"]}
+    """Show the report of the reference run as today's code writes it, down to its plots."""
+    with TemporaryDirectory() as folder:
+        run = shutil.copytree(ROOT / "results" / "reference", Path(folder, "reference"))
+        page = open_page(browser, build_report(run).as_uri(), 900)
+        for stem in REFERENCE_PLOTS:
+            shutil.copy(run / "figures" / f"{stem}.svg", FIGURES / f"reference_{stem}.svg")
+    card = page.locator("#opening").bounding_box()
+    clip = {"x": 0, "y": 0, "width": WIDTH, "height": card["y"] + card["height"] + 30}
     save(page.screenshot(clip=clip, full_page=True), "report.png")
 
 
