@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from tests.browser.readable import find_unreadable
-from tests.browser.test_page import open_page, texts
-from tests.browser.test_page import page as page
+from tests.browser.report_page import open_page, texts
+from tests.browser.report_page import page as page
 
 # From the top down; the elements of one part stand side by side
 PARTS = [

@@ -8,25 +8,10 @@ import pytest
 
 from tests import ROOT
 from tests.browser.readable import find_unreadable
+from tests.browser.report_page import SCREENS, open_page, texts
+from tests.browser.report_page import page as page
 
-SCREENS = {"hall": (1920, 1080), "laptop": (1280, 800), "tablet": (800, 900), "phone": (390, 844)}
 RUNS = {"reference": "#findings", "systems": ".sheet:not([hidden]) .answer"}
-
-
-@pytest.fixture
-def page(tab: Any, reports: dict[str, Path]) -> Any:
-    """The page of the reference run on a laptop."""
-    return open_page(tab, reports["reference"])
-
-
-def open_page(tab: Any, path: Path, screen: str = "laptop") -> Any:
-    tab.set_viewport_size(dict(zip(("width", "height"), SCREENS[screen], strict=True)))
-    tab.goto(path.as_uri())
-    return tab
-
-
-def texts(page: Any, selector: str) -> list[str]:
-    return [text.strip() for text in page.locator(selector).all_inner_texts()]
 
 
 @pytest.mark.parametrize("by", ["keys"])
