@@ -56,7 +56,7 @@ Channels = Literal["reliable", "reliable FIFO", "lossy"]
 Failures = Literal["none", "crash", "minority"]
 Identity = Literal["unique", "anonymous"]
 Starters = Literal["any", "all"]
-Safety = Literal["instant", "ever", "eventual"]
+Safety = Literal["instant", "ever", "lease", "eventual"]
 Result = Literal["explicit", "implicit"]
 Knowledge = Literal["n", "diameter", "neighbours", "delays"]
 MIN_MAX_ID = 8  # the checks of an algorithm need this many nodes
@@ -78,8 +78,8 @@ class Model(msgspec.Struct, frozen=True):
             its own links) a node knows.
         start: which nodes may start by themselves: any of them, or all, and then at the same time.
         safety: when there are too many leaders: `instant`, two of one election at the same time;
-            `ever`, two of one term, even at different times; `eventual`, never: only in the end
-            must there be one.
+            `ever`, two of one term, even at different times; `lease`, two at the same time,
+            whatever their terms; `eventual`, never: only in the end must there be one.
         pulse: the heartbeats of an algorithm that never stops sending and detects crashes by
             itself; None for the others.
         election: explicit, or implicit: each node learns only whether it is the leader, and with

@@ -302,13 +302,14 @@ class Monitor:
     def violations(self) -> int:
         """Count the nodes that led a key that another node also led.
 
-        `Model.safety` says which of these cases count.
+        `Model.safety` says which of these cases count. A lease is one key, whatever the term.
         """
         if self.model.safety == "eventual":
             return 0
-        by_key = defaultdict[ElectionKey, list[LeadershipInterval]](list)
+        by_key = defaultdict[ElectionKey | None, list[LeadershipInterval]](list)
         for interval in self.intervals:
-            by_key[interval.key].append(interval)
+            key = None if self.model.safety == "lease" else interval.key
+            by_key[key].append(interval)
         found = 0
         for rivals in by_key.values():
             for one in rivals:
@@ -318,7 +319,20 @@ class Monitor:
 
     def conflicts(self, one: LeadershipInterval, other: LeadershipInterval) -> bool:
         """Return whether two nodes' intervals for one key violate the safety property."""
-        return self.model.safety == "ever" or (one.begin < other.end and other.begin < one.end)
+        return self.model.safety == "ever" or self.act_together(one, other)
+
+    def act_together(self, one: LeadershipInterval, other: LeadershipInterval) -> bool:
+        """Return whether two intervals overlap at a time when neither node is paused."""
+        if one.end <= other.begin or other.end <= one.begin:
+            return False
+        begin = max(one.begin, other.begin)
+        end = min(one.end, other.end)
+        for pause in self.pauses:
+            if pause.position in (one.position, other.position) and pause.begin <= begin:
+                if end <= pause.end:
+                    return False
+                begin = max(begin, pause.end)
+        return True
 
 
 def count_leaders(

@@ -191,3 +191,38 @@ def test_the_count_agrees_with_a_look_at_every_instant() -> None:
 
 def test_messages_quote_a_stop_reason_as_it_is_stored() -> None:
     assert f"{StopReason.HORIZON!r}" == "'horizon'"
+
+
+@pytest.mark.parametrize(
+    ("term", "begin", "pauses", "violated"),
+    [
+        (1, 5, [], {"instant", "ever", "lease"}),
+        (2, 5, [], {"lease"}),
+        (1, 9, [], {"ever"}),
+        (2, 9, [], set()),
+        (1, 5, [(0, 3, 9)], {"ever"}),
+        (2, 5, [(0, 3, 9)], set()),
+        (2, 5, [(0, 3, 8)], {"lease"}),
+        (2, 5, [(0, 6, 9)], {"lease"}),
+        (2, 5, [(2, 3, 9)], {"lease"}),
+        (2, 5, [(0, 3, 7), (1, 6, 9)], set()),
+        (2, 5, [(0, 3, 6), (1, 7, 9)], {"lease"}),
+    ],
+)
+def test_which_two_leaders_violate_which_safety(term, begin, pauses, violated) -> None:
+    for safety in ("instant", "ever", "lease", "eventual"):
+        monitor = make_monitor(safety=safety)
+        monitor.intervals = [leads(0, 1, 9), leads(1, begin, term=term)]
+        monitor.pauses = [PauseInterval(*pause) for pause in pauses]
+        assert monitor.violations == (safety in violated), safety
+
+
+def test_a_lease_is_violated_exactly_if_its_holders_overlap() -> None:
+    rng = random.Random(1)
+    for _ in range(300):
+        monitor = make_monitor(safety="lease")
+        spans = sorted(sorted(rng.sample(range(12), 2)) for _ in range(4))
+        monitor.pauses = [PauseInterval(rng.randrange(3), *span) for span in spans]
+        monitor.intervals = [leads(it, *sorted(rng.sample(range(12), 2)), term=it) for it in range(3)]
+        _, overlap = measure_leadership(monitor.intervals, 0, 12, monitor.pauses)
+        assert bool(monitor.violations) == bool(overlap)
