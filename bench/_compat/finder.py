@@ -24,7 +24,6 @@ our_algorithms: dict[str, ModuleType] = {}  # by name, if the user has a package
 # Functions of `calls.tsv` that kept both their module and their name. Today's code calls them
 # through a wrapper, so none may be in a hot path or in a node process
 WRAPPED = {
-    "bench.runs.settings": ("group_names",),
     "bench.runs.sweep": ("sweep",),
     "bench.services.probe.result": ("list_tried_faults",),
     "bench.trace.diagram": ("draw_space_time",),

@@ -17,9 +17,10 @@ from bench.runs.plan.trial_numbering import Schedule, add_conditions
 from bench.runs.plan.value_sweep import expand_options
 from bench.runs.python_objects import register_objects
 from bench.runs.run_warnings import explain_horizon
-from bench.runs.settings import make_settings, settings_of, share_properties
+from bench.runs.settings import make_settings, share_properties
 from bench.runs.storage.manifest import Manifest
 from bench.runs.storage.reader import read_events, read_manifest, read_rows, stored_events
+from bench.runs.stored_settings import settings_of
 from bench.trial.events import Log
 from bench.trial.failure_detector import split_detectors
 from bench.trial.faults.spec import read_fault

@@ -13,9 +13,9 @@ import msgspec
 from bench.engines.base.interface import Settings
 from bench.engines.base.validate_grid import check_start
 from bench.errors import AlgorithmError, BadInputError
+from bench.runs.grids import build_grids
 from bench.runs.parse_options import parse_options
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import make_grids
 from bench.runs.storage.reader import read_rows
 from bench.runs.storage.writer import Run
 from bench.runs.sweep import sweep
@@ -267,7 +267,7 @@ class Experiment:
         seed = 1000 * self.options.run.get("seed", 1) + len(self.grids)
         options |= {"engine": "simulate", "faults": fault, "trials": trials, "seed": seed}
         options["horizon"] = format_ms(horizon_s)
-        grid, *others = make_grids(self.options.run | parse_options(options), "tune", chosen=True)
+        grid, *others = build_grids(self.options.run | parse_options(options), "tune", chosen=True)
         if others:
             raise BadInputError("--param: tune varies only the timeout; give one value")
         check_start(grid)

@@ -14,9 +14,8 @@ from bench.engines.base import grid_scenario, validate_grid
 from bench.engines.base import options as engine_options
 from bench.engines.base.interface import Engine, Job, Session, Settings
 from bench.engines.base.run_on_dask import check_transferable
+from bench.runs import fault_plans, grids, start_or_resume, stored_settings
 from bench.runs import parse_options as parser
-from bench.runs import settings as run_settings
-from bench.runs import start_or_resume
 from bench.runs.engine_registry import get_engine
 from bench.runs.plan.time_budget import TimeBudget
 from bench.runs.plan.trial_numbering import Schedule
@@ -38,7 +37,7 @@ def find_owner(parameter: str) -> str:
 def group_names(
     names: Sequence[str], known: Sequence[str], preferred: Engine
 ) -> dict[tuple[Engine, str], list[str]]:
-    return run_settings.group_names(names, preferred)
+    return grids.group_names(names, preferred)
 
 
 def collect_parameters(words: list[str], algorithms: tuple[str, ...]) -> dict[str, dict[str, str]]:
@@ -46,10 +45,18 @@ def collect_parameters(words: list[str], algorithms: tuple[str, ...]) -> dict[st
     return parser.collect_parameters(words, classes)
 
 
+def make_grids(options: Mapping[str, Any], profile: str, chosen: bool) -> list[Settings]:
+    return grids.build_grids(parser.parse_options(options), profile, chosen)
+
+
 def read_faults(options: Mapping[str, Any], engine: str) -> list[Faults]:
+    return read_faults_and_latency(options, get_engine(engine).takes_latency)
+
+
+def read_faults_and_latency(options: Mapping[str, Any], takes_latency: bool) -> list[Faults]:
     given = {name: options[name] for name in ("faults", "loss") if options.get(name)}
-    plans = run_settings.read_faults(parser.parse_options(given))
-    if get_engine(engine).takes_latency or not options.get("latency"):
+    plans = fault_plans.read_faults(parser.parse_options(given))
+    if takes_latency or not options.get("latency"):
         return plans
     delay = parse_fault(f"delay:{options['latency']}")
     return [(*(it for it in plan if it.name not in ("none", "delay")), delay) for plan in plans]
@@ -57,7 +64,7 @@ def read_faults(options: Mapping[str, Any], engine: str) -> list[Faults]:
 
 def check_understood(options: Mapping[str, Any], name: str, engines: Iterable[Engine]) -> None:
     given = {option: value for option, value in options.items() if value}
-    run_settings.check_supported(parser.parse_options(given), name, engines)
+    grids.check_supported(parser.parse_options(given), name, engines)
 
 
 def read_common(
@@ -97,7 +104,7 @@ def make_manifest(settings: Settings, folder: Path, command: str) -> dict[str, A
 
 
 def settings_of(manifest: Mapping[str, Any], named: str) -> Settings:
-    return run_settings.settings_of(Manifest.parse(dict(manifest)), named)
+    return stored_settings.settings_of(Manifest.parse(dict(manifest)), named)
 
 
 def tell_changes(manifest: Mapping[str, Any], algorithm: str) -> Iterator[str]:

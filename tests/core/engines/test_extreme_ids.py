@@ -11,8 +11,9 @@ from bench.engines.base.extreme_ids import needs_search
 from bench.engines.simulate.engine import SimulateEngine
 from bench.engines.simulate.run_trial import Simulate
 from bench.errors import BadInputError
-from bench.runs.settings import make_settings, options_of
+from bench.runs.settings import make_settings
 from bench.runs.single_trial import single_trial_settings
+from bench.runs.stored_settings import options_of
 from bench.trial.row import make_row
 from bench.trial.scenario import Scenario
 

@@ -15,9 +15,10 @@ from bench.runs.engine_registry import get_engine
 from bench.runs.merge import store_joined
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.run_warnings import RunWarnings
-from bench.runs.settings import check_resumed, choose_settings
+from bench.runs.settings import choose_settings
 from bench.runs.single_trial import single_trial_settings
 from bench.runs.storage.reader import read_manifest
+from bench.runs.stored_settings import check_resumed
 from bench.trial.failure_detector import parse_detector
 
 CUT = "cut:leader-f1,for=30ms"

@@ -9,8 +9,8 @@ from bench import BadInputError, api
 from bench.runs.engine_registry import get_engine
 from bench.runs.merge import store_joined
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import settings_of
 from bench.runs.storage.reader import read_events, read_kinds, read_manifest, read_rows, stored_events
+from bench.runs.stored_settings import settings_of
 
 
 @pytest.fixture(scope="module")

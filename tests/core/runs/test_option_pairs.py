@@ -9,8 +9,9 @@ from bench._support.host.platforms import IS_LINUX
 from bench.errors import BadInputError
 from bench.runs.parse_options import OPTIONS
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import check_resumed, choose_settings, make_settings
+from bench.runs.settings import choose_settings, make_settings
 from bench.runs.single_trial import single_trial_settings
+from bench.runs.stored_settings import check_resumed
 from bench.trial.faults.catalogue import FAULTS
 from bench.trial.faults.planner import make_plan
 from tests.tools.docs.pages import DOCS

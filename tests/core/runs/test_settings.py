@@ -12,8 +12,9 @@ from bench.regress import main as regress
 from bench.runs.parse_options import OPTIONS
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.profiles import PROFILE_KEYS, check_profile_table, read_profile
-from bench.runs.settings import check_resumed, choose_settings, make_settings, settings_of
+from bench.runs.settings import choose_settings, make_settings
 from bench.runs.storage.manifest import Manifest
+from bench.runs.stored_settings import check_resumed, settings_of
 from tests import ROOT
 from tests.helpers.in_process import refusal, succeed
 

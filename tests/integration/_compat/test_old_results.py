@@ -36,6 +36,11 @@ def test_options_are_still_text():
     assert parameters == {"bully": {"coordinator": "lower"}}
     plans = old("settings:read_faults")({"latency": "2ms"}, "processes")
     assert [[fault.name for fault in plan] for plan in plans] == [["delay"], ["leader-crash", "delay"]]
+    plans = old("runs.settings:read_faults")({"faults": "leader-crash", "loss": "0.1"}, takes_latency=True)
+    assert [[fault.name for fault in plan] for plan in plans] == [["leader-crash", "loss"]]
+    options = {"algorithms": "bully,raft", "nodes": "3,5", "engine": "simulate"}
+    (grid,) = old("runs.settings:make_grids")(options, "default", chosen=False)
+    assert (grid.algorithms, grid.nodes, grid.faults) == (("bully", "raft"), (3, 5), ("none", "leader-crash"))
     assert old("engines.plan:name_initiators")(SETTINGS, "bully", 4, 1, implied=[2, 1]) == "1,2"
     assert list(old("runs.settings:group_names")(["bully"], ["bully"], get_engine("simulate")).values()) == [["bully"]]
 

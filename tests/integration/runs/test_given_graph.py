@@ -6,9 +6,9 @@ import election_bench as eb
 import networkx as nx
 import pytest
 
-from bench.runs.settings import check_resumed, settings_of
 from bench.runs.single_trial import rerun_trial
 from bench.runs.storage.reader import read_manifest
+from bench.runs.stored_settings import check_resumed, settings_of
 from tests.core.runs.test_given_graph import ONE_TRIAL
 from tests.core.runs.test_given_graph import line as line
 from tests.tools.docs.pages import DOCS

@@ -4,8 +4,9 @@ import pytest
 
 from bench import api
 from bench.report.html_report import build_report
-from bench.runs.settings import check_resumed, choose_settings, without_layout
+from bench.runs.settings import choose_settings
 from bench.runs.storage.manifest import Manifest
+from bench.runs.stored_settings import check_resumed, without_layout
 from tests.core.runs.test_sections import write_profile
 
 

@@ -9,8 +9,9 @@ from bench.engines.base.horizon import choose_horizon
 from bench.engines.simulate.run_trial import Simulate
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.run_warnings import explain_horizon
-from bench.runs.settings import check_resumed, make_settings
+from bench.runs.settings import make_settings
 from bench.runs.storage.manifest import Manifest
+from bench.runs.stored_settings import check_resumed
 from bench.trial.row import make_row
 
 GRID = {"engine": "simulate", "algorithms": "raft", "nodes": "3", "faults": "none", "delta": "1ms", "trials": "1"}

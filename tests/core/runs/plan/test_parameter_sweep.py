@@ -4,7 +4,8 @@ import pytest
 
 from bench.errors import BadInputError
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import check_resumed, make_settings, options_of
+from bench.runs.settings import make_settings
+from bench.runs.stored_settings import check_resumed, options_of
 
 
 def settings_for(*param, **options):

@@ -4,8 +4,9 @@ import pytest
 
 from bench.errors import BadInputError
 from bench.runs.plan.value_sweep import expand_faults
-from bench.runs.settings import apply_profile, check_resumed, read_profile
+from bench.runs.settings import apply_profile, read_profile
 from bench.runs.single_trial import single_trial_settings
+from bench.runs.stored_settings import check_resumed
 
 SMALL = {"algorithms": "bully", "nodes": "4", "engine": "simulate", "faults": "none"}
 

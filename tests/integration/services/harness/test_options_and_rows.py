@@ -14,7 +14,8 @@ from bench import BadInputError
 from bench.engines.base.interface import Job, Settings
 from bench.errors import ElectionBenchWarning
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import make_settings, options_of, read_profile
+from bench.runs.settings import make_settings, read_profile
+from bench.runs.stored_settings import options_of
 from bench.services.catalogue import RECIPES, SYSTEMS
 from bench.services.harness.options_and_rows import (
     lease_duration,
