@@ -20,6 +20,7 @@ from bench.commands.click_option_types import (
     one_option,
     param_option,
     property_option,
+    run_options,
     was_typed,
 )
 from bench.commands.completion import complete_algorithms
@@ -29,6 +30,7 @@ from bench.commands.report import compare, report
 from bench.commands.try_service import try_
 from bench.commands.verify import verify
 from bench.errors import BadInputError, __version__
+from bench.run_options import RUN_OPTIONS
 
 
 class CommandGroup(SectionedGroup):
@@ -105,17 +107,6 @@ def list_(what: str, markdown: bool, as_json: bool) -> None:
     print_catalogue(what, markdown, as_json)
 
 
-SEED_HELP = "Seed of all randomness.  [default: 1]"
-IDS_HELP = (
-    "ascending, descending, best (fewest messages), worst, 3,1,2, or a list such as best,worst. "
-    "Extremes are searched unless declared.  [default: random]"
-)
-TOPOLOGY_HELP = (
-    "A GraphML, GML or CSV file, 0-1/1-2, or a family such as torus or geometric:0.35. "
-    "If given, all run on it.  [default: grid]"
-)
-PROPERTY_HELP = "A number for each node: battery=20/90/50 or battery=uniform:10:100."
-RESULTS_HELP = "Directory of the results.  [default: results/<time>]"
 port_option = one_option(
     "--port", type=click.IntRange(1, 65535), help="Port of the page.  [default: any free one]"
 )
@@ -127,61 +118,7 @@ no_browser_option = click.option("--no-browser", is_flag=True, help="Only print 
     groups={"ids": "The election", "detector": "Time and network", "dry_run": "Output"},
     short_help="Benchmark elections under faults, and write a report.",
 )
-@list_option("-a", "--algorithms", help="Names from `list`, all, file.py:Class, or ./program.")
-@list_option("-n", "--nodes", help="Cluster sizes, such as 4,8,16.")
-@list_option("-f", "--faults", help="Such as none,leader-crash or loss:0.1,0.2; see `list faults`.")
-@one_option(
-    "-e", "--engine", help="The engine: processes, simulate or hosts.  [default: processes]"
-)
-@one_option("-t", "--trials", help="Trials per algorithm, size and fault.")
-@one_option("--for", "span", help="Run as many trials as fit into this time, such as 90s.")
-@one_option("-s", "--seed", help=SEED_HELP)
-@one_option("-o", "--out", metavar="DIR", help=RESULTS_HELP)
-@one_option(
-    "--profile", metavar="PROFILE", help="Stored options: a name from `list profiles`, or a file."
-)
-@list_option("--ids", help=IDS_HELP)
-@list_option(
-    "--initiators",
-    help="Which nodes start the election: all, one, spread (one node per trial, spread evenly "
-    "from low to high ids), random:K, or positions such as 0,3.  [default: all]",
-)
-@list_option("--dead", metavar="NODES", help="Positions that are down from the start, such as 0,3.")
-@one_option("--topology", help=TOPOLOGY_HELP)
-@param_option("raft.timeout=50ms,100ms")
-@property_option(PROPERTY_HELP)
-@list_option(
-    "--detector",
-    metavar="DETECTORS",
-    help="How nodes detect a failure: perfect (at once), heartbeat[:period=...,timeout=...,"
-    "probe=all], heartbeat:direct, or a list to compare.  [default: perfect]",
-)
-@one_option(
-    "--delta",
-    help="Bound on a message's delay, such as 50ms, and the unit of timeouts; auto measures it.",
-)
-@one_option("--latency", empty=True, help="One-way link delay: 5ms, exp:5ms, lan, or a ping file.")
-@one_option(
-    "--cores",
-    metavar="N",
-    help="Simulate CPU time on N shared cores, or one per node with `each`.",
-)
-@one_option("--costs", metavar="RUN", help="With --cores, take the CPU costs from this run.")
-@click.option("--project", is_flag=True, help="Also estimate the latency on real clusters.")
-@one_option("--loss", empty=True, help="Probability that a message is lost.  [default: 0]")
-@one_option("--horizon", metavar="DURATION", help="Time limit of a trial.  [default: auto]")
-@one_option("--cluster", metavar="ADDRESS", help="Run on the machines of this Dask scheduler.")
-@click.option("--dry-run", is_flag=True, help="Only print the number of trials and their duration.")
-@click.option("--resume", is_flag=True, help="Finish the run in --out (or results/latest).")
-@click.option(
-    "--mixed",
-    is_flag=True,
-    hidden=True,
-    help="With --resume, continue although algorithms have changed.",
-)
-@click.option("--no-report", is_flag=True, help="Write neither figures nor a report.")
-@one_option("--markdown", empty=True, help="Also append the summary table to this file.")
-@json_option("Print each finished row as a JSON object.")
+@run_options(*RUN_OPTIONS)
 # `given` holds the options that define the elections; the others control the run
 def run(  # noqa: PLR0913
     out: str | None,
@@ -193,7 +130,6 @@ def run(  # noqa: PLR0913
     cluster: str | None,
     dry_run: bool,
     span: str | None,
-    project: bool,
     markdown: str | None,
     **given: Any,
 ) -> None:
@@ -217,8 +153,6 @@ def run(  # noqa: PLR0913
     if mixed and not resume:
         raise BadInputError("--mixed: it needs --resume; add that, or leave it out")
     options = given_options(given)
-    if project:
-        options["project"] = "true"
     # Outside a CI job, "$GITHUB_STEP_SUMMARY" is empty
     summary = Path(markdown) if markdown else None
     if summary:
@@ -241,6 +175,7 @@ def run(  # noqa: PLR0913
     else:
         opened = start_run(settings, out or "", typed_command())
     report = not no_report
+    project = "project" in options
     sys.exit(run_and_show(opened, settings, as_json, report, machines, budget, summary, project))
 
 
@@ -304,22 +239,7 @@ def read_trace_path(out: str | None) -> Path | None:
 
 
 # Options of `run` that mean nothing for a single election
-SWEEP_ONLY_OPTIONS = (
-    "cores",
-    "costs",
-    "project",
-    "markdown",
-    "trials",
-    "span",
-    "out",
-    "profile",
-    "cluster",
-    "dry_run",
-    "resume",
-    "mixed",
-    "no_report",
-    "as_json",
-)
+SWEEP_ONLY_OPTIONS = tuple(name for name, it in RUN_OPTIONS.items() if not it.in_trace)
 
 
 @cli.command(
@@ -390,9 +310,7 @@ def trace(
     help="A name from `list`, file.py:Class, ./program or service.toml.  [default: raft]",
 )
 @list_option("-n", "--nodes", metavar="N", help="Number of nodes.  [default: 5]")
-@one_option("-s", "--seed", help=SEED_HELP)
-@list_option("--ids", help=IDS_HELP)
-@one_option("--topology", help=TOPOLOGY_HELP)
+@run_options("seed", "ids", "topology")
 @param_option("raft.timeout=400ms")
 @one_option("--delta", help="Bound on a message's delay and unit of timeouts.  [default: 50ms]")
 @one_option("-o", "--out", metavar="DIR", help="Store the trials as a run in this directory.")
@@ -523,9 +441,7 @@ def play(
 @one_option(
     "--observe", metavar="DURATION", help="Minimum simulated time without faults, per timeout."
 )
-@one_option("-s", "--seed", help=SEED_HELP)
-@one_option("-o", "--out", metavar="DIR", help=RESULTS_HELP)
-@click.option("--resume", is_flag=True, help="Finish the run in --out (or results/latest).")
+@run_options("seed", "out", "resume")
 @click.option("--no-report", is_flag=True, help="Write neither the plot nor a report.")
 @json_option("Print the candidates and the recommendation as a JSON object.")
 @progress_by_clock()

@@ -8,7 +8,7 @@ shell leaves it alone.
 import os
 import sys
 from collections.abc import Callable
-from typing import Any, TextIO
+from typing import Any, TextIO, assert_never
 
 import click
 from click.core import ParameterSource
@@ -16,6 +16,7 @@ from click.core import ParameterSource
 from bench._support.text_files import expand_home, split_list
 from bench.commands.completion import COMPLETERS
 from bench.errors import BadInputError
+from bench.run_options import RUN_OPTIONS, Flag
 
 Decorator = Callable[[Callable[..., Any]], Callable[..., Any]]
 
@@ -140,9 +141,45 @@ def json_option(help: str) -> Decorator:
     return click.option("--json", "as_json", is_flag=True, callback=reserve, help=help)
 
 
+def run_options(*names: str) -> Decorator:
+    """Create the flags of these `RUN_OPTIONS`, in this order."""
+
+    def decorate(command: Callable[..., Any]) -> Callable[..., Any]:
+        for name in reversed(names):
+            option = RUN_OPTIONS[name]
+            if option.flag:
+                command = _make_flag(name, option.flag, option.default)(command)
+        return command
+
+    return decorate
+
+
+def _make_flag(name: str, flag: Flag, default: object) -> Decorator:
+    """Create one flag. Its default is only shown, since a profile may replace it."""
+    names = (*flag.names.split(), name)
+    rest: dict[str, Any] = {"help": flag.help, "hidden": flag.is_hidden}
+    if default and flag.shows_default:
+        rest["help"] += f"  [default: {default}]"
+    if flag.metavar:
+        rest["metavar"] = flag.metavar
+    match flag.kind:
+        case "one":
+            return one_option(*names, empty=flag.may_be_empty, **rest)
+        case "list":
+            return list_option(*names, **rest)
+        case "repeated":
+            return click.option(*names, multiple=True, **rest)
+        case "switch":
+            return click.option(*names, is_flag=True, **rest)
+        case "json":
+            return json_option(flag.help)
+        case _:
+            assert_never(flag.kind)
+
+
 def given_options(options: dict[str, Any]) -> dict[str, Any]:
     """Return the options that were given, including those given as an empty string."""
-    return {name: value for name, value in options.items() if value not in (None, ())}
+    return {name: value for name, value in options.items() if value not in (None, (), False)}
 
 
 def was_typed(option: str) -> bool:

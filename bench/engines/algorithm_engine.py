@@ -19,8 +19,6 @@ from bench.engines.base.interface import Engine, Finished, Job, Planned, Session
 from bench.engines.base.options import (
     Options,
     group_parameters,
-    pick_options,
-    read_common,
 )
 from bench.engines.base.overlay import bound_path, has_delays, takes_paths
 from bench.engines.base.validate_grid import check_settings, exclusion_reason
@@ -28,6 +26,7 @@ from bench.engines.extremes.searched_ids import make_searched_scenario
 from bench.engines.simulate.message_delays import count_message_delays
 from bench.engines.simulate.trial_cost_estimate import estimate_cost
 from bench.errors import BadInputError, reading
+from bench.run_options import Engines, list_options
 from bench.trial.detector_choice import choose_detector
 from bench.trial.events import MAX_EVENTS, Event, Log, make_log
 from bench.trial.execution_record import Execution
@@ -50,20 +49,7 @@ DEFAULT_FAULT_DURATION = "600ms"  # of a transient fault, if none is given
 class AlgorithmEngine(Engine):
     """An engine that runs algorithms. A subclass only needs to implement `play`."""
 
-    options = frozenset(
-        {
-            "ids",
-            "initiators",
-            "dead",
-            "topology",
-            "detector",
-            "delta",
-            "latency",
-            "loss",
-            "within_model",
-            "properties",
-        }
-    )
+    options = list_options(Engines.ALGORITHMS)
 
     @abstractmethod
     def play(self, scenario: Scenario) -> tuple[Execution, Iterable[Event]]:
@@ -111,16 +97,12 @@ class AlgorithmEngine(Engine):
         timed_plans = [with_default_duration(plan, DEFAULT_FAULT_DURATION) for plan in plans]
         (ids,) = options["ids"]
         (detector,) = options["detector"]
+        fields = self.read_fields(options, timed_plans, profile)
         settings = Settings(
-            **read_common(options, timed_plans, profile),
-            **pick_options(options, ("dead", "delta", "topology", "initiators", "latency")),
-            **pick_options(options, ("within_model", "even_phases", "independent_faults")),
+            **fields | {"ids": ids, "detector": detector},
             routed="topology" in options,
-            ids=ids,
-            detector=detector,
             all_start=options.get("initiators") == "all" and ids in EXTREMES,
             parameters=parameters,
-            properties=options.get("properties", ""),
         )
         check_parameters(settings)
         check_detectable(settings.detector, timed_plans, node_classes.values())

@@ -9,6 +9,7 @@ import msgspec
 from bench.engines.base.interface import Engine, Settings
 from bench.engines.base.options import Options
 from bench.errors import BadInputError, reading
+from bench.run_options import RUN_OPTIONS, Engines, list_options, name_flag
 from bench.runs.engine_registry import (
     DEFAULT_ENGINE,
     get_engine,
@@ -18,7 +19,6 @@ from bench.runs.fault_plans import check_faults_apply, read_faults
 from bench.runs.parse_options import (
     is_algorithm,
     known_names,
-    name_flag,
 )
 from bench.runs.plan.parameter_sweep import expand_sweeps
 from bench.trial.algorithm_names import canonical_name, canonical_names
@@ -29,21 +29,9 @@ from bench.trial.resolve import is_users_code
 
 # A key that no flag or profile has. By default, it holds for a grid that names no detector
 ADAPT_DETECTOR: Final = "adapt_detector"
-# The options that every engine supports
-COMMON_OPTIONS = {
-    ADAPT_DETECTOR,
-    "algorithms",
-    "nodes",
-    "faults",
-    "engine",
-    "trials",
-    "seed",
-    "horizon",
-    "param",
-    "project",
-    "even_phases",
-    "independent_faults",
-}
+# The options that every engine accepts
+COMMON_OPTIONS = {ADAPT_DETECTOR, *list_options(Engines.ALL)}
+COMMON_OPTIONS |= {name for name, it in RUN_OPTIONS.items() if it.is_ignored_elsewhere}
 # Each with an example for the error message
 REQUIRED_OPTIONS = {"algorithms": "bully,ring", "nodes": "4,8"}
 
@@ -108,10 +96,10 @@ def check_supported(options: Options, name: str, engines: Iterable[Engine]) -> N
     usual = msgspec.structs.asdict(defaults)
     usual |= {"ids": (defaults.ids,), "detector": (defaults.detector,), "loss": None}
     for option, value in options.items():
-        if option not in understood and value != usual[option]:
-            if option in ("cores", "costs") and is_algorithm(name):
+        if option not in understood and value != usual.get(option):
+            if option in list_options(Engines.SIMULATOR) and is_algorithm(name):
                 raise BadInputError(
-                    f"--{option}: it applies only to the simulator; add -e simulate"
+                    f"{name_flag(option)}: it applies only to the simulator; add -e simulate"
                 )
             raise BadInputError(f"{name_flag(option)}: {name} has no such option; leave it out")
 

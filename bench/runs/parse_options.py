@@ -5,7 +5,6 @@
 
 import re
 from collections.abc import Callable, Iterable, Mapping
-from functools import partial
 from random import Random
 from typing import Any, NamedTuple, cast
 
@@ -15,6 +14,7 @@ from algorithms.model import Node
 from bench._support.text_files import split_list
 from bench.engines.base.options import Assignment, Options, check_assignments, check_topology
 from bench.errors import BadInputError, reading
+from bench.run_options import RUN_OPTIONS, name_flag
 from bench.runs.engine_registry import ENGINES
 from bench.trial.algorithm_names import canonical_name, canonical_spelling
 from bench.trial.failure_detector import parse_detector, split_detectors
@@ -57,19 +57,6 @@ def parse_int(option: str, text: object, least: int) -> int:
     if value < least:
         raise BadInputError(f"--{option}: {value} is too small; it must be at least {least}")
     return value
-
-
-def read_time(options: Mapping[str, Any], option: str) -> str:
-    """Return a duration option as text, or `auto`."""
-    text = str(options.get(option, "auto"))
-    if text == "auto":
-        return text
-    try:
-        if seconds(text) <= 0:
-            raise ValueError("it must be longer than 0")
-    except ValueError as error:
-        raise BadInputError(f"--{option}: {error}, or auto") from None
-    return text
 
 
 def read_algorithms(value: Any, known: Iterable[str] = ALGORITHMS) -> tuple[str, ...]:
@@ -149,65 +136,65 @@ def _parse_integers(option: str, value: Any, least: int) -> list[int]:
     return [parse_int(option, word, least) for word in words]
 
 
-def _parse_names(value: Any) -> tuple[str, ...]:
+def parse_names(value: Any) -> tuple[str, ...]:
     words = read_words({"algorithms": value}, "algorithms")
     return read_algorithms(words, known_names(words))
 
 
-def _parse_ids(value: Any) -> tuple[str, ...]:
+def parse_ids(value: Any) -> tuple[str, ...]:
     text = _parse_list(value)
     is_named = text.replace(",", "").isalpha()  # or else it lists the ids of one arrangement
     return tuple(dict.fromkeys(text.split(","))) if is_named else (text,)
 
 
-def _parse_initiators(value: Any) -> str:
+def parse_initiators(value: Any) -> str:
     text = _parse_list(value)
     if not text:
         raise ValueError("no node would start; write all, one, random:K or positions")
     return text
 
 
-def _parse_engine(value: Any) -> str:
+def parse_engine(value: Any) -> str:
     return canonical_spelling(str(value), ENGINES)
 
 
-def _parse_sizes(value: Any) -> tuple[int, ...]:
+def parse_sizes(value: Any) -> tuple[int, ...]:
     return tuple(dict.fromkeys(_parse_integers("nodes", value, 1)))
 
 
-def _parse_dead(value: Any) -> tuple[int, ...]:
+def parse_dead(value: Any) -> tuple[int, ...]:
     return tuple(sorted(set(_parse_integers("dead", value, 0))))
 
 
-def _parse_plans(value: Any) -> tuple[Faults, ...]:
+def parse_plans(value: Any) -> tuple[Faults, ...]:
     plans = tuple(parse_faults(_parse_list(value)))
     for plan in plans:
         collect_measurements(list_delays(plan))
     return plans
 
 
-def _parse_topology(value: Any) -> str:
+def parse_topology(value: Any) -> str:
     check_topology_name(str(value))
     return str(value)
 
 
-def _parse_detectors(value: Any) -> tuple[str, ...]:
+def parse_detectors(value: Any) -> tuple[str, ...]:
     detectors = split_detectors(_parse_list(value))
     for detector in detectors:
         parse_detector(detector, 1.0)
     return tuple(detectors)
 
 
-def _parse_latency(value: Any) -> str:
+def parse_latency(value: Any) -> str:
     make_link_sampler(str(value), 1.0, Random(0))
     return str(value)
 
 
-def _parse_loss(value: Any) -> Fault | None:
+def parse_loss(value: Any) -> Fault | None:
     return parse_fault(f"loss:{value}") if value != "" else None
 
 
-def _parse_cores(value: Any) -> str:
+def parse_cores(value: Any) -> str:
     text = str(value)
     if text not in ("", "each") and not re.fullmatch("[1-9][0-9]{0,8}", text):
         raise ValueError(f"{text!r} is not a number of cores; write for example 2, or each")
@@ -220,48 +207,41 @@ def normalize_properties(value: Any) -> str:
         return format_properties(parse_properties(_parse_list(value)))
 
 
-def _parse_switch(value: Any) -> bool:
+def parse_switch(value: Any) -> bool:
     if str(value).lower() not in ("true", "false"):
         raise ValueError(f"{value!r} is neither true nor false")
     return str(value).lower() == "true"
 
 
-def _parse_time(option: str, value: Any) -> str:
-    return read_time({option: value}, option)
+def parse_time(value: Any) -> str:
+    """Return a duration as text, or `auto`."""
+    text = str(value)
+    try:
+        if text != "auto" and seconds(text) <= 0:
+            raise ValueError("it must be longer than 0")
+    except ValueError as error:
+        raise ValueError(f"{error}, or auto") from None
+    return text
 
 
-_WORDS = str | list[str]
-_NUMBERS = int | str | list[int | str]
+def parse_trials(value: Any) -> int:
+    return parse_int("trials", value, least=1)
+
+
+def parse_seed(value: Any) -> int:
+    return parse_int("seed", value, least=0)
+
+
+def parse_text(value: Any) -> str:
+    return str(value)
+
+
+# The options that flags, profiles and `api.run` share, each with the parser that it names
 OPTIONS = {
-    "algorithms": Option(_parse_names, _WORDS, '["bully", "ring"]'),
-    "nodes": Option(_parse_sizes, _NUMBERS, "[4, 8]"),
-    "faults": Option(_parse_plans, _WORDS, '"none,leader-crash"'),
-    "engine": Option(_parse_engine, str, '"simulate"'),
-    "trials": Option(partial(parse_int, "trials", least=1), int | str, "20"),
-    "seed": Option(partial(parse_int, "seed", least=0), int | str, "1"),
-    "ids": Option(_parse_ids, _NUMBERS, '"random"'),
-    "initiators": Option(_parse_initiators, _NUMBERS, '"one"'),
-    "within_model": Option(_parse_switch, bool, "true"),
-    "even_phases": Option(_parse_switch, bool, "false"),
-    "independent_faults": Option(_parse_switch, bool, "true"),
-    "dead": Option(_parse_dead, _NUMBERS, "[0]"),
-    "topology": Option(_parse_topology, _WORDS, '"torus"'),
-    "detector": Option(_parse_detectors, _WORDS, '["perfect", "heartbeat"]'),
-    "latency": Option(_parse_latency, _NUMBERS, '"5ms"'),
-    "loss": Option(_parse_loss, float | str | list[float | str], "0.02"),
-    "delta": Option(partial(_parse_time, "delta"), _WORDS, '"50ms"'),
-    "horizon": Option(partial(_parse_time, "horizon"), str, '"30s"'),
-    "cores": Option(_parse_cores, _NUMBERS, '"each"'),
-    "costs": Option(str, str, '"results/latest"'),
-    "project": Option(_parse_switch, bool, "true"),
-    "param": Option(parse_assignments, _WORDS, '["raft.timeout=50ms,100ms"]'),
-    "properties": Option(normalize_properties, _WORDS, '["battery=uniform:10:100"]'),
+    name: Option(globals()[it.value.parser], it.value.schema, it.value.example)
+    for name, it in RUN_OPTIONS.items()
+    if it.value
 }
-
-
-def name_flag(option: str) -> str:
-    """Return the flag of an option. Each `--property` gives one of the `properties`."""
-    return "--property" if option == "properties" else f"--{option}"
 
 
 def parse_options(given: Mapping[str, Any]) -> Options:

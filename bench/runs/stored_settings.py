@@ -10,9 +10,9 @@ import msgspec
 from bench._support.shell_commands import format_arguments
 from bench.engines.base.interface import Settings
 from bench.errors import BadInputError, LoadError
+from bench.run_options import name_flag
 from bench.runs.grids import ADAPT_DETECTOR, join_grids
 from bench.runs.parse_options import (
-    name_flag,
     parse_assignments,
     read_algorithms,
 )

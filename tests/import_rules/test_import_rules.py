@@ -35,7 +35,7 @@ def test_algorithms_never_import_the_bench() -> None:
 
 # from the ground up: each part imports only what stands below it, and modules of its own
 FLOORS = (
-    "errors algorithms",
+    "errors run_options algorithms",
     "_support",
     "trial",
     "engines",

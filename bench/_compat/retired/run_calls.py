@@ -11,9 +11,9 @@ from algorithms.model import Position
 from bench import services
 from bench.commands.run import print_failures, report_early_stop
 from bench.engines.base import grid_scenario, validate_grid
-from bench.engines.base import options as engine_options
 from bench.engines.base.interface import Engine, Job, Session, Settings
 from bench.engines.base.run_on_dask import check_transferable
+from bench.errors import reading
 from bench.runs import fault_plans, grids, start_or_resume, stored_settings
 from bench.runs import parse_options as parser
 from bench.runs.engine_registry import get_engine
@@ -71,7 +71,14 @@ def read_common(
     options: Mapping[str, Any], plans: Sequence[Faults], profile: str
 ) -> dict[str, Any]:
     usual = {"trials": 20, "seed": 1, "horizon": "auto"}
-    return usual | engine_options.read_common(parser.parse_options(options), plans, profile)
+    fields = get_engine("systems").read_fields(parser.parse_options(options), plans, profile)
+    fields.pop("project", None)
+    return usual | fields
+
+
+def read_time(options: Mapping[str, Any], option: str) -> str:
+    with reading(f"--{option}"):
+        return parser.parse_time(options.get(option, "auto"))
 
 
 def check_settings(settings: Settings, initiators_given: bool) -> None:

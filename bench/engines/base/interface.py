@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING, Any, ClassVar, NoReturn, Protocol
 
 import msgspec
 
-from bench.engines.base.options import Options
+from bench.engines.base.options import Options, pick_options
 from bench.errors import BadInputError
+from bench.run_options import DEFAULTS, Engines, list_options
 from bench.trial.events import Event, Log
-from bench.trial.failure_detector import Detector
-from bench.trial.faults.parser import Faults, list_delays, parse_joined
+from bench.trial.faults.parser import Faults, format_joined, list_delays, parse_joined
 from bench.trial.faults.plan import Injection
 from bench.trial.network.latency import get_given_graph
 from bench.trial.properties import list_columns
@@ -47,29 +47,34 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True):
 
     algorithms: tuple[str, ...]
     nodes: tuple[int, ...]
-    faults: tuple[str, ...] = ("none", "leader-crash")
-    engine: str = "processes"
-    trials: int = 20
-    seed: int = 1
-    ids: str = "random"
-    initiators: str = "all"
+    faults: tuple[str, ...] = DEFAULTS["faults"]
+    engine: str = DEFAULTS["engine"]
+    trials: int = DEFAULTS["trials"]
+    seed: int = DEFAULTS["seed"]
+    ids: str = DEFAULTS["ids"]
+    initiators: str = DEFAULTS["initiators"]
     all_start: bool = False  # `--initiators all` overrides the initiators of `best` or `worst`
-    dead: tuple[int, ...] = ()
-    topology: str = "grid"
+    dead: tuple[int, ...] = DEFAULTS["dead"]
+    topology: str = DEFAULTS["topology"]
     routed: bool = False  # whether `--topology` was given, so that all messages cross that graph
-    detector: str = Detector.PERFECT
-    latency: str = ""
-    delta: str = "auto"
-    horizon: str = "auto"
-    within_model: bool = False  # leave out algorithms whose model does not cover a fault
-    even_phases: bool = False  # spread the faults of a cell evenly over the heartbeat period
-    independent_faults: bool = False  # under each fault, the nodes draw other random numbers
+    detector: str = DEFAULTS["detector"]
+    latency: str = DEFAULTS["latency"]
+    delta: str = DEFAULTS["delta"]
+    horizon: str = DEFAULTS["horizon"]
+    # Leave out algorithms whose model does not cover a fault
+    within_model: bool = DEFAULTS["within_model"]
+    # Spread the faults of a cell evenly over the heartbeat period
+    even_phases: bool = DEFAULTS["even_phases"]
+    # Under each fault, the nodes draw other random numbers
+    independent_faults: bool = DEFAULTS["independent_faults"]
     parameters: dict[str, dict[str, str]] = {}
-    properties: str = ""  # `--property`, as `format_properties` writes it
+    properties: str = DEFAULTS["properties"]  # `--property`, as `format_properties` writes it
     declared: dict[str, float] = {}  # the defaults of the properties of all algorithms of the run
-    cores: str = ""  # that simulated nodes share: a number, or `each`; empty without CPU costs
-    costs: str = ""  # the run whose CPU time gives those costs; empty for a calibration
-    project: bool = False  # whether the run ends with `store_projections`
+    # That simulated nodes share: a number, or `each`; empty without CPU costs
+    cores: str = DEFAULTS["cores"]
+    # The run whose CPU time gives those costs; empty for a calibration
+    costs: str = DEFAULTS["costs"]
+    project: bool = DEFAULTS["project"]  # whether the run ends with `store_projections`
     profile: str = ""
     section: str = ""  # a `PageSection`, if the profile names one
     brief: bool = False  # whether the overview has only the main columns
@@ -202,6 +207,15 @@ class Engine(ABC):
     supports_cluster: ClassVar[bool] = False
     # Each trial uses all of them, so it runs nowhere else
     spans_hosts: ClassVar[bool] = False
+
+    def read_fields(
+        self, options: Options, plans: Sequence[Faults], profile: str
+    ) -> dict[str, Any]:
+        """Return the fields of a grid's `Settings` that are options which this engine takes."""
+        taken = self.options | list_options(Engines.ALL)
+        fields = pick_options(options, taken.intersection(Settings.__struct_fields__))
+        faults = tuple(dict.fromkeys(map(format_joined, plans)))
+        return fields | {"faults": faults, "profile": profile}
 
     @abstractmethod
     def kind_of(self, name: str) -> str | None:

@@ -1,6 +1,6 @@
 """Define the parsed options that engines get, and the checks that need their algorithms."""
 
-from collections.abc import Container, Iterable, Mapping, Sequence
+from collections.abc import Container, Iterable, Mapping
 from typing import Any, NamedTuple, TypedDict
 
 from algorithms.model import Node
@@ -9,7 +9,6 @@ from bench.trial.algorithm_names import canonical_name
 from bench.trial.faults.parser import (
     Fault,
     Faults,
-    format_joined,
 )
 from bench.trial.network.topology import is_overlay
 from bench.trial.resolve import Configurable, parse_parameters
@@ -56,13 +55,6 @@ class Options(TypedDict, total=False):
     project: bool
     param: tuple[Assignment, ...]
     properties: str
-
-
-def read_common(options: Options, plans: Sequence[Faults], profile: str) -> dict[str, Any]:
-    """Return the fields of `Settings` that every engine supports."""
-    names = ("algorithms", "nodes", "engine", "trials", "seed", "horizon")
-    faults = tuple(dict.fromkeys(map(format_joined, plans)))
-    return pick_options(options, names) | {"faults": faults, "profile": profile}
 
 
 def pick_options(options: Options, names: Container[str]) -> dict[str, Any]:

@@ -20,6 +20,7 @@ from bench.engines.simulate.recording import record
 from bench.engines.simulate.run_trial import Simulate
 from bench.engines.simulate.trial_cost_estimate import predict_messages
 from bench.errors import BadInputError
+from bench.run_options import Engines, list_options
 from bench.trial.events import Event, make_log
 from bench.trial.execution_record import Execution
 from bench.trial.faults.parser import Faults
@@ -43,7 +44,7 @@ class SimulateEngine(AlgorithmEngine):
     name = "simulate"
     about = "all nodes in one process, in virtual time; the same seed gives the same result"
     repeatable = takes_latency = supports_cluster = True
-    options = AlgorithmEngine.options | {"cores", "costs"}
+    options = AlgorithmEngine.options | list_options(Engines.SIMULATOR)
 
     def __init__(self, spread: Callable[..., Iterator[Finished]] = map_in_order) -> None:
         self.spread = spread
@@ -57,11 +58,9 @@ class SimulateEngine(AlgorithmEngine):
         return choose_delta(grid.latency)
 
     def make_grid(self, options: Options, plans: Sequence[Faults], profile: str) -> Settings:
-        cores = options.get("cores", "")
-        costs = options.get("costs", "")
-        if costs and not cores:
+        if options.get("costs") and not options.get("cores"):
             raise BadInputError("--costs: it needs --cores; add --cores each, or a number")
-        return replace(super().make_grid(options, plans, profile), cores=cores, costs=costs)
+        return super().make_grid(options, plans, profile)
 
     # The signature is that of the `Engine` interface
     def make_scenario(  # noqa: PLR0913

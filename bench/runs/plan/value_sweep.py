@@ -12,11 +12,12 @@ from math import prod
 from typing import Any
 
 from bench.errors import BadInputError, reading
+from bench.run_options import RUN_OPTIONS
 from bench.runs.parse_options import split_words
 from bench.trial.faults.catalogue import CRASH_TIMINGS
 
 # A grid has one value of these, so a list of values makes several grids
-SWEPT_OPTIONS = ("loss", "latency", "delta", "initiators", "topology", "cores")
+SWEPT_OPTIONS = tuple(name for name, it in RUN_OPTIONS.items() if it.sweeps)
 FILE_OPTIONS = ("latency", "topology")  # the name of a file may have a comma
 MAX_COMBINATIONS = 1000
 

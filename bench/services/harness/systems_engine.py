@@ -19,7 +19,7 @@ from bench.engines.base.interface import (
     Session,
     Settings,
 )
-from bench.engines.base.options import Options, check_assignments, read_common
+from bench.engines.base.options import Options, check_assignments
 from bench.engines.base.validate_grid import target_problem
 from bench.errors import BadInputError, ElectionBenchWarning
 from bench.services.harness.interactive import LiveSystem
@@ -98,7 +98,7 @@ class SystemsEngine(Engine):
             return with_default_duration(plan, f"{max(needed):g}s")
 
         plans = [add_duration(plan) for plan in plans]
-        settings = Settings(**read_common(options, plans, profile), parameters=parameters)
+        settings = Settings(**self.read_fields(options, plans, profile), parameters=parameters)
         for plan in plans:
             for fault, n in product(plan, sorted(settings.nodes)):
                 check_fault(fault, n, recipes)
