@@ -170,7 +170,7 @@ def _format_failures(cell: dict[Any, Any], odd: list[int]) -> str:
         if count := cell[column]:
             parts.append(words.format(count))
     if cell["violations"]:
-        parts.append("split brain within one election")
+        parts.append("split brain that the safety property forbids")
     if not parts:
         return ""
     named = [str(trial) for trial in odd[:MAX_TRIALS_NAMED]]

@@ -13,7 +13,7 @@ from bench.trial.network.latency import (
 
 DEFAULT_PLANS = tuple(parse_faults("none,leader-crash"))
 # A trial has room for one of each
-SINGLE_FAULTS = {"crash-at", "delay", "duplicate", "loss", "reorder", "slow", "write"}
+SINGLE_FAULTS = {"crash-at", "delay", "drift", "duplicate", "loss", "reorder", "slow", "write"}
 
 
 def read_faults(options: Options, chosen: bool = False) -> list[Faults]:

@@ -13,6 +13,8 @@ from bench.trial.execution_record import StopReason, TrialVerdict
 from bench.trial.failure_detector import DirectTiming
 from bench.trial.fault_log import count_most_down
 from bench.trial.faults.spec import read_fault
+from bench.trial.parameter_units import split_parameters
+from bench.trial.resolve import find_variant
 from bench.trial.row import Row, SystemTrial, Trial
 from bench.trial.scenario import Scenario
 
@@ -64,7 +66,7 @@ def describe_failure(row: Row) -> str:
     if row.error:
         return row.error
     if row.violations:
-        return "two leaders in one election"
+        return "two leaders at the same time" if is_lease(row) else "two leaders in one election"
     if not isinstance(row, Trial):
         return row.verdict
     if row.stop == StopReason.HORIZON:
@@ -76,6 +78,13 @@ def describe_failure(row: Row) -> str:
         return "nothing more happens, and no live node leads"
     messages = pluralize(row.in_flight, "message is", "messages are")
     return f"{messages} still in flight, and {row.unaccounted} unaccounted for"
+
+
+def is_lease(row: Row) -> bool:
+    """Return whether a trial's algorithm promises one leader at a time, whatever the terms."""
+    if not isinstance(row, Trial):
+        return False
+    return find_variant(row.algorithm, split_parameters(row.parameters)).model.safety == "lease"
 
 
 def needs_direct_hint(scenario: Scenario) -> bool:

@@ -360,8 +360,11 @@ def is_within_model(model: Model, execution: Execution, scenario: Scenario) -> b
     has_recovery = any(fired.what == EventKind.RECOVER for fired in execution.fired)
     if has_recovery and not allows_recovery(scenario.node_class):
         return False
+    if model.safety == "lease" and scenario.plan.drift:
+        return False
 
-    timely = execution.max_hop <= round(scenario.delta * 1e9) and not execution.false_suspicions
+    is_punctual = execution.max_hop <= round(scenario.delta * 1e9)
+    timely = is_punctual and not execution.false_suspicions and not scenario.plan.drift
     if model.timing == "synchronous" and not timely:
         return False
     if not execution.monitor.violations and may_lack_leader(model, execution, scenario, timely):

@@ -28,7 +28,7 @@ def ends_with_faulty_links(execution: Execution) -> bool:
 def has_stabilized(execution: Execution, scenario: Scenario) -> bool:
     """Return whether all lost and late messages were due to faults that ended in good time."""
     happened = {fired.what for fired in execution.fired}
-    if not happened & TRANSIENT or scenario.plan.link_faults.loss:
+    if not happened & TRANSIENT or scenario.plan.link_faults.loss or scenario.plan.drift:
         return False
     detector = scenario.detector_timing
     if detector and detector.timeout < detector.period + scenario.delta:

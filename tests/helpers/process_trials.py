@@ -1,11 +1,16 @@
 """Run single trials with faults on real processes."""
 
+from collections.abc import Callable
+
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.failure_detector import parse_detector
 from bench.trial.faults.parser import parse_joined
 from bench.trial.row import Trial, make_row
 from bench.trial.scenario import Scenario
+from tests import ROOT
+
+LEASE = f"{ROOT}/bench/docs/programs/majority_lease.py:MajorityLease"
 
 
 def scene(
@@ -34,3 +39,13 @@ def trial(engine: LauncherClient | Simulate, scenario: Scenario) -> Trial:
     assert row.unaccounted == 0, (scenario.algorithm, scenario.fault, row.fault_log)
     assert not row.is_broken, (scenario.algorithm, scenario.fault, row)
     return row
+
+
+def check_drift(run: Callable[[Scenario], Trial]) -> None:
+    """Isolate the holder of a lease. At a drift of 50%, it leads for 38 delta, and a rival asks within 27."""
+    isolated = "partition:leader-alone,for=800ms"
+    options = {"n": 3, "delta": 0.015, "parameters": {"lease": "20", "hold": "19"}}
+    exact, drifting = (run(scene(LEASE, fault, **options)) for fault in (isolated, f"{isolated}+drift:0.5"))
+    assert (exact.violations, exact.overlap_s) == (0, 0)
+    assert drifting.violations > 0
+    assert drifting.overlap_s > 0

@@ -28,6 +28,7 @@ from bench.engines.base.node_factory import node_maker
 from bench.trial.events import Event, Log, State
 from bench.trial.execution_record import EventKind, name_kinds
 from bench.trial.failure_detector import Heartbeat, Suspicion
+from bench.trial.faults.drift import DriftingClock
 
 Handler = Callable[[], object]  # delivers one event to a node
 
@@ -51,8 +52,9 @@ class NodeOutput(NamedTuple):
 class ReplayedNode:
     """One node during the replay."""
 
-    def __init__(self, node: Node) -> None:
+    def __init__(self, node: Node, clock: DriftingClock | None) -> None:
         self.node = node
+        self.clock = clock
         self.outputs = deque[NodeOutput]()  # that the log has still to confirm
         # Events to deliver before its next one, or as soon as the log shows a reaction to them;
         # each with the index of the event that caused it
@@ -114,7 +116,11 @@ class StateReplayer:
         for place in self.scenario.live:
             # The trial may be one in which a node's constructor raises
             with suppress(Exception, SystemExit):
-                self.tracks[place] = ReplayedNode(self.make(place, 0))
+                self.tracks[place] = self.track(place, self.make(place, 0))
+
+    def track(self, position: Position, node: Node) -> ReplayedNode:
+        """Begin to follow a node that starts or restarts."""
+        return ReplayedNode(node, self.scenario.start_clock(position))
 
     def run(self) -> dict[int, State]:
         """Return the state changes by event index."""
@@ -134,7 +140,7 @@ class StateReplayer:
         if event.what == EventKind.CRASH:
             self.crash(event.node)
         elif event.what == EventKind.RECOVER:
-            self.tracks[event.node] = ReplayedNode(self.revive(event.node))
+            self.tracks[event.node] = self.track(event.node, self.revive(event.node))
         track = self.tracks.get(event.node)
         if track is None:
             return
@@ -235,6 +241,8 @@ class StateReplayer:
         if event.what == EventKind.TIMER:
             timers[event.text] = 0
         happen()
+        if track.clock is not None:
+            track.clock.retime(node, event.time)
         for effect in node.effects:
             self.note_effect(effect, event, track, timers)
         node.effects.clear()

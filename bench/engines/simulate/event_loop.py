@@ -280,6 +280,8 @@ class EventLoop(SimulationState):
                 self.epochs[target] = node.epoch
                 self.fault_model.last_change = now
                 self.monitor.enter(now, target, node.epoch)
+            if self.clocks and (clock := self.clocks[target]):
+                clock.retime(node, now)
             if node.effects:
                 self.apply_effects_with_faults(now, node, target)
         except HANDLER_ERRORS as error:

@@ -116,6 +116,8 @@ class SimulationState:
         self.now = 0
         self.order = 0  # of the event that was scheduled last
         self.timers: dict[tuple[Position, str], int] = {}  # the order of each that is armed
+        # By position, and only under drift, which the fault model's loop applies
+        self.clocks = list(map(scenario.start_clock, range(scenario.n))) if self.plan.drift else []
         # The last arrival on each link, by `source * n + target`
         self.arrivals: dict[int, int] = defaultdict(int)
         self.epochs = [0] * scenario.n

@@ -81,7 +81,8 @@ VARIATIONS = {  # by their words in the name of a case
 
 # For each fault that applies to algorithms: its parameters, and a description. `grid` fills in the
 # words in capitals. The faults `strike`, `cut`, `observe` and `random-pauses` are missing, because
-# they only vary the targets and times of others.
+# they only vary the targets and times of others; `drift` is missing, because it is outside a
+# lease's model.
 SAMPLED_FAULTS = {
     "none": ("", "nothing fails"),
     "leader-crash": ("", "the leader crashes"),

@@ -35,8 +35,14 @@ CATEGORICAL = (
     "properties",
 )
 # A trial without such a fault is the start of its sweep
-ZERO_IF_ABSENT = ("loss", "duplicate", "reorder", "delay", "write")
-WORDS = {"n": "cluster size", "delta": "δ", "latency": "link latency", "delay": "link delay"}
+ZERO_IF_ABSENT = ("loss", "duplicate", "reorder", "delay", "write", "drift")
+WORDS = {
+    "n": "cluster size",
+    "delta": "δ",
+    "latency": "link latency",
+    "delay": "link delay",
+    "drift": "clock drift",
+}
 TIME_WORDS = {"for": "duration", "at": "start"}
 
 

@@ -73,7 +73,7 @@ def mark_outcome(trials: pd.DataFrame, *outcomes: Outcome) -> "pd.Series[bool]":
 
 
 def mark_shared_terms(trials: pd.DataFrame) -> "pd.Series[bool]":
-    """Mark the trials in which two leaders had the same term or fencing token."""
+    """Mark the trials in which two leaders had the same term, lease or fencing token."""
     return trials["violations"] > 0
 
 

@@ -51,7 +51,8 @@ class Strip(NamedTuple):
 
     def classify(self, period: Period) -> Outcome:
         if len(period.leaders) > 1:
-            return name_two_leaders(self.has_quorum)
+            # With a violation, as of a lease, a quorum has protected nothing
+            return name_two_leaders(self.has_quorum and not self.log.violations)
         return Outcome.ONE_LEADER if period.is_served else Outcome.NO_LEADER
 
 

@@ -91,7 +91,7 @@ class FaultContext(NamedTuple):
             yield self.inject(end_of(action), after=time, planned=False, **more)
 
 
-FaultEffects = Iterable[Injection | CrashPoint | dict[str, Any]]  # a dict sets `LinkFaults`
+FaultEffects = Iterable[Injection | CrashPoint | dict[str, Any]]  # a dict sets what is steady
 Effects = TypeVar("Effects", bound=Callable[[FaultContext], FaultEffects])
 FAULTS: dict[str, "fault"] = {}  # the first form of each name
 SECOND_FORMS: dict[str, "fault"] = {}
@@ -111,7 +111,7 @@ class fault(msgspec.Struct):  # noqa: N801 (a decorator)
     # unless there is a `default`
     syntax: str
     meaning: str = ""  # in a sentence
-    # What it does in a trial. By default, it sets the attribute of `LinkFaults` that has its name
+    # What it does in a trial. By default, it sets the field of its name in `LinkFaults` or `Plan`
     effects: Callable[[FaultContext], FaultEffects] = lambda it: [{it.name: it.choice}]
     # Whether the perfect detector misses it, so that the trial needs the heartbeat detector
     needs_heartbeats: bool = False
@@ -410,6 +410,11 @@ fault(
 fault(
     "write:TIME",
     "each write to stable storage takes TIME, and delays the messages that a node sends after it",
+)
+fault(
+    "drift:DRIFT",
+    "from the start of the trial, the timers of a leader run slow by this fraction (below 1), and "
+    "those of all other nodes run fast: the worst case for a lease",
 )
 fault("duplicate:PROBABILITY", "each message arrives twice with this probability", covers="lossy")
 fault(

@@ -16,7 +16,7 @@ from bench.trial.faults.whom import ALL, LEADER, Whom, parse_whom
 from bench.trial.network.latency import is_model, make_link_sampler, seconds
 from bench.trial.network.partial_connectivity import PATTERNS
 
-LINK_FAULTS = ("delay", "loss", "duplicate", "reorder", "slow", "write")
+LINK_FAULTS = ("delay", "loss", "drift", "duplicate", "reorder", "slow", "write")
 
 
 class WhomError(ElectionBenchError, ValueError):
@@ -40,7 +40,7 @@ class Fault(msgspec.Struct, frozen=True):
 
     @property
     def is_steady(self) -> bool:
-        """Return whether it changes the links or disks throughout the trial, and hits no node."""
+        """Return whether it changes links, disks or clocks throughout, and hits no node."""
         return self.name in LINK_FAULTS and not self.form.settled
 
     @property
@@ -77,6 +77,7 @@ SYNONYMS = {
     "backend-crash": "service-crash",
     "backend-partition": "service-cut",
     "backend-pause": "service-pause",
+    "clock-drift": "drift",
     "clock-skew": "clock",
     "drop": "loss",
     "freeze": "pause",
@@ -134,6 +135,7 @@ def read_cut(text: str) -> str:
 
 # The parser of each placeholder, and which values it accepts
 PLACEHOLDERS: dict[str, tuple[Read, Accepts]] = {
+    "DRIFT": (read_fraction, lambda value: 0 <= value < 1),
     "FACTOR": (float, lambda value: 0 < value <= 1e6),
     "FRACTION": (read_fraction, lambda value: 0 <= value <= 1),  # a sweep may begin with 0
     "K": (int, lambda value: value >= 1),

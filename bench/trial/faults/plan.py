@@ -258,6 +258,7 @@ class Plan(msgspec.Struct, frozen=True, dict=True):
     crash_point: CrashPoint | None = None
     rates: tuple[str, ...] = ()  # faults with a rate; each has fired once it is in force
     settled: bool = False  # whether all nodes agree on a leader before the measured interval begins
+    drift: float = 0.0  # of all clocks, as a fraction; it also holds during the set-up
 
     @property
     def planned(self) -> int:

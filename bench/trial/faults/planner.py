@@ -63,6 +63,7 @@ def make_plan(  # noqa: PLR0913
                     rates.append(str(one))
         by_fault.append(injections)
 
+    drift = link_faults.pop("drift", 0.0)
     in_order = sorted(sequence_leader_faults(by_fault), key=lambda injection: injection.at)
     return Plan(
         injections=tuple(in_order),
@@ -70,6 +71,7 @@ def make_plan(  # noqa: PLR0913
         crash_point=crash_point,
         rates=tuple(rates),
         settled=any(one.form.settled for one in faults),
+        drift=drift,
     )
 
 

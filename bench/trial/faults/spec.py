@@ -21,6 +21,7 @@ from bench.trial.network.link_sets import list_links
 # Parameters that say when a fault happens and for how long, but not what it does
 TIMING = ("at", "every", "for")
 UNITS = {  # of the placeholders that stand for a quantity
+    "DRIFT": "fraction",
     "FACTOR": "",
     "FRACTION": "fraction",
     "K": "",
@@ -157,7 +158,7 @@ class FaultSpec:
 
     @cached_property
     def link_faults(self) -> Faults:
-        """Return the parts that disturb links or disks throughout the trial."""
+        """Return the parts that disturb links, disks or clocks throughout the trial."""
         return tuple(part for part in self.parts if part.is_steady)
 
     @cached_property

@@ -10,7 +10,13 @@ from bench.trial.faults.parser import read_fraction, split_parameter
 from bench.trial.faults.whom import ALL, LEADER, NamedLink, Whom, parse_whom
 from bench.trial.network.partial_connectivity import PATTERNS
 
-NOUNS = {"loss": "loss", "delay": "delay", "duplicate": "duplication", "reorder": "reordering"}
+NOUNS = {
+    "loss": "loss",
+    "delay": "delay",
+    "drift": "clock drift",
+    "duplicate": "duplication",
+    "reorder": "reordering",
+}
 PARTITION_NAMES = {
     "leader-alone": "leader isolated",
     "halves": "partition in halves",

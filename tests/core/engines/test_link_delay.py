@@ -32,6 +32,7 @@ EXAMPLES = [
     f"slow:node=0,factor=20+{RECOVERY}",
     f"loss:0.05+{RECOVERY}",
     f"delay:10ms+{RECOVERY}",
+    f"drift:0.1+{RECOVERY}",
     f"write:5ms+{RECOVERY}",
     f"duplicate:0.5+{RECOVERY}",
     f"reorder:0.5+{RECOVERY}",

@@ -15,6 +15,7 @@ from bench.runs.storage.reader import read_events, stored_events
 from bench.trial.events import make_log
 from bench.trial.row import make_row
 from tests import ROOT
+from tests.helpers.process_trials import LEASE
 from tests.helpers.traces import BEATS, plan_trial
 
 ISOLATED = "partition:leader-alone,for=400ms"
@@ -30,6 +31,12 @@ def simulate(algorithm, fault, detector=BEATS, n=5):
     execution, events = record(scenario)
     row, _ = make_row(execution, scenario, "", 0, 0, "simulate")
     return Strip(algorithm, make_log(events, execution, row, scenario), needs_quorum(algorithm)), row
+
+
+@pytest.mark.parametrize(("algorithm", "outcome"), [(LEASE, Outcome.SPLIT_BRAIN), ("raft", Outcome.STALE_LEADER)])
+def test_a_second_holder_of_a_lease_is_not_drawn_as_stale(algorithm, outcome):
+    strip = simulate(algorithm, f"{ISOLATED}+drift:0.45")[0]._replace(has_quorum=True)
+    assert {strip.classify(it) for it in strip.list_periods() if len(it.leaders) > 1} == {outcome}
 
 
 def sum_downtime(strip, observed_s):

@@ -57,6 +57,7 @@ FAULT_FORMS = (
         "loss:0.{}",
         "delay:{}ms",
         "write:{}ms",
+        "drift:0.{}",
         "duplicate:0.{}",
         "reorder:0.{}",
         "false-suspicion:for={}s",

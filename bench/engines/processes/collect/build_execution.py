@@ -95,7 +95,26 @@ def build_monitor(observation: Observation, scenario: Scenario) -> Monitor:
             replay_record(monitor, time, position, it)
         elif time >= observation.began:
             monitor.wake(time)
+    if monitor.model.safety == "lease":
+        end_leases_when_due(monitor, observation)
     return monitor
+
+
+def end_leases_when_due(monitor: Monitor, observation: Observation) -> None:
+    """End each leadership that a timer ended at the time when that timer was due.
+
+    A holder that a busy machine wakes late is as good as paused.
+    """
+    due = dict[tuple[Position, int], int]()  # by node and by the time of a timer's effect
+    for position, state in enumerate(observation.nodes):
+        timer = Record(TIMER)
+        for record in select_records(state.log, (TIMER, ELECT, EPOCH)):
+            if record.what == TIMER:
+                timer = record
+            elif record.time == timer.time:
+                due[position, record.time + record.work] = timer.time - timer.value
+    for lease in monitor.intervals:
+        lease.end = max(lease.begin, due.get((lease.position, lease.end), lease.end))
 
 
 def replay_record(monitor: Monitor, time: int, position: Position, record: Record) -> None:

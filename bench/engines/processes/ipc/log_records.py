@@ -59,8 +59,8 @@ class Record(NamedTuple):
     depth: int = 0  # length of the longest chain of messages that ends with this one (SEND)
     # Term (ELECT), number of the key (SEND, RECEIVE, DROP, DUPLICATE) or epoch (EPOCH)
     number: int = 0
-    # Leader (ELECT), how many links are cut (CUT_OFF), the frame's port (SEND),
-    # or 1 if the node acts on a suspicion that the log already has (SUSPECTED)
+    # Leader (ELECT), how many links are cut (CUT_OFF), the frame's port (SEND), how many ns late
+    # it fired (TIMER), or 1 if the node acts on a suspicion that the log already has (SUSPECTED)
     value: int = 0
     check: int = 0  # checksum of the key's excluded positions (ELECT), or the frame's time (SEND)
     # The message (SEND) or the timer's name (TIMER), cut at `BODY_BYTES`; anything may follow it

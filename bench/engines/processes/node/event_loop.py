@@ -44,6 +44,7 @@ from bench.engines.processes.node.transport import Transport
 from bench.errors import HandlerTimeoutError
 from bench.trial.execution_record import name_kinds
 from bench.trial.failure_detector import HeartbeatDetector
+from bench.trial.faults.drift import DriftingClock
 from bench.trial.scenario import Scenario
 
 FD_SETSIZE = 1024  # select accepts only lower descriptors
@@ -83,6 +84,7 @@ class EventLoop(Journal, ABC):
         "detector_kinds": "those of the codec",
         "dies_after": "whether it then sends that message before it kills itself",
         "down": "the positions that the key excludes, as a frame has them",
+        "drifting": "the node's own clock, if it drifts",
         "epoch": "of the node, when it was last looked at",
         "generation": "the number of the trial",
         "heartbeat_kind": "this kind and the next are for the heartbeat detector, not for the node",
@@ -130,6 +132,7 @@ class EventLoop(Journal, ABC):
     last: Message | None
     pieces: dict[Position, bytearray]
     slow: float
+    drifting: DriftingClock | None
     sends_left: int
     dies_after: bool
     silenced: bool
@@ -242,11 +245,12 @@ class EventLoop(Journal, ABC):
     def fire(self, now: int) -> None:
         """Fire the earliest timer, if it is due."""
         name = min(self.timers, key=self.timers.__getitem__)
-        if self.timers[name] > now:
+        late = now - self.timers[name]
+        if late < 0:
             return
         del self.timers[name]
         self.words[shm.TIMEOUTS] += 1
-        self.log(Record(records.TIMER, body=name.encode(), time=now))
+        self.log(Record(records.TIMER, value=late, body=name.encode(), time=now))
         sequence = self.sequence
         self.run_handler(f"the timer {name!r}", lambda: self.node.fire(name), now)
         if self.detector is None and self.sequence > sequence:
@@ -416,6 +420,8 @@ class EventLoop(Journal, ABC):
             self.words[LEADER_ID] = 0
             work = (done - now) // 1000
             self.log(Record(records.EPOCH, number=node.epoch, sequence=work, time=now))
+        if self.drifting is not None:
+            self.drifting.retime(node, done)
         depth = self.depth + 1
         # With `match`, a message took 1.04 times as much CPU time: patterns test instances
         for effect in node.effects:

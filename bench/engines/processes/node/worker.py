@@ -125,6 +125,7 @@ class Worker(SuspectingLoop):
 
         # Faults
         self.slow = 0.0
+        self.drifting = self.scenario.start_clock(self.position)
         self.sends_left = 0
         self.dies_after = False
         self.suspected = set(self.scenario.dead)

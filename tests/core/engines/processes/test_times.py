@@ -16,6 +16,7 @@ from bench.trial.execution_record import FOREVER, EventKind, FiredFault, PauseIn
 from bench.trial.failure_detector import parse_detector
 from bench.trial.row import make_row, measure_wait
 from bench.trial.scenario import Scenario
+from tests.helpers.process_trials import LEASE
 
 
 def plan(**options: str) -> Scenario:
@@ -101,3 +102,11 @@ def test_a_pause_ends_when_the_node_has_caught_up():
     observation = observe(Record(CAUGHT_UP, time=60), fired=fired)
     scenario = Scenario(algorithm="bully", ids=(1,), seed=1, delta=0.05, horizon=20)
     assert build_execution.build_monitor(observation, scenario).pauses == [PauseInterval(0, 10, 60)]
+
+
+@pytest.mark.parametrize(("algorithm", "fired", "end"), [(LEASE, 90, 60), (LEASE, 80, 90), ("raft", 90, 90)])
+def test_a_lease_ends_when_its_timer_was_due_although_the_node_woke_late(algorithm, fired, end):
+    won, stepped_down = Record(ELECT, value=1, time=10), Record(ELECT, value=0, time=90)
+    observation = observe(won, Record(TIMER, value=30, time=fired), stepped_down)
+    scenario = Scenario(algorithm=algorithm, ids=(1,), seed=1, delta=0.05, horizon=20)
+    assert [it.end for it in build_execution.build_monitor(observation, scenario).intervals] == [end]

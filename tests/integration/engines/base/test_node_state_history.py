@@ -124,3 +124,8 @@ def test_states_are_stored_with_the_events() -> None:
 def test_values_are_described_in_plain_signs() -> None:
     values = (None, True, {3, 1}, {2: (1, "a")}, 2.50, [])
     assert [format_value(value) for value in values] == ["–", "yes", "{1, 3}", "{2: (1, a)}", "2.5", "()"]
+
+
+@pytest.mark.parametrize("algorithm", ["raft", "bully", "chang_roberts"])
+def test_it_finds_when_drifting_timers_are_due(algorithm: str) -> None:
+    check(algorithm, "crash-recover:after=30ms+drift:0.2", "perfect")

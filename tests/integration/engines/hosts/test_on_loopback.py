@@ -12,7 +12,7 @@ from tests import ROOT
 from tests.helpers.commands import COMMAND, bench
 from tests.helpers.dask_cluster import AS_HOST, Machines, await_workers
 from tests.helpers.host_trials import open_pool, run_trial
-from tests.helpers.process_trials import scene
+from tests.helpers.process_trials import LEASE, check_drift, scene
 from tests.helpers.run_rows import rows
 from tests.helpers.timelines import MISSED_CHANGES, check_links, observe_timeline
 from tests.helpers.waiting import wait_until
@@ -125,3 +125,10 @@ def test_what_hosts_cannot_do_is_refused_in_one_line(words, reason, tmp_path):
     ).stderr.splitlines()
     assert reason in line
     assert not (tmp_path / "run").exists()
+
+
+@pytest.mark.timing(reason="a rival must win while the holder's slow timer runs")
+def test_clocks_drift_across_hosts(cluster):
+    address, _ = cluster
+    with open_pool(address, LEASE) as pool:
+        check_drift(lambda scenario: run_trial(pool, scenario))

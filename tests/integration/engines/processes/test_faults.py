@@ -14,7 +14,7 @@ from bench.trial.faults.plan import Plan
 from bench.trial.faults.planner import make_plan
 from bench.trial.scenario import find_algorithm
 from tests.conftest import list_examples
-from tests.helpers.process_trials import scene, trial
+from tests.helpers.process_trials import LEASE, check_drift, scene, trial
 
 CRASHES = (  # inside every model
     *("leader-crash", "crash:random=2,within=1ms", "crash:rank=1,within=1ms", "cascade:2", "crash-recover:after=5ms"),
@@ -33,6 +33,12 @@ def test_a_late_message_counts_although_it_came_before_the_fault_and_its_receive
     with LauncherClient(("tests.helpers.nodes:StallsOnce",)) as engine:
         row = trial(engine, scene("tests.helpers.nodes:StallsOnce", "leader-crash", n=3))
     assert row.max_hop_s > row.delta_s
+
+
+@pytest.mark.timing(reason="a rival must win while the holder's slow timer runs")
+def test_drift_lets_a_lease_outlast_its_grant() -> None:
+    with LauncherClient((LEASE,)) as engine:
+        check_drift(lambda scenario: trial(engine, scenario))
 
 
 def test_a_write_delays_the_messages_after_it() -> None:

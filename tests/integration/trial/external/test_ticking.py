@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 
+from bench.api import read
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from tests.helpers.commands import bench
@@ -51,3 +52,24 @@ def test_a_trace_shows_only_the_ticks_that_start_an_election(tmp_path: Path) -> 
     path = make_program(tmp_path, "ticking")
     done = bench("trace", "-a", path, "-n", "3", "-e", "simulate", "-f", "leader-crash", cwd=tmp_path)
     assert 2 * done.stdout.count("tick timer") == done.stdout.count("sends Ask") > 0
+
+
+def test_the_ticks_of_a_program_drift(tmp_path: Path) -> None:
+    path = make_program(tmp_path, "ticking")
+    exact, drifting = (trial(Simulate(), scene(path, fault, latency="1ms")) for fault in ("none", "drift:0.25"))
+    assert drifting.detect_s == pytest.approx(exact.detect_s / 1.25)
+
+
+@pytest.mark.parametrize(
+    ("name", "drift", "code", "outcome"),
+    [
+        ("ticking", 0, 0, "stale leader"),
+        ("ticking-lease", 0, 1, "split brain"),
+        ("ticking-lease", 0.1, 0, "split brain"),
+    ],
+)
+def test_two_leaders_of_different_terms_violate_only_a_lease(name, drift, code, outcome, tmp_path: Path) -> None:
+    options = f"-e simulate -n 3 -t 1 --delta 10ms -f partition:leader-alone,for=600ms+drift:{drift} --no-report -o out"
+    done = bench("run", "-a", make_program(tmp_path, name), *options.split(), cwd=tmp_path, code=code)
+    assert list(read(tmp_path / "out").trials["outcome"]) == [outcome]
+    assert ("two leaders at the same time" in done.stderr) == bool(code)

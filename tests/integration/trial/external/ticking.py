@@ -1,7 +1,7 @@
 """A program that elects as Raft does, and counts ticks as libraries do. Words in its file's name change it.
 
 retries: a leader repeats its announcement until it is answered. chatty: it does so five times, even if it is answered.
-slow: its timeouts are twice as long. forgets: it does not save its vote.
+slow: its timeouts are twice as long. forgets: it does not save its vote. lease: it claims to be one.
 """
 
 import json
@@ -13,12 +13,13 @@ from typing import Any
 NAME = os.path.basename(sys.argv[0])
 SHORTEST = 20 if "slow" in NAME else 10
 PERIOD = 3
+SAFETY = "lease" if "lease" in NAME else "ever"
 MODEL = {"topology": "complete", "timing": "partially synchronous", "channels": "lossy", "failures": "minority"}
 PULSE = {"period": PERIOD, "timeout": 2 * SHORTEST, "shortest": SHORTEST}
 DECLARATION = {
     "protocol": 1,
     "random": True,
-    "model": MODEL | {"knows": ["n", "neighbours"], "safety": "ever", "pulse": PULSE},
+    "model": MODEL | {"knows": ["n", "neighbours"], "safety": SAFETY, "pulse": PULSE},
     "messages": {kind: ["term"] for kind in ("Ask", "Vote", "Lead", "Beat", "Ack")},
     "announcements": ["Lead"],
     "periodic": ["Beat", "Ack"],
