@@ -267,6 +267,7 @@ class Raft(Replica):
             self.send_heartbeats()
             return
         # It hears no leader, or leads without a majority
+        self.cancel_timer("lease")
         if self.wants_candidacy():
             self.stand("pre-candidate" if self.pre_vote else "candidate")
         else:
@@ -356,6 +357,14 @@ class Raft(Replica):
         """Return whether it leads, or heard from a leader within the shortest timeout."""
         return self.role == "leader" or "lease" in self.armed
 
+    def _shortest_timeout(self) -> float:
+        """Return `timeout`, or the shorter one that the model of a variant declares."""
+        pulse = self.model.pulse
+        if pulse is None or pulse.shortest is None or pulse.shortest is _PULSE.shortest:
+            return self.timeout
+        values = {name: getattr(self, name) for name in self.parameters}
+        return min(self.timeout, pulse.shortest(values))
+
     def observe_term(self, term: int) -> None:
         """Step down to follower, with no vote cast, if `term` is later than the current one."""
         if term <= self.epoch:
@@ -404,7 +413,7 @@ class Raft(Replica):
             self.awaited = None
             self.wait()
             if self.pre_vote or self.check_quorum:
-                self.set_timer("lease", self.timeout)
+                self.set_timer("lease", self._shortest_timeout())
             if self.leader != port:
                 self.elect(port, self.epoch)
         self.send(port, Appended(self.epoch))

@@ -4,7 +4,7 @@ from collections import Counter
 
 import msgspec
 import pytest
-from election_bench import Raft
+from election_bench import Pulse, Raft, replace
 
 from algorithms.model import Message, Save, Send, SetTimer, View
 from algorithms.quorum.raft import Heartbeat, PreVote, RequestVote, Vote, Voted
@@ -36,6 +36,14 @@ class Picky(Raft):
 class Eager(Raft):
     def supports_candidate(self, candidate, payload):
         return True
+
+
+class Quick(Raft):
+    timeout = 100
+    model = replace(Raft.model, pulse=Pulse(lambda p: 2, lambda p: 200, shortest=lambda p: 10))
+
+    def time_until_candidacy(self):
+        return 10
 
 
 def sent(node):
@@ -172,3 +180,13 @@ def test_the_highest_live_priority_wins(fault, winner, initiators, pre_vote):
 def test_priority_zero_never_leads():
     (row,) = run_trials(PRIORITY, "none", 1, properties="priority=0/0/0/0/0")
     assert (row.leader or 0, row.messages, row.error) == (0, 0, "")
+
+
+@pytest.mark.parametrize("option", ["pre_vote", "check_quorum"])
+def test_a_server_hears_its_leader_only_for_the_timeout_of_its_variant(option):
+    node = server(Quick, **{option: True})
+    hear(node, 1, "Heartbeat", 1)
+    assert SetTimer("lease", 10) in take(node)
+    assert node.is_led
+    node.fire("election")
+    assert not node.is_led
