@@ -26,7 +26,13 @@ from algorithms.effects import (
     checked_delay,
     checked_election,
 )
-from algorithms.parameter import NodeProperty, Parameter, declared_properties
+from algorithms.parameter import (
+    NodeProperty,
+    Parameter,
+    collect_parameters,
+    declared_properties,
+    is_plain,
+)
 from algorithms.theorem import Claims, Model, NamedVariant, Pulse
 
 EVENTS = ("init", "on_start", "on_timeout", "on_suspect", "on_trust", "on_recover")
@@ -141,8 +147,8 @@ class Node:
     def _check_parameters(cls) -> None:
         """Reject a parameter that would shadow an attribute of `Node`, such as `id`."""
         taken = NODE_NAMES - {"term"}
-        for name, value in vars(cls).items():
-            if isinstance(value, Parameter) and name in taken:
+        for name in taken:
+            if isinstance(getattr(cls, name, None), Parameter):
                 why = f"every node has something else of that name; call it my_{name}"
                 raise TypeError(f"{cls.__name__}.{name} cannot be a parameter: {why}")
 
@@ -215,7 +221,9 @@ class Node:
         # Claims hold for all values of parameters and properties, and so for other defaults
         declarations = (Parameter, NodeProperty)
         names = {name for name, value in own.items() if not isinstance(value, declarations)}
-        overridden = names.intersection(dir(parent)) - {"label"}
+        settings = {*parent.parameters, *declared_properties(parent)}
+        defaults = {name for name in names & settings if is_plain(own[name])}
+        overridden = names.intersection(dir(parent)) - {"label", *defaults}
         if "claims" in own or all(name.startswith("__") for name in overridden):
             return
         if hasattr(parent, "claims"):
@@ -235,10 +243,7 @@ class Node:
     @classmethod
     def _collect_parameters(cls) -> None:
         """Replace each parameter by its default, so that nodes store only other values."""
-        own = {name: value for name, value in vars(cls).items() if isinstance(value, Parameter)}
-        cls.parameters = {**cls.parameters, **own}
-        for name, parameter in own.items():
-            setattr(cls, name, parameter.parse(parameter.default))
+        collect_parameters(cls)
         for variant in cls.named_variants:
             if variant.parameter not in cls.parameters:
                 why = f"names {variant.parameter!r}, which is not one of its parameters"

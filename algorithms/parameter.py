@@ -1,6 +1,7 @@
 """Declare the options of an algorithm, and the properties of its nodes, in its class."""
 
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from functools import lru_cache
 from math import isfinite
 from typing import Any
@@ -30,6 +31,62 @@ class Parameter(msgspec.Struct, frozen=True):
     variants: tuple[str, ...] = ()
     least: float = 0
     unit_s: float | None = None
+
+    def with_default(self, value: object) -> "Parameter":
+        """Return it with a value, or the text of one, as its default.
+
+        Raises:
+            ValueError: if it does not accept that value.
+        """
+        if value == self.parse(self.default):
+            return self
+        text = format_default(value)
+        with suppress(ValueError):
+            if self.parse(text) == value or isinstance(value, str):
+                known = (self.default, *self.variants) if self.variants else ()
+                variants = tuple(it for it in known if it != text)
+                return msgspec.structs.replace(self, default=text, variants=variants)
+        raise ValueError(f"cannot be {value!r}; it accepts {self.accepts}")
+
+
+def format_default(value: object) -> str:
+    """Return the text that stands for a value in a `Parameter`."""
+    if isinstance(value, bool):
+        return "on" if value else "off"
+    return str(value)
+
+
+def is_plain(value: object) -> bool:
+    """Return whether a class attribute is a mere value: no declaration, method or property."""
+    return not isinstance(value, Parameter) and not hasattr(value, "__get__")
+
+
+def collect_parameters(cls: Any) -> None:
+    """Fill `parameters` of a new class, and leave each default in place of its declaration.
+
+    A plain value that hides a parameter, in the class or in a mixin, is its new default.
+
+    Raises:
+        TypeError: if the parameter does not accept that value.
+    """
+    parameters: dict[str, Parameter] = dict(cls.parameters)
+    for base in reversed(cls.__mro__):
+        collected = vars(base).get("parameters", {})
+        for name, value in vars(base).items():
+            if isinstance(value, Parameter):
+                parameters[name] = value
+            elif name in collected:
+                parameters[name] = collected[name]
+            elif name in parameters and is_plain(value) and getattr(cls, name) is value:
+                try:
+                    parameters[name] = parameters[name].with_default(value)
+                except ValueError as error:
+                    raise TypeError(f"{base.__name__}.{name} {error}") from None
+    for name, declared in parameters.items():
+        is_new = declared is not cls.parameters.get(name)
+        if is_new or isinstance(getattr(cls, name, None), Parameter):
+            setattr(cls, name, declared.parse(declared.default))
+    cls.parameters = parameters
 
 
 def parameter(
@@ -134,19 +191,44 @@ def per_node(default: float, meaning: str) -> Any:
     After `battery = per_node(100, "charge in percent")`, a node reads `self.battery`. The values
     come from `--property` or from the graph; without any, each node has the default.
     """
-    if type(default) not in (int, float) or not isfinite(default):
+    if not is_number(default):
         raise TypeError(f"the default of per_node must be a finite number, not {default!r}")
     return NodeProperty(default, meaning)
 
 
+def is_number(value: Any) -> bool:
+    return type(value) in (int, float) and isfinite(value)
+
+
 def declared_properties(node_class: type) -> Mapping[str, NodeProperty]:
-    """Return the properties that a class declares or inherits, by name."""
+    """Return the properties that a class declares or inherits, by name.
+
+    A plain value that hides one is its new default.
+
+    Raises:
+        TypeError: if that is not a finite number.
+    """
     return _collect_properties(node_class)
+
+
+def forget_properties() -> None:
+    """Let `declared_properties` read each class again, since an attribute was set."""
+    _collect_properties.cache_clear()
 
 
 @lru_cache(maxsize=256)
 def _collect_properties(node_class: type) -> Mapping[str, NodeProperty]:
-    attributes = dict[str, object]()
+    properties = dict[str, NodeProperty]()
     for base in reversed(node_class.__mro__):
-        attributes |= vars(base)
-    return {name: it for name, it in attributes.items() if isinstance(it, NodeProperty)}
+        for name, value in vars(base).items():
+            if isinstance(value, NodeProperty):
+                properties[name] = value
+            elif name not in properties:
+                continue
+            elif not is_plain(value) or name in vars(base).get("parameters", ()):
+                del properties[name]
+            elif is_number(value):
+                properties[name] = NodeProperty(value, properties[name].meaning)
+            else:
+                raise TypeError(f"{base.__name__}.{name} cannot be {value!r}; it accepts a number")
+    return properties

@@ -33,7 +33,7 @@ from typing import Any, ClassVar, NamedTuple
 import msgspec
 
 from algorithms.model import Parameter, choice
-from algorithms.parameter import seconds
+from algorithms.parameter import collect_parameters, seconds
 
 # Distributions whose name differs from that of their package
 DISTRIBUTIONS = {"nats": "nats-py", "patroni": "patroni[etcd3]", "psycopg": "psycopg[binary]"}
@@ -90,10 +90,7 @@ class Adapter:
     needs_quorum: ClassVar[bool] = False
 
     def __init_subclass__(cls) -> None:
-        own = {name: value for name, value in vars(cls).items() if isinstance(value, Parameter)}
-        cls.parameters = {**cls.parameters, **own}
-        for name, parameter in own.items():
-            setattr(cls, name, parameter.parse(parameter.default))
+        collect_parameters(cls)
 
     def __init__(self, parameters: Mapping[str, Any]) -> None:
         for name in self.parameters.keys() & parameters.keys():

@@ -19,6 +19,13 @@ from typing import Any, NamedTuple
 
 from msgspec import Struct, structs
 
+from algorithms.parameter import (
+    declared_properties,
+    forget_properties,
+    format_default,
+    is_number,
+    per_node,
+)
 from bench.trial.loader.import_graph import OURS
 from bench.trial.loader.user_code import find_names, is_users_class, is_users_file, list_code
 from bench.trial.loader.user_modules import package_of
@@ -70,7 +77,9 @@ def compare_classes(given: Definitions, kind: type, files: Collection[Path]) -> 
         place, _, name = label.rpartition(".")
         owner = loaded.owners.get(place)
         literal = format_literal(value)
-        if literal and (isinstance(owner, dict) or (owner and fits(kind, name, value))):
+        if literal and (
+            isinstance(owner, dict) or (owner and fits(kind, name, read_literal(literal)))
+        ):
             differences.constants[label] = literal
         else:
             differences.others.append(label)
@@ -104,22 +113,20 @@ def set_constants(kind: type, files: Collection[Path], constants: Mapping[str, s
         if isinstance(owner, dict):
             owner[name] = value
             continue
+        if declared := declared_properties(kind).get(name):
+            value = per_node(value, declared.meaning)
         setattr(owner, name, value)
         # Nodes get a parameter's value from its declaration
         if parameter := getattr(kind, "parameters", {}).get(name):
-            changed = structs.replace(parameter, default=format_default(value))
+            changed = parameter.with_default(value)
             kind.parameters = {**kind.parameters, name: changed}  # type: ignore[attr-defined]
-
-
-def format_default(value: object) -> str:
-    """Return the text that stands for a value in a `Parameter`."""
-    if isinstance(value, bool):
-        return "on" if value else "off"
-    return str(value)
+        forget_properties()
 
 
 def fits(kind: type, name: str, value: object) -> bool:
-    """Return whether an attribute is no parameter of `kind`, or one that accepts this value."""
+    """Return whether an attribute of `kind` accepts this value; only declared ones may not."""
+    if name in declared_properties(kind):
+        return is_number(value)
     parameter = getattr(kind, "parameters", {}).get(name)
     with suppress(ValueError):
         return parameter is None or bool(parameter.parse(format_default(value)) == value)

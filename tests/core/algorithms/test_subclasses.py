@@ -3,8 +3,11 @@
 import pytest
 
 from algorithms.complete.bully import Bully
-from algorithms.model import Node, number
+from algorithms.model import Node, number, per_node
+from algorithms.parameter import declared_properties
 from algorithms.quorum.raft import Raft
+from bench.services import get_adapter
+from bench.trial.resolve import parse_parameters
 
 
 class Silent:
@@ -18,6 +21,8 @@ class Silent:
         ((Bully,), {}, True),
         ((Bully,), {"label": "Mine", "helper": Silent.on_start}, True),
         ((Bully,), {"answer_timeout": number(3, 2, "T")}, True),
+        ((Bully,), {"answer_timeout": 3}, True),
+        ((Bully,), {"answer_timeout": property(lambda self: 3)}, False),
         ((Bully,), {"on_start": Silent.on_start, "claims": Bully.claims}, True),
         ((Bully,), {"on_start": Silent.on_start}, False),
         ((Bully,), {"win": Silent.on_start}, False),
@@ -42,3 +47,56 @@ def test_a_changed_subclass_keeps_the_timing_of_heartbeats_but_not_their_count()
 def test_a_helper_that_hides_a_method_of_the_engines_is_refused(name: str) -> None:
     with pytest.raises(TypeError, match=f"Mine.{name} hides a method that the engines call; call it my_{name}"):
         type("Mine", (Node,), {name: lambda self: None})
+
+
+class Charged(Raft):
+    battery = per_node(100, "charge")
+
+
+def derive(how: str, parent: type, **body: object) -> type:
+    """Return a subclass that gets these attributes in one of the ways that Python has."""
+    match how:
+        case "mixin":
+            return type("Mine", (type("Mine", (), body), parent), {})
+        case "grandchild":
+            return type("Grandchild", (type("Mine", (parent,), body),), {})
+        case "second base":
+            return type("Both", (type("Other", (parent,), {}), type("Mine", (parent,), body)), {})
+    return type("Mine", (parent,), body)
+
+
+WAYS = ["body", "mixin", "grandchild", "second base"]
+
+
+@pytest.mark.parametrize("how", WAYS)
+def test_a_plain_value_is_the_new_default(how: str) -> None:
+    mine = derive(how, Charged, pre_vote=True, check_quorum="on", timeout=50, heartbeat=None, battery=20)
+    changed = {"pre_vote": True, "check_quorum": True, "timeout": 50}
+    assert parse_parameters(mine, {}) == parse_parameters(Raft, {}) | changed
+    assert {name: getattr(mine, name) for name in changed} == changed
+    assert parse_parameters(mine, {"pre_vote": "off"})["pre_vote"] is False
+    assert mine.parameters["pre_vote"].variants == ("off",)
+    assert (mine.battery, declared_properties(mine)) == (20, {"battery": per_node(20, "charge")})
+    assert (Charged.timeout, Charged.battery) == (5, 100)
+
+
+@pytest.mark.parametrize("how", WAYS)
+@pytest.mark.parametrize(
+    ("name", "value"),
+    [("timeout", 0.5), ("timeout", "long"), ("timeout", None), ("pre_vote", 2), ("behind", 1.5), ("battery", "full")],
+)
+def test_a_plain_value_is_checked_like_any_other(how: str, name: str, value: object) -> None:
+    with pytest.raises(TypeError, match=f"Mine.{name} cannot be {value!r}; it accepts "):
+        derive(how, Charged, **{name: value})
+
+
+def test_a_mixin_may_declare_a_parameter() -> None:
+    mine = derive("mixin", Raft, retries=number(3, 1, "how often"))
+    assert (mine.retries, parse_parameters(mine, {"retries": "4"})["retries"]) == (3, 4)
+    with pytest.raises(TypeError, match=r"Mine\.ports cannot be a parameter"):
+        derive("mixin", Raft, ports=number(3, 1, "how many"))
+
+
+def test_a_plain_value_is_the_new_default_of_an_adapter_too() -> None:
+    mine = derive("body", get_adapter("etcd-election"), ttl=7)
+    assert parse_parameters(mine, {})["ttl"] == 7

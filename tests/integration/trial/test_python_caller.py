@@ -55,6 +55,14 @@ def test_constants_that_the_caller_has_set_are_measured_and_recorded(call, tmp_p
         resume_run(read_manifest(tmp_path / "run").settings, tmp_path / "run")
 
 
+def test_a_value_that_the_caller_has_set_is_the_default_of_a_property(call, tmp_path):
+    edit(tmp_path, "import number", "import number, per_node")
+    edit(tmp_path, "copies = 1", "copies = per_node(1, 'of each call')")
+    node_class = importlib.reload(call).Caller
+    node_class.copies = np.int64(3)
+    assert [count(node_class), count(node_class, properties={"copies": 2})] == [6, 4]
+
+
 def test_a_name_means_the_file_as_it_is_now(call, tmp_path):
     call.Caller.copies = 2
     assert [count(call.Caller), count("lab.call:Caller"), count("lab/call.py")] == [4, 2, 2]
