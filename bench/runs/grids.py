@@ -7,7 +7,7 @@ from typing import Final
 import msgspec
 
 from bench.engines.base.interface import Engine, Settings
-from bench.engines.base.options import Options
+from bench.engines.base.options import Options, name_owners
 from bench.errors import BadInputError, reading
 from bench.run_options import RUN_OPTIONS, Engines, list_options, name_flag
 from bench.runs.engine_registry import (
@@ -21,7 +21,6 @@ from bench.runs.parse_options import (
     known_names,
 )
 from bench.runs.plan.parameter_sweep import expand_sweeps
-from bench.trial.algorithm_names import canonical_name, canonical_names
 from bench.trial.faults.catalogue import KINDS
 from bench.trial.faults.planner import applicable_kinds
 from bench.trial.network.topology import count_nodes
@@ -53,6 +52,7 @@ def build_grids(options: Options, profile: str, chosen: bool) -> list[Settings]:
     if chosen:
         check_faults_apply(plans, [kind for _, kind in groups])
 
+    assignments = name_owners(options.get("param", ()), names)
     grids = list[Settings]()
     for engine, kind in sorted(groups, key=lambda group: KINDS.index(group[1])):
         fitting = [plan for plan in plans if kind in applicable_kinds(plan)]
@@ -60,8 +60,8 @@ def build_grids(options: Options, profile: str, chosen: bool) -> list[Settings]:
             continue
         group = groups[engine, kind]
         # A parameter that names an algorithm of another group is not for this one
-        others = canonical_names(set(names) - set(group))
-        own = tuple(it for it in options.get("param", ()) if canonical_name(it.owner) not in others)
+        others = set(names) - set(group)
+        own = tuple(it for it in assignments if it.owner not in others)
         given: Options = {
             **options,
             "algorithms": tuple(group),

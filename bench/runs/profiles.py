@@ -5,7 +5,7 @@ Nothing here depends on which profile it is.
 """
 
 import os
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from difflib import get_close_matches
 from pathlib import Path
 from typing import Annotated, Any
@@ -15,7 +15,7 @@ import msgspec
 from algorithms import ALGORITHMS
 from bench._support.text_files import expand_home, explain_unreadable, read_toml
 from bench.engines.base.interface import PageSection
-from bench.engines.base.options import Assignment
+from bench.engines.base.options import Assignment, name_owners
 from bench.errors import BadInputError
 from bench.runs.parse_options import (
     OPTIONS,
@@ -166,7 +166,8 @@ def apply_flags(profile: Table, flags: Mapping[str, Any]) -> Table:
         table = top | own
         stored = _select_parameters(table, changes.get("algorithms"))
         typed = parse_assignments(flags.get("param", ()))
-        tables.append(table | changes | {"param": _merge_parameters(stored, typed)})
+        table |= changes
+        tables.append(table | {"param": _merge_parameters(stored, typed, table)})
     return tables[0] | {"also": tables[1:]}
 
 
@@ -195,6 +196,13 @@ def complete_without_profile(flags: Mapping[str, Any]) -> Table:
     return tables[0] | {"also": tables[1:]}
 
 
+def list_usual_parameters(flags: Mapping[str, Any]) -> list[Assignment]:
+    """Return the parameters that a run without a profile would have without `--param`."""
+    usual = complete_without_profile({name: it for name, it in flags.items() if name != "param"})
+    assignments = (it for table in (usual, *usual["also"]) for it in table["param"])
+    return list(dict.fromkeys(assignments))
+
+
 def _select_parameters(table: Table, algorithms: Any) -> list[Assignment]:
     """Return the parameters of a grid, without those of algorithms that a flag has replaced."""
     assignments = parse_assignments(table.get("param", ()))
@@ -204,14 +212,20 @@ def _select_parameters(table: Table, algorithms: Any) -> list[Assignment]:
     owners = canonical_names(chosen)
     if any(name not in ALGORITHMS or ALGORITHMS[name].model.pulse is None for name in chosen):
         owners.add(DETECTOR)
-    return [it for it in assignments if canonical_name(it.owner) in owners]
+    own = name_owners(assignments, read_algorithms(table.get("algorithms", ())))
+    return [it for it in own if canonical_name(it.owner) in owners]
 
 
-def _merge_parameters(stored: list[Assignment], typed: Iterable[Assignment]) -> list[Assignment]:
+def _merge_parameters(
+    stored: Sequence[Assignment], typed: Sequence[Assignment], table: Table
+) -> list[Assignment]:
     """Let each `--param` replace the profile's value of that parameter, and of no other."""
-    typed = list(typed)
-    replaced = {(canonical_name(it.owner), it.name) for it in typed}
-    return [it for it in stored if (canonical_name(it.owner), it.name) not in replaced] + typed
+    if not stored or not typed:
+        return [*stored, *typed]
+    names = read_algorithms(table.get("algorithms", ()))
+    replaced = {(it.owner, it.name) for it in name_owners(typed, names)}
+    kept = [it for it in name_owners(stored, names) if (it.owner, it.name) not in replaced]
+    return [*kept, *typed]
 
 
 def split_first_election(table: Table) -> list[Table]:

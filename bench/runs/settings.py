@@ -41,6 +41,7 @@ from bench.runs.profiles import (
     check_known,
     complete_without_profile,
     list_profiles,
+    list_usual_parameters,
     read_profile,
     split_first_election,
     without_also,
@@ -48,6 +49,7 @@ from bench.runs.profiles import (
 from bench.runs.projection.deployments import check_projectable
 from bench.runs.python_objects import register_objects
 from bench.trial.algorithm_names import canonical_spelling
+from bench.trial.format_names_and_units import join_names
 from bench.trial.network.latency import (
     forget_measurements,
 )
@@ -71,9 +73,24 @@ def choose_settings(options: dict[str, Any], profile: str, spread: bool = False)
     if settings.project and "project" in options:
         check_projectable(settings)
     Schedule(settings, {}).check_possible()
+    if "param" in options and not profile and settings.profile == "default":
+        note_dropped_parameters(settings, options)
     if not HAS_FORK and "engine" not in options:
         print(f"election-bench: using the simulator, because {NEEDS_FORK}", file=sys.stderr)
     return settings
+
+
+def note_dropped_parameters(settings: Settings, options: Mapping[str, Any]) -> None:
+    """Say which parameters of a run without a profile `--param` has replaced by their defaults."""
+    dropped = []
+    for usual in list_usual_parameters(options):
+        grids = [grid for grid in settings.grids if usual.owner in grid.algorithms]
+        if any(usual.name not in grid.parameters.get(usual.owner, ()) for grid in grids):
+            dropped.append(str(usual))
+    if dropped:
+        what = f"without a profile, --param drops the run's usual {join_names(dropped)}"
+        hint = "give each as --param to keep it"
+        print(f"election-bench: {what}; {hint}", file=sys.stderr)
 
 
 def complete_options(options: dict[str, Any], profile: str) -> Settings:

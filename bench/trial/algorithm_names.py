@@ -6,6 +6,8 @@ from collections.abc import Collection, Iterable
 from pathlib import PurePath
 
 from algorithms import ALGORITHMS
+from bench.trial.format_names_and_units import algorithm_label, disambiguating_files
+from bench.trial.labels import declared_labels, name_services, unique_labels
 from bench.trial.loader.infer_class_name import add_class_name, split_name
 from bench.trial.loader.origin import is_path
 from bench.trial.resolve import is_users_code
@@ -40,6 +42,36 @@ def canonical_name(name: str) -> str:
 
 def canonical_names(names: Iterable[str]) -> set[str]:
     return {canonical_name(name) for name in names}
+
+
+def list_shown_names(names: Collection[str]) -> dict[str, set[str]]:
+    """Return what reports may call each algorithm or service of a run."""
+    declared = declared_labels(names)
+    files = disambiguating_files(list(names), declared)
+    short = unique_labels(names)
+    services = name_services(names)
+    shown = {}
+    for name in names:
+        label = declared.get(name) or algorithm_label(name)
+        shown[name] = {label, algorithm_label(name), short[name], services.get(name, name)}
+        if files[name]:
+            shown[name].add(f"{label} [{files[name]}]")
+        if name in ALGORITHMS:
+            shown[name].update(it.label for it in ALGORITHMS[name].named_variants)
+    return shown
+
+
+def find_named(word: str, names: Collection[str]) -> list[str]:
+    """Return those `names` of a run that a word means: by its path, or else as reports show it."""
+    if word in names:
+        return [word]
+    by_path = {canonical_name(name): name for name in names}
+    if same := by_path.get(canonical_name(word)):
+        return [same]
+    shown = list_shown_names(names)
+    exact = [name for name in shown if word in shown[name]]
+    spelled = normalize_name(word)
+    return exact or [name for name in shown if spelled in map(normalize_name, shown[name])]
 
 
 def select_algorithms(word: str, names: Collection[str]) -> list[str]:

@@ -1,11 +1,12 @@
 """Define the parsed options that engines get, and the checks that need their algorithms."""
 
-from collections.abc import Container, Iterable, Mapping
+from collections.abc import Collection, Container, Iterable, Mapping
 from typing import Any, NamedTuple, TypedDict
 
 from algorithms.model import Node
 from bench.errors import BadInputError, reading
-from bench.trial.algorithm_names import canonical_name
+from bench.trial.algorithm_names import find_named
+from bench.trial.failure_detector import Detector
 from bench.trial.faults.parser import (
     Fault,
     Faults,
@@ -62,19 +63,37 @@ def pick_options(options: Options, names: Container[str]) -> dict[str, Any]:
     return {name: value for name, value in options.items() if name in names}
 
 
+def name_owners(
+    assignments: Iterable[Assignment], names: Collection[str]
+) -> tuple[Assignment, ...]:
+    """Return the assignments with each owner as `names` has it; an unknown owner stays."""
+    named = []
+    for assignment in assignments:
+        owner = assignment.owner
+        meant = [] if owner == Detector.HEARTBEAT else find_named(owner, names)
+        if len(meant) > 1:
+            choice = " or ".join(f"{name}.{assignment.name}" for name in meant)
+            raise BadInputError(f"--param: {owner!r} names several algorithms; write {choice}")
+        named.append(assignment._replace(owner=meant[0]) if meant else assignment)
+    return tuple(named)
+
+
+def check_owner(assignment: Assignment, names: Collection[str]) -> None:
+    """Refuse an assignment whose owner is none of `names`."""
+    if assignment.owner not in names:
+        reason = f"is for {assignment.owner!r}, which is not among --algorithms"
+        raise BadInputError(f"--param: {str(assignment)!r} {reason}")
+
+
 def group_parameters(
-    assignments: Iterable[Assignment], algorithms: Iterable[str]
+    assignments: Iterable[Assignment], algorithms: Collection[str]
 ) -> dict[str, dict[str, str]]:
     """Return the values by algorithm and name. Each parameter may have only one."""
     parameters: dict[str, dict[str, str]] = {}
-    known = {canonical_name(name): name for name in algorithms}
-    for assignment in assignments:
+    for assignment in name_owners(assignments, algorithms):
+        check_owner(assignment, algorithms)
         owner, name, text = assignment
-        algorithm = known.get(canonical_name(owner))
-        if algorithm is None:
-            reason = f"is for {owner!r}, which is not among --algorithms"
-            raise BadInputError(f"--param: {str(assignment)!r} {reason}")
-        other = parameters.setdefault(algorithm, {}).setdefault(name, text)
+        other = parameters.setdefault(owner, {}).setdefault(name, text)
         if other != text:
             both = f"{owner}.{name} is given twice, as {other!r} and {text!r}"
             raise BadInputError(f"--param: {both}; give only one")

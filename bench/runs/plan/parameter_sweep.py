@@ -8,7 +8,7 @@ from math import prod
 import bench.services as services
 from algorithms.model import Parameter
 from bench.engines.base.interface import Settings
-from bench.engines.base.options import Assignment, Options
+from bench.engines.base.options import Assignment, Options, check_owner, name_owners
 from bench.errors import BadInputError, reading
 from bench.runs.parse_options import split_words
 from bench.runs.plan.value_sweep import MAX_COMBINATIONS, expand_ranges
@@ -28,14 +28,11 @@ def expand_sweeps(options: Options, are_algorithms: bool) -> Iterator[Options]:
     An algorithm runs once for each combination of its own values. Those of the detector become a
     list of detectors. Unless the names `are_algorithms`, they are real systems.
     """
-    names = {canonical_name(name): name for name in options["algorithms"]}
-    given: dict[str, list[Assignment]] = {name: [] for name in (*names.values(), DETECTOR)}
-    for assignment in options.get("param", ()):
-        owner = names.get(canonical_name(assignment.owner), assignment.owner)
-        if owner not in given:
-            reason = f"is for {owner!r}, which is not among --algorithms"
-            raise BadInputError(f"--param: {str(assignment)!r} {reason}")
-        given[owner].append(assignment._replace(owner=owner))
+    names = {canonical_name(name): name for name in options["algorithms"]}.values()
+    given: dict[str, list[Assignment]] = {name: [] for name in (*names, DETECTOR)}
+    for assignment in name_owners(options.get("param", ()), names):
+        check_owner(assignment, given)
+        given[assignment.owner].append(assignment)
     of_detector = given.pop(DETECTOR)
     if of_detector and not (are_algorithms and any(map(_uses_detector, given))):
         reason = f"{next(iter(given))} has its own heartbeats; set its own parameters"
@@ -60,7 +57,7 @@ def expand_sweeps(options: Options, are_algorithms: bool) -> Iterator[Options]:
 def has_values(settings: Settings, assignments: Iterable[Assignment]) -> bool:
     """Return whether a run has exactly the values of these assignments for their parameters."""
     asked = defaultdict[tuple[str, str], set[str]](set)
-    for assignment in assignments:
+    for assignment in name_owners(assignments, settings.names):
         for (one,) in _combine([assignment], _declared_by_system(assignment.owner)):
             asked[canonical_name(one.owner), one.name].add(normalize_value(one.text))
     stored = defaultdict[tuple[str, str], set[str]](set)

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from bench.runs.settings import apply_profile
+from bench.runs.settings import apply_profile, choose_settings
 
 # Each paragraph has some options, and then a line for each grid that they make
 PINNED = [text.splitlines() for text in Path(__file__).with_suffix(".txt").read_text().split("\n\n")]
@@ -36,3 +36,20 @@ def describe_grids(command):
 def test_options_make_the_grids_that_they_always_made(pinned):
     command, *grids = pinned
     assert list(describe_grids(command)) == grids
+
+
+@pytest.mark.parametrize(
+    ("options", "profile", "dropped"),
+    [
+        ({"param": ["raft.pre_vote=off"]}, "", "raft.heartbeat=1 and lamport.mode=clock"),
+        ({"param": ["raft.pre_vote=off"], "algorithms": "raft"}, "", "raft.heartbeat=1"),
+        ({"param": ["Raft.heartbeat=2"], "algorithms": "raft"}, "", ""),
+        ({"param": ["raft.pre_vote=off"], "nodes": "4"}, "", ""),
+        ({"param": ["raft.pre_vote=off"]}, "default", ""),
+        ({}, "", ""),
+    ],
+)
+def test_one_line_says_which_parameters_a_param_drops(options, profile, dropped, capsys):
+    choose_settings(options | {"engine": "simulate"}, profile)
+    notes = [line for line in capsys.readouterr().err.splitlines() if "--param" in line]
+    assert [note.partition("usual ")[2].partition(";")[0] for note in notes] == ([dropped] if dropped else [])

@@ -4,7 +4,7 @@ import pytest
 
 from bench.errors import BadInputError
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import make_settings
+from bench.runs.settings import choose_settings, make_settings
 from bench.runs.stored_settings import check_resumed, options_of
 
 
@@ -84,3 +84,40 @@ def test_a_sweep_resumes_with_the_same_values(algorithms, stored, same, other):
     check_resumed(settings, {"param": [same]}, None)
     with pytest.raises(BadInputError, match="--param: it differs"):
         check_resumed(settings, {"param": [other]}, None)
+
+
+MINE = "from election_bench import Raft\nclass Mine(Raft):\n    label = {!r}\n"
+
+
+@pytest.fixture
+def own(tmp_path):
+    """Write two files that both define `Mine`, and return their names."""
+    for name, label in (("a", "Quick Raft"), ("b", "Slow")):
+        (tmp_path / f"{name}.py").write_text(MINE.format(label))
+    return [f"{tmp_path / name}.py:Mine" for name in "ab"]
+
+
+@pytest.mark.parametrize("shown", ["Mine", "Quick Raft", "quick_raft", "a.py:Mine"])
+def test_a_parameter_takes_any_name_that_a_report_shows(own, shown):
+    settings = settings_for(f"{shown}.timeout=20", algorithms=f"{own[0]},raft")
+    assert settings.parameters == {own[0]: {"timeout": "20"}}
+    check_resumed(settings, {"param": [f"{shown}.timeout=20"]}, None)
+
+
+@pytest.mark.parametrize(
+    ("shown", "name"),
+    [("Raft.timeout=9", "raft"), ("Lamport (clock).mode=clock", "lamport"), ("Itai–Rodeh.range=4", "itai_rodeh")],
+)
+def test_so_does_that_of_a_built_in_algorithm(shown, name):
+    assert list(settings_for(shown, algorithms="raft,lamport,itai_rodeh").parameters) == [name]
+
+
+def test_a_name_of_two_algorithms_is_refused(own):
+    with pytest.raises(BadInputError, match=r"'Mine' names several algorithms; write .*a.py:Mine.timeout or .*b.py"):
+        settings_for("Mine.timeout=20", algorithms=",".join(own))
+    assert list(settings_for("Slow.timeout=20", algorithms=",".join(own)).parameters) == [own[1]]
+
+
+def test_a_shown_name_replaces_the_value_of_a_profile():
+    options = {"algorithms": "raft", "nodes": "3", "engine": "simulate", "param": ["Raft.heartbeat=2"]}
+    assert {grid.parameters["raft"]["heartbeat"] for grid in choose_settings(options, "default").grids} == {"2"}
