@@ -43,8 +43,9 @@ class Parameter(msgspec.Struct, frozen=True):
         text = format_default(value)
         with suppress(ValueError):
             if self.parse(text) == value or isinstance(value, str):
+                # The old default is a variant now
                 known = (self.default, *self.variants) if self.variants else ()
-                variants = tuple(it for it in known if it != text)
+                variants = tuple(dict.fromkeys(known))
                 return msgspec.structs.replace(self, default=text, variants=variants)
         raise ValueError(f"cannot be {value!r}; it accepts {self.accepts}")
 

@@ -75,7 +75,7 @@ def test_a_plain_value_is_the_new_default(how: str) -> None:
     assert parse_parameters(mine, {}) == parse_parameters(Raft, {}) | changed
     assert {name: getattr(mine, name) for name in changed} == changed
     assert parse_parameters(mine, {"pre_vote": "off"})["pre_vote"] is False
-    assert mine.parameters["pre_vote"].variants == ("off",)
+    assert mine.parameters["pre_vote"].variants == ("off", "on")
     assert (mine.battery, declared_properties(mine)) == (20, {"battery": per_node(20, "charge")})
     assert (Charged.timeout, Charged.battery) == (5, 100)
 

@@ -1,5 +1,6 @@
 """Schema 7 corrected some combinations of faults. The run in `corrected_faults` was stored before that."""
 
+import json
 import shutil
 import subprocess
 import sys
@@ -54,8 +55,12 @@ def test_replay_of_a_run_names_each_corrected_fault(tmp_path):
 
 
 @pytest.mark.filterwarnings("ignore::bench.errors.ElectionBenchWarning")  # about the repeated trials
-def test_a_merge_keeps_both_rules_apart(today):
-    assert count_by_cell(STORED, today) == {SAME: [4], CUT: [4, 4], PAUSE: [4, 4]}
+def test_a_merge_keeps_both_rules_apart(today, tmp_path):
+    # Only runs of the same source merge, and Raft's has been edited since
+    run = shutil.copytree(STORED, tmp_path / "run")
+    stored, current = (json.loads((folder / "manifest.json").read_text()) for folder in (run, today))
+    (run / "manifest.json").write_text(json.dumps(stored | {"sources": current["sources"]}))
+    assert count_by_cell(run, today) == {SAME: [4], CUT: [4, 4], PAUSE: [4, 4]}
 
 
 def test_a_resumed_run_keeps_both_rules_apart(tmp_path):
