@@ -5,6 +5,9 @@ from contextlib import contextmanager
 
 __version__ = "0.6.0"
 
+OUT_OF_MEMORY = "out of memory"
+MORE_MEMORY = "use fewer nodes, or allow more memory"
+
 
 class ElectionBenchError(Exception):
     """The base class of all errors that the suite raises."""

@@ -6,7 +6,7 @@ import sys
 from contextlib import suppress
 from typing import Any
 
-from bench.errors import AlgorithmError, BadInputError, HarnessError
+from bench.errors import MORE_MEMORY, OUT_OF_MEMORY, AlgorithmError, BadInputError, HarnessError
 
 # Errors of a disk that is full, read-only or failing
 DISK_ERRNOS = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG, errno.EIO, errno.EROFS)
@@ -35,6 +35,8 @@ def classify_error(error: Exception) -> tuple[int, str]:
         raise error
     if isinstance(error, AlgorithmError):
         return 1, str(error)
+    if isinstance(error, MemoryError):
+        return 3, f"the harness failed: {OUT_OF_MEMORY}; {MORE_MEMORY}"
     if isinstance(error, EOFError) and "marshal" in str(error):
         return 3, f"the harness failed: {CORRUPT_BYTECODE}"
     what = f"{type(error).__name__}: {error}"

@@ -40,6 +40,11 @@ class Raises(Node):
         raise RuntimeError("planted")
 
 
+class LacksMemory(Raises):
+    def on_start(self) -> None:
+        raise MemoryError
+
+
 class RaisesAtBirth(Raises):
     def init(self) -> None:
         raise RuntimeError("stillborn")

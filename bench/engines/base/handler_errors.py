@@ -4,7 +4,14 @@ import os
 
 from algorithms.model import Node, Position
 from bench.engines.base.node_factory import NodeFactory
-from bench.errors import AlgorithmError, BadInputError, HandlerTimeoutError
+from bench.errors import (
+    MORE_MEMORY,
+    OUT_OF_MEMORY,
+    AlgorithmError,
+    BadInputError,
+    HandlerTimeoutError,
+    HarnessError,
+)
 from bench.trial.guards.handler_timeout import LOOK_EVERY, LOOKS
 from bench.trial.loader.tracebacks import name_error as name_error
 from bench.trial.scenario import Scenario
@@ -17,14 +24,17 @@ def make_exception(
     position: Position,
     event: str,
     error: BaseException,
-) -> AlgorithmError | BadInputError:
+) -> AlgorithmError | BadInputError | HarnessError:
     """Return the exception that reports one of `HANDLER_ERRORS`.
 
-    A handler that never returns ends the command, because every trial would take as long.
+    A handler that never returns ends the command, because every trial would take as long. So does
+    a lack of memory, which hits whichever node happens to run.
     """
     text = format_handler_error(scenario, position, event, error)
     if isinstance(error, HandlerTimeoutError):
         return BadInputError(text)
+    if isinstance(error, MemoryError):
+        return HarnessError(text)
     return AlgorithmError(text)
 
 
@@ -33,6 +43,9 @@ def format_handler_error(
 ) -> str:
     """Describe an exception that an algorithm raised: at which node, event and line."""
     module, line = find_line(scenario.node_class, error)
+    if isinstance(error, MemoryError):
+        trial = f"{scenario.algorithm} on {scenario.n:,} nodes"
+        return f"{OUT_OF_MEMORY} in a trial of {trial}{line}; {MORE_MEMORY}"
     node = f"{scenario.algorithm}: node {position}"
     if isinstance(error, HandlerTimeoutError):
         return f"{node} has been handling {event} for {LOOKS * LOOK_EVERY:g} s{line}"

@@ -18,7 +18,7 @@ from algorithms.model import Position, ascending
 from bench.engines.base.handler_errors import name_error
 from bench.engines.extremes.id_patterns import Ids, list_patterns, list_zigzags
 from bench.engines.simulate.simulation import Simulation
-from bench.errors import BadInputError, ElectionBenchError
+from bench.errors import BadInputError, ElectionBenchError, HarnessError
 from bench.trial.execution_record import COMPLETE, TrialVerdict, classify
 from bench.trial.ids_initiators_seed import choose_initiators, read_ids
 from bench.trial.network.latency import make_sampler
@@ -96,7 +96,7 @@ def count_messages(scenario: Scenario, limit: int | None = None) -> Count:
 
     try:
         execution = Simulation(scenario, observe).run()
-    except BadInputError:
+    except (BadInputError, HarnessError, MemoryError):
         raise
     except _MessageLimitError:
         return Count(delivered, is_elected=False, work=delivered, is_stopped=True)

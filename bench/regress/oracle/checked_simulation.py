@@ -107,7 +107,7 @@ def blame_algorithm(scenario: Scenario, engine: str) -> Iterator[None]:
     """Convert an exception of the algorithm into a reproducible `NonconformingError`."""
     try:
         yield
-    except (NonconformingError, HarnessError, BadInputError):
+    except (NonconformingError, HarnessError, BadInputError, MemoryError):
         # These already name the cause. A handler that never returns is a BadInputError, too
         raise
     except RunawayError:
@@ -172,7 +172,9 @@ class CheckedSimulation(Simulation):
         try:
             return super().run()
         except (Exception, SystemExit) as error:
-            if not self.scenario.limit or isinstance(error, BadInputError):
+            if not self.scenario.limit or isinstance(
+                error, BadInputError | HarnessError | MemoryError
+            ):
                 raise
             if isinstance(error, RunawayError):
                 self.execution.stop = StopReason.HORIZON

@@ -22,6 +22,7 @@ from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.ipc.launcher_protocol import NodeState, Observation
 from bench.engines.processes.ipc.log_records import last_record
 from bench.engines.processes.ipc.pipe_frames import NodeCommand
+from bench.errors import OUT_OF_MEMORY
 from bench.trial.execution_record import COMPLETE, FOREVER, FiredFault, StopReason
 from bench.trial.external import START_TIMEOUT
 from bench.trial.faults.network_state import NetworkState
@@ -68,7 +69,7 @@ class TrialRunner:
             error = str(stuck)
             if any(self.memory.column(shm.HANGS)):
                 stop = StopReason.HANGS
-            elif isinstance(stuck, ExternalKillError):
+            elif isinstance(stuck, ExternalKillError) or error.startswith(OUT_OF_MEMORY):
                 stop = StopReason.KILLED
         alive = set(self.pids)
         if stop not in COMPLETE:  # kill all nodes, so that nothing changes while it is read

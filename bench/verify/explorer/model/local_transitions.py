@@ -253,7 +253,7 @@ class LocalTransitions:
             RedirectedRandom.running = vars(node)[SHARED_RNG_ATTRIBUTE]
         try:
             self.dispatch(found, event)
-        except HandlerTimeoutError as error:
+        except (HandlerTimeoutError, MemoryError) as error:
             what = f"on_{event.what}"
             if isinstance(event, Delivery):
                 what = f"{type(event.msg).__name__} from node {event.source}"

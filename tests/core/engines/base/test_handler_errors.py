@@ -7,6 +7,7 @@ import pytest
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.recording import record
 from bench.engines.simulate.run_trial import Simulate
+from bench.errors import HarnessError
 from bench.trial.row import make_row
 from bench.trial.scenario import Scenario
 from tests.helpers import nodes
@@ -49,6 +50,15 @@ def test_an_algorithm_that_raises_is_named_with_node_and_event(
             assert row.unaccounted == 0
     ring = Scenario(algorithm="ring", ids=(3, 1, 2), seed=1, delta=0.05, horizon=20)
     assert make_row(Simulate().run(ring), ring, "", 0, 0, "")[0].verdict == "elected"
+
+
+def test_a_lack_of_memory_is_no_fault_of_a_node(engine: LauncherClient) -> None:
+    scenario = Scenario(algorithm="tests.helpers.nodes:LacksMemory", ids=(3, 1, 2), seed=1, delta=0.05, horizon=20)
+    with pytest.raises(HarnessError, match=r"^out of memory in a trial of .*LacksMemory on 3 nodes"):
+        Simulate().run(scenario)
+    row, _ = make_row(engine.run(scenario), scenario, "", 0, 0, "")
+    assert (row.stop, row.is_broken) == ("killed", False)
+    assert row.error.startswith("out of memory")
 
 
 def test_an_observer_sees_what_was_raised_as_it_is() -> None:
