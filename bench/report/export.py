@@ -31,6 +31,7 @@ from bench.report.table.grids import make_axis_grid
 from bench.report.table.query import CDF, Question, make_frame, query
 from bench.report.table.questions import drop_single_values
 from bench.trace.figure_style_and_save import save_figure
+from bench.trace.missing_glyphs import collect_missing_glyphs
 from bench.trial.faults.spec import read_fault
 
 PLOT_SUFFIXES = (".pdf", ".svg", ".png")
@@ -94,7 +95,7 @@ def _plot(table: AxisTable, kind: str, size: Size | None) -> Figure:
     with obeying_rc_params() as changed:
         if size is None:
             return in_report_style(lambda _results: _plot_with_heading(table, kind))(table.results)
-        with mpl.rc_context(COLUMN_STYLE | changed):
+        with mpl.rc_context(COLUMN_STYLE | changed), collect_missing_glyphs():
             shown, styles = prepare_plot(table, kind)
             figure = Figure(figsize=size, layout="constrained")
             fill_figure(figure, shown.panels, Look(styles, is_shifted=True))

@@ -11,6 +11,7 @@ from matplotlib.text import Text
 
 from bench._support.atomic_write import replace_file
 from bench._support.text_files import escape_controls
+from bench.trace.missing_glyphs import collect_missing_glyphs, warn_of_boxes
 
 # Settings of matplotlib that affect windows rather than drawing
 _INTERACTIVE_SETTINGS = re.compile(
@@ -64,10 +65,12 @@ def save_figure(figure: Figure, path: Path) -> None:
     if path.suffix == ".png":
         options["pil_kwargs"] = {"compress_level": 3}  # takes two thirds of the time of the usual 6
     drawn = BytesIO()
-    with mpl.rc_context(FIGURE_STYLE):
+    with mpl.rc_context(FIGURE_STYLE), collect_missing_glyphs() as missing:
         show_controls(figure)
         figure.savefig(drawn, format=path.suffix[1:], **options)
     replace_file(path, drawn.getvalue())
+    if missing:
+        warn_of_boxes(frozenset(missing))
 
 
 def format_svg(figure: Figure, letters: bool = False) -> str:
@@ -75,16 +78,21 @@ def format_svg(figure: Figure, letters: bool = False) -> str:
 
     The text that `add_tooltips` gives to a mark, or the URL of a patch, becomes its tooltip. With
     `letters`, text stays text, which is faster, smaller and searchable; otherwise it becomes
-    outlines.
+    outlines, unless the font lacks a character, which a reader's fonts may have.
     """
     text = StringIO()
     dated = dict.fromkeys(("Date", "Creator", "Type", "Format"))
     fonts = "none" if letters else "path"
-    with mpl.rc_context(FIGURE_STYLE | {"svg.fonttype": fonts}):
+    with (
+        mpl.rc_context(FIGURE_STYLE | {"svg.fonttype": fonts}),
+        collect_missing_glyphs() as missing,
+    ):
         show_controls(figure)
         figure.savefig(text, format="svg", metadata=dated)
         # The layout is final. With the engine "none", each file would be drawn twice
         figure.set_layout_engine(None)
+    if missing and not letters:
+        return format_svg(figure, letters=True)
     # Readers may lack the font; Verdana is as wide
     svg = text.getvalue().replace("'DejaVu Sans'", "'DejaVu Sans', Verdana, sans-serif")
     svg = escape_controls(svg)  # those of tooltips, ids and tick labels

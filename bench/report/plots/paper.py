@@ -38,6 +38,7 @@ from bench.report.table.by_axis import AxisTable
 from bench.report.table.questions import list_size_tables, list_sweep_tables, tabulate_by_size
 from bench.report.table.system_cells import list_system_cells
 from bench.trace.figure_style_and_save import FIGURE_STYLE, save_figure
+from bench.trace.missing_glyphs import collect_missing_glyphs
 from bench.trial.faults.spec import read_fault
 
 WIDTH = 3.33  # inches: a column of ACM; one of IEEE has 3.5
@@ -68,7 +69,7 @@ def write_paper(results: Results) -> Path:
     sweeps = list_sweep_tables(results)
     floats = [PREAMBLE]
     drawn = dict(_list_figures(book, sweeps))
-    with mpl.rc_context(COLUMN_STYLE):
+    with mpl.rc_context(COLUMN_STYLE), collect_missing_glyphs():
         for stem, table in drawn.items():
             figure = _plot_panel(table)
             save_figure(figure, folder / f"{stem}.pdf")
@@ -105,7 +106,7 @@ def _write_failovers(folder: Path, results: Results, written: set[str]) -> None:
     for part in tables:
         if part.stem not in written:
             replace_file(folder / f"{part.stem}.tex", part.tabular.encode())
-    with mpl.rc_context(COLUMN_STYLE):
+    with mpl.rc_context(COLUMN_STYLE), collect_missing_glyphs():
         for stem, table in _list_figures(book, sweeps):
             if stem not in written:
                 save_figure(_plot_panel(table), folder / f"{stem}.pdf")

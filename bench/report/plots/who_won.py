@@ -29,6 +29,7 @@ from bench.report.plots.drawing.style import (
 from bench.report.table.questions import tabulate_by_size
 from bench.report.table.sections import order_algorithms
 from bench.trace.figure_style_and_save import GREY
+from bench.trace.missing_glyphs import has_glyphs
 from bench.trial.format_names_and_units import format_trial_counts
 from bench.trial.network.graph import Graph
 from bench.trial.network.topology import shorten
@@ -99,11 +100,7 @@ def _draw_wins(
     add_tooltips(axis, xs, ys, texts, name)
 
     is_small = len(labels) <= MAX_LABELLED_NODES
-    look: Any = {
-        "size": 8,
-        "ha": "center",
-        "path_effects": [withStroke(linewidth=2, foreground="w")],
-    }
+    halo: Any = [withStroke(linewidth=2, foreground="w")]
     for position in range(len(labels)) if is_small else wins.index[:MAX_LABELLED_WINNERS]:
         fraction = wins.get(position, 0.0)
         label = labels[position][:MAX_LABEL_LENGTH]
@@ -115,5 +112,8 @@ def _draw_wins(
             textcoords="offset points",
             color="black" if fraction else GREY,
             parse_math=False,
-            **look,
+            size=8,
+            ha="center",
+            # With a halo, even an SVG has outlines, and a browser cannot fill in a missing glyph
+            path_effects=halo if has_glyphs(label) else [],
         )

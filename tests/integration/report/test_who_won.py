@@ -1,6 +1,7 @@
 """Who won, in the plots, sweeps and comparisons of a run on a graph."""
 
 import election_bench as eb
+import networkx as nx
 import numpy as np
 import pytest
 
@@ -13,6 +14,7 @@ from bench.report.plots.render import list_figures
 from bench.report.plots.who_won import plot_wins_by_node
 from bench.report.table.questions import list_sweep_tables
 from bench.report.table.sheets import list_sheets
+from bench.trace.figure_style_and_save import save_figure
 from bench.trial.network.topology import get_graph
 from tests.core.report.test_who_won import SIMULATED, read_texts
 from tests.core.report.test_who_won import star as star
@@ -30,6 +32,17 @@ def test_the_graph_has_each_nodes_fraction_of_wins(star):
     assert count_wins(part, "raft").to_dict() == {it: (won == it).mean() for it in won}
     _, bully, _ = plot_wins_by_node(part).axes
     assert [it.get_text() for it in bully.texts] == ["node 0: 100%", "node 1", "node 2", "node 3"]
+
+
+def test_labels_without_a_glyph_get_one_line_and_stay_text_in_svg(tmp_path):
+    options = SIMULATED | {"algorithms": "bully", "trials": 1}
+    run = eb.run(topology=nx.path_graph(["東京", "Oslo"]), out=tmp_path / "run", **options)
+    figure = plot_wins_by_node(select_one_graph(run.textbook.plotted))
+    save_figure(figure, tmp_path / "wins.svg")
+    assert ">東京" in (tmp_path / "wins.svg").read_text("utf-8")
+    with pytest.warns(eb.ElectionBenchWarning, match="the font lacks '京東'") as caught:
+        [save_figure(figure, tmp_path / name) for name in ("wins.png", "wins.pdf")]
+    assert len(caught) == 1
 
 
 def test_a_sweep_has_them_too(tmp_path):

@@ -28,6 +28,7 @@ from bench.report.data.measures import Measure
 from bench.report.data.results import Results
 from bench.report.table.outcomes import Outcome
 from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY
+from bench.trace.missing_glyphs import collect_missing_glyphs
 from bench.trial.resolve import is_users_code
 
 # Light axes, so that only the data is dark
@@ -255,7 +256,7 @@ def in_report_style(plot: Plot) -> Plot:
         token = _drawn.set(results.variants)
         try:
             changed = _overrides.get() or {}
-            with mpl.rc_context(REPORT_STYLE | changed):
+            with mpl.rc_context(REPORT_STYLE | changed), collect_missing_glyphs():
                 figure = plot(results)
                 # Fixed margins suit only the report's own sizes of text
                 if any(re.search("(font|label|title).?size", name) for name in changed):
