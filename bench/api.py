@@ -36,6 +36,7 @@ from bench.report.plots.drawing.plain_figure import (
 from bench.report.plots.drawing.style import obeying_rc_params
 from bench.report.table.captions import describe_shortfalls
 from bench.report.table.query import Question, make_frame, query
+from bench.runs.labelled_properties import find_labelled
 from bench.runs.parse_options import OPTIONS
 from bench.runs.plan.time_budget import parse_time_budget
 from bench.runs.python_objects import CLASSES, find_option, read_object
@@ -88,10 +89,13 @@ def format_option(value: Any) -> str:
 def format_options(given: Mapping[str, object]) -> dict[str, Any]:
     """Format the options as text, except for graphs and data frames, which a run has to store."""
     options = {name: value for name, value in given.items() if value is not None}
-    return {
+    words: dict[str, Any] = {
         name: _format_network(value) if name in CLASSES else format_option(value)
         for name, value in options.items()
     }
+    if labelled := find_labelled(options.get("properties"), format_option):
+        words["properties"] = labelled
+    return words
 
 
 def _format_network(value: Any) -> str | list[Any]:

@@ -20,7 +20,13 @@ from bench.engines.base.options import (
     Options,
     group_parameters,
 )
-from bench.engines.base.overlay import bound_path, has_delays, takes_paths
+from bench.engines.base.overlay import (
+    bound_any_pair,
+    bound_link,
+    bound_path,
+    has_delays,
+    takes_paths,
+)
 from bench.engines.base.validate_grid import check_settings, exclusion_reason
 from bench.engines.extremes.searched_ids import make_searched_scenario
 from bench.engines.simulate.message_delays import count_message_delays
@@ -34,7 +40,7 @@ from bench.trial.failure_detector import Detector, parse_detector
 from bench.trial.faults.parser import Faults, list_steady_delays, parse_joined
 from bench.trial.faults.planner import with_default_duration
 from bench.trial.ids_initiators_seed import EXTREMES
-from bench.trial.network.latency import choose_delta, seconds
+from bench.trial.network.latency import seconds
 from bench.trial.parameter_units import max_delta, resolve_units
 from bench.trial.resolve import find_variant, parse_parameters
 from bench.trial.row import Trial, make_row
@@ -143,13 +149,14 @@ class AlgorithmEngine(Engine):
             grid = msgspec.structs.replace(grid, latency=f"uniform:0ms:{delta * 1e3:g}ms")
 
         if is_auto and has_delays(grid):
-            link = choose_delta(grid.latency)
+            link = bound_any_pair(grid, grid.latency, n)
             if not self.takes_latency:
                 delta += link
-            if has_paths:
-                delta = round(delta - link + bound_path(grid, n, fault, rep), 9)
+            slowest = (bound_path if has_paths else bound_link)(grid, n, fault, rep)
+            if has_paths or slowest != link:
+                delta = round(delta - link + slowest, 9)
         if adds_delays:
-            delta += sum(map(choose_delta, delays))
+            delta += sum(bound_any_pair(grid, delay, n) for delay in delays)
         if is_auto and algorithm in grid.parameters:
             # A timeout in real units keeps its length, so δ gives way, and slower hops are late
             limit = max_delta(find_algorithm(algorithm).parameters, grid.parameters[algorithm])

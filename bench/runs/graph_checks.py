@@ -6,11 +6,13 @@ from typing import Any
 
 import msgspec
 
+from bench.engines.base.grid_properties import describe_sources
 from bench.engines.base.interface import Settings
 from bench.engines.base.overlay import bound_messages, list_overlays
 from bench.errors import BadInputError
 from bench.runs.engine_registry import get_engine
 from bench.runs.parse_options import parse_options
+from bench.runs.place_checks import check_places, describe_places
 from bench.runs.plan.value_sweep import expand_options
 from bench.trial.network.latency import seconds
 from bench.trial.network.topology import shorten
@@ -19,6 +21,10 @@ from bench.trial.network.topology import shorten
 def check_against_graphs(settings: Settings, options: Mapping[str, Any]) -> None:
     """Refuse the `options` that no graph allows, and warn of those that will not do as meant."""
     check_sizes_used(settings, options)
+    check_places(settings)
+    sources = (line for grid in settings.grids for line in describe_sources(grid))
+    for line in dict.fromkeys([*describe_places(settings), *sources]):
+        print(f"election-bench: {line}", file=sys.stderr)
     warn_of_slow_paths(settings)
     warn_of_unused_latency(settings, options)
 

@@ -29,6 +29,7 @@ from bench.runs.storage.reader import (
 from bench.runs.storage.writer import Run
 from bench.trial.events import Log
 from bench.trial.loader.checksums import find_changed
+from bench.trial.network.measurements import strip_additions
 from bench.trial.row import SCHEMA, KindCount, SystemTrial, Trial
 
 
@@ -124,7 +125,10 @@ def join_manifests(parts: Sequence[Part]) -> Manifest:
         joined.defaults |= manifest.defaults
         for case, algorithms in manifest.searched.items():
             joined.searched[case] = sorted({*joined.searched.get(case, ()), *algorithms})
-        joined.measurements |= manifest.measurements
+        for name, measurement in manifest.measurements.items():
+            # An earlier version stored a matrix without the names of its places
+            if measurement != strip_additions(joined.measurements.setdefault(name, measurement)):
+                joined.measurements[name] = measurement
         # Use the timeouts of the slowest machine, as on a cluster
         for n, found in manifest.calibration.items():
             known = joined.calibration.get(n, found)

@@ -87,7 +87,7 @@ def single_trial_settings(options: Mapping[str, Any]) -> Settings:
     forget_measurements()
     options = register_objects(options)
     usual = {"nodes": "5", "faults": "none", "trials": "1"}
-    settings = make_settings({**usual, **options}, "")
+    settings = share_properties(make_settings({**usual, **options}, ""))
     check_against_graphs(settings, options)
     for option, value in options.items():
         if len(expand_options({option: value})) > 1:
@@ -108,7 +108,7 @@ def single_trial_settings(options: Mapping[str, Any]) -> Settings:
         raise BadInputError("--ids: only one trial is shown; give one arrangement")
     if settings.also:
         raise BadInputError("--param: only one trial is shown; give each parameter one value")
-    return share_properties(settings)
+    return settings
 
 
 def run_one(options: Mapping[str, Any]) -> tuple[Log, bool]:

@@ -33,7 +33,7 @@ from bench.trial.labels import (
 )
 from bench.trial.loader.checksums import Checksums, find_changed, hash_sources
 from bench.trial.network.latency import collect_measurements, read_file
-from bench.trial.network.measurements import GivenGraph, Measurement
+from bench.trial.network.measurements import GivenGraph, Measurement, is_same_network
 from bench.trial.resolve import list_origins
 
 PACKAGES = ("msgspec", "pandas", "matplotlib", "psutil")  # whose versions matter
@@ -148,9 +148,11 @@ def warn_of_changed_files(run: Run) -> None:
     """Warn if a file of latencies or of a graph no longer holds what the run has stored of it."""
     for name, stored in run.manifest.measurements.items():
         with suppress(ValueError):
-            if Path(name).is_file() and read_again(name, stored) != stored:
+            if Path(name).is_file() and not is_same_network(read_again(name, stored), stored):
                 kept = "the run continues with what it held then"
                 changed = f"{name!r} has changed since this run began"
+                if run.manifest.settings and run.manifest.settings.old_network:
+                    changed += ", or this version reads it differently"
                 print(f"election-bench: {changed}; {kept}", file=sys.stderr)
 
 

@@ -68,7 +68,8 @@ def settings_of(manifest: Manifest, named: str) -> Settings:
 def options_of(settings: Settings) -> dict[str, Any]:
     """Return the options that `make_settings` turns into `settings`."""
     options: dict[str, Any] = msgspec.to_builtins(settings)
-    del options["profile"], options["old_rules"], options["old_horizon"], options["declared"]
+    for derived in ("profile", "old_rules", "old_horizon", "old_network", "declared"):
+        del options[derived]
     if not options.pop("routed") and settings.topology == "grid":
         del options["topology"]
     # The best and the worst ids bring their own initiators, unless the option is given
@@ -86,7 +87,11 @@ def options_of(settings: Settings) -> dict[str, Any]:
 
 def check_resumed(settings: Settings, options: dict[str, Any], profile: str | None) -> None:
     """Check that the options of a resumed run agree with its stored `settings`."""
+    # An earlier version may have fitted the profile's δ to places without a node
+    fitted = {"delta": settings.delta} if settings.old_network and profile else None
     settings = without_layout(restate_old_settings(settings, options))
+    if fitted and is_started_by(settings, fitted | options, profile or ""):
+        return
     # The command that started a run resumes it, whatever grids its lists made
     if (options or profile) and is_started_by(settings, options, profile or ""):
         return
@@ -139,5 +144,6 @@ def restate_old_settings(settings: Settings, options: Mapping[str, Any]) -> Sett
 def without_layout(settings: Settings) -> Settings:
     """Return settings without the keys that no option sets, and that a resumed run keeps."""
     unset: dict[str, Any] = {"section": "", "routed": False, "declared": {}, "old_horizon": False}
+    unset["old_network"] = False
     grids = [msgspec.structs.replace(grid, **unset) for grid in settings.grids]
     return join_grids(grids, settings.project)

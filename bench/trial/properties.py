@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from bench._support.plural import pluralize
 from bench.trial.network.latency import get_given_graph
+from bench.trial.network.names import find_spelling, fold_attribute
 
 Number = int | float  # a whole number stays an int, so that it fits a message's field of that type
 Values = tuple[Number, ...]  # of one property, by position
@@ -105,6 +106,14 @@ def list_columns(text: str, declared: Iterable[str]) -> list[str]:
 # -- values --------------------------------------------------------------------------------------
 
 
+def match_attributes(names: Iterable[str], topology: str) -> dict[str, str]:
+    """Return the node attribute of the user's graph for each of these properties that has one."""
+    graph = get_given_graph(topology)
+    attributes = graph.attributes if graph else {}
+    found = {name: find_spelling(name, attributes, fold_attribute) for name in names}
+    return {name: attribute for name, attribute in found.items() if attribute}
+
+
 def choose_values(
     text: str, defaults: Mapping[str, float], topology: str, n: int, seed: int
 ) -> dict[str, Values]:
@@ -118,6 +127,7 @@ def choose_values(
     graph = get_given_graph(topology)
     attributes = graph.attributes if graph else {}
     sources = dict[str, Source].fromkeys(defaults) | parse_properties(text)
+    spellings = match_attributes(sources, topology)
     chosen = dict[str, Values]()
     for name, source in sources.items():
         match source:
@@ -126,8 +136,8 @@ def choose_values(
                 values = [rng.uniform(low, high) for _ in range(n)]
             case list():
                 values = source
-            case None if name in attributes:
-                values = list(map(_simplify, attributes[name]))
+            case None if name in spellings:
+                values = list(map(_simplify, attributes[spellings[name]]))
             case None if name not in parse_properties(text):
                 values = [defaults[name]]
             case _:

@@ -7,7 +7,6 @@ from collections import Counter
 
 from bench.trial.availability import HOPS_PER_TIMEOUT
 from bench.trial.execution_record import EventKind, Execution
-from bench.trial.network.latency import choose_delta
 from bench.trial.scenario import Scenario
 
 RECOVERY_TIMEOUTS = 10  # for which the horizon must leave time after the last fault
@@ -45,7 +44,7 @@ def _has_timely_links(scenario: Scenario) -> bool:
     if steady.slow or steady.write or steady.reorder or scenario.cpu or scenario.routed:
         return False
     delays = [it for it in (scenario.latency, steady.delay) if it not in ("", "0")]
-    return sum(map(choose_delta, delays)) <= scenario.delta
+    return scenario.bound_delays(delays) <= scenario.delta
 
 
 def _had_time_to_recover(execution: Execution, scenario: Scenario) -> bool:
@@ -53,5 +52,5 @@ def _had_time_to_recover(execution: Execution, scenario: Scenario) -> bool:
     timing = scenario.heartbeats
     timeout = timing.timeout if timing else HOPS_PER_TIMEOUT * scenario.delta
     last = (execution.fired[-1].time - execution.counted_from) / 1e9
-    stable_from = max(last, plan.length) + sum(map(choose_delta, plan.spikes))
+    stable_from = max(last, plan.length) + scenario.bound_delays(plan.spikes)
     return scenario.horizon - stable_from >= RECOVERY_TIMEOUTS * timeout

@@ -5,6 +5,7 @@ from itertools import chain
 from typing import NamedTuple
 
 from bench.trial.network.latency import choose_delta
+from bench.trial.network.places import place_nodes
 from bench.tune import etcd
 from bench.tune.estimates import STEADY, Candidate
 from bench.tune.options import ASSUMED_STALL, LADDER_S, MARGIN, TuneOptions
@@ -107,7 +108,9 @@ def choose_timeouts(options: TuneOptions) -> list[float]:
     if any(check_input(options)):
         objections = [None]
     limit = max(first, [*objections[:-1], None].index(None))
-    slowest_hop_s = choose_delta(options.run.get("latency", ""))
+    latency = options.run.get("latency", "")
+    places = () if options.old_network else place_nodes(latency, "", options.n)
+    slowest_hop_s = choose_delta(latency, places)
     last = sum(timeout < 3 * slowest_hop_s for timeout in LADDER_S)
     last = min(max(last, limit + 1, first + MIN_CANDIDATES - 1), len(LADDER_S) - 1)
 

@@ -10,8 +10,7 @@ from msgspec.structs import replace
 
 from algorithms.parameter import declared_properties
 from bench.regress.oracle.property_values import scale_levels
-from bench.trial.network.latency import get_given_graph
-from bench.trial.properties import Values, parse_properties
+from bench.trial.properties import Values, match_attributes, parse_properties
 from bench.trial.resolve import find_algorithm
 from bench.verify.options import VerifyOptions
 
@@ -21,9 +20,8 @@ Levels = tuple[int, ...]  # from 1 to n, by the rank of the id
 
 def find_varied(options: VerifyOptions, algorithm: str) -> dict[str, float]:
     """Return the default of each declared property whose values the user has left open."""
-    graph = get_given_graph(options.topology)
-    fixed = {*parse_properties(options.properties), *(graph.attributes if graph else ())}
     declared = declared_properties(find_algorithm(algorithm))
+    fixed = {*parse_properties(options.properties), *match_attributes(declared, options.topology)}
     return {name: it.default for name, it in declared.items() if name not in fixed}
 
 

@@ -46,7 +46,6 @@ from bench.trial.faults.plan import (
 )
 from bench.trial.faults.spec import read_fault
 from bench.trial.faults.whom import ALL
-from bench.trial.network.latency import choose_delta
 from bench.trial.network.link_sets import Links
 from bench.trial.scenario import Scenario, choose_initiators
 
@@ -470,7 +469,7 @@ class FaultInjector:
         self.network = self.network[:place] + self.network[place + 1 :]
         if isinstance(ended.action, Degrade):
             # Links are FIFO, so later messages still wait behind the delayed ones
-            self.prolong(int(1e9 * sum(map(choose_delta, ended.action.faults.spikes))))
+            self.prolong(int(1e9 * self.scenario.bound_delays(ended.action.faults.spikes)))
 
     def prolong(self, time: int) -> None:
         """Let the trial last at least so many more ns."""

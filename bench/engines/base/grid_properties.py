@@ -1,6 +1,6 @@
 """Find the node properties of a run, and check them against its algorithms."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from difflib import get_close_matches
 
 from msgspec.structs import replace
@@ -9,7 +9,9 @@ from algorithms.node import NODE_NAMES
 from algorithms.parameter import declared_properties
 from bench.engines.base.interface import Settings
 from bench.trial.network.latency import get_given_graph
-from bench.trial.properties import leader_column, parse_properties
+from bench.trial.network.names import list_names
+from bench.trial.network.topology import shorten
+from bench.trial.properties import leader_column, match_attributes, parse_properties
 from bench.trial.resolve import find_algorithm
 
 MISSPELLING_CUTOFF = 0.75  # difflib ratio
@@ -22,16 +24,35 @@ def add_declared(grid: Settings, algorithms: Sequence[str]) -> Settings:
         ValueError: if the grid's properties do not suit the algorithms.
     """
     check_names(grid.properties, algorithms)
-    graph = get_given_graph(grid.topology)
-    with_values = {*parse_properties(grid.properties), *(graph.attributes if graph else ())}
+    given = parse_properties(grid.properties)
     defaults = dict[str, float]()
     for algorithm in algorithms:
         for name, declared in declared_properties(find_algorithm(algorithm)).items():
             default = defaults.setdefault(name, declared.default)
-            if default != declared.default and name not in with_values:
+            has_values = name in given or match_attributes([name], grid.topology)
+            if default != declared.default and not has_values:
                 both = f"the algorithms declare {name} as {default:g} and as {declared.default:g}"
                 raise ValueError(f"{both}, but all get the same values; give them: {name}=...")
     return replace(grid, declared=defaults)
+
+
+def describe_sources(grid: Settings) -> Iterator[str]:
+    """Say which properties have their default, and which values of the graph are not used."""
+    given = parse_properties(grid.properties)
+    open_names = [name for name in (grid.declared | given) if given.get(name) is None]
+    spellings = match_attributes(open_names, grid.topology)
+    for name in open_names:
+        if name not in spellings:
+            default = f"every node has the default {name} of {grid.declared[name]:g}"
+            yield f"{default}; --property {name}=... gives other values"
+        elif spellings[name] != name:
+            yield f"{name} is the node attribute {spellings[name]!r} of {shorten(grid.topology)}"
+    graph = get_given_graph(grid.topology)
+    if graph is None:
+        return
+    used = {*spellings.values(), *(graph.coordinates or ())}
+    if unused := [name for name in graph.attributes if name not in used]:
+        yield f"node attributes of {shorten(grid.topology)} not used: {list_names(unused)}"
 
 
 def check_names(text: str, algorithms: Sequence[str]) -> None:

@@ -13,7 +13,7 @@ from bench.trial.faults.parser import list_delays, list_steady_delays, parse_joi
 from bench.trial.faults.plan import Injection, NamedNodes
 from bench.trial.ids_initiators_seed import EXTREMES, SPREAD, choose_by_rank, choose_ids, fault_seed
 from bench.trial.network.latency import collect_measurements, get_given_graph, read_matrix, seconds
-from bench.trial.properties import choose_values
+from bench.trial.properties import choose_values, format_properties, parse_properties
 from bench.trial.scenario import Scenario, check_ids, choose_initiators, find_algorithm, trial_seed
 
 
@@ -41,7 +41,9 @@ def make_grid_scenario(  # noqa: PLR0913
         ids, _ = choose_ids(settings.ids, find_algorithm(algorithm), n, seed)
         initiators = name_initiators(settings, algorithm, n, seed)
     check_ids(algorithm, ids)
-    properties = choose_values(settings.properties, settings.declared, settings.topology, n, seed)
+    properties = choose_values(
+        spell_properties(settings), settings.declared, settings.topology, n, seed
+    )
     if initiators == SPREAD:
         initiators = str(choose_by_rank(ids, settings.dead, even_phase(rep)))
     seed = choose_seed(settings, n, fault, rep)
@@ -53,6 +55,7 @@ def make_grid_scenario(  # noqa: PLR0913
     measurements = collect_measurements([settings.latency, *list_delays(faults)])
     if given := get_given_graph(settings.topology):
         measurements[settings.topology] = given
+    places = {it: at for it in (latency, *list_delays(faults)) if (at := settings.places_in(it, n))}
     scenario = Scenario(
         algorithm=algorithm,
         parameters=settings.parameters.get(algorithm, {}),
@@ -70,6 +73,7 @@ def make_grid_scenario(  # noqa: PLR0913
         # A single trial keeps the phase of its seed, as in `trace` and in the gate
         phase=even_phase(rep) if settings.even_phases and settings.trials > 1 else msgspec.UNSET,
         measurements=measurements or msgspec.UNSET,
+        places=places or msgspec.UNSET,
         old_rules=settings.old_rules,
         properties=properties or msgspec.UNSET,
     )
@@ -81,6 +85,17 @@ def make_grid_scenario(  # noqa: PLR0913
     # Neither changes the plan, and making that again costs 3% of a crash among five nodes
     vars(limited)["plan"] = scenario.plan
     return limited
+
+
+def spell_properties(settings: Settings) -> str:
+    """Return `--property`, for an older run with the defaults that overruled its graph."""
+    graph = get_given_graph(settings.topology) if settings.old_network else None
+    if graph is None:
+        return settings.properties
+    sources = parse_properties(settings.properties)
+    for name in settings.declared.keys() - graph.attributes.keys():
+        sources.setdefault(name, [settings.declared[name]])
+    return format_properties(sources)
 
 
 def choose_seed(settings: Settings, n: int, fault: str, rep: int) -> int:

@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator
 
-from bench.trial.network.latency import choose_delta
 from bench.trial.parameter_units import durations
 from bench.trial.scenario import Scenario
 
@@ -28,7 +27,7 @@ def choose_horizon(scenario: Scenario, only_durations: bool) -> float:
     if scenario.heartbeats and not only_durations:
         elections = TIMEOUTS_PER_TURN * (2 + len(plan.turns))
         horizon = max(horizon, max(SUSPICIONS, elections) * scenario.heartbeats.timeout)
-    return horizon + plan.length + sum(map(choose_delta, plan.spikes))
+    return horizon + plan.length + scenario.bound_delays(plan.spikes)
 
 
 def list_timeouts(scenario: Scenario) -> Iterator[float]:

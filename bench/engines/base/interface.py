@@ -19,7 +19,8 @@ from bench.run_options import DEFAULTS, Engines, list_options
 from bench.trial.events import Event, Log
 from bench.trial.faults.parser import Faults, format_joined, list_delays, parse_joined
 from bench.trial.faults.plan import Injection
-from bench.trial.network.latency import get_given_graph
+from bench.trial.network.latency import Places, get_given_graph
+from bench.trial.network.places import place_nodes
 from bench.trial.properties import list_columns
 from bench.trial.resolve import is_users_code
 from bench.trial.row import KindCount, Row
@@ -80,6 +81,9 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True):
     brief: bool = False  # whether the overview has only the main columns
     old_rules: bool = False  # whether it was stored before schema 6: see `Scenario.old_rules`
     old_horizon: bool = False  # whether it was stored when only times with a unit extended `auto`
+    # Whether it was stored when δ covered all places of a matrix and was only estimated on large
+    # graphs, when positions alone placed nodes, and when properties needed the graph's own spelling
+    old_network: bool = False
     also: tuple["Settings", ...] = ()  # more grids of the same run
 
     @property
@@ -96,6 +100,16 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True):
         """Return what gives the delay of a link: the graph if it has delays, or else `latency`."""
         given = get_given_graph(self.topology)
         return self.topology if given and given.delays_ms else self.latency
+
+    @property
+    def delays(self) -> list[str]:
+        """Return what delays the messages of this grid: its links, and its faults."""
+        of_faults = (delay for fault in self.faults for delay in list_delays(parse_joined(fault)))
+        return [self.link_latency, *of_faults]
+
+    def places_in(self, delay: str, n: int) -> Places:
+        """Return where n nodes stand, if one of the `delays` is a matrix."""
+        return () if self.old_network else place_nodes(delay, self.topology, n)
 
     @property
     def latencies(self) -> list[str]:

@@ -6,8 +6,8 @@ from bench.engines.base.grid_scenario import choose_seed
 from bench.engines.base.interface import Settings
 from bench.trial.failure_detector import Detector
 from bench.trial.network.graph_families import is_random
-from bench.trial.network.latency import choose_delta, get_given_graph
-from bench.trial.network.routes import Network
+from bench.trial.network.latency import choose_delta, get_given_graph, get_matrix
+from bench.trial.network.routes import OLD_MAX_EXACT_NODES, Network
 from bench.trial.network.topology import get_graph, is_overlay
 from bench.trial.scenario import find_algorithm
 
@@ -25,21 +25,41 @@ def takes_paths(grid: Settings, algorithm: str) -> bool:
     return grid.routed and (has_detector or is_overlay(model, grid.topology))
 
 
-def bound_path(grid: Settings, n: int, fault: str, rep: int) -> float:
-    """Return the bound (s) on a message between any two nodes of one trial."""
+def make_network(grid: Settings, n: int, fault: str, rep: int) -> Network:
+    """Return the graph of one trial with its delays."""
     graph = get_graph(grid.topology, n, choose_seed(grid, n, fault, rep))
     latency = grid.link_latency
-    network = Network(graph, get_given_graph(latency) or latency, is_overlay=True)
-    return max(network.slowest_path, choose_delta(latency))
+    places = grid.places_in(latency, n)
+    return Network(graph, get_given_graph(latency) or latency, is_overlay=True, places=places)
+
+
+def bound_any_pair(grid: Settings, delay: str, n: int) -> float:
+    """Return the bound (s) on one of the grid's `delays` between any two of n nodes."""
+    return choose_delta(delay, grid.places_in(delay, n))
+
+
+def bound_link(grid: Settings, n: int, fault: str, rep: int) -> float:
+    """Return the bound (s) on a message over one link of a trial."""
+    if grid.routed and not grid.old_network and get_matrix(grid.link_latency):
+        return make_network(grid, n, fault, rep).slowest_link
+    return bound_any_pair(grid, grid.link_latency, n)
+
+
+def bound_path(grid: Settings, n: int, fault: str, rep: int) -> float:
+    """Return the bound (s) on a message between any two nodes of one trial."""
+    network = make_network(grid, n, fault, rep)
+    link = bound_link(grid, n, fault, rep)
+    if grid.old_network and n > OLD_MAX_EXACT_NODES:
+        return max(network.bound_time(network.routes.bound_longest()), link)
+    return max(network.slowest_path, link)
 
 
 def bound_messages(grid: Settings) -> float:
     """Return the bound (s) on any message of a grid."""
-    has_paths = any(takes_paths(grid, name) for name in grid.algorithms)
-    if not has_paths or not has_delays(grid):
-        return choose_delta(grid.link_latency)
+    has_paths = has_delays(grid) and any(takes_paths(grid, name) for name in grid.algorithms)
+    bound = bound_path if has_paths else bound_link
     reps = range(grid.trials if is_random(grid.topology) else 1)
-    return max(bound_path(grid, *trial) for trial in product(grid.nodes, grid.faults, reps))
+    return max(bound(grid, *trial) for trial in product(grid.nodes, grid.faults, reps))
 
 
 def has_delays(grid: Settings) -> bool:

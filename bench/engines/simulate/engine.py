@@ -14,6 +14,7 @@ from bench._support.host.worker_pool import map_in_order
 from bench.engines.algorithm_engine import AlgorithmEngine, should_keep_events
 from bench.engines.base.interface import Finished, Job, Planned, Session, Settings
 from bench.engines.base.options import Options
+from bench.engines.base.overlay import bound_any_pair
 from bench.engines.simulate.cpu_scheduler import FittedCosts, choose_costs
 from bench.engines.simulate.message_delays import count_message_delays
 from bench.engines.simulate.recording import record
@@ -24,7 +25,6 @@ from bench.run_options import Engines, list_options
 from bench.trial.events import Event, make_log
 from bench.trial.execution_record import Execution
 from bench.trial.faults.parser import Faults
-from bench.trial.network.latency import choose_delta
 from bench.trial.resolve import is_users_code
 from bench.trial.row import make_row
 from bench.trial.scenario import CpuModel, Scenario
@@ -54,9 +54,6 @@ class SimulateEngine(AlgorithmEngine):
             room = f"a simulation is limited to {MAX_SIMULATED_NODES:,}"
             raise BadInputError(f"--nodes: {max(sizes):,} nodes are too many; {room}")
 
-    def usual_delta(self, grid: Settings) -> float:
-        return choose_delta(grid.latency)
-
     def make_grid(self, options: Options, plans: Sequence[Faults], profile: str) -> Settings:
         if options.get("costs") and not options.get("cores"):
             raise BadInputError("--costs: it needs --cores; add --cores each, or a number")
@@ -82,8 +79,10 @@ class SimulateEngine(AlgorithmEngine):
         return replace(scenario, cpu=CpuModel(cores, costs))
 
     def find_delta(self, grid: Settings, n: int, manifest: Mapping[str, Any]) -> float:
-        delta = super().find_delta(grid, n, manifest)
-        if not grid.cores or grid.delta != "auto":
+        if grid.delta != "auto":
+            return super().find_delta(grid, n, manifest)
+        delta = bound_any_pair(grid, grid.latency, n)
+        if not grid.cores:
             return delta
         # As on real processes, a hop may wait twice as long as a burst of n² messages takes
         cores = n if grid.cores == "each" else min(n, int(grid.cores))

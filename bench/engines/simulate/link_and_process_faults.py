@@ -37,7 +37,6 @@ from bench.trial.execution_record import name_kinds
 from bench.trial.failure_detector import Heartbeat, HeartbeatDetector, Reaction, Suspicion
 from bench.trial.faults.network_state import NetworkState, SenderFaults
 from bench.trial.faults.plan import CrashPoint, LinkFaults
-from bench.trial.network.latency import make_link_sampler
 from bench.trial.scenario import Scenario
 
 BACKGROUND_MESSAGES = (Heartbeat, Suspicion, Periodic)  # messages that are not part of an election
@@ -51,9 +50,11 @@ class LinkRandomness:
 
     def __init__(self, scenario: Scenario, source: Position) -> None:
         self.rng = random.Random(f"{scenario.seed}/weather/{source}")
-        self.delay = make_link_sampler(scenario.plan.link_faults.delay, scenario.delta, self.rng)
+        self.delay = scenario.sample_delay(
+            scenario.plan.link_faults.delay, scenario.delta, self.rng
+        )
         spikes = scenario.plan.spikes
-        self.spikes = {it: make_link_sampler(it, scenario.delta, self.rng) for it in spikes}
+        self.spikes = {it: scenario.sample_delay(it, scenario.delta, self.rng) for it in spikes}
 
     def draw_spikes(self, spikes: tuple[str, ...], source: Position, target: Position) -> int:
         """Draw the ns that some timed delays add to one message."""

@@ -18,6 +18,7 @@ from bench.report.data.grouping import (
     mark_measured,
     read_schedule,
 )
+from bench.report.data.old_network import OLD_NETWORK, mark_beside_newer
 from bench.runs.storage.manifest import Manifest
 from bench.trial.corrected_faults import CORRECTED_SCHEMA, describe_correction
 from bench.trial.ids_initiators_seed import SPREAD
@@ -54,6 +55,7 @@ def add_conditions(trials: pd.DataFrame, manifest: Manifest) -> None:
     newer_faults = trials.loc[trials["schema"] >= CORRECTED_SCHEMA, "fault_spec"].unique()
     is_apart = mark_corrected(trials) & trials["fault_spec"].isin(newer_faults)
     trials["rules"] = is_apart.map({True: f"before schema {CORRECTED_SCHEMA}", False: ""})
+    trials["rules"] = trials["rules"].mask(mark_beside_newer(trials, manifest), OLD_NETWORK)
 
 
 def mark_corrected(trials: pd.DataFrame) -> "pd.Series[bool]":

@@ -16,7 +16,7 @@ from bench.report.narrative.hosts_network import list_hosts
 from bench.report.table.cells import list_cells
 from bench.trial.format_names_and_units import format_ms
 from bench.trial.loader.checksums import find_changed
-from bench.trial.network.measurements import GivenGraph, Measurement
+from bench.trial.network.measurements import GivenGraph, Measurement, is_same_network
 from bench.trial.network.topology import shorten
 
 
@@ -56,7 +56,8 @@ def _list_other_networks(before: Results, after: Results) -> list[str]:
         return {shorten(name) if isinstance(it, GivenGraph) else name: it for name, it in stored}
 
     theirs = by_name(after)
-    return [name for name, it in by_name(before).items() if theirs.get(name, it) != it]
+    own = by_name(before).items()
+    return [name for name, it in own if not is_same_network(theirs.get(name, it), it)]
 
 
 def _describe_winners(before: Results, after: Results, aliases: dict[str, str]) -> Iterator[str]:

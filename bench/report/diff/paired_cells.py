@@ -28,6 +28,7 @@ from bench.report.data.grouping import (
     map_faults,
     name_comparable_parameters,
 )
+from bench.report.data.old_network import mark_old_network
 from bench.report.data.results import Results
 from bench.report.diff.changed_rules import (
     restate_detector,
@@ -225,4 +226,7 @@ def find_affected(before: Results, after: Results) -> set[CellKey]:
     for older, newer in ((before.trials, after.trials), (after.trials, before.trials)):
         corrected = find_cells(older[mark_corrected(older)])
         cells |= corrected & find_cells(newer[newer["schema"] >= CORRECTED_SCHEMA])
+    for old, new in ((before, after), (after, before)):
+        outdated = find_cells(old.trials[mark_old_network(old.trials, old.metadata)])
+        cells |= outdated & find_cells(new.trials[~mark_old_network(new.trials, new.metadata)])
     return cells

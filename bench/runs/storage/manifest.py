@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from bench.engines.base.interface import Settings
 from bench.engines.simulate.cpu_scheduler import FittedCosts
 from bench.trial.ids_initiators_seed import SPREAD
-from bench.trial.network.measurements import Measurement
+from bench.trial.network.measurements import Measurement, is_same_network
 from bench.trial.row import NEW_RULES_SCHEMA, SCHEMA
 
 Sources = dict[str, dict[str, str]]  # of each algorithm, the SHA-256 of its files
@@ -120,6 +120,8 @@ class Manifest(Struct):
             manifest.settings = _with_brief(manifest.settings)
         if manifest.settings and "old_horizon" not in stored["settings"]:
             manifest.settings = _with_old_horizon(manifest.settings)
+        if manifest.settings and "old_network" not in stored["settings"]:
+            manifest.settings = _with_old_network(manifest.settings)
         # Earlier versions did not call a run finished if it skipped trials, but counted its trials
         if manifest.skipped and manifest.trials is not None:
             manifest.finished = True
@@ -166,7 +168,8 @@ class Manifest(Struct):
     def list_changed_files(self, other: "Manifest") -> list[str]:
         """List the latency files that both store under one name with different contents."""
         theirs = other.measurements
-        return [name for name, it in self.measurements.items() if theirs.get(name, it) != it]
+        own = self.measurements.items()
+        return [name for name, it in own if not is_same_network(theirs.get(name, it), it)]
 
 
 def _with_brief(settings: Settings) -> Settings:
@@ -178,6 +181,11 @@ def _with_brief(settings: Settings) -> Settings:
 def _with_old_rules(settings: Settings) -> Settings:
     """Return the settings of an earlier version, whose trials replay and resume as they ran."""
     return replace(settings, old_rules=True, also=tuple(map(_with_old_rules, settings.also)))
+
+
+def _with_old_network(settings: Settings) -> Settings:
+    """Return the settings of an earlier version, whose trials keep their δ and their places."""
+    return replace(settings, old_network=True, also=tuple(map(_with_old_network, settings.also)))
 
 
 def _with_old_horizon(settings: Settings) -> Settings:

@@ -5,8 +5,8 @@ Matrices, columns of round trips and edge lists all come through here.
 
 import csv
 import re
-import unicodedata
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from datetime import timedelta
 from itertools import takewhile
 from typing import NamedTuple
 
@@ -27,6 +27,14 @@ NO_VALUE = {"", "nan", "na", "n/a", "#n/a", "null"}
 LOST_WORDS = {*NO_VALUE, "-", "*", "lost", "timeout"}
 NUMBER = re.compile(rf"(\d+[.,]?\d*(?:e[-+]?\d\d?)?|\.\d+)\s?({UNITS})?", re.IGNORECASE)
 AMBIGUOUS_COMMA = re.compile(r"[1-9]\d{0,2},\d{3}")
+AMBIGUOUS_POINT = re.compile(r"[1-9]\d{0,2}\.\d{3}")
+# In a sentence, a unit is marked as one: `RTTs between US sites` has none
+UNIT_IN_SENTENCE = re.compile(rf"(?:\bin |[(\[_]|, )({UNITS})\b(?![-'])")
+# Such as `# RTT in Microseconds` or `unit: us`. A comment may name the units of other things, too
+UNIT_OF_DELAYS = re.compile(
+    r"(?i:rtt|round.?trip|latenc[iy]e?|delay|unit)s?(?:\W{1,3}(?=\w+\W*$)|.*?(?:\bin |[(\[_]))"
+    rf"(?!US|S\b)((?i:{UNITS}))\b(?![-'])"
+)
 NO_UNIT = re.compile(r"(-|\bto |\bfrom )us\b|\bus-|'s\b", re.IGNORECASE)  # as in us-east
 
 COMMENT = re.compile(r"#(?![A-Z/0]+[!?]|N/A).*")  # not an error of a spreadsheet, such as #REF!
@@ -37,6 +45,8 @@ SPACED = (  # numbers, or names and then a number
     re.compile(r"[\d.]+( +[\d.]+| +lost)+"),
     re.compile(r"([^\s,;]+ +){2,}[\d.]+(,\d+)?"),
 )
+# Two names and a number. A name may have commas, as Rocketfuel's `San+Jose,+CA4062`
+SPACED_LINK = re.compile(r"([^\s,;]+(,[^\s,;]+)* +){2}[\d.]+")
 DECIMAL_COMMA = re.compile(rf"[^,]*|\d+,\d*(e[-+]?\d+)?\s?({UNITS})?\s*", re.IGNORECASE)
 MAX_TITLE_LINES = 10
 
@@ -52,6 +62,8 @@ class Table(NamedTuple):
 
     rows: list[Row]  # with those whose cells are all empty
     title: str = ""
+    unit: float | None = None  # in ms, if the title or a comment above the cells names one
+    notes: tuple[str, ...] = ()  # what was assumed
 
 
 def split_cells(text: str, *, is_edge_list: bool = False) -> Table:
@@ -69,7 +81,51 @@ def split_cells(text: str, *, is_edge_list: bool = False) -> Table:
     title = " ".join(line.strip(DELIMITERS + '"') for _, line in lines[:start])
     texts = [line for _, line in lines[start:]]
     delimiter = declared[1] if declared else choose_delimiter(texts, is_edge_list)
-    return Table([(at, split_line(at, line, delimiter)) for at, line in lines[start:]], title)
+    rows = [(at, split_line(at, line, delimiter)) for at, line in lines[start:]]
+    above = text.splitlines()[: rows[0][0] - 1] if rows else []
+    in_title = UNIT_IN_SENTENCE.search(title)
+    unit = find_unit(in_title[1]) if in_title else find_stated_unit(above)
+    return Table(rows, title, unit, describe_separators(rows, texts, delimiter))
+
+
+def find_stated_unit(sentences: Iterable[str]) -> float | None:
+    """Return the ms in the unit that sentences give to delays or round trips, or None."""
+    found = next(filter(None, map(UNIT_OF_DELAYS.search, sentences)), None)
+    return find_unit(found[1].lower()) if found else None
+
+
+def describe_separators(rows: list[Row], lines: list[str], delimiter: str) -> tuple[str, ...]:
+    """Say how commas and points were understood, if there is another way."""
+    if delimiter == " " and has_commas_in_names(lines):
+        return ("blanks separate the cells, so commas are a part of the names",)
+    if delimiter != ";" or not any(";" in line for line in lines):
+        return ()
+    # Where semicolons separate, a point may group thousands
+    numbers = list_numbers(cell for _, cells in rows for cell in cells)
+    pointed = [number for number in numbers if "." in number]
+    if pointed and all(map(AMBIGUOUS_POINT.fullmatch, pointed)):
+        return (f"the point in {pointed[0]} is taken as a decimal point",)
+    return ()
+
+
+def list_numbers(cells: Iterable[str]) -> list[str]:
+    """Return the numbers among cells as they are written, without their units."""
+    return [number[1] for number in map(NUMBER.fullmatch, cells) if number]
+
+
+def find_ambiguous_point(cells: Iterable[str]) -> str | None:
+    """Return a number such as 1.200 if others have a decimal comma, or None."""
+    numbers = list_numbers(cells)
+    if not any("," in number for number in numbers):
+        return None
+    return next(filter(AMBIGUOUS_POINT.fullmatch, numbers), None)
+
+
+def check_decimal_marks(cells: Iterable[str]) -> None:
+    """Raise ValueError if a point may separate thousands."""
+    if number := find_ambiguous_point(cells):
+        hint = f"write {number.replace('.', '')}, or use decimal points throughout"
+        raise ValueError(f"it has {number} among decimal commas, which is ambiguous; {hint}")
 
 
 def split_line(number: int, line: str, delimiter: str) -> list[str]:
@@ -86,7 +142,7 @@ def split_line(number: int, line: str, delimiter: str) -> list[str]:
 def choose_delimiter(lines: list[str], is_edge_list: bool) -> str:
     """Return the character between the cells of a table that has no title."""
     first, *others = lines or [""]
-    if are_spaced(others):
+    if are_spaced(others) or has_commas_in_names(lines):
         return " "
     delimiter = next((sign for sign in DELIMITERS if sign in first), " " if is_edge_list else ";")
     if delimiter != "," or is_edge_list or is_header(first.split(",")):
@@ -116,7 +172,7 @@ def find_start(lines: list[Line], is_edge_list: bool) -> int:
 def guess_delimiter(lines: list[str], is_edge_list: bool) -> str:
     """Return the delimiter that the last lines have, since a title may have any punctuation."""
     last = lines[len(lines) // 2 :][-9:]
-    if are_spaced(last):
+    if are_spaced(last) or has_commas_in_names(lines):
         return " "
     usual = (sign for sign in DELIMITERS if 2 * sum(sign in line for line in last) > len(last))
     delimiter = next(usual, " " if is_edge_list else ";")
@@ -130,6 +186,18 @@ def guess_delimiter(lines: list[str], is_edge_list: bool) -> str:
 def are_spaced(lines: list[str]) -> bool:
     """Return whether blanks separate the cells of all lines."""
     return bool(lines) and any(all(map(form.fullmatch, lines)) for form in SPACED)
+
+
+def has_commas_in_names(lines: list[str]) -> bool:
+    """Return whether blanks separate the cells of links, although some names have commas."""
+    links = lines[1:] if lines and "," not in lines[0] else lines  # the first may be a header
+    if not all(map(SPACED_LINK.fullmatch, links)):
+        return False
+    names = [name for line in links for name in line.split()[:2]]
+    if not any("," in name and is_header([name]) for name in names):
+        return False
+    # `Router 1,Router 2` has two cells
+    return ",+" in links[0] or {line.count(",") for line in lines} != {1}
 
 
 def is_title(row: Row, below: list[Row], is_edge_list: bool) -> bool:
@@ -175,11 +243,6 @@ def find_ends(titles: Sequence[str]) -> tuple[int, int] | None:
     return (sources[0], targets[0]) if sources and targets else None
 
 
-def normalize_name(name: str) -> str:
-    """Return one spelling for names that look alike. A data frame may have turned 1 into 1.0."""
-    return re.sub(r"^(\d+)\.0+$", r"\1", unicodedata.normalize("NFKC", name))
-
-
 def find_unit(title: str) -> float | None:
     """Return the ms in the unit that a title names, such as `rtt_seconds`, or None."""
     for word in reversed(re.findall(r"[A-Z]?[a-zµμ]+|[A-Z]+", NO_UNIT.sub("", title))):
@@ -192,6 +255,11 @@ def find_unit(title: str) -> float | None:
 def name_unit(unit: float | None) -> str:
     """Name a unit, given in ms."""
     return {1e3: "s", 1.0: "ms", 1e-3: "us", 1e-6: "ns", None: "ms (assumed)"}[unit]
+
+
+def format_duration(value: object) -> object:
+    """Return a `timedelta` as a cell with its unit, and any other value as it is."""
+    return f"{value / timedelta(milliseconds=1)}ms" if isinstance(value, timedelta) else value
 
 
 def parse_ms(cell: str, unit: float | None) -> float | None:

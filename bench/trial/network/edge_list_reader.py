@@ -8,9 +8,10 @@ from typing import Any
 from bench.trial.network.cell_reader import (
     NUMBER,
     Row,
+    Table,
     find_ends,
     is_header,
-    normalize_name,
+    name_unit,
     pad,
     split_cells,
     trim,
@@ -18,12 +19,14 @@ from bench.trial.network.cell_reader import (
 from bench.trial.network.graph_builder import Attributes, Direction, Link, build_graph
 from bench.trial.network.matrix_reader import looks_like_matrix, repeats_headings
 from bench.trial.network.measurements import GivenGraph
+from bench.trial.network.names import normalize_name
 
 EXPECTED = "write a link per line, as in source,target,delay_ms"
 DICTIONARY = re.compile(
     r"[ \t,;](\{(?:['\"].*)?\})\s*$"
 )  # as networkx's write_edgelist ends a line
-USUAL_TITLES = ["source", "target", "delay_ms"]
+ENDS = ["source", "target"]
+ROUND_TRIPS = re.compile(r"\brtts?\b|round.?trip", re.IGNORECASE)
 TUPLES = re.compile(r"^(\([^()]*\)) (\([^()]*\))")  # the nodes of a grid in networkx
 NUMPY_NUMBER = re.compile(r"np\.\w+\(([^()]*)\)")
 NO_NAME = re.compile(r"|nan|NaN|n/a|N/A|#[A-Z/0]+[!?]?")  # NA may be North America
@@ -34,18 +37,22 @@ def parse_edge_list(text: str) -> GivenGraph:
     """Read an edge list, or raise ValueError with the reason."""
     lines = [TUPLES.sub(quote_tuples, line) for line in text.splitlines()]
     plain = "\n".join(DICTIONARY.sub("", line) for line in lines)
-    rows = trim(split_cells(plain, is_edge_list=True).rows)
+    table = split_cells(plain, is_edge_list=True)
+    rows = trim(table.rows)
     if not rows:
         raise ValueError(f"it has no links; {EXPECTED}")
-    notes = []
+    notes = [*table.notes, *take_counts(rows)]
     if any(map(DICTIONARY.search, lines)):
         links = [read_with_dictionary(row, lines[row[0] - 1]) for row in rows]
     else:
         check_no_matrix(rows)
         titles = take_titles(rows, lines)
-        links = [read_link(row, titles or USUAL_TITLES) for row in rows]
-        if not titles and any(cells[2:] for _, cells in rows):
-            notes.append("it has no header, so the third column is taken as delay_ms")
+        if not titles:
+            titles = [*ENDS, guess_third_title(table)]
+            if any(cells[2:] for _, cells in rows):
+                notes.append(f"it has no header, so the third column is taken as {titles[2]}")
+        titles = [add_unit(title, table) for title in titles]
+        links = [read_link(row, titles) for row in rows]
 
     nodes: dict[Hashable, Attributes] = {end: {} for link in links for end in link[:2]}
     notes += describe_similar_names(list(map(str, nodes)))
@@ -56,6 +63,42 @@ def parse_edge_list(text: str) -> GivenGraph:
 
 def quote_tuples(found: re.Match[str]) -> str:
     return " ".join(f'"{name.replace(",", "")}"' for name in found.groups())
+
+
+def take_counts(rows: list[Row]) -> list[str]:
+    """Remove a first row that counts the nodes and links below it, and return a note on it.
+
+    Raises:
+        ValueError: if it may be a link as well.
+    """
+    (number, first), *below = rows
+    counts = [cell for cell in first if cell]
+    links = {frozenset(cells[:2]) for _, cells in below}
+    nodes = {node for link in links for node in link}
+    n = str(len(nodes))
+    # Matrix Market counts the rows and the columns
+    if counts[:-1] not in ([n], [n, n]) or counts[-1] not in (str(len(below)), str(len(links))):
+        return []
+    if len(below) == 1:  # nobody counts a single link
+        return []
+    is_like_link = len(counts) == 2 and not any(below[0][1][2:])
+    if is_like_link and not nodes.isdisjoint(counts):
+        hint = "delete it if it counts, or else put the header source,target above it"
+        raise ValueError(f"line {number} may count the nodes and links, or be a link; {hint}")
+    del rows[0]
+    return [f"line {number} counts the nodes and links"]
+
+
+def guess_third_title(table: Table) -> str:
+    """Return what the third column of a list without a header holds, by the text above it."""
+    kind = "rtt" if ROUND_TRIPS.search(table.title) else "delay"
+    return f"{kind}_{name_unit(table.unit or 1.0)}"
+
+
+def add_unit(title: str, table: Table) -> str:
+    """Return the title of a column, with the unit of the whole table if it lacks one."""
+    kinds = ("rtt",) if ROUND_TRIPS.search(table.title) else ("rtt", "delay")
+    return f"{title}_{name_unit(table.unit)}" if table.unit and title.lower() in kinds else title
 
 
 def check_no_matrix(rows: list[Row]) -> None:
@@ -90,7 +133,7 @@ def is_other_header(first: list[str], below: list[Row]) -> bool:
 
 
 def read_with_dictionary(row: Row, line: str) -> Link:
-    link = read_link(row, USUAL_TITLES[:2])
+    link = read_link(row, ENDS)
     found = DICTIONARY.search(line)
     return link._replace(attributes=parse_dictionary(row[0], found[1])) if found else link
 

@@ -3,15 +3,24 @@
 import math
 import re
 from collections import Counter
-from collections.abc import Hashable, Iterable, Mapping
+from collections.abc import Hashable, Iterable, Iterator, Mapping
 from enum import Enum, auto
 from typing import Any, NamedTuple
 
 import networkx as nx
 
 from bench._support.plural import pluralize
-from bench.trial.network.cell_reader import AMBIGUOUS_COMMA, NUMBER, UNITS, find_unit, parse_ms
+from bench.trial.network.cell_reader import (
+    AMBIGUOUS_COMMA,
+    NUMBER,
+    UNITS,
+    check_decimal_marks,
+    find_ambiguous_point,
+    find_unit,
+    parse_ms,
+)
 from bench.trial.network.measurements import MAX_GRAPH_LINKS, MAX_GRAPH_NODES, GivenGraph
+from bench.trial.network.names import fold_attribute, list_names
 
 Attributes = Mapping[Any, Any]
 Pair = tuple[int, int]  # of positions
@@ -21,7 +30,10 @@ LIMIT = f"the limit is {MAX_GRAPH_NODES:,} nodes and {MAX_GRAPH_LINKS:,} links"
 ONE_WAY_TITLE = re.compile(rf"(?:(?:link)?delay|oneway(?:delay|latency)?)(?:in)?({UNITS})?")
 ROUND_TRIP_TITLE = re.compile(rf"(?:rtt|roundtrip(?:time)?)(?:in)?({UNITS})?")
 NO_MEASURE = {"id", "key", "label", "name"}  # attributes that may look like numbers
-MAX_LISTED = 8
+# By how much the two directions of a link may differ: measurements of one thing never agree
+ONE_WAY_TOLERANCE = 0.1
+ROUND_TRIP_TOLERANCE = 0.25
+TOLERANCE_MS = 0.1  # one way, however short the delay is
 
 
 class Link(NamedTuple):
@@ -35,7 +47,7 @@ class Direction(Enum):
 
     NONE = auto()
     EITHER = auto()  # one direction stands for both, as in an edge list
-    ONE_WAY = auto()
+    ONE_WAY = auto()  # likewise, although the file says otherwise
 
 
 class DelayAttribute(NamedTuple):
@@ -67,6 +79,8 @@ def build_graph(
     position = {node: at for at, node in enumerate(nodes)}
     proper = [link for link in links if link.source != link.target]
     attribute = choose_delay(proper)
+    if attribute:
+        check_decimal_marks(str(link.attributes.get(attribute.name)).strip() for link in proper)
 
     fastest: dict[Pair, float] = {}
     for link in proper:
@@ -78,11 +92,15 @@ def build_graph(
         if direction is Direction.NONE:
             source, target = sorted((source, target))
         fastest[source, target] = min(delay, fastest.get((source, target), delay))
-    delays = join_directions(fastest, labels, direction)
+    delays = join_directions(fastest, labels, bool(attribute and attribute.is_round_trip))
     check_graph_size(len(nodes), len(delays))
     check_connected(delays, labels)
 
-    notes = [*notes, *describe_link_attributes(proper, attribute)]
+    notes = [
+        *notes,
+        *describe_link_attributes(proper, attribute),
+        *describe_directions(fastest, direction),
+    ]
     if loops := len(links) - len(proper):
         notes.append(f"{pluralize(loops, 'self-loop')} left out")
     if parallel := len(proper) - len(fastest):
@@ -110,18 +128,12 @@ def name_link(labels: tuple[str, ...], source: int, target: int) -> str:
     return f"the link from {labels[source][:40]!r} to {labels[target][:40]!r}"
 
 
-def list_names(names: Iterable[str]) -> str:
-    shown = [name if name.isidentifier() else repr(name[:40]) for name in names]
-    more = f" and {len(shown) - MAX_LISTED} more" if len(shown) > MAX_LISTED else ""
-    return ", ".join(shown[:MAX_LISTED]) + more
-
-
 def choose_delay(links: list[Link]) -> DelayAttribute | None:
     """Return the attribute whose title or values say that it is a delay, and in which unit."""
     names = dict.fromkeys(name for link in links for name in link.attributes)
     found = []
     for name in names:
-        plain = re.sub(r"[\W_]", "", str(name).lower())
+        plain = fold_attribute(str(name))
         title = ONE_WAY_TITLE.fullmatch(plain) or ROUND_TRIP_TITLE.fullmatch(plain)
         values = (str(link.attributes.get(name, "")) for link in links)
         # `delays` is a plural, and no delay in s
@@ -154,22 +166,37 @@ def read_delay(attributes: Attributes, attribute: DelayAttribute) -> float:
 
 
 def join_directions(
-    delays: Mapping[Pair, float], labels: tuple[str, ...], direction: Direction
+    delays: Mapping[Pair, float], labels: tuple[str, ...], is_round_trip: bool
 ) -> dict[Pair, float]:
-    """Return each link once, in the order of positions, or raise ValueError if one is directed."""
+    """Return each link once, in the order of positions, with the mean delay of its directions.
+
+    A direction that is missing or 0 takes the delay of the other. ValueError if they differ much.
+    """
+    tolerance = ROUND_TRIP_TOLERANCE if is_round_trip else ONE_WAY_TOLERANCE
     joined = {}
-    for (source, target), delay in delays.items():
-        back = delays.get((target, source))
-        if back is None and direction is Direction.ONE_WAY:
-            problem = f"{name_link(labels, source, target)} has no link back"
-            raise ValueError(f"it is directed: {problem}; make the graph undirected")
-        if back not in (None, delay):
-            problem = (
-                f"{name_link(labels, source, target)} takes {delay:g} ms, and {back:g} ms back"
-            )
+    for (source, target), given in delays.items():
+        back = delays.get((target, source)) or given
+        delay = given or back
+        if not math.isclose(delay, back, rel_tol=tolerance, abs_tol=TOLERANCE_MS):
+            ways = 2 if is_round_trip else 1
+            times = f"takes {ways * delay:g} ms, and {ways * back:g} ms back"
+            problem = f"{name_link(labels, source, target)} {times}"
             raise ValueError(f"it is directed: {problem}; give both directions one delay")
-        joined[min(source, target), max(source, target)] = delay
+        joined[min(source, target), max(source, target)] = (delay + back) / 2
     return dict(sorted(joined.items()))
+
+
+def describe_directions(delays: Mapping[Pair, float], direction: Direction) -> Iterator[str]:
+    """Say what `join_directions` has assumed."""
+    single = sum(pair[::-1] not in delays for pair in delays)
+    if single and direction is Direction.ONE_WAY:
+        yield f"{pluralize(single, 'directed link')} used in both directions"
+    # Each link whose directions differ, by the faster one
+    faster = [delay for pair, delay in delays.items() if delay < delays.get(pair[::-1], 0)]
+    if zeros := faster.count(0):
+        yield f"{pluralize(zeros, 'zero')} replaced by the other direction"
+    if uneven := len(faster) - zeros:
+        yield f"the directions of {pluralize(uneven, 'link')} differ a little, so their mean counts"
 
 
 def check_connected(links: Iterable[Pair], labels: tuple[str, ...]) -> None:
@@ -206,7 +233,11 @@ def collect_numbers(owners: list[Attributes]) -> tuple[dict[str, tuple[float, ..
             number = parse_number(value)
             if number is not None and str(name).lower() not in NO_MEASURE:
                 numbers.setdefault(str(name), []).append(number)
-    complete = {name: tuple(it) for name, it in numbers.items() if len(it) == len(owners)}
+    complete = {}
+    for name, found in numbers.items():
+        texts = (str(attributes.get(name)).strip("- ") for attributes in owners)
+        if len(found) == len(owners) and not find_ambiguous_point(texts):
+            complete[name] = tuple(found)
     return complete, [name for name in numbers if name not in complete]
 
 

@@ -4,30 +4,33 @@ Node processes never import this module, which loads networkx.
 """
 
 import re
-import warnings
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 from xml.etree.ElementTree import ParseError
 
 import networkx as nx
+from msgspec.structs import replace
 
 from bench._support.plural import pluralize
 from bench._support.text_files import MAX_FILE_BYTES, explain_unreadable, read_text
 from bench.errors import LoadError
+from bench.trial.network.cell_reader import format_duration
 from bench.trial.network.edge_list_reader import parse_edge_list
 from bench.trial.network.file_formats import GML_START, Format, detect_format
 from bench.trial.network.graph_builder import (
     LIMIT,
+    Attributes,
     Direction,
     Link,
     build_graph,
     check_graph_size,
-    list_names,
 )
+from bench.trial.network.graphml_reader import parse_graphml
 from bench.trial.network.measurements import GivenGraph
+from bench.trial.network.names import list_names
 
 FORMATS = "GraphML, GML or an edge list source,target,delay_ms"
-NUMERIC_TYPE = re.compile(r"""attr\.type\s*=\s*["'](int|integer|long|float|double)["']""")
 # yEd calls every graph directed; one whose links have no arrows is not
 YED = re.compile(r'<y:Arrows\b|^Creator\s+"yFiles"')
 YED_ARROW = re.compile(r'<y:Arrows\b[^>]*="(?!none")|(source|target)Arrow\s+"(?!none")')
@@ -57,7 +60,9 @@ def read_graph(name: str | Path) -> GivenGraph:
 def convert_graph(graph: "nx.Graph[Any]") -> GivenGraph:
     """Convert a graph of networkx, or raise ValueError with the reason."""
     try:
-        return convert(graph, graph.is_directed())
+        # As networkx reads them, the nodes that yEd has drawn have a shape
+        is_drawn = any("shape_type" in own for _, own in graph.nodes(data=True))
+        return mark_drawn(convert(graph, graph.is_directed()), is_drawn)
     except ValueError as error:
         raise ValueError(f"cannot use the networkx graph: {error}") from None
 
@@ -68,6 +73,8 @@ def describe_graph(graph: GivenGraph) -> str:
     if graph.delays_ms:
         extremes = dict.fromkeys(f"{pick(graph.delays_ms):g}" for pick in (min, max))
         delays = f"one-way delays of {' to '.join(extremes)} ms"
+        if instant := graph.delays_ms.count(0):
+            delays += f" ({pluralize(instant, 'link')} with 0)"
     size = f"{pluralize(len(graph.labels), 'node')}, {pluralize(len(graph.links), 'link')}"
     attributes = [f"node attributes: {list_names(graph.attributes)}"] if graph.attributes else []
     return "; ".join([f"{size}, {delays}", *attributes, *graph.notes, *_note_positions(graph)])
@@ -95,22 +102,15 @@ def parse_graph(text: str, suffix: str) -> GivenGraph:
     nodes, links = (len(re.findall(rf"<{it}\s|\b{it}\s*\[", text)) for it in ("node", "edge"))
     check_graph_size(nodes, links // 2)
     try:
-        graph = parse_graphml(text) if found is Format.GRAPHML else parse_gml(text)
+        graph, notes = parse_graphml(text) if found is Format.GRAPHML else (parse_gml(text), [])
     except (nx.NetworkXError, ParseError, *MALFORMED) as error:
         reason = str(error).partition("\n")[0][:200]
         if isinstance(error, KeyError):
             reason = f"unknown value {reason}"
         raise ValueError(f"it is not valid {found.value}: {reason}") from None
     has_no_arrows = YED.search(text) and not YED_ARROW.search(text)
-    return convert(graph, graph.is_directed() and not has_no_arrows)
-
-
-def parse_graphml(text: str) -> "nx.Graph[Any]":
-    # As text, a bad number is found later, where its link is known
-    untyped = NUMERIC_TYPE.sub('attr.type="string"', text.lstrip())
-    with warnings.catch_warnings(action="ignore"):  # of ports, and of keys without a type
-        graph: nx.Graph[Any] = nx.parse_graphml(untyped, force_multigraph=True)
-    return graph
+    given = convert(graph, graph.is_directed() and not has_no_arrows, notes)
+    return mark_drawn(given, "<y:Geometry" in text)
 
 
 def parse_gml(text: str) -> "nx.Graph[Any]":
@@ -122,13 +122,25 @@ def parse_gml(text: str) -> "nx.Graph[Any]":
     return graph
 
 
-def convert(graph: "nx.Graph[Any]", is_directed: bool) -> GivenGraph:
+def convert(graph: "nx.Graph[Any]", is_directed: bool, notes: Iterable[str] = ()) -> GivenGraph:
     """Convert a graph, with the default attributes that GraphML has given it."""
     check_graph_size(len(graph), graph.number_of_edges() // 2)
     node_default, link_default = (get_default(graph, it) for it in ("node", "edge"))
     nodes = {node: node_default | own for node, own in graph.nodes(data=True)}
-    links = [Link(u, v, link_default | own) for u, v, own in graph.edges(data=True)]
-    return build_graph(nodes, links, Direction.ONE_WAY if is_directed else Direction.NONE)
+    links = [
+        Link(u, v, spell_durations(link_default | own)) for u, v, own in graph.edges(data=True)
+    ]
+    return build_graph(nodes, links, Direction.ONE_WAY if is_directed else Direction.NONE, notes)
+
+
+def spell_durations(attributes: Attributes) -> Attributes:
+    """Return the attributes with each `timedelta` as a number with its unit."""
+    return {name: format_duration(value) for name, value in attributes.items()}
+
+
+def mark_drawn(graph: GivenGraph, is_drawn: bool) -> GivenGraph:
+    """Return the graph, whose coordinates are those of a screen if it `is_drawn` with yEd."""
+    return replace(graph, y_points_down=True) if is_drawn else graph
 
 
 def get_default(graph: "nx.Graph[Any]", owner: str) -> dict[str, Any]:

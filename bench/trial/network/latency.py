@@ -21,6 +21,8 @@ from bench.trial.network.measurements import GivenGraph, Matrix, Measurement, Re
 
 Sampler = Callable[[], int]  # the delay of the next hop, in ns, at least 1
 LinkSampler = Callable[[Position, Position], int]  # the same, from one position to another
+# The row of a matrix at which each position stands, repeated for further ones. If empty, all rows
+Places = tuple[int, ...]
 DAY = 86_400.0  # seconds
 SECONDS_IN = {
     "h": 3600.0,
@@ -84,18 +86,28 @@ def matrix_names() -> list[str]:
     return sorted(path.stem for path in MATRICES.glob("*.toml"))
 
 
-def read_matrix(text: str) -> tuple[tuple[int, ...], ...] | None:
-    """Return the one-way delays (ns) of a matrix, or None if `text` names no matrix.
-
-    `text` is one of `matrix_names`, or a file. The delays are half of the round trips.
-    """
+def get_matrix(text: str) -> Matrix | None:
+    """Return the matrix that `text` names: one of `matrix_names`, or a file. Otherwise None."""
     measurement = get_measurement(text)
-    return halve_matrix(measurement) if isinstance(measurement, Matrix) else None
+    return measurement if isinstance(measurement, Matrix) else None
+
+
+def read_matrix(text: str, places: Places = ()) -> tuple[tuple[int, ...], ...] | None:
+    """Return the one-way delays (ns) between `places`, or None if `text` names no matrix.
+
+    The delays are half of the round trips.
+    """
+    matrix = get_matrix(text)
+    return halve_matrix(matrix, places) if matrix else None
 
 
 @cache
-def halve_matrix(matrix: Matrix) -> tuple[tuple[int, ...], ...]:
-    return tuple(map(one_way_delays, matrix.round_trip_ms))
+def halve_matrix(matrix: Matrix, places: Places) -> tuple[tuple[int, ...], ...]:
+    rows = matrix.round_trip_ms
+    if not places:
+        return tuple(map(one_way_delays, rows))
+    halved = {row: one_way_delays(rows[row][column] for column in places) for row in set(places)}
+    return tuple(halved[row] for row in places)
 
 
 def one_way_delays(row: Iterable[float]) -> tuple[int, ...]:
@@ -103,12 +115,11 @@ def one_way_delays(row: Iterable[float]) -> tuple[int, ...]:
     return tuple(max(1, round(float(cell) * 5e5)) for cell in row)
 
 
-def make_link_sampler(text: str, delta: float, rng: random.Random) -> LinkSampler:
-    """Return a per-link sampler for a latency model or a matrix.
-
-    With a matrix of k places, position p is at place p modulo k.
-    """
-    rows = read_matrix(text)
+def make_link_sampler(
+    text: str, delta: float, rng: random.Random, places: Places = ()
+) -> LinkSampler:
+    """Return a per-link sampler for a latency model, or for a matrix with nodes at `places`."""
+    rows = read_matrix(text, places)
     if rows is None:
         sampler = make_sampler(text, delta, rng)
         return lambda source, target: sampler()
@@ -166,9 +177,8 @@ def is_bundled(name: str) -> bool:
     return re.sub(r"@[1-9]\d{0,3}$", "", name) in matrix_names()
 
 
-def place_together(matrix: Matrix, n: int) -> Matrix:
+def place_together(rows: list[list[float]], n: int) -> Matrix:
     """Return the matrix `NAME@n`: that of n nodes whose neighbours share a place, if they can."""
-    rows = matrix.round_trip_ms
     places = [position * min(len(rows), n) // n for position in range(n)]
     widened = [tuple(row[target] for target in places) for row in rows]
     return Matrix(tuple(widened[source] for source in places))
@@ -178,6 +188,7 @@ def read_file(name: str) -> Reading:
     """Read a matrix, the output of ping or a column, or raise ValueError with the reason."""
     # Node processes never need them
     from bench.trial.network.file_formats import Format, detect_format
+    from bench.trial.network.matrix_reader import complete_matrix
     from bench.trial.network.ping_reader import parse_ping
     from bench.trial.network.table_reader import parse_table
 
@@ -189,10 +200,9 @@ def read_file(name: str) -> Reading:
         if is_toml:
             table = convert_table(read_toml(path), LatencyTable)
             table.check_square()
-            matrix = Matrix(tuple(map(tuple, table.round_trip_ms)))
-            return Reading(
-                place_together(matrix, int(nodes)) if nodes else matrix, "a matrix in ms"
-            )
+            if nodes:
+                return Reading(place_together(table.round_trip_ms, int(nodes)), "a matrix in ms")
+            return complete_matrix(table.round_trip_ms, table.places, "a matrix in ms")
         # Windows saves ping in the code page of its language
         text = read_text(path, fallback="latin-1")
         found = detect_format(text, path.suffix)
@@ -221,13 +231,13 @@ def suggest_latency() -> str:
 # -- models --------------------------------------------------------------------------------------
 
 
-def choose_delta(text: str) -> float:
-    """Return the bound on one hop (s) under a latency model.
+def choose_delta(text: str, places: Places = ()) -> float:
+    """Return the bound on one hop (s) under a latency model, or between `places` of a matrix.
 
     It is the longest hop, rounded up to milliseconds, or 1 ms without a model. `exp` and
     `lognormal` are unbounded, so they use their 99.9th percentile, as measured round trips do.
     """
-    matrix = read_matrix(text)
+    matrix = read_matrix(text, places)
     match text.split(":"):
         case _ if graph := get_given_graph(text):
             longest = max(graph.delays_ms) / 1e3 + 1e-9

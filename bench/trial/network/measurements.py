@@ -7,7 +7,8 @@ from math import sqrt
 from statistics import median
 from typing import Annotated, Any, NamedTuple
 
-from msgspec import Meta, Struct, convert
+from msgspec import UNSET, Meta, Struct, UnsetType, convert
+from msgspec.structs import replace
 
 from algorithms.model import Position
 from bench._support.plural import pluralize
@@ -19,6 +20,7 @@ MAX_TRIP_MS = 86_400e3
 # Of a graph that a user brings: every trial carries it to each of its nodes
 MAX_GRAPH_NODES = 2_000
 MAX_GRAPH_LINKS = 50_000
+COORDINATES = (("lon", "lat"), ("longitude", "latitude"), ("x", "y"))  # as node attributes
 
 
 def check_size(probes: float) -> None:
@@ -27,10 +29,19 @@ def check_size(probes: float) -> None:
         raise ValueError(f"it has more than {MAX_PROBES:,} probes, lost ones included; keep a part")
 
 
-class Matrix(Struct, frozen=True, tag=True):
+class Matrix(Struct, frozen=True, tag=True, omit_defaults=True):
     """The round trips (ms) between places."""
 
     round_trip_ms: tuple[tuple[Annotated[float, Meta(ge=0, le=MAX_TRIP_MS)], ...], ...]
+    places: tuple[str, ...] = ()  # the name of each row, if the file has names
+
+    def __post_init__(self) -> None:
+        if len(self.places) not in (0, len(self.round_trip_ms)):
+            raise ValueError("a matrix must have one row for each place")
+
+    def name_place(self, row: int) -> str:
+        """Return the name of a place, or else its number, from 1."""
+        return self.places[row] if self.places else str(row + 1)
 
 
 class RoundTrips(Struct, frozen=True, tag=True):
@@ -89,9 +100,34 @@ class GivenGraph(Struct, frozen=True, tag=True):
     # The numbers that every node has, by name, such as `battery` or `lon`
     attributes: dict[str, tuple[float, ...]] = {}
     notes: tuple[str, ...] = ()  # what the reader converted, assumed or left out
+    # Whether the attribute `y` grows downwards, as on a screen
+    y_points_down: bool | UnsetType = UNSET
+
+    @property
+    def coordinates(self) -> tuple[str, str] | None:
+        """Return the two attributes that place the nodes on a map, or None."""
+        names = {name.lower(): name for name in self.attributes}
+        found = ((names[x], names[y]) for x, y in COORDINATES if x in names and y in names)
+        return next(found, None)
 
 
 Measurement = Matrix | RoundTrips | GivenGraph
+
+
+def strip_additions(measurement: Measurement) -> Measurement:
+    """Return a measurement without the fields that earlier versions did not store."""
+    if isinstance(measurement, Matrix):
+        return replace(measurement, places=())
+    if isinstance(measurement, GivenGraph):
+        return replace(measurement, y_points_down=UNSET)
+    return measurement
+
+
+def is_same_network(one: Measurement, other: Measurement) -> bool:
+    """Return whether two readings agree, of which one may be that of an earlier version."""
+    if isinstance(one, GivenGraph) and isinstance(other, GivenGraph):
+        one, other = (replace(it, notes=()) for it in (one, other))
+    return one in (other, strip_additions(other)) or other == strip_additions(one)
 
 
 class Reading(NamedTuple):
@@ -100,9 +136,13 @@ class Reading(NamedTuple):
     measurement: Matrix | RoundTrips
     source: str  # where the round trips are, and their unit
     is_ordered: bool = False  # whether a probe without a line would show, by its number or time
+    notes: tuple[str, ...] = ()  # what the reader filled in or assumed
 
     def describe(self) -> str:
         """Say what was read, so that users can compare it with what they measured."""
+        return "; ".join([self.summarize(), *self.notes])
+
+    def summarize(self) -> str:
         it = self.measurement
         if isinstance(it, Matrix):
             longest = max(map(max, it.round_trip_ms))

@@ -14,16 +14,18 @@ from algorithms.model import Position
 from bench.trial.network.graph import Graph
 from bench.trial.network.latency import (
     LinkSampler,
+    Places,
     choose_delta,
     compute_mean_delay,
     make_sampler,
     read_matrix,
     round_up_to_ms,
 )
-from bench.trial.network.measurements import GivenGraph
+from bench.trial.network.measurements import MAX_GRAPH_NODES, GivenGraph
 
-# Up to this size the longest path is exact, which takes a search from every node
-MAX_EXACT_NODES = 300
+# Up to this size the longest path is exact, which may take a search from every node
+MAX_EXACT_NODES = MAX_GRAPH_NODES
+OLD_MAX_EXACT_NODES = 300  # see `Settings.old_network`
 Delays = tuple[tuple[int, ...], ...]  # in ns, for each position in the order of its neighbours
 
 
@@ -68,12 +70,46 @@ class Routes:
         return [dict(zip(*own, strict=True)) for own in zip(neighbours, self.delays, strict=True)]
 
     @cached_property
+    def backwards(self) -> "Routes":
+        """Return the routes against the direction of the messages, in which delays may differ."""
+        if self.delays is None:
+            return self
+        ends = enumerate(self.graph.neighbours)
+        delays = tuple(tuple(self.links[peer][own] for peer in peers) for own, peers in ends)
+        return self if delays == self.delays else Routes(self.graph, delays)
+
+    @cached_property
     def longest(self) -> int:
-        """Return the longest of the shortest paths, or in a large graph a bound on it."""
+        """Return the longest of the shortest paths, or in a huge graph a bound on it.
+
+        Each search bounds how far the other nodes reach, so that most need none. This follows Takes
+        and Kosters, "Determining the diameter of small world networks", 2011.
+        """
         n = len(self.graph.neighbours)
         if n > MAX_EXACT_NODES:
-            return 2 * max(self.lengths_from(0))
-        return max(max(self.lengths_from(source)) for source in range(n))
+            return self.bound_longest()
+        longest = 0
+        at_least = [0] * n
+        at_most = dict.fromkeys(range(n), math.inf)  # of those that may reach further
+        wants_centre = True
+        while at_most:
+            central = min(at_most, key=at_least.__getitem__)
+            source = central if wants_centre else max(at_most, key=at_most.__getitem__)
+            wants_centre = not wants_centre
+            away = self.lengths_from(source)
+            back = self.backwards.lengths_from(source)
+            reach = max(away)
+            longest = max(longest, reach)
+            for position, bound in list(at_most.items()):
+                at_least[position] = max(at_least[position], back[position], reach - away[position])
+                at_most[position] = min(bound, back[position] + reach)
+                if at_most[position] <= longest:
+                    del at_most[position]
+        return longest
+
+    def bound_longest(self) -> int:
+        """Return a bound on the longest path from a single search: up to twice its length."""
+        return 2 * max(self.lengths_from(0))
 
 
 _get_routes = lru_cache(maxsize=8)(Routes)  # the algorithms of a trial share them
@@ -85,12 +121,16 @@ class Network:
     Parameters:
         latency: a model for every link, or a matrix; or the graph itself, if it has delays.
         is_overlay: whether neighbours, too, use the shortest path instead of their own link.
+        places: where the nodes stand in the matrix.
     """
 
-    def __init__(self, graph: Graph, latency: str | GivenGraph, is_overlay: bool) -> None:
+    def __init__(
+        self, graph: Graph, latency: str | GivenGraph, is_overlay: bool, places: Places = ()
+    ) -> None:
         self.latency = latency
+        self.places = places
         self.is_overlay = is_overlay
-        self.routes = _get_routes(graph, _list_delays(graph, latency))
+        self.routes = _get_routes(graph, _list_delays(graph, latency, places))
         # The latency of every link, if they are all equally fast
         self.model = latency if self.routes.delays is None else None
 
@@ -124,20 +164,31 @@ class Network:
         """
         whole = self.routes.graph
         graph = whole.without(tuple(sorted(set(range(len(whole.neighbours))).difference(live))))
-        lengths = Routes(graph, _list_delays(graph, self.latency)).search(source)
+        lengths = Routes(graph, _list_delays(graph, self.latency, self.places)).search(source)
         if len(lengths) < len(live):
             lengths = self.routes.search(source)
         return self.to_seconds(sum(lengths[it] for it in live) / (len(live) - 1), delta)
 
     @property
+    def slowest_link(self) -> float:
+        """Return the bound (s) on a message over one link."""
+        if self.routes.delays is None:
+            return self.bound_time(1)
+        return self.bound_time(max(max(own, default=0) for own in self.routes.delays))
+
+    @property
     def slowest_path(self) -> float:
-        """Return the bound (s) on a message over the shortest path, as `choose_delta` does."""
+        """Return the bound (s) on a message over the shortest path."""
+        return self.bound_time(self.routes.longest)
+
+    def bound_time(self, length: int) -> float:
+        """Return the bound (s) on a path of this length, rounded as by `choose_delta`."""
         if isinstance(self.model, str):
-            return self.routes.longest * choose_delta(self.model)
-        return round_up_to_ms((self.routes.longest + 1) / 1e9)
+            return length * choose_delta(self.model)
+        return round_up_to_ms((length + 1) / 1e9)
 
 
-def _list_delays(graph: Graph, latency: str | GivenGraph) -> Delays | None:
+def _list_delays(graph: Graph, latency: str | GivenGraph, places: Places) -> Delays | None:
     """Return the delay of each link, or None if all have the same latency model."""
     ends = list(enumerate(graph.neighbours))
     if isinstance(latency, GivenGraph):
@@ -145,7 +196,7 @@ def _list_delays(graph: Graph, latency: str | GivenGraph) -> Delays | None:
         for (one, other), ms in zip(latency.links, latency.delays_ms, strict=True):
             delays[one, other] = delays[other, one] = max(1, round(ms * 1e6))
         return tuple(tuple(delays[source, peer] for peer in peers) for source, peers in ends)
-    rows = read_matrix(latency)
+    rows = read_matrix(latency, places)
     if rows is None:
         return None
     size = len(rows)

@@ -8,8 +8,8 @@ from bench.trial.network.cell_reader import (
     COMMENT,
     NO_VALUE,
     NUMBER,
-    UNITS,
     Row,
+    check_decimal_marks,
     find_ends,
     find_unit,
     is_header,
@@ -21,8 +21,11 @@ from bench.trial.network.cell_reader import (
 from bench.trial.network.matrix_reader import (
     EXPECTED,
     check_not_shifted,
+    check_round_trips,
     find_square,
+    find_used_unit,
     has_empty_diagonal,
+    mark_zeros_lost,
     read_cell,
     read_pairs,
     read_square,
@@ -33,8 +36,6 @@ from bench.trial.network.probe_order import is_counter, place_probes
 
 TRIP_TITLE = re.compile("rtt|round.?trip|latency|delay|ping", re.IGNORECASE)
 OTHER_TITLE = re.compile(r"(?i)loss|lost|jitter|stddev|mdev|ttl|bytes|status|success|\bcount\b")
-# In a sentence, a unit is marked as one: `RTTs between US sites` has none
-UNIT_IN_SENTENCE = re.compile(rf"(?:\bin |[(\[_]|, )({UNITS})\b(?![-'])")
 MIN_UNITLESS = 0.1  # a smaller median is as likely in s as in ms
 IS_GRAPH = "give it as --topology, or give round trips the title rtt_ms"
 
@@ -43,18 +44,19 @@ def parse_table(text: str) -> Reading:
     """Read a table, or raise ValueError with the line and the reason."""
     table = split_cells(text)
     check_round_trips(table.title)
-    # The title or a comment in the first line may name the unit, too
+    # A comment in the first line may be a header, whose unit is not marked as one
     comment = COMMENT.match(text)
-    in_title = UNIT_IN_SENTENCE.search(table.title)
-    unit = find_unit(in_title[1] if in_title else "") or find_unit(comment[0] if comment else "")
+    unit = table.unit or find_unit(comment[0] if comment else "")
     if all(len(cells) == 1 for _, cells in table.rows):
         _, values = split_header(table.rows)
         check_no_empty_line(text.splitlines(), values)
-    return read_table(table.rows, unit)
+    reading = read_table(table.rows, unit)
+    return reading._replace(notes=(*table.notes, *reading.notes))
 
 
 def read_table(rows: list[Row], unit: float | None = None) -> Reading:
     """Read the cells of a table; `unit` (ms) holds unless they name another."""
+    check_decimal_marks(cell for _, cells in rows for cell in cells)
     filled = trim(rows)
     titles, values = split_header(filled)
     if not values:
@@ -84,11 +86,6 @@ def split_header(rows: list[Row]) -> tuple[list[str], list[Row]]:
     return [], rows
 
 
-def check_round_trips(title: str) -> None:
-    if re.search("one.?way", title, re.IGNORECASE):
-        raise ValueError(f"{title!r} is no round trip; double the values, and title them rtt")
-
-
 def read_unit(title: str) -> float | None:
     """Return the unit (ms) that the title of a column of round trips names, or None."""
     check_round_trips(title)
@@ -115,8 +112,30 @@ def read_long_form(rows: list[Row], titles: list[str], unit: float | None) -> Re
         return None  # the probes of one link
     chosen = choose_pair_column(timed, titles)
     unit = read_unit(titles[chosen]) or unit
-    confirm_unit(columns[chosen], unit)
+    values = attach_units(columns[chosen], columns, titles)
+    for (_, cells), value in zip(rows, values, strict=True):
+        cells[chosen] = value
+    unit = confirm_unit(values, unit)
     return read_pairs(rows, titles, (*ends, chosen), unit)
+
+
+def attach_units(values: list[str], columns: list[list[str]], titles: list[str]) -> list[str]:
+    """Return the values with the unit of their row, if the table has a column for it."""
+    named = (column for column, title in zip(columns, titles, strict=False) if is_unit_title(title))
+    units = next(named, [""] * len(values))
+    return [
+        value + unit if is_bare(value) else value for value, unit in zip(values, units, strict=True)
+    ]
+
+
+def is_unit_title(title: str) -> bool:
+    return title.lower() in ("unit", "units")
+
+
+def is_bare(cell: str) -> bool:
+    """Return whether a cell is a number without a unit."""
+    number = NUMBER.fullmatch(cell)
+    return number is not None and not number[2]
 
 
 def find_untitled_ends(rows: list[Row]) -> tuple[int, int] | None:
@@ -156,9 +175,10 @@ def check_no_empty_line(lines: list[str], rows: list[Row]) -> None:
 def confirm_unit(cells: list[str], unit: float | None) -> float | None:
     """Return the unit (ms) of the values, or else `unit`. Refuse small ones that have neither."""
     values = list(filter(None, map(NUMBER.fullmatch, cells)))
-    unit = next((find_unit(value[2]) for value in values if value[2]), unit)
+    unit = find_used_unit(cells, unit)
     replies = list(filter(None, (float(value[1].replace(",", ".")) for value in values)))
-    if replies and unit is None and median(replies) < MIN_UNITLESS:
+    is_unitless = unit is None and not any(value[2] for value in values)
+    if replies and is_unitless and median(replies) < MIN_UNITLESS:
         raise ValueError(f"{median(replies):g} may be s or ms; title the column rtt_s or rtt_ms")
     return unit
 
@@ -170,14 +190,12 @@ def read_column(rows: list[Row], titles: list[str], unit: float | None) -> Readi
     chosen = choose_column(columns, titles)
     title, cells = titles.pop(chosen), columns.pop(chosen)
     unit = read_unit(title) or unit
+    cells = attach_units(cells, columns, titles)
     probes = [read_cell(at, cell, unit) for (at, _), cell in zip(rows, cells, strict=True)]
     if any(NO_VALUE.issuperset(map(str.lower, end)) for end in (cells[:2], cells[-2:])):
         hint = "delete them if nothing was measured, or write `lost`"
         raise ValueError(f"it begins or ends with rows that have no value; {hint}")
-    replies = [trip for trip in probes if trip]
-    # Scripts write 0 for a lost probe. It is a time only if the others are rounded to whole ms
-    if replies and (min(replies) > 1 or not all(map(float.is_integer, replies))):
-        probes = [trip or None for trip in probes]
+    probes = mark_zeros_lost(probes)
     unit = confirm_unit(cells, unit)
 
     others = list(zip(titles, columns, strict=False))

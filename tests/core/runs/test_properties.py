@@ -121,6 +121,27 @@ def test_an_attribute_of_the_graph_counts_if_it_is_declared_or_named():
 
 
 @pytest.mark.parametrize(
+    ("attribute", "values", "says"),
+    [
+        ("BATTERY", (1, 2), ["battery is the node attribute 'BATTERY' of pair.gml", "not used: cpu\n"]),
+        ("charge", (100, 100), ["every node has the default battery of 100", "not used: charge, cpu\n"]),
+    ],
+)
+def test_the_run_says_where_the_values_of_a_property_come_from(tmp_path, capsys, attribute, values, says):
+    nodes = "".join(f"node [ id {it} {attribute} {it} cpu 4 lon {it} lat 0 ]" for it in (1, 2))
+    (tmp_path / "pair.gml").write_text(f"graph [ {nodes} edge [ source 1 target 2 ] ]")
+    scenario, _ = list_scenarios(topology=str(tmp_path / "pair.gml"), nodes="2", properties="")
+    assert scenario.properties == {"battery": values}
+    said = capsys.readouterr().err
+    assert [line for line in says if line not in said] == []
+
+
+def test_a_property_matches_an_attribute_without_its_underscore():
+    use_measurements({"pair": GivenGraph(("a", "b"), ((0, 1),), attributes={"batterylevel": (1.0, 2.0)})})
+    assert choose_values("", {"battery_level": 100}, "pair", 2, 1) == {"battery_level": (1, 2)}
+
+
+@pytest.mark.parametrize(
     ("options", "says"),
     [
         ({"properties": "battery=1/2"}, "battery has 2 values for 3 nodes"),

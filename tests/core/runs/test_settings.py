@@ -112,6 +112,7 @@ def test_a_wrong_value_in_a_profile_is_named_with_file_key_and_remedy(tmp_path, 
 
 def test_each_option_has_a_type_and_an_example_that_it_accepts():
     derived = {"profile", "parameters", "also", "all_start", "old_rules", "old_horizon", "declared", "routed"}
+    derived.add("old_network")
     stored = set(Settings.__struct_fields__) - derived
     assert stored - PROFILE_KEYS.keys() <= OPTIONS.keys() == Options.__annotations__.keys() - {"adapt_detector"}
     for name, option in (OPTIONS | PROFILE_KEYS).items():

@@ -30,6 +30,10 @@ FRAMES = {
     "long with numbers": pd.DataFrame({"source": [0, 0, 1], "destination": [1, 2, 2], "rtt_ms": [40, 240, 220]}),
     "grouped": LONG.groupby(["source", "destination"], sort=False).median(),
     "pivoted": LONG.pivot(index="source", columns="destination").loc[SITES],
+    "unit as the name of an axis": (1000 * SQUARE).rename_axis(columns="rtt_us"),
+    "unit as the name of the index": (SQUARE / 1000).rename_axis(index="RTT (s)"),
+    "pivoted with a unit": pd.concat({"rtt_us": 1000 * SQUARE}, axis="columns"),
+    "zeros in one half": pd.DataFrame([[0, 40, 240], [0, 0, 220], [0, 0, 0]]),
     "durations": LONG.assign(rtt_ms=pd.to_timedelta(LONG.rtt_ms, unit="ms")),
 }
 
@@ -43,6 +47,19 @@ def test_each_frame_gives_the_same_matrix_and_name(form):
     name = name_options(latency=FRAMES[form])["latency"]
     assert get_measurement(name).round_trip_ms == TRIPS
     assert name == name_options(latency=SQUARE)["latency"] != name_options(latency=2 * SQUARE)["latency"]
+
+
+def test_frames_that_differ_only_in_their_labels_get_two_names():
+    renamed = pd.DataFrame(TRIPS, SITES[::-1], SITES[::-1])
+    names = name_options(latency=[SQUARE, renamed])["latency"].split(",")
+    assert [list(get_measurement(name).places) for name in names] == [SITES, SITES[::-1]]
+
+
+def test_an_object_has_the_name_that_older_runs_stored():
+    assert name_options(latency=SQUARE, topology=nx.path_graph(3)) == {
+        "latency": "frame-2bd56ad6",
+        "topology": "graph-a73a7e04",
+    }
 
 
 def test_graphs_in_a_list_get_names_by_their_content(tmp_path, capsys):

@@ -12,7 +12,7 @@ from algorithms.model import Position
 from bench.engines.processes.ipc import pipe_frames
 from bench.trial.faults.network_state import NetworkState, SenderFaults
 from bench.trial.faults.plan import Degrade, LinkFaults
-from bench.trial.network.latency import LinkSampler, make_link_sampler
+from bench.trial.network.latency import LinkSampler
 from bench.trial.scenario import Scenario
 
 MAX_REORDER_DELAY = 2  # in delta: the longest that a message is held up
@@ -74,10 +74,12 @@ class Transport:
         self.delays = list[LinkSampler]()
         if has_latency:
             by_ends = self.scenario.make_link_sampler(self.rng)
-            self.delays.append(by_ends or make_link_sampler(self.scenario.latency, 1.0, self.rng))
+            self.delays.append(
+                by_ends or self.scenario.sample_delay(self.scenario.latency, 1.0, self.rng)
+            )
         if has_extra_delay:
-            self.delays.append(make_link_sampler(link_faults.delay, 1.0, self.rng))
-        self.spikes = {it: make_link_sampler(it, 1.0, self.rng) for it in plan.spikes}
+            self.delays.append(self.scenario.sample_delay(link_faults.delay, 1.0, self.rng))
+        self.spikes = {it: self.scenario.sample_delay(it, 1.0, self.rng) for it in plan.spikes}
 
     def set_network(self, state: NetworkState) -> None:
         """Replace the timed and targeted faults on this node's links."""

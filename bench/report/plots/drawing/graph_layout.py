@@ -9,17 +9,16 @@ from bench.trial.network.measurements import GivenGraph
 from bench.trial.network.routes import Routes
 
 Points = np.ndarray[Any, Any]  # a row of x and y for each position
-COORDINATES = (("lon", "lat"), ("longitude", "latitude"), ("x", "y"))  # as node attributes
 ITERATIONS = 200
 
 
 def lay_out(graph: Graph, given: GivenGraph | None) -> Points:
     """Place the nodes of a user's graph at their own coordinates, and any others by their links."""
-    attributes = {name.lower(): it for name, it in given.attributes.items()} if given else {}
-    for x, y in COORDINATES:
-        if x in attributes and y in attributes:
-            return np.column_stack([attributes[x], attributes[y]])
-    return _minimise_stress(graph)
+    if given is None or given.coordinates is None:
+        return _minimise_stress(graph)
+    x, y = given.coordinates
+    points = np.column_stack([given.attributes[x], given.attributes[y]])
+    return points * (1, -1) if given.y_points_down and y == "y" else points
 
 
 def _minimise_stress(graph: Graph) -> Points:

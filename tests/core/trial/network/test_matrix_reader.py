@@ -2,6 +2,7 @@
 
 import pytest
 
+from bench.trial.network.latency import read_file
 from bench.trial.network.table_reader import parse_table
 
 TRIPS = ((0, 30, 200), (30, 0, 190), (200, 190, 0))
@@ -9,6 +10,9 @@ ROWS = "Oslo,0,30,200\nRome,30,0,190\nLima,200,190,0\n"
 CLEAN = "from,Oslo,Rome,Lima\n" + ROWS
 BARE = "0,30,200\n30,0,190\n200,190,0\n"
 LONG = "source,destination,rtt_ms\nOslo,Rome,30\nLima,Oslo,200\nRome,Lima,190\n"
+
+
+MICROS = "0,30000,200000\n30000,0,190000\n200000,190000,0\n"
 
 
 def label(*names, corner="", headings=None, rows=BARE):
@@ -39,6 +43,13 @@ FORMS = {
     "upper half": ",30,200\n,,190\n,,\n",
     "upper half with headings": "a,b,c\n,30,200\n,,190\n,,\n",
     "lower half without a corner": "a,b,c\na,,,\nb,30,,\nc,200,190,\n",
+    "zeros in the lower half": "0,30,200\n0,0,190\n0,0,0\n",
+    "unit in the headings": label("a", "b", "c", headings=["a (us)", "b (us)", "c (us)"], rows=MICROS),
+    "unit in the second comment": "# by Kim\n# Round trips in Microseconds\n" + MICROS,
+    "unit after a slash": "RTT/us\n" + MICROS,
+    "regions that end like a unit": "east_us,west_us,central_us\n" + BARE,
+    "long with a column of units": "from,to,rtt,unit\na,b,30000,us\na,c,0.2,s\nb,c,190,ms\n",
+    "long with zeros": LONG + "Rome,Oslo,0\nRome,Lima,0\nRome,Lima,0\n",
     "Turin": label("TO", "MI", "RM", corner="from"),
     "labels as floats": label("0.0", "1.0", "2.0"),
     "labels of pandas": label("0", "1", "2"),
@@ -76,6 +87,9 @@ def test_each_direction_of_a_pair_keeps_its_own_round_trip():
         (label("0", "1", "2", headings=["5", "6", "7"]), "may be labels or round trips"),
         (CLEAN.replace("Lima,200", "Kiel,200"), "the row 'Kiel' does not have exactly one column"),
         ("One-way delays\n" + CLEAN, "no round trip"),
+        (CLEAN.replace("from", "one-way ms"), "no round trip"),
+        ("site;a;b\na;0;20,5\nb;1.200;0", "1.200 among decimal commas, which is ambiguous; write 1200"),
+        ("rtt_ms\n" + "18,5\n" * 12 + "1.200\n", "1.200 among decimal commas"),
         (",,,\n30,,,\n200,190,,\n", "may be a part of the matrix"),
         (LONG + "Oslo,Kiel,9\n", "no round trip between 'Rome' and 'Kiel'"),
         (LONG.replace("190", "-1"), "line 4 has '-1'"),
@@ -96,6 +110,7 @@ PROBES = "".join(f"{k},{18 + k % 3}\n" for k in range(12))
     "text",
     [
         "Pings of db2\nseq,rtt_ms\n" + PROBES,
+        "rtt,unit\n" + "18000,us\n19000,us\n20000,us\n" * 4,
         "sep=,\nseq,rtt_ms\n" + PROBES,
         "seq,rtt_ms\n" + PROBES.replace("\n", "\n,\n") + ",\n",
         "Pings of db2\n\nrtt_ms\n" + "18\n19\n20\n" * 4,
@@ -108,3 +123,11 @@ def test_a_table_of_probes_is_read_as_the_clean_one(text):
 
 def test_an_empty_row_is_a_lost_probe_if_nothing_numbers_the_probes():
     assert parse_table("ttl,rtt\n" + "64,18\n,\n64,19\n" * 5).measurement.in_order == [18, None, 19] * 5
+
+
+def test_zeros_are_filled_in_or_reported(tmp_path):
+    path = tmp_path / "sites.toml"
+    path.write_text('places = ["a", "b", "c"]\nround_trip_ms = [[0, 20, 0], [0, 0, 0], [0, 8, 0]]')
+    reading = read_file(str(path))
+    assert reading.measurement.round_trip_ms == ((0, 20, 0), (20, 0, 8), (0, 8, 0))
+    assert reading.describe().endswith("; 2 zeros replaced by the other direction; 0 ms between the places 'a' and 'c'")

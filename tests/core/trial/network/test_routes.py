@@ -58,6 +58,21 @@ def test_each_link_of_a_path_draws_its_own_delay():
     assert network.slowest_path == 0.008
 
 
+@pytest.mark.parametrize("seed", range(20))
+def test_the_longest_path_is_exact_if_the_directions_differ(seed):
+    rng = Random(seed)
+    graph = build_graph(rng.choice(["ring", "tree", "geometric:0.4"]), 25, seed)
+    delays = tuple(tuple(rng.choice([1, 5, 90]) for _ in peers) for peers in graph.neighbours)
+    found = routes.Routes(graph, delays)
+    assert found.longest == max(max(found.lengths_from(source)) for source in range(25))
+
+
+def test_the_longest_path_of_a_large_tree_takes_few_searches():
+    found = routes.Routes(build_graph("tree", 2000, 0), None)
+    assert found.longest == 20
+    assert len(found.found) < 10
+
+
 def test_the_bound_of_a_large_graph_covers_its_longest_path(monkeypatch):
     monkeypatch.setattr(routes, "MAX_EXACT_NODES", 4)
     assert routes.Routes(build_graph("star", 9, 0), None).longest == 2

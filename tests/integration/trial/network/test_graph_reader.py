@@ -1,10 +1,14 @@
 """Graphs that users bring: GraphML, GML, edge lists and graphs of networkx."""
 
+from datetime import timedelta
+
 import networkx as nx
 import pytest
 
 from bench.errors import LoadError
+from bench.report.plots.drawing.graph_layout import lay_out
 from bench.trial.network import graph_reader
+from bench.trial.network.graph import Graph
 from bench.trial.network.graph_reader import convert_graph, describe_graph, read_graph
 from bench.trial.network.latency import read_file
 
@@ -39,6 +43,7 @@ def graphml(body, keys="", direction="undirected"):
     return f'<?xml version="1.0"?><graphml {spaces}>{keys}<graph edgedefault="{direction}">{body}</graph></graphml>'
 
 
+PAIR = '<node id="a"/><node id="b"/><edge source="a" target="b"/>'
 CLEAN = HEADER + rows("{},{},{}")
 FORMS = {
     "clean": CLEAN,
@@ -66,6 +71,15 @@ FORMS = {
     "GML": "\n".join(nx.generate_gml(make_graph())),
     "GML of igraph": "\n".join(nx.generate_gml(make_graph())).replace("delay_ms", "delayms").replace("2.5", "25e-1"),
     "GraphML": "\n".join(nx.generate_graphml(make_graph())),
+    "arrows": "\n".join(nx.generate_gml(make_graph(nx.DiGraph))),
+    "arrows of Gephi": "Source,Target,Type,delay_ms\n" + rows("{},{},Directed,{}"),
+    "zeros on the way back": HEADER + rows("{0},{1},{2}\n{1},{0},0"),
+    "counts": "4,3\n" + rows("{},{},{}"),
+    "unit in the title": "Delays in us\n" + rows("{},{},{us}"),
+    "unit in a comment": "# measured by Kim\n# unit: us\n" + rows("{},{},{us}"),
+    "unit above the header": "Backbone (us)\nsource,target,delay\n" + rows("{},{},{us}"),
+    "unit of something else": "# capacity: 10 Gbit/s, uptime in s\n" + rows("{},{},{}"),
+    "round trips in the title": "Round trips in ms\n" + rows("{},{},{rtt}"),
     "directed both ways": "\n".join(nx.generate_graphml(make_graph().to_directed())),
 }
 
@@ -86,6 +100,8 @@ def test_windows_may_have_saved_it(read, encoding):
     [
         ("7,3\n3,5\n5,10\n", ("7", "3", "5", "10"), ()),
         ("Backbone\n7 3\n3 5\n", ("7", "3", "5"), ()),
+        ("1,0\n2,1", ("1", "0", "2"), ()),
+        ("2,1\n0,1", ("2", "1", "0"), ()),
         ("0,1\n2,1", ("0", "1", "2"), ()),
         ("(0, 0) (0, 1) {}\n(0, 1) (1, 1) {}", ("(0 0)", "(0 1)", "(1 1)"), ()),
         (",0,1\n0,5,6\n1,6,7\n2,7,8", ("5", "6", "7", "8"), ()),
@@ -93,6 +109,15 @@ def test_windows_may_have_saved_it(read, encoding):
         ("left,right\n1,2\n2,3", ("1", "2", "3"), ()),
         ("hub,1\n1,2\n2,3", ("hub", "1", "2", "3"), ()),
         ("a,b\nb,c", ("a", "b", "c"), ()),
+        ("3 2\na b\nb c", ("a", "b", "c"), ()),
+        ("3 3\n0 1\n1 2\n2 0", ("0", "1", "2"), ()),
+        ("%%MatrixMarket\n3 3 2\n1 2 5\n2 3 6", ("1", "2", "3"), (5, 6)),
+        ("5 6\n6 7\n7 8", ("5", "6", "7", "8"), ()),
+        ("A,+X1 B,+Y2 4\nB,+Y2 C3 5\nC3 D4 6", ("A,+X1", "B,+Y2", "C3", "D4"), (4, 5, 6)),
+        ("A,+X1 hub 4\nB,+Y2 hub 5", ("A,+X1", "hub", "B,+Y2"), (4, 5)),
+        ("from to delay_ms\nA,X B,Y 4\nB,Y C,Z 5", ("A,X", "B,Y", "C,Z"), (4, 5)),
+        ("Router 1,Router 2\nRouter 2,Router 3", ("Router 1", "Router 2", "Router 3"), ()),
+        ("source,target,rtt_ms\na,b,20.1\nb,a,20.3", ("a", "b"), (pytest.approx(10.1),)),
         ("a,b,1\nb,c,2", ("a", "b", "c"), (1, 2)),
         ("1,2,5\n2,3,6\n3,1,7", ("1", "2", "3"), (5, 7, 6)),
         ("0,1,5\n1,2,6", ("0", "1", "2"), (5, 6)),
@@ -134,9 +159,39 @@ def test_a_drawing_of_yed_is_directed_only_by_its_arrows(read):
     arrows = '<data key="g"><y:PolyLineEdge><y:Arrows source="none" target="none"/></y:PolyLineEdge></data>'
     body = f'<node id="a"/><node id="b"/><edge source="a" target="b">{arrows}</edge>'
     text = graphml(body, '<key id="g" for="edge" yfiles.type="edgegraphics"/>', "directed")
-    assert read(text).links == ((0, 1),)
-    with pytest.raises(ValueError, match="it is directed"):
-        read(text.replace('target="none"', 'target="standard"'))
+    assert (read(text).links, read(text).notes) == (((0, 1),), ())
+    with_arrow = read(text.replace('target="none"', 'target="standard"'))
+    assert (with_arrow.links, with_arrow.notes) == (((0, 1),), ("1 directed link used in both directions",))
+
+
+def test_a_map_of_yed_keeps_its_top(read):
+    shape = '<data key="g"><y:ShapeNode><y:Geometry x="0" y="{}"/><y:Shape type="ellipse"/></y:ShapeNode></data>'
+    body = f'<node id="top">{shape.format(10)}</node><node id="b">{shape.format(90)}</node>'
+    text = graphml(body + '<edge source="top" target="b"/>', '<key id="g" for="node" yfiles.type="nodegraphics"/>')
+    for given in (read(text), convert_graph(nx.parse_graphml(text))):
+        top, bottom = lay_out(Graph(2, given.links), given)
+        assert top[1] > bottom[1]
+
+
+@pytest.mark.parametrize("kind", ["", 'yfiles.foldertype="group"', 'yfiles.foldertype="folder"'])
+def test_nested_graphs_are_read_whole(read, kind):
+    inner = '<node id="c"/><node id="d"/><edge source="c" target="d" directed="true"/>'
+    body = f'{PAIR}<node id="site" {kind}><graph>{inner}</graph></node><edge source="b" target="c"/>'
+    graph = read(graphml(body))
+    assert (graph.labels, graph.links) == (("a", "b", "c", "d"), LINE)
+    assert "groups without links left out: site" in graph.notes
+    assert read(graphml(body + '<edge source="a" target="site"/>')).labels == ("a", "b", "site", "c", "d")
+
+
+def test_a_graph_of_networkx_may_have_arrows_and_durations():
+    graph = nx.DiGraph((one, other, {"delay": timedelta(milliseconds=ms)}) for one, other, ms in LINKS)
+    assert convert_graph(graph).delays_ms == DELAYS
+
+
+def test_a_node_attribute_with_an_ambiguous_point_is_not_used():
+    graph = make_graph()
+    nx.set_node_attributes(graph, dict(zip(LABELS, ["1.200", "2,5", "3", "4"], strict=True)), "load")
+    assert convert_graph(graph).attributes == {}
 
 
 @pytest.mark.parametrize("title", ["weight", "dist", "latency_ms", "delay", "delays", "rtt"])
@@ -150,6 +205,13 @@ def test_a_number_that_may_be_no_delay_is_named_and_not_used(read, title):
     [
         (FORMS["no header"], "the third column is taken as delay_ms"),
         (FORMS["round trips"], "the delays are half of 'rtt_ms'"),
+        (FORMS["arrows"], "3 directed links used in both directions"),
+        (FORMS["zeros on the way back"], "3 zeros replaced by the other direction"),
+        (FORMS["counts"], "line 1 counts the nodes and links"),
+        (CLEAN + "Köln,Rome,5.2", "the directions of 1 link differ a little"),
+        (CLEAN.replace("2.5", "0"), "0 to 10 ms (1 link with 0)"),
+        ("A,+X B,+Y 4", "commas are a part of the names"),
+        ("a;b;25\nb;c;1.200", "the point in 1.200 is taken as a decimal point"),
         (CLEAN + "oslo,Rome,1", "'Oslo' and 'oslo' are two nodes"),
     ],
 )
@@ -161,8 +223,12 @@ def test_the_description_says_what_was_assumed(read, text, says):
     ("text", "says"),
     [
         ("Lima,Quito,1\n" + rows("{},{},{}"), "disconnected: 'Lima' cannot be reached from 'Oslo'"),
-        ("\n".join(nx.generate_gml(make_graph(nx.DiGraph))), "directed: the link from 'Oslo' to 'New York' has no"),
-        ("Source,Target,Type\na,b,Directed", "it is directed"),
+        ("source,target,rtt_ms\na,b,20\nb,a,40", "takes 20 ms, and 40 ms back"),
+        ("a;b;2,5\nb;c;1.200", "1.200 among decimal commas"),
+        ("5 6\n1 2\n2 3\n3 4\n4 5\n5 1\n1 3", "line 1 may count the nodes and links, or be a link"),
+        (graphml(PAIR + '<edge source="a" target="B"/>'), "a link ends at 'B', which is no declared node"),
+        (graphml(PAIR + '<node id="a"/>'), "2 nodes have the id 'a'"),
+        (graphml(PAIR + '</graph><graph><node id="c"/>'), "it holds 2 graphs"),
         (CLEAN + "Köln,Rome,6", "directed: the link from 'Rome' to 'Köln' takes 5 ms, and 6 ms back"),
         (CLEAN.replace("2.5", "-1"), "'New York' to 'Rome' has the delay_ms '-1', which is negative"),
         (CLEAN.replace("2.5", "NaN"), "'New York' to 'Rome' has the delay_ms 'NaN', which is not a number"),
