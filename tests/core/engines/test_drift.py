@@ -9,6 +9,7 @@ from bench.engines.simulate.run_trial import Simulate
 from bench.trial.faults.drift import DriftingClock
 from bench.trial.faults.parser import parse_joined
 from bench.trial.row import Trial, make_row
+from bench.trial.stabilization import has_stabilized
 from tests.helpers.process_trials import LEASE, scene
 
 DELTA_NS = 1_000_000
@@ -123,6 +124,12 @@ def test_drift_excuses_a_failed_election_only_if_the_model_needs_timing() -> Non
     assert (late_heartbeats.stop, late_heartbeats.is_broken) == ("horizon", False)
     covered = {name: simulate(name, "drift:0.1").within_model for name in ("raft", "chang_roberts", "bully")}
     assert covered == {"raft": True, "chang_roberts": True, "bully": False}
+
+
+@pytest.mark.parametrize(("drift", "is_due"), [("0", True), ("0.1", False)])
+def test_no_recovery_is_due_after_a_partition_while_clocks_drift(drift: str, is_due: bool) -> None:
+    scenario = scene("raft", f"{ISOLATED}+drift:{drift}", delta=0.01)
+    assert has_stabilized(Simulate().run(scenario), scenario) is is_due
 
 
 @pytest.mark.parametrize("text", ["drift", "drift:1", "drift:-0.1", "drift:nan", "drift:0.1,for=1s"])

@@ -29,7 +29,16 @@ def test_every_algorithm_meets_every_fault_at_every_size(algorithm):
                 "faults": text.replace("Election", kind),
                 "engine": "simulate",
             }
-            refused = n == 1 and fault not in ("none", "observe", "loss", "delay", "write", "duplicate", "reorder")
+            refused = n == 1 and fault not in (
+                "none",
+                "observe",
+                "loss",
+                "delay",
+                "write",
+                "drift",
+                "duplicate",
+                "reorder",
+            )
             refused |= fault == "write" and not uses_stable_storage(ALGORITHMS[algorithm])
             refused |= FAULTS[fault].needs_heartbeats and ALGORITHMS[algorithm].model.start == "all"
             with pytest.raises(BadInputError, match=r"^--\w+: [^\n]+$") if refused else nullcontext():
