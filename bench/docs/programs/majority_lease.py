@@ -29,7 +29,7 @@ class MajorityLease(Node):
     hold = number(9, 6, "how long the holder leads, from before its request; safe up to `lease`")
     model = Model(
         topology="complete",
-        timing="partially synchronous",
+        timing="synchronous",
         channels="lossy",
         failures="minority",
         knows=("n", "neighbours"),
@@ -64,11 +64,14 @@ class MajorityLease(Node):
 
     def request(self, kind: type[Ask | Renew]) -> None:
         if self.promise(self.id):
-            self.round += 1
-            self.grants = {self.id}
+            # Two round numbers are enough, since a reply arrives within 2 δ or never. If it could
+            # be later, this would have to be a counter
+            self.round = 1 if self.held == 0 else 0
+            self.grants = set()
             # A node has no clock, so each request has a timer
             self.set_timer(f"end{self.round}", self.hold)
             self.broadcast(kind(self.round))
+            self.on_grant(self.id, Grant(self.round))  # its own
 
     def on_timeout(self, name: str) -> None:
         if name == "try":
