@@ -352,6 +352,7 @@ def live(
 @one_option("--recoveries", default="0", help="Crashed nodes that may recover.")
 @one_option("--losses", default="0", help="Messages that may be lost.")
 @one_option("--duplicates", default="0", help="Messages that may arrive twice.")
+@one_option("--isolations", default="0", help="Nodes that may be isolated from all others.")
 @one_option("--early-timers", default="0", help="Timers that may fire too early.")
 @click.option(
     "--on-time", is_flag=True, help="Let timers fire only after all messages have arrived."

@@ -34,6 +34,7 @@ METAVARS = {
     "--for": "DURATION",
     "--ids": "IDS",
     "--initiators": "NODES",
+    "--isolations": "N",
     "--junit": "FILE",
     "--latency": "LATENCY",
     "--loss": "FRACTION",

@@ -35,6 +35,7 @@ budget_option = partial(one_option, default="0")
 @budget_option("--recoveries", help="Allow up to N restarts of crashed nodes.")
 @budget_option("--losses", help="Allow up to N lost messages.")
 @budget_option("--duplicates", help="Allow up to N duplicated messages.")
+@budget_option("--isolations", help="Isolate up to N nodes from any step on; checks only safety.")
 @budget_option("--early-timers", help="Let up to N timers fire while messages are in flight.")
 @click.option("--late-timers", is_flag=True, help="Like --early-timers, but with no limit.")
 @one_option(

@@ -15,9 +15,10 @@ import msgspec
 
 from algorithms.model import Id, Node, Position
 from bench.engines.base.node_state_history import variables_of
-from bench.trace.narration import describe_events, format_step, name_by_ids
+from bench.trace.narration import describe_events, name_by_ids
 from bench.trace.playback_schema import message_label
 from bench.trial.execution_record import EventKind, name_kinds
+from bench.verify.counterexample import format_walk_step
 from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.explorer.model.states import (
     DEAD,
@@ -50,7 +51,7 @@ class ShownStep(msgspec.Struct, frozen=True):
 
     label: str  # of the step, as `verify --replay` takes it
     # `message`, `suspect` or `trust` another node, `timer`, `start`, `idle`, `crash`, `recover`,
-    # the `loss` of a message, or one that will arrive `twice`
+    # `isolate`, the `loss` of a message, or one that will arrive `twice`
     what: str
     node: Position  # the node that takes the step
     source: Position  # the sender, or -1
@@ -167,7 +168,9 @@ class Game:
         """Describe one node in a state of the system."""
         number = self.system.network.local_of(state, position)
         if number <= DEAD:
-            return ShownNode(None, "down", 0, {})
+            # The model checker forgets an isolated node that can no longer lead
+            is_forgotten = self.system.rules.is_isolated(state, position)
+            return ShownNode(None, "" if is_forgotten else "down", 0, {})
         local = self.system.nodes.locals[number]
         return ShownNode(local.node.leader, "", local.epoch, variables_of(local.node) or {})
 
@@ -179,7 +182,7 @@ class Game:
         event = step.events[0]
         what, source = classify_move(system, move)
         name, value, kind = self.describe_message(event.text)
-        told = format_step(describe_events(step.events, ids))
+        told = format_walk_step(list(describe_events(step.events, ids)), ids)
         wrong = self.name_ids(system.properties.safety_violation(state, move, after))
         to = self.numbers[after]
         far = self.search.distances_from(to)
@@ -240,6 +243,8 @@ def explain_messages(node_class: type[Node]) -> dict[str, str]:
 
 def classify_move(system: StateSpace, move: Move) -> tuple[str, Position]:
     """Return the kind of a step as the page names it, and its sender or -1."""
+    if move.isolates:
+        return "isolate", -1
     if move.event < 0:
         return "crash", -1
     if move.idle:

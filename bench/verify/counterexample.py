@@ -8,7 +8,7 @@ import msgspec
 
 from algorithms.model import Id, Position
 from bench.engines.base.node_state_history import replay_states
-from bench.trace.narration import describe_events, format_step, name_by_ids
+from bench.trace.narration import DescribedEvent, describe_events, format_step, name_by_ids
 from bench.trial.events import Event, Log
 from bench.trial.execution_record import EventKind, classify, name_kinds
 from bench.verify.explorer.enumerate_moves import StateSpace
@@ -24,7 +24,7 @@ def format_counterexample(walk: Walk, ids: Sequence[Id]) -> str:
     lines = list[str]()
     for number, step in enumerate(walk.steps, 1):
         node = step.events[0].node
-        words = format_step(islice(described, len(step.events)))
+        words = format_walk_step(list(islice(described, len(step.events))), ids)
         if step.again:
             words += "; the message will arrive once more"
         label = f"{step.label:{width}}"
@@ -32,6 +32,21 @@ def format_counterexample(walk: Walk, ids: Sequence[Id]) -> str:
     if walk.violation:
         lines.append(f"      {'':{width}}  WRONG: {name_by_ids(walk.violation, ids)}")
     return "\n".join(lines)
+
+
+def format_walk_step(described: Sequence[DescribedEvent], ids: Sequence[Id]) -> str:
+    """Format a step as one line, with what an isolation drops in it at the end."""
+    (first, _), *reactions = described
+    drops = [event for event, _ in reactions if event.what == EventKind.DROP]
+    if first.what == EventKind.CUT:
+        lost = [f"{it.text} from {ids[it.node]} to {ids[it.peer]}" for it in drops]
+        return "is isolated from now on" + (f"; lost: {', '.join(lost)}" if lost else "")
+    kept = [it for it in reactions if it[0].what != EventKind.DROP]
+    words = format_step([described[0], *kept])
+    if not drops:
+        return words
+    targets = dict.fromkeys(str(ids[event.peer]) for event in drops)
+    return f"{words}; lost on the way to {', '.join(targets)}"
 
 
 def make_counterexample_log(walk: Walk, system: StateSpace) -> Log:

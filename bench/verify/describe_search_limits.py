@@ -3,7 +3,7 @@
 import random
 from collections.abc import Iterable, Iterator, Sequence
 
-from algorithms.model import Node, Periodic
+from algorithms.model import Model, Node, Periodic
 from bench._support.plural import pluralize
 from bench.trial.external.node import ProgramNode
 from bench.trial.scenario import allows_recovery
@@ -68,6 +68,8 @@ def describe_links(system: StateSpace) -> Iterator[str]:
         yield f"up to {pluralize(system.rules.losses, 'message')} lost"
     if system.rules.duplicates:
         yield f"up to {pluralize(system.rules.duplicates, 'message')} duplicated"
+    if system.rules.isolations:
+        yield f"up to {pluralize(system.rules.isolations, 'node')} isolated from any step on"
 
 
 def describe_timers(system: StateSpace) -> Iterator[str]:
@@ -78,7 +80,9 @@ def describe_timers(system: StateSpace) -> Iterator[str]:
         yield "timers at any time"
     if system.rules.timed:
         yield "timers on time, and hops of up to delta"
-    if not system.early and not system.rules.timed:
+    if system.rules.late_messages:
+        yield "timers on time, and hops of any length"
+    if not system.early and not system.rules.messages_take_time:
         yield "timers only when nothing is in flight"
         if system.rules.early_timers:
             yield f"but for {pluralize(system.rules.early_timers, 'early one')}"
@@ -91,9 +95,14 @@ def describe_timers(system: StateSpace) -> Iterator[str]:
 
 def omits_early_timers(system: StateSpace) -> bool:
     """Return whether the model lets timers fire earlier than the search did."""
-    if "on_timeout" not in system.nodes.reached or system.early or system.rules.timed:
+    if "on_timeout" not in system.nodes.reached or system.early:
         return False
-    return system.model.safety != "eventual"
+    return not system.rules.messages_take_time and system.model.safety != "eventual"
+
+
+def allows_isolation(model: Model) -> bool:
+    """Return whether a model allows that a node is isolated, and promises safety meanwhile."""
+    return model.channels == "lossy" and model.safety != "eventual"
 
 
 def omits_false_suspicions(system: StateSpace) -> bool:
@@ -106,7 +115,9 @@ def omits_false_suspicions(system: StateSpace) -> bool:
 def omits_late_heartbeats(system: StateSpace) -> bool:
     """Return whether a late heartbeat could cause a violation, and none was explored."""
     may_be_late = system.model.timing != "synchronous" and system.model.safety != "eventual"
-    return may_be_late and system.rules.has_heartbeats and not system.rules.late
+    # The searches of a lease keep its heartbeats
+    is_left_out = not (system.rules.late or system.rules.is_lease)
+    return may_be_late and system.rules.has_heartbeats and is_left_out
 
 
 def describe_fixed(system: StateSpace, ids: str, initiators: str, others: str = "") -> str:
@@ -144,7 +155,8 @@ def list_fixed_faults(system: StateSpace) -> dict[str, bool]:
     rules = system.rules
     is_lossy = model.channels == "lossy"
     may_recover = rules.crashes > 0 and allows_recovery(system.node_class)
-    early_timers = f"early timers, but for {SAMPLE_WALKS} random walks (--late-timers)"
+    untimely = "late messages" if rules.is_lease else "early timers"
+    early_timers = f"{untimely}, but for {SAMPLE_WALKS} random walks (--late-timers)"
     return {
         early_timers: omits_early_timers(system),
         "late heartbeats": omits_late_heartbeats(system),
@@ -153,6 +165,7 @@ def list_fixed_faults(system: StateSpace) -> dict[str, bool]:
         "recoveries (--recoveries)": may_recover and not rules.recoveries,
         "lost messages (--losses)": is_lossy and not rules.losses,
         "duplicated messages (--duplicates)": is_lossy and not rules.duplicates,
+        "isolated nodes (--isolations)": allows_isolation(model) and not rules.isolations,
     }
 
 

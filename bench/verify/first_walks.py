@@ -14,14 +14,22 @@ from typing import NamedTuple
 import msgspec
 
 from algorithms.model import Id
+from bench.trial.scenario import find_algorithm
+from bench.verify.describe_search_limits import allows_isolation
 from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.explorer.model.states import Move, SystemState
 from bench.verify.explorer.progress import note_states
 from bench.verify.explorer.search import MAX_HIDDEN_STATES, NONTERMINATION
-from bench.verify.model_variations import Variation, list_mixed_faults
-from bench.verify.options import VerifyOptions, make_system
+from bench.verify.model_variations import NO_FAULTS, Variation, list_mixed_faults
+from bench.verify.options import VerifyOptions, make_system, vary_delays
 from bench.verify.property_orders import list_value_choices
-from bench.verify.replay_walk_shrink import FAULT_PROBABILITIES, Walk, choose_randomly, take_steps
+from bench.verify.replay_walk_shrink import (
+    FAULT_PROBABILITIES,
+    Walk,
+    choose_randomly,
+    cycle_violation,
+    take_steps,
+)
 from bench.verify.violation import Violation, simplify
 
 # Steps of all walks times the number of nodes, since the time for a step grows with that. Among
@@ -29,6 +37,10 @@ from bench.verify.violation import Violation, simplify
 NODE_STEPS = 75_000
 STEPS_OF_TWO_NODES = 4_000  # their search takes a moment, and so should their walks
 STEPS_PER_PAIR = 5  # one walk has at most so many steps for each ordered pair of nodes
+# Walks with an isolated node have to outlast timeouts, so they are so many times as long. They get
+# that much fewer steps in all
+ISOLATION_FACTOR = 5
+ISOLATION_PROBABILITY = 0.05  # in each step, so that most of them elect a leader first
 MAX_VISITS_PER_STATE = 3  # beyond that the walks mostly repeat themselves, as in a small system
 MAX_LOCAL_STATES = 4_000  # each of them runs handlers, which takes far longer than a step
 # Of a fault in each step; walks take turns. After an early crash few violations are possible
@@ -56,11 +68,19 @@ def walk_first(
     """
     tasks = list(list_tasks(options, algorithm, graphs, arrangements))
     n = len(arrangements[0])
-    steps = min(STEPS_OF_TWO_NODES if n <= 2 else NODE_STEPS // n, options.limit)
+    limit = options.limit
+    shares = [(task, len(tasks)) for task in tasks]
+    if allows_isolation(find_algorithm(algorithm).model) and not options.isolations:
+        asked, _, ids = tasks[0]
+        isolated = msgspec.structs.replace(asked, **(NO_FAULTS | {"isolations": 1}))
+        shares.append((WalkTask(asked, isolated, ids), ISOLATION_FACTOR))
+        limit = limit * ISOLATION_FACTOR // (ISOLATION_FACTOR + 1)
+    steps = min(STEPS_OF_TWO_NODES if n <= 2 else NODE_STEPS // n, limit)
     last_term = 0
-    for asked, mixed, ids in tasks:
-        system = make_system(mixed, algorithm, ids)
-        found = walk_system(mixed, system, steps // len(tasks), MAX_LOCAL_STATES // len(tasks))
+    for (asked, mixed, ids), parts in shares:
+        walked = vary_delays(mixed)
+        system = make_system(walked, algorithm, ids)
+        found = walk_system(walked, system, steps // parts, MAX_LOCAL_STATES // len(tasks))
         if isinstance(found, Violation):
             return simplify(found, asked)
         last_term = max(last_term, found)
@@ -100,7 +120,7 @@ def walk_system(
             break
         walk, states = take_walk(system, options.seed, number, max_steps - steps)
         if walk.violation == NONTERMINATION:
-            break  # the search decides on liveness
+            break  # the search decides whether a link may fill up
         if walk.violation:
             return Violation(Variation("", options), system, walk)
         steps += len(walk.steps)
@@ -119,15 +139,25 @@ def take_walk(
     """
     rng = random.Random(f"{seed}/{number}")
     probability = PROBABILITIES[number % len(PROBABILITIES)]
-    length = min(max_steps, STEPS_PER_PAIR * system.n**2)
-    choose = choose_randomly(system, rng, probability, length)
-    states = set[SystemState]()
+    length = STEPS_PER_PAIR * system.n**2
+    if system.rules.isolations:
+        length *= ISOLATION_FACTOR
+        probability = ISOLATION_PROBABILITY
+    choose = choose_randomly(system, rng, probability, min(max_steps, length))
+    states = list[SystemState]()
+    moves = list[Move]()
 
     def record_and_choose(state: SystemState, taken: int) -> Move | None:
-        states.add(state)
-        return choose(state, taken)
+        states.append(state)
+        move = choose(state, taken)
+        if move is not None:
+            moves.append(move)
+        return move
 
-    return take_steps(system, record_and_choose), states
+    walk = take_steps(system, record_and_choose)
+    if system.rules.settles and not walk.violation:
+        walk.violation = cycle_violation(system, states, moves)
+    return walk, set(states)
 
 
 def find_last_term(system: StateSpace, states: Iterable[SystemState]) -> int:

@@ -32,7 +32,7 @@ from bench.verify.describe_search_limits import (
     omits_early_timers,
 )
 from bench.verify.explorer.enumerate_moves import StateSpace
-from bench.verify.explorer.growing_attributes import describe_growth
+from bench.verify.explorer.growing_attributes import describe_growth, describe_lease_growth
 from bench.verify.explorer.model.local_transitions import FAILURE_HANDLERS
 from bench.verify.explorer.model.states import MAX_ON_LINK
 from bench.verify.explorer.progress import format_heading
@@ -260,12 +260,16 @@ def describe_pass(summary: SearchSummary, inputs: str = "") -> str:
 
 
 def describe_liveness_gap(system: StateSpace) -> str | None:
-    """Say where a search of an algorithm with heartbeats has checked only safety, if it has."""
+    """Say where a search has checked only safety, if it has."""
+    if system.rules.isolations:
+        return SAFETY_ONLY
     if not system.rules.has_heartbeats:
         return None
     if not system.rules.settles:
         return SAFETY_ONLY
-    return "liveness only without early timers" if omits_early_timers(system) else None
+    if not omits_early_timers(system):
+        return None
+    return f"liveness only without {'late messages' if system.rules.is_lease else 'early timers'}"
 
 
 def describe_search(
@@ -281,6 +285,8 @@ def describe_search(
         kept, size = describe_finding(system, found, is_safe)
         write(fold(f"{head}: {kept} ({size})"))
         gap = describe_truncation(options, found, system.never_recurs)
+        if found.growing and system.rules.is_lease and not system.rules.timed:
+            gap = describe_lease_growth(found.growing)
         if not gap and has_no_property(system):
             gap = "nodes may disagree while timers are early, so there is no property to check"
         if gap:
@@ -323,6 +329,8 @@ def describe_finding(system: StateSpace, found: SearchResult, is_safe: bool) -> 
     size = f"{found.states:,} states, {found.steps:,} steps"
     if not found.exhausted or not is_safe:
         return "no violation so far", size
+    if system.rules.isolations:
+        return "safe", size
     one = "at most one leader" if system.rules.implicit else "one leader"
     if system.rules.retries:
         return f"safe, and every execution that ends has {one}", f"{size}, {found.ends:,} ends"
@@ -458,9 +466,10 @@ def judge_walks(reason: str, system: StateSpace) -> SizeResult:
     """Return the result of walks that found no violation."""
     if "elect" not in system.nodes.reached:
         return SizeResult(Decision.INCONCLUSIVE, f"{reason}, but none of them elected a leader")
-    # With heartbeats no execution ends, and a walk finds no cycle
-    if system.rules.has_heartbeats:
+    if describe_liveness_gap(system) == SAFETY_ONLY:
         reason += f"; {SAFETY_ONLY}"
+    elif system.rules.has_heartbeats:  # no execution ends
+        reason += "; liveness only where a walk returned to an earlier state"
     return SizeResult(Decision.PASS, reason)
 
 

@@ -45,6 +45,7 @@ STATES_BEFORE_SIMULATION = 8_000
 MAX_SIMULATED_NODES = 8  # with more, a correct election may exceed the limits of a simulated one
 VALUE_WALKS = 3  # random walks for each sampled arrangement of ids
 GROWING_WALK_STEPS = 100  # where no state recurs, each step runs a handler and takes far longer
+ISOLATED_WALK_STEPS = 200  # only liveness needs longer walks, and it is not checked then
 NEVER_ELECTS = "no execution elects a leader"
 
 
@@ -65,7 +66,8 @@ class SearchSummary(msgspec.Struct):
         """Record the term at which a complete search stopped, if it did."""
         if system.transitions.epochs_truncated:
             rules = system.rules
-            faults = rules.crashes, rules.recoveries, rules.losses, rules.duplicates
+            link_faults = rules.losses, rules.duplicates, rules.isolations
+            faults = rules.crashes, rules.recoveries, *link_faults
             known = self.last_terms.get(faults, 0)
             self.last_terms[faults] = max(known, system.transitions.last_epoch)
 
@@ -260,7 +262,8 @@ def sample_variations(
     """Take random walks under each variation, and return the first violation, or None."""
     for sample in samples:
         system = make_system(sample.options, algorithm, ids)
-        _, walk = find_by_random_walks(system, walks, sample.options.seed, max_steps)
+        steps = min(max_steps, ISOLATED_WALK_STEPS) if system.rules.isolations else max_steps
+        _, walk = find_by_random_walks(system, walks, sample.options.seed, steps)
         if walk is not None:
             return Violation(sample, system, walk)
     return None

@@ -6,8 +6,8 @@ An algorithm is called safe only if all of these hold as well:
   then, which a `Bisimulation` shows without a search. If they do more, further ids are searched,
   and random ones are sampled.
 - Other values of random draws, in the same way.
-- Early timers, lost or duplicated messages, and recoveries. Each is searched alone, and
-  together with the faults that the user asked for.
+- Early timers, lost or duplicated messages, an isolated node, and recoveries. Each is searched
+  alone, and together with the faults that the user asked for.
 """
 
 import random
@@ -22,9 +22,15 @@ from algorithms.model import Id, Model, Node
 from bench._support.plural import pluralize
 from bench.trial.resolve import is_program
 from bench.trial.scenario import allows_recovery, handles_recovery
-from bench.verify.describe_search_limits import omits_early_timers, omits_false_suspicions
+from bench.verify.describe_search_limits import (
+    allows_isolation,
+    omits_early_timers,
+    omits_false_suspicions,
+)
 from bench.verify.explorer.enumerate_moves import StateSpace
+from bench.verify.explorer.model.assumptions import HANDOVER_EPOCHS, late_epochs
 from bench.verify.explorer.model.random_choices import is_redirectable, tried_values
+from bench.verify.explorer.model.states import SEEDED_DELAY, SHORTEST_DELAY
 from bench.verify.explorer.symmetry import Bisimulation
 from bench.verify.options import LATE_SEARCH_LIMIT, SEARCH_LIMIT, VerifyOptions, make_system
 
@@ -36,11 +42,13 @@ LARGE_IDS = tuple(1024 + identity for identity in OTHER_IDS)
 # texts they have another order
 SIMILAR_IDS = (5040, 10080, 15120, 20160, 25200, 30240)
 ID_RANGES = (30, 300, 10**6)  # of sampled ids: scores tie more often among small ones
-NO_FAULTS = dict.fromkeys(("crashes", "recoveries", "losses", "duplicates", "early_timers"), 0)
-CRASH_SEARCH_LIMIT = 20_000  # states of a variation with the default crash, which nobody asked for
+FAULT_BUDGETS = ("crashes", "recoveries", "losses", "duplicates", "isolations", "early_timers")
+NO_FAULTS = dict.fromkeys(FAULT_BUDGETS, 0)
+CRASH_SEARCH_LIMIT = 20_000  # states of an optional variation, as with the default crash
 WALK_EPOCHS = 3  # terms of the walks before a search, unless the user bounds them
 WALK_EARLY_TIMERS = 6  # in those of them that keep the heartbeats
 VALUES = 8  # how many values around each that was tried are compared with it
+ISOLATION = "an isolated node"
 
 
 class Variation(NamedTuple):
@@ -82,6 +90,8 @@ def add_faults(variation: Variation, asked: Mapping[str, int]) -> Variation:
     options = msgspec.structs.replace(own, **more)
     flags = " ".join(f"--{name.replace('_', '-')} {count}" for name, count in more.items())
     is_default = more == {"crashes": 1}
+    if is_default and own.delays != (SEEDED_DELAY,):
+        return variation  # which has many states already
     if is_default:
         options.limit = min(options.limit, CRASH_SEARCH_LIMIT)
     is_needed = variation.is_needed and not is_default
@@ -97,31 +107,58 @@ def list_further_faults(options: VerifyOptions, system: StateSpace) -> Iterator[
     def change(**changes: Any) -> VerifyOptions:
         return msgspec.structs.replace(options, limit=limit, **(NO_FAULTS | changes))
 
-    early = {"late": True, "epochs": options.epochs or 1}
+    epochs = options.epochs or (HANDOVER_EPOCHS if rules.is_lease else 1)
+    early = {"late": True, "epochs": epochs}
     if omits_early_timers(system):
-        words = f"timers at any time in {pluralize(early['epochs'], 'election')}"
+        words = describe_lateness(model, epochs)
         # Without terms, no limit on elections bounds the retransmissions. A fault budget does
         has_budget = rules.forgets and model.timing == "partially synchronous"
         yield Variation(words, change(**early), "--late-timers", not has_budget)
         if has_budget:
             yield Variation("an early timer", change(early_timers=1), "--early-timers")
-        if system.n == 2 and not options.epochs:  # they have few enough states for one more
+        # Two nodes have few enough states for one more
+        if system.n == 2 and epochs == 1 and not options.epochs:
             both = change(late=True, epochs=2)
-            yield Variation("timers at any time in 2 elections", both, "--late-timers", False)
+            yield Variation(describe_lateness(model, 2), both, "--late-timers", False)
     if omits_false_suspicions(system):
         yield Variation("an early timer", change(early_timers=1), "--early-timers")
     if model.channels == "lossy" and not (rules.losses and rules.duplicates):
         unreliable = change(losses=1, duplicates=1)
         yield Variation("a lost or duplicated message", unreliable, "--losses --duplicates")
+    yield from list_isolations(change(isolations=1), system)
     if rules.crashes and model.spares(system.n) and has_own_recovery(system):
         # A node that forgets its vote does harm only while that election is still open
         is_hasty = model.timing == "partially synchronous" and model.safety != "eventual"
-        if not rules.recoveries or (is_hasty and not rules.late):
+        if not rules.recoveries or (is_hasty and not options.late):
             back = change(crashes=1, recoveries=1, **(early if is_hasty else {}))
             if not is_hasty:
                 back.limit = min(back.limit, CRASH_SEARCH_LIMIT)
             flags = "--recoveries --late-timers" if is_hasty else "--recoveries"
             yield Variation("a crash and a recovery", back, flags, False)
+
+
+def list_isolations(options: VerifyOptions, system: StateSpace) -> Iterator[Variation]:
+    """Yield the variations with the isolation in `options` that the main search left out."""
+    rules = system.rules
+    if not allows_isolation(system.model) or system.n < 2:
+        return
+    # A lease is there for this fault. Others may retry on both sides, so that no state recurs
+    if not rules.is_lease:
+        options.limit = min(options.limit, CRASH_SEARCH_LIMIT)
+    if not rules.isolations:
+        yield Variation(ISOLATION, options, "--isolations", rules.is_lease)
+    if rules.delays_matter and system.randomness.drawn:
+        # Only an early rival shows that a holder stays a little too long
+        hasty = msgspec.structs.replace(options, delays=(SHORTEST_DELAY,))
+        words = f"{ISOLATION} with the shortest random delays"
+        yield Variation(words, hasty, "--isolations", False)
+
+
+def describe_lateness(model: Model, epochs: int) -> str:
+    """Describe what `--late-timers` allows in so many terms."""
+    if model.safety == "lease":
+        return "late messages"
+    return f"timers at any time in {pluralize(epochs, 'election')}"
 
 
 def has_own_recovery(system: StateSpace) -> bool:
@@ -164,15 +201,15 @@ def list_early_timings(options: VerifyOptions, system: StateSpace) -> list[Verif
     return [late, msgspec.structs.replace(options, early_timers=early_timers)]
 
 
-def describe_further_faults(options: VerifyOptions, asked: VerifyOptions) -> str:
+def describe_further_faults(options: VerifyOptions, asked: VerifyOptions, model: Model) -> str:
     """Describe the faults of `options` beyond those `asked` for; an empty string if none is."""
-    elections = pluralize(options.epochs, "election")
     is_later = options.late and (options.epochs > asked.epochs or not asked.late)
     further = {
-        f"timers at any time in {elections}": is_later,
+        describe_lateness(model, options.epochs): is_later,
         "early timers": options.early_timers > asked.early_timers,
         "a lost message": options.losses > asked.losses,
         "a duplicated message": options.duplicates > asked.duplicates,
+        ISOLATION: options.isolations > asked.isolations,
         "a crash and a recovery": options.recoveries > asked.recoveries,
     }
     return ", ".join(words for words, is_further in further.items() if is_further)
@@ -181,7 +218,7 @@ def describe_further_faults(options: VerifyOptions, asked: VerifyOptions) -> str
 def list_samples(options: VerifyOptions, system: StateSpace) -> Iterator[Variation]:
     """Yield the variations that no search can exhaust, which random walks sample."""
     if omits_early_timers(system):
-        epochs = options.epochs or 2
+        epochs = options.epochs or late_epochs(system.model)
         early = msgspec.structs.replace(options, late=True, early_timers=0, epochs=epochs)
         yield Variation("timers that fire before messages arrive", early)
     if system.randomness.drawn and not (system.rules.has_heartbeats or system.rules.retries):
@@ -323,7 +360,8 @@ def find_draw_dependence(options: VerifyOptions, system: StateSpace) -> str | No
         other = make_system(options, system.scenario.algorithm, system.ids)
         other.randomness.substitute = substitute
         # Some numbers are delays. If timers need not be exact, early ones are searched, too
-        if not Bisimulation(system, other, has_late_timers=not system.rules.timed).holds:
+        are_exact = system.rules.timed or system.rules.is_lease
+        if not Bisimulation(system, other, has_late_timers=not are_exact).holds:
             return "other random numbers"
     return None
 

@@ -5,6 +5,7 @@ from itertools import permutations
 from pathlib import Path
 from typing import Any
 
+import msgspec
 from msgspec import UNSET
 
 from algorithms import ALGORITHMS
@@ -36,7 +37,8 @@ from bench.trial.scenario import (
     trial_seed,
 )
 from bench.verify.explorer.enumerate_moves import StateSpace
-from bench.verify.explorer.model.states import Scope
+from bench.verify.explorer.model.assumptions import late_epochs
+from bench.verify.explorer.model.states import ANY_DELAY, Scope
 from bench.verify.small_graphs import DEFAULT_GRAPH, EVERY_GRAPH
 
 MAX_VERIFIED_NODES = 3_000  # to start more takes so many steps that it counts as endless
@@ -74,12 +76,13 @@ def parse_verify_options(given: Mapping[str, Any]) -> VerifyOptions:
     node_classes = load_algorithms(algorithms)
     counts = ("seed", "crashes", "recoveries", "losses", "duplicates", "early_timers", "draws")
     numbers: dict[str, Any] = {name: parse_int(name, given[name], 0) for name in counts}
+    numbers["isolations"] = parse_int("isolations", given.get("isolations", 0), 0)
     nodes = parse_sizes(given["nodes"])
     initiators = read_initiators(given, node_classes, "any")
     parameters = collect_parameters(list(given["param"]), node_classes)
 
     is_late = given["late_timers"]
-    epochs = 2 if is_late else 0
+    epochs = max(late_epochs(it.model) for it in node_classes.values()) if is_late else 0
     if given["epochs"]:
         epochs = parse_int("epochs", given["epochs"], 1)
     is_every_graph = given.get("topology", EVERY_GRAPH) == EVERY_GRAPH
@@ -115,17 +118,24 @@ def parse_verify_options(given: Mapping[str, Any]) -> VerifyOptions:
     with reading("--property"):
         check_names(options.properties, algorithms)
     refuse_contradictions(options, bool(given["limit"]))
+    check_faults(options, node_classes)
+    return options
+
+
+def check_faults(options: VerifyOptions, node_classes: Mapping[str, type[Node]]) -> None:
+    """Refuse faults that the model of an algorithm rules out."""
     if options.crashes:
         check_crashes(node_classes)
         check_initiators(options, node_classes)
     if options.recoveries:
         check_recoveries(node_classes)
-    for option in ("losses", "duplicates"):
+    for option in ("losses", "duplicates", "isolations"):
         if getattr(options, option):
             check_channels(option, node_classes)
+    if options.isolations:
+        check_safety(node_classes)
     if options.early_timers:
         check_timing(node_classes)
-    return options
 
 
 def parse_sizes(value: Any) -> tuple[int, ...]:
@@ -189,6 +199,14 @@ def check_channels(option: str, node_classes: Mapping[str, type[Node]]) -> None:
             raise BadInputError(f"--{option}: {name} is for {channels} channels; {hint}")
 
 
+def check_safety(node_classes: Mapping[str, type[Node]]) -> None:
+    """Refuse isolations for algorithms that have no safety property."""
+    for name, node_class in node_classes.items():
+        if node_class.model.safety == "eventual":
+            why = f'only safety is checked then, and {name} has safety="eventual"'
+            raise BadInputError(f"--isolations: {why}; leave it out")
+
+
 def check_timing(node_classes: Mapping[str, type[Node]]) -> None:
     """Refuse algorithms whose timers are never early, or may always be."""
     hints = {
@@ -246,9 +264,20 @@ def place_values(options: VerifyOptions, algorithm: str, ids: Sequence[Id]) -> d
     return {name: placed[name] for name in declared}
 
 
+def vary_delays(options: VerifyOptions) -> VerifyOptions:
+    """Return the options of random walks, which vary random delays if they check only safety."""
+    if options.isolations or options.late:
+        return msgspec.structs.replace(options, delays=ANY_DELAY)
+    return options
+
+
 def make_system(options: VerifyOptions, algorithm: str, ids: Sequence[Id]) -> StateSpace:
     """Build the state space of an algorithm in which nodes have these ids."""
     anyone = options.initiators == "any"
+    if options.schedule is not None:
+        options = msgspec.structs.replace(options, delays=ANY_DELAY)
+    elif options.walks:
+        options = vary_delays(options)
     scenario = Scenario(
         algorithm=algorithm,
         parameters=options.parameters.get(algorithm, {}),
@@ -291,6 +320,7 @@ def command_for(
     add("--recoveries", options.recoveries, 0)
     add("--losses", options.losses, 0)
     add("--duplicates", options.duplicates, 0)
+    add("--isolations", options.isolations, 0)
     add("--early-timers", options.early_timers, 0)
     if options.late != plays:
         words.append("--on-time" if plays else "--late-timers")

@@ -6,9 +6,11 @@ from collections.abc import Callable, Iterable, Sequence
 
 import msgspec
 
+from algorithms.model import Position
 from bench._support.progress_clock import note_progress
 from bench.trial.events import Event
 from bench.trial.execution_record import EventKind
+from bench.trial.network.link_sets import between
 from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.explorer.fair_cycles import is_fair
 from bench.verify.explorer.model.states import (
@@ -52,6 +54,11 @@ class Walk(msgspec.Struct):
     open: bool  # whether something could still happen
 
     @property
+    def violates_liveness(self) -> bool:
+        """Return whether the violation is that the execution can go on forever."""
+        return (self.violation or "").startswith((NONTERMINATION, UNDECIDED, UNSTABLE))
+
+    @property
     def schedule(self) -> str:
         """Return the steps as the text that `follow_schedule` takes."""
         return " ".join(step.label for step in self.steps)
@@ -61,7 +68,7 @@ class Walk(msgspec.Struct):
 
 
 # One case for each kind of event: the list of labels is the point
-def begin_step(  # noqa: C901
+def begin_step(  # noqa: C901, PLR0912
     system: StateSpace,
     state: SystemState,
     move: Move,
@@ -79,6 +86,7 @@ def begin_step(  # noqa: C901
         2@answer  its timer `answer` fires
         2x        it crashes
         2+        it recovers
+        2|        it is isolated
         2<0/1     it crashes after the first message that it sends in answer; if nodes may
                   recover, what it saves counts, too
         2!=1,0    it starts and draws two random numbers: the second and the first of their
@@ -87,6 +95,10 @@ def begin_step(  # noqa: C901
     Until `make_counterexample_log`, the sequence of a message is how many others it overtakes.
     """
     node = move.position
+    if move.isolates:
+        links = between([node], range(system.n))
+        cut = Event(0, node, EventKind.CUT, text=f"node {system.ids[node]} isolated", links=links)
+        return WalkStep(f"{node}|", [cut])
     if move.event < 0:
         return WalkStep(f"{node}x", [Event(0, node, EventKind.CRASH)])
     if move.idle:
@@ -185,6 +197,8 @@ def find_overtaken(system: StateSpace, state: SystemState, move: Move) -> Sequen
 def record_step(system: StateSpace, state: SystemState, move: Move) -> WalkStep:
     """Return a step with all of its events."""
     step = begin_step(system, state, move)
+    if move.isolates:
+        step.events += list_cut_messages(system, state, move.position)
     if move.event < 0 or move.lost or move.idle:
         return step
 
@@ -206,9 +220,35 @@ def record_step(system: StateSpace, state: SystemState, move: Move) -> WalkStep:
             text = str(system.nodes.events.by_number[arrival].msg)
             _, peer = system.rules.link_ends(link)
             step.events.append(Event(0, node, EventKind.SEND, peer, text=text))
+            if is_dropped(system, state, link, arrival):
+                place = len(system.network.list_waiting(state, link))
+                step.events.append(Event(0, node, EventKind.DROP, peer, text=text, sequence=place))
     if has_crashed:
         step.events.append(Event(0, node, EventKind.CRASH))
     return step
+
+
+def is_dropped(system: StateSpace, state: SystemState, link: int, arrival: int) -> bool:
+    """Return whether a message is lost as it is sent.
+
+    That is so on a link that is cut, and for a copy that would otherwise have to arrive in time.
+    """
+    if system.rules.is_cut(state, link):
+        return True
+    is_copy = arrival in system.network.list_waiting(state, link)
+    return is_copy and system.rules.merges_copies and system.rules.timed
+
+
+def list_cut_messages(system: StateSpace, state: SystemState, isolated: Position) -> list[Event]:
+    """Return the loss of each message that is in flight from or to a node, the oldest first."""
+    drops = list[Event]()
+    for node_state in system.network.list_node_states(state):
+        target = node_state.position
+        for _, number in node_state.in_flight:
+            event = system.nodes.events.by_number[number]
+            if isinstance(event, Delivery) and isolated in (event.source, target):
+                drops.append(Event(0, event.source, EventKind.DROP, target, text=str(event.msg)))
+    return drops
 
 
 # -- whole executions ----------------------------------------------------------------------------
@@ -257,25 +297,48 @@ def liveness_violation(
     system: StateSpace, states: list[SystemState], taken: list[Move]
 ) -> str | None:
     """Describe the liveness violation of an execution that could continue, or None."""
-    forms = [system.network.sort(state) for state in states]
-    start = forms.index(forms[-1])
-    loop = forms[start:-1]
-    if loop and is_fair(system, loop, taken[start:]):
-        again = f"steps {start + 1} to {len(taken)} can repeat forever"
-        if system.rules.must_end:
-            return f"{NONTERMINATION}: {again}"
-        if system.rules.settles and all(map(system.properties.agreement_violation, loop)):
-            return f"{UNDECIDED}: {again}"
-        is_busy = all(map(system.network.has_in_flight, loop))
-        is_restless = is_busy and any(map(system.network.is_electing, loop))
-        if system.rules.settles and is_restless:
-            return f"{NONTERMINATION}: {again}"
-        if system.rules.settles and system.properties.has_several_leaders(loop):
-            return f"{UNSTABLE}: {again}"
+    violation = cycle_violation(system, states, taken)
+    if violation:
+        return violation
     # One with heartbeats may still fill a link, which a long execution would have shown
     if (system.rules.must_end or len(taken) < MAX_STEPS) and diverges(system, states[-1]):
         return NONTERMINATION
     return None
+
+
+def cycle_violation(system: StateSpace, states: list[SystemState], taken: list[Move]) -> str | None:
+    """Describe how the last cycle of an execution violates liveness, or return None."""
+    forms = [system.network.sort(state) for state in states]
+    start, end = find_last_cycle(forms)
+    turns = list(zip(states[start:end], taken[start:end], strict=True))
+    if not turns or not is_fair(system, turns):
+        return None
+    violation = judge_cycle(system, forms[start:end])
+    return violation and f"{violation}: steps {start + 1} to {end} can repeat forever"
+
+
+def find_last_cycle(states: Sequence[SystemState]) -> tuple[int, int]:
+    """Return the first and last index of the last state that recurs, or 0 and 0 if none does."""
+    first = dict[SystemState, int]()
+    cycle = 0, 0
+    for index, state in enumerate(states):
+        if first.setdefault(state, index) < index:
+            cycle = first[state], index
+    return cycle
+
+
+def judge_cycle(system: StateSpace, loop: Sequence[SystemState]) -> str | None:
+    """Return the liveness property that a fair cycle through these states violates, or None."""
+    if system.rules.must_end:
+        return NONTERMINATION
+    if not system.rules.settles:
+        return None
+    if all(map(system.properties.agreement_violation, loop)):
+        return UNDECIDED
+    is_busy = all(map(system.network.has_in_flight, loop))
+    if is_busy and any(map(system.network.is_electing, loop)):
+        return NONTERMINATION
+    return UNSTABLE if system.properties.has_several_leaders(loop) else None
 
 
 def follow_schedule(
@@ -344,6 +407,8 @@ def choose_randomly(
             if not moves or system.properties.agreement_violation(state):
                 return None
         faults = [move for move in moves if move.is_fault]
+        if system.rules.isolations:  # that of a leader is the most likely to do harm
+            faults = [move for move in faults if isolates_leader(system, state, move)] or faults
         others = [move for move in moves if not move.is_fault]
         chosen = faults if faults and (wants_fault or not others) else others
         if system.rules.epochs and taken < STEPS_WITHIN_EPOCHS * system.n:
@@ -351,6 +416,12 @@ def choose_randomly(
         return rng.choice(chosen)
 
     return choose
+
+
+def isolates_leader(system: StateSpace, state: SystemState, move: Move) -> bool:
+    """Return whether a move isolates a node that leads."""
+    local = system.network.local_of(state, move.position)
+    return move.isolates and system.nodes.locals[local].leadership is not None
 
 
 def choose_within_epochs(
@@ -397,7 +468,7 @@ def shrink(system: StateSpace, walk: Walk) -> Walk:
     violation must remain one of the same kind.
     """
     assert walk.violation is not None
-    forever = walk.violation.startswith((NONTERMINATION, UNDECIDED, UNSTABLE))
+    forever = walk.violates_liveness
     replayed = 0
 
     def attempt(steps: Sequence[str | WalkStep]) -> bool:

@@ -46,8 +46,9 @@ def find_failed_election(options: VerifyOptions, system: StateSpace) -> FailedEl
         execution = CheckedSimulator().run(scenario)
         row, _ = measure_trial(execution, scenario, "simulate")
         if row.is_broken and not may_fail(system.node_class, row.verdict):
+            what = describe_end(row, system.rules.is_lease)
             again = replay_command(scenario, "simulate")
-            return FailedElection(system, describe_end(row), again, is_rerun(scenario))
+            return FailedElection(system, what, again, is_rerun(scenario))
     return None
 
 
@@ -68,7 +69,7 @@ def list_elections(options: VerifyOptions, system: StateSpace) -> Iterator[Scena
         )
 
 
-def describe_end(row: Trial) -> str:
+def describe_end(row: Trial, is_lease: bool = False) -> str:
     """Describe how an election failed."""
     if row.stop == StopReason.ERROR:
         return f"a node fails: {row.error}"
@@ -76,5 +77,5 @@ def describe_end(row: Trial) -> str:
         limit = f"{HORIZON:,} delta or {MAX_MESSAGES:,} messages"
         return f"nodes still do not agree on a leader after {limit}"
     if row.violations:
-        return "split brain: two leaders in one election"
+        return f"split brain: two leaders {'at the same time' if is_lease else 'in one election'}"
     return "the system is quiescent, and nodes do not agree on a leader"

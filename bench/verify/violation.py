@@ -10,10 +10,12 @@ from bench.trace.narration import name_by_ids
 from bench.trial.execution_record import EventKind
 from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.explorer.search import (
+    MAX_BFS_STATES,
     NONTERMINATION,
     UNDECIDED,
     UNSTABLE,
     SearchResult,
+    explore,
     find_shortest,
 )
 from bench.verify.model_variations import Variation, describe_further_faults
@@ -81,6 +83,11 @@ def simplify(violation: Violation, asked: VerifyOptions) -> Violation:
     options = violation.variation.options
     system = make_system(options, violation.system.scenario.algorithm, violation.system.ids)
     system.transitions.stop_reducing()
+    if violation.walk.violates_liveness:
+        found = explore(system, min(options.limit, MAX_BFS_STATES))
+        if not found.violation:
+            return violation
+        return narrow_bounds(replay_violation(violation.variation, system, found), asked)
     shortest = find_shortest(system, options.limit)
     if not shortest:
         return violation
@@ -97,16 +104,18 @@ def narrow_bounds(violation: Violation, asked: VerifyOptions) -> Violation:
         if not options.duplicates:
             schedule = schedule.replace("<<", "<")  # the second copy may never have arrived
         steps = schedule.split()
-        walk = follow_schedule(system, steps, lenient=True, max_steps=len(steps))
+        forever = violation.walk.violates_liveness
+        walk = follow_schedule(system, steps, lenient=True, forever=forever, max_steps=len(steps))
         if walk.violation:
             violation = Violation(Variation("", options), system, walk)
     options = violation.variation.options
-    return violation._replace(variation=Variation(describe_further_faults(options, asked), options))
+    words = describe_further_faults(options, asked, violation.system.model)
+    return violation._replace(variation=Variation(words, options))
 
 
 def list_narrower_bounds(options: VerifyOptions, asked: VerifyOptions) -> Iterator[dict[str, Any]]:
     """Yield the changes that bring `options` closer to those `asked` for."""
-    for name in ("recoveries", "losses", "duplicates"):
+    for name in ("recoveries", "losses", "duplicates", "isolations"):
         if getattr(options, name) > getattr(asked, name):
             yield {name: getattr(asked, name)}
     for epochs in reversed(range(asked.epochs or 1, options.epochs)):

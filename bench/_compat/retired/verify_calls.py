@@ -109,5 +109,10 @@ def find_loop(
     return None
 
 
+def is_fair(system: StateSpace, states: Iterable[SystemState], moves: Iterable[Move]) -> bool:
+    always = set.intersection(*(fair_cycles.pending_events(system, state) for state in states))
+    return always <= set(map(fair_cycles.served_event, moves))
+
+
 def check(algorithm: str, engine: str) -> str:
     return grade_algorithm(algorithm, engine, find_first_failure) or ""

@@ -46,14 +46,14 @@ def search_bounded(algorithm: str) -> Violation | None:
     """Search the first states of a system beyond `verify`'s default, and return a violation.
 
     That is four nodes without a crash. An algorithm with heartbeats has far more executions, so it
-    gets three nodes instead, with timers at any time in two elections.
+    gets three nodes instead, with timers at any time in two elections unless it is synchronous.
     """
     model = find_algorithm(algorithm).model
     if model.safety == "eventual":
         return None
     beats = model.pulse is not None
     n = 3 if beats else 4
-    is_late = model.timing == "asynchronous" or beats
+    is_late = model.timing == "asynchronous" or (beats and model.timing != "synchronous")
     options = VerifyOptions(algorithms=(algorithm,), nodes=(n,), crashes=0, late=is_late)
     system = make_system(options, algorithm, tuple(range(n, 0, -1)))
     has_terms = model.safety == "ever" and not beats

@@ -53,11 +53,11 @@ def check_stepwise_agreement(scenario: Scenario) -> str:
     """Simulate a fault-free trial, check agreement after every step, return the verdict.
 
     No two nodes in one election may ever have different leaders. A randomised algorithm may elect
-    no leader.
+    no leader, and a lease may change hands.
     """
     row, _, execution = run_and_check(CheckedSimulator(), scenario)
     assert isinstance(execution.monitor, HistoryMonitor)
-    if execution.monitor.model.safety == "eventual":
+    if execution.monitor.model.safety in ("eventual", "lease"):
         return row.verdict
     for (term, _), leaders in execution.monitor.leaders_seen.items():
         if len(leaders) > 1:

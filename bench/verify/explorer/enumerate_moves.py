@@ -22,6 +22,7 @@ These events can happen:
 - A timer fires; `Rules` says when it may.
 - A node crashes: between two events, or inside one, after it has sent some of its messages.
 - A crashed node recovers with what it had saved, or a message is lost or duplicated.
+- A node is isolated: all messages from and to it are lost from then on. Only safety is checked.
 
 Timers that may fire at any time could resend a message without end. So such a timer waits while
 what it would send is in flight twice, or its node would ask again for what is in flight to it
@@ -57,7 +58,7 @@ Some algorithms have infinite executions:
   checks safety, and every terminal state that it reaches.
 
 The random draws of such algorithms are delays. They are the same each time, or no state would ever
-recur.
+recur. If safety rests on exact timers, the shortest and the longest delay can be tried instead.
 """
 
 from collections.abc import Callable, Iterable, Iterator
@@ -156,7 +157,7 @@ class StateSpace:
                 inbox = (*inbox[:-1], from_world)
             node_states.append(self.network.number_node_state(position, local, inbox))
         live = len(scenario.live)
-        return (*node_states, 0, live, 0, 0, 0, 0, 0, 0)
+        return (*node_states, 0, 0, live, 0, 0, 0, 0, 0, 0)
 
     def find_first_epoch(self) -> int:
         """Return the latest epoch that a node can enter when it starts."""
@@ -172,7 +173,8 @@ class StateSpace:
     def moves(self, state: SystemState, crashes: bool = True) -> list[Move]:
         """Return the enabled moves of a state in a fixed order; a final state has none.
 
-        Without `crashes`, these are left out, which saves running a handler for each other move.
+        Without `crashes`, these and isolations are left out, which saves running a handler for each
+        other move.
         """
         rules = self.rules
         live = self.network.list_live(state)
@@ -188,7 +190,7 @@ class StateSpace:
         moves: list[Move] = []
         for node_state in live:
             moves += self.moves_at(state, node_state, may_crash)
-        has_others = rules.timed or rules.recoveries or rules.early_timers
+        has_others = rules.messages_take_time or rules.recoveries or rules.early_timers
         if has_others or not moves:
             has_events = bool(moves)
             others = self.list_others(state, live, has_events)
@@ -198,6 +200,9 @@ class StateSpace:
         if may_crash:
             victims = [it.position for it in live if self.stays_connected(state, it.position)]
             moves += [self.crash_moves[position] for position in victims]
+        if rules.isolations and crashes and rules.may_isolate(state):
+            connected = [it.position for it in live if not rules.is_isolated(state, it.position)]
+            moves += [Move(position, isolates=True) for position in connected]
         return moves
 
     def stays_connected(self, state: SystemState, victim: Position) -> bool:
@@ -212,10 +217,10 @@ class StateSpace:
     ) -> list[Move]:
         """Return the moves that depend on all nodes: exact or early timers, and recoveries."""
         moves = list[Move]()
-        if self.rules.timed or not (has_events or self.rules.late):
+        if self.rules.messages_take_time or not (has_events or self.rules.late):
             moves = self.list_exact_timers(state)
         elif state[EARLY] < self.rules.early_timers:
-            moves = self.list_early_timers(live)
+            moves = self.list_early_timers(state, live)
         if not (has_events or moves):
             moves = self.list_last_events(live)
         if self.rules.recoveries:
@@ -233,9 +238,12 @@ class StateSpace:
 
     def choose(self, node_state: NodeState, event: int, link: int = NO_LINK) -> list[Move]:
         """Return the moves in which a node handles an event, one for each distinct draw."""
-        if self.is_lazy:
+        if self.is_lazy and not self.rules.delays_matter:
             return [Move(node_state.position, event, link)]
         local_input = node_state.local_input(event)
+        if self.is_lazy:
+            delays = self.nodes.list_delays(local_input)
+            return [Move(local_input.position, event, link, draws=draws) for draws in delays]
         choices: Iterable[Draws] = self.nodes.responses(local_input)
         if self.randomness.sampling_rng and self.nodes.draws_numbers(local_input):
             choices = [self.nodes.sample_draws(local_input)]
@@ -398,7 +406,7 @@ class StateSpace:
         """Return the moves of the timers that can fire next, if all timers are exact."""
         moves = list[Move]()
         zone = self.transitions.zones.by_number[state[CLOCK]]
-        if not self.rules.timed:  # or it has passed already
+        if not self.rules.messages_take_time:  # or it has passed already
             zone = clock_zones.pass_time(zone)
         for timer in zone.timers:
             if clock_zones.may_fire(zone, timer):
@@ -407,12 +415,15 @@ class StateSpace:
                 moves += self.choose(node_state, event)
         return moves
 
-    def list_early_timers(self, live: list[NodeState]) -> list[Move]:
+    def list_early_timers(self, state: SystemState, live: list[NodeState]) -> list[Move]:
         """Return the moves in which a timer fires although a message is in flight."""
         moves = list[Move]()
-        for node_state in live:
-            for timer in self.nodes.locals[node_state.local].timers:
-                moves += self.choose(node_state, timer)
+        if self.rules.is_lease:
+            moves = self.list_exact_timers(state)
+        else:
+            for node_state in live:
+                for timer in self.nodes.locals[node_state.local].timers:
+                    moves += self.choose(node_state, timer)
         return [msgspec.structs.replace(move, early=True) for move in moves]
 
     # -- what happens only if nothing else does --------------------------------------------------

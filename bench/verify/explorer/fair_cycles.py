@@ -11,6 +11,7 @@ from bench.verify.explorer.model.states import DEAD, Move, SystemState
 Pending = tuple[int, int]  # link and event of a message, or -1 - position and event of a timer
 Step = tuple[Move, SystemState]  # with the state after it
 Steps = Iterable[Step]
+Turn = tuple[SystemState, Move]  # a move, with the state before it
 StateGraph = dict[SystemState, list[Step]]
 # By state, its predecessor and the move from there
 Predecessors = dict[SystemState, tuple[SystemState, Move] | None]
@@ -30,11 +31,11 @@ def find_fair_components(system: StateSpace, graph: StateGraph) -> Iterator[Stat
     """
     for part in strongly_connected_components(graph):
         loops = StateGraph()
-        turns = list[Move]()
+        turns = list[Turn]()
         for state in part:
             loops[state] = keep_within(part, graph[state])
-            turns += [move for move, _ in loops[state]]
-        if turns and is_fair(system, part, turns):
+            turns += [(state, move) for move, _ in loops[state]]
+        if turns and is_fair(system, turns):
             yield loops
 
 
@@ -43,18 +44,21 @@ def keep_within(states: Container[SystemState], steps: Steps) -> list[Step]:
     return [(move, after) for move, after in steps if after in states]
 
 
-def is_fair(system: StateSpace, states: Iterable[SystemState], moves: Iterable[Move]) -> bool:
-    """Return whether every event pending in all these states is served by a move."""
-    each = [pending_events(system, state) for state in states]
-    always = set.intersection(*each)
-    served = {served_event(move) for move in moves}
-    return always <= served
+def is_fair(system: StateSpace, turns: Collection[Turn]) -> bool:
+    """Return whether every event that is pending before all these moves is served by one."""
+    states = {state for state, _ in turns}
+    starved = set.intersection(*(pending_events(system, state) for state in states))
+    for state, move in turns:
+        if not starved:
+            break
+        starved -= served_events(system, state, move)
+    return not starved
 
 
 def pending_events(system: StateSpace, state: SystemState) -> set[Pending]:
     """Return the messages and timers that are pending in a state."""
     found = set[Pending]()
-    timers_wait = system.rules.late or system.rules.timed
+    timers_wait = system.rules.late or system.rules.messages_take_time
     for node_state in system.network.list_node_states(state):
         found.update(node_state.in_flight)
         if node_state.local <= DEAD or not timers_wait:
@@ -69,8 +73,18 @@ def pending_timer(position: Position, event: int) -> Pending:
     return -1 - position, event
 
 
+def served_events(system: StateSpace, state: SystemState, move: Move) -> set[Pending]:
+    """Return the pending events that a move serves.
+
+    These are its own event, and the timers that it restarts: such a timer need never fire.
+    """
+    response = system.transitions.change_of(state, move).response
+    restarted = {pending_timer(move.position, timer) for timer, _ in response.timers}
+    return {served_event(move), *restarted}
+
+
 def served_event(move: Move) -> Pending:
-    """Return the pending event that a move serves."""
+    """Return the pending event that a move handles."""
     if move.link >= 0:
         return move.link, move.event
     return pending_timer(move.position, move.event)
@@ -135,10 +149,10 @@ def find_fair_cycle(
     moves = list[Move]()
     todo = pending_events(system, start)
 
-    def helps(_: SystemState, move: Move, after: SystemState) -> bool:
+    def helps(before: SystemState, move: Move, after: SystemState) -> bool:
         if not todo:
             return after == start
-        if served_event(move) in todo:
+        if todo & served_events(system, before, move):
             return True
         no_longer_waits = todo - pending_events(system, after)
         return bool(no_longer_waits)
@@ -146,7 +160,7 @@ def find_fair_cycle(
     steps = first
     while todo or state != start or not moves:
         for move, after in steps or shortest_path(state, part.__getitem__, helps):
-            todo.discard(served_event(move))
+            todo -= served_events(system, state, move)
             todo &= pending_events(system, after)
             moves.append(move)
             state = after

@@ -3,7 +3,18 @@
 from collections.abc import Iterable
 
 from algorithms.model import Id, Position
-from bench.verify.explorer.model.states import DEAD, DECIDED, STARTED, Move, SystemState, Winner
+from bench.verify.explorer.model import clock_zones
+from bench.verify.explorer.model.states import (
+    CLOCK,
+    DEAD,
+    DECIDED,
+    ISOLATED,
+    STARTED,
+    Move,
+    NodeState,
+    SystemState,
+    Winner,
+)
 from bench.verify.explorer.model.transitions import Transitions
 
 
@@ -52,29 +63,51 @@ class Properties:
     ) -> str | None:
         """Describe the violation if a node led an election in this step that another leads.
 
-        It may have another leader by the end of the step: in between, others saw it lead.
+        It may have another leader by the end of the step: in between, others saw it lead. A lease
+        is one election, whatever the term.
         """
-        if self.network.local_of(after, position) <= DEAD:
-            return None
         led = [election for election, _ in wins]
+        own = self.network.node_states[after[position]]
+        if not led or own.local <= DEAD or self.steps_down_now(after, own):
+            return None
         for node_state in self.network.list_live(after):
             other = node_state.position
             leadership = self.nodes.locals[node_state.local].leadership
-            if other != position and leadership in led:
+            if other == position or leadership is None or self.steps_down_now(after, node_state):
+                continue
+            winner = f"node {position} elects {self.rules.ids[position]}"
+            if self.rules.is_lease:
+                return f"two leaders at the same time: {winner} while node {other} still leads"
+            if leadership in led:
                 rival = f"node {other} has {self.rules.ids[other]}"
-                winner = f"node {position} elects {self.rules.ids[position]}"
                 return f"two leaders in one election: {rival}, {winner}"
         return None
+
+    def steps_down_now(self, state: SystemState, leader: NodeState) -> bool:
+        """Return whether a timer deposes a leader before any time passes.
+
+        Two leaders for no time at all are no violation, as in a trial.
+        """
+        local = self.nodes.locals[leader.local]
+        if local.leadership is None:
+            return False
+        zone = self.transitions.zones.by_number[state[CLOCK]]
+        for timer in local.timers:
+            if clock_zones.is_due(zone, (leader.position, timer)):
+                response = self.nodes.response(leader.local_input(timer))
+                if not response.error and self.nodes.locals[response.local].leadership is None:
+                    return True
+        return False
 
     def agreement_violation(self, state: SystemState) -> str | None:
         """Describe how a terminal state violates agreement; None if it does not.
 
-        All live nodes must agree on one of them, once a node has started. If heartbeats are left
-        out, no state is terminal.
+        All live nodes must agree on one of them, once a node has started. If heartbeats may be
+        left out, no state is terminal. An isolated node cannot agree.
         """
-        if not state[STARTED]:
+        if not state[STARTED] or state[ISOLATED]:
             return None
-        if self.rules.has_heartbeats and self.rules.late:
+        if self.rules.has_heartbeats and (self.rules.late or self.rules.late_messages):
             return None
         leaders = dict[Position, Id | None]()
         silent = ""

@@ -343,8 +343,10 @@ def diverges(system: StateSpace, state: SystemState) -> bool:
     """Return whether a random execution from a state exceeds `MAX_STEPS`.
 
     Steps and draws are chosen at random, which makes the execution fair. An algorithm with
-    heartbeats may run on, but must not fill a link.
+    heartbeats may run on, but must not fill a link, unless its messages may take any time.
     """
+    if system.rules.late_messages and not system.rules.must_end:
+        return False
     rng = random.Random(1)
     with system.randomness.sampling(rng):
         return fills_links(system, state, rng)

@@ -49,6 +49,7 @@ VALUES = {
     "--recoveries": ("0", "1"),
     "--losses": ("0", "1"),
     "--duplicates": ("0", "1"),
+    "--isolations": ("0", "1"),
     "--early-timers": ("0", "1"),
     "--draws": ("2", "3"),
     "--hunt": ("5", "6"),

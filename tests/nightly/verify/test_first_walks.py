@@ -27,7 +27,7 @@ def test_walks_keep_to_the_terms_that_the_user_gave(tmp_path: Path) -> None:
 def test_a_pass_says_where_it_has_not_checked_liveness(tmp_path: Path) -> None:
     assert "liveness only without early timers" in examine("raft", 2, tmp_path).reason
     assert "liveness was not checked" in examine("raft", 2, tmp_path, late=True, epochs=1).reason
-    assert "liveness was not checked" in examine("raft", 2, tmp_path, walks=1).reason
+    assert "liveness only where a walk returned" in examine("raft", 2, tmp_path, walks=1).reason
     assert "liveness" not in examine("bully", 2, tmp_path).reason
 
 

@@ -97,6 +97,11 @@ def may_fire(zone: Zone, timer: NodeTimer) -> bool:
     return all(min(row[0], row[place]) > AT_ONCE for _, row in zone.messages)
 
 
+def is_due(zone: Zone, timer: NodeTimer) -> bool:
+    """Return whether a timer fires before any more time passes."""
+    return timer in zone.timers and zone.matrix[zone.timers.index(timer) + 1][0] <= AT_ONCE
+
+
 @cache_zones
 def fire(zone: Zone, timer: NodeTimer) -> Zone:
     """Return the zone after an enabled timer has fired."""

@@ -1,7 +1,7 @@
 """Run the algorithm once for each local state and event, and memoize the result."""
 
 from collections import defaultdict
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from enum import Enum, auto
 from typing import assert_never, cast
 
@@ -41,8 +41,10 @@ from bench.verify.explorer.model.random_choices import (
     scripted_draws,
 )
 from bench.verify.explorer.model.states import (
+    ANY_DELAY,
     DEAD,
     OUTDATED,
+    SEEDED_DELAY,
     TO_STORAGE,
     Delivery,
     Draws,
@@ -60,6 +62,7 @@ from bench.verify.explorer.model.states import (
 )
 
 SHARED_RNG_ATTRIBUTE = "_borrowed"  # the attribute that holds a node's substitute for shared RNGs
+MIN_NONCE_VALUES = 1 << 10  # a draw with fewer values does repeat itself
 Outcomes = dict[int, dict[Draws, Response]]  # by event (number) and random numbers
 # `Reelection` handles these events itself, and never passes them on to the algorithm
 FAILURE_HANDLERS = ("on_suspect", "on_trust", "on_recover")
@@ -104,6 +107,7 @@ class LocalTransitions:
         self.reached: set[str] = set()
         # Responses to draws that no search tries, by the numbers drawn
         self.others: dict[tuple[LocalInput, Draws], Response] = {}
+        self.with_nonces: set[int] = set()  # the local states of nodes that have drawn a nonce
         watch_handlers()
         runs_once = not rules.crashes and len(rules.scenario.live) > 1
         self.make = node_maker(rules.scenario, steady=runs_once)
@@ -205,7 +209,40 @@ class LocalTransitions:
             outcomes = {}
             known[event] = outcomes
             self.try_all(local_input, outcomes)
+            if self.rules.is_lease and self.rules.delays_matter and self.uses_nonces(local_input):
+                outcomes[SEEDED_DELAY] = self.try_with_nonces(local_input)
         return outcomes
+
+    def uses_nonces(self, local_input: LocalInput) -> bool:
+        """Return whether a node keeps or sends a random number in this event, or did so before."""
+        if local_input.number in self.with_nonces:
+            return True
+        if local_input not in self.randomness.with_draws:
+            return False
+        scripts = [self.randomness.make_script(draws) for draws in ANY_DELAY]
+        responses = [self.try_once(local_input, script) for script in scripts]
+        sizes = [size for script in scripts for size in script.sizes]
+        effects = {(response.local, response.sends) for response in responses}
+        return len(effects) == len(scripts) and max(sizes) >= MIN_NONCE_VALUES
+
+    def try_with_nonces(self, local_input: LocalInput) -> Response:
+        """Run an event on a node that never draws the same numbers again.
+
+        With the same nonce in each request, a safe lease would take an old reply for a new one.
+        """
+        script = self.randomness.make_script()
+        script.keeps_rng = True
+        response = self.try_once(local_input, script)
+        if not response.error:
+            self.with_nonces.add(response.local)
+        return response
+
+    def list_delays(self, local_input: LocalInput) -> Sequence[Draws]:
+        """Return the draws to try in an event, if draws are delays."""
+        if self.rules.delays == (SEEDED_DELAY,) or not self.draws_numbers(local_input):
+            return (SEEDED_DELAY,)
+        has_nonces = self.response(local_input).local in self.with_nonces
+        return (SEEDED_DELAY,) if has_nonces else self.rules.delays
 
     def try_all(self, local_input: LocalInput, outcomes: dict[Draws, Response]) -> None:
         """Run an event once for each choice of draws, and add the distinct responses."""
@@ -320,8 +357,10 @@ class LocalTransitions:
     def reset_rng(self, node: Node) -> None:
         """Make a node draw the same numbers at each event, or no state would ever recur.
 
-        If it retries or sends heartbeats, its draws are delays.
+        If it retries or sends heartbeats, its draws are delays, unless they are nonces.
         """
+        if ScriptedRandom.script.keeps_rng:
+            return
         node._rng = None
         if self.randomness.shared_rngs:
             vars(node)[SHARED_RNG_ATTRIBUTE] = ScriptedRandom(RedirectedRandom.running.name, 0)

@@ -146,7 +146,7 @@ class Network:
         """Return whether an event changes nothing: its node is dead, or it is a mere retry."""
         if node_state.local <= DEAD:
             return True
-        if not self.rules.retries:
+        if not self.rules.merges_copies:
             return False
         is_message = isinstance(self.nodes.events.by_number[event], Delivery)
         return is_message and event in waiting

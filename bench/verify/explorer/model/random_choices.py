@@ -42,6 +42,7 @@ class DrawScript(msgspec.Struct):
     drawn: list[int] = []
     sizes: list[int] = []  # how many values there were for each
     used: bool = False  # whether a node drew anything at all
+    keeps_rng: bool = False  # whether the node draws other numbers in its next event
     seeded: int = 0  # how many seeded draws it has made so far
 
     def choose(self, size: int) -> int:

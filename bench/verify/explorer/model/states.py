@@ -10,7 +10,7 @@ from algorithms.reelection import Newer
 from bench.trial.execution_record import EventKind
 
 DEAD = 0  # the local state of a crashed node; below zero if it may recover
-NO_EVENT = -1  # in a move: the node crashes between two events
+NO_EVENT = -1  # in a move: the node crashes or is isolated between two events
 NO_LINK = -1  # in a move: the event does not come over a link
 NO_CRASH = -1  # in a move: all its sends leave
 START_EVENT = 0  # the event (number) in which a node starts
@@ -19,10 +19,11 @@ MAX_STEPS = 3_000  # steps after which an execution counts as infinite
 # Messages on one link after which it also counts as infinite, before it fills the memory
 MAX_ON_LINK = 100
 
-# A global state: the number of each node's `NodeState`, then eight more numbers, which these
+# A global state: the number of each node's `NodeState`, then nine more numbers, which these
 # indices count from the end. It is a plain tuple, because a named one made the search take a
 # quarter longer
 SystemState = tuple[int, ...]
+ISOLATED = -9  # the nodes that are isolated, with one bit for each position
 STARTED = -8  # 1 if a node has started, even if it has crashed since
 LIVE = -7  # how many nodes are alive
 EARLY = -6  # how many timers fired early
@@ -44,6 +45,13 @@ Winner = tuple[Leadership, Id]  # an election with its leader
 # is given)
 ElectCall = tuple[int, Id, int]
 
+# What an event may draw first, where draws are delays: the value that follows from the seed, the
+# lowest, and the highest
+SEEDED_DELAY: Draws = ()
+SHORTEST_DELAY: Draws = (0,)
+LONGEST_DELAY: Draws = ((1 << 53) - 1,)
+ANY_DELAY = (SEEDED_DELAY, SHORTEST_DELAY, LONGEST_DELAY)
+
 
 class Scope(msgspec.Struct, kw_only=True):
     """The bounds of a search."""
@@ -53,9 +61,12 @@ class Scope(msgspec.Struct, kw_only=True):
     recoveries: int = 0  # how many times a crashed node may recover, with what it saved
     losses: int = 0  # how many messages may be lost
     duplicates: int = 0  # how many messages may arrive twice
+    isolations: int = 0  # how many nodes may be isolated for good; only safety is checked then
     # How many timers may fire while a message is in flight, if they usually wait for all messages
     early_timers: int = 0
-    late: bool = False  # whether timers may fire at any time, whatever the model says
+    # Whether timers may fire at any time, whatever the model says. Those of a lease stay exact, and
+    # its messages may take any time instead
+    late: bool = False
     # How many epochs are explored, from the first that a node enters when it starts. Steps into
     # later ones are pruned. 0 prunes none, but means 2 for an algorithm with heartbeats if timers
     # are late
@@ -63,6 +74,9 @@ class Scope(msgspec.Struct, kw_only=True):
     # How many random numbers of each node are choices of the search; later ones follow from the
     # seed
     draws: int = 1
+    # The random delays that are tried, if safety rests on timers. Any but the seeded one is only
+    # for safety, since it lets all nodes draw the same delay forever
+    delays: tuple[Draws, ...] = (SEEDED_DELAY,)
 
 
 class Signal(msgspec.Struct, frozen=True):
@@ -148,16 +162,18 @@ class Move(msgspec.Struct, frozen=True, cache_hash=True):
     again: bool = False  # the message will arrive once more
     early: bool = False  # the timer does not wait for messages, as it should
     idle: bool = False  # the node does not start by itself
+    isolates: bool = False  # from now on, all messages from and to the node are lost
     draws: Draws = ()  # the random numbers that the node draws
 
     @property
     def is_fault(self) -> bool:
         """Return whether the move is a fault, which fairness never requires.
 
-        A node crashes or recovers, a message is lost or duplicated, or a timer is early.
+        A node crashes, recovers or is isolated, a message is lost or duplicated, or a timer is
+        early.
         """
-        is_crash = self.event < 0 or self.kept >= 0
-        return is_crash or self.recovers or self.lost or self.again or self.early
+        hits_node = self.event < 0 or self.kept >= 0
+        return hits_node or self.recovers or self.lost or self.again or self.early
 
 
 class Change(msgspec.Struct):
@@ -222,7 +238,7 @@ class NodeState(msgspec.Struct):
 
 
 def is_terminal(moves: Iterable[Move]) -> bool:
-    """Return whether only crashes and recoveries are enabled, so agreement is due."""
+    """Return whether only faults of nodes are enabled, so agreement is due."""
     # The first move mostly decides, and to begin with `all` would take longer than that
     for move in moves:  # noqa: SIM110
         if move.event >= 0 and not move.recovers:

@@ -6,6 +6,7 @@ from algorithms.model import Key, Position
 from bench.trial.execution_record import EventKind
 from bench.verify.explorer.model import clock_zones
 from bench.verify.explorer.model.assumptions import Rules
+from bench.verify.explorer.model.isolation import Isolation
 from bench.verify.explorer.model.local_transitions import LocalTransitions
 from bench.verify.explorer.model.messages_in_flight import Network
 from bench.verify.explorer.model.states import (
@@ -14,6 +15,7 @@ from bench.verify.explorer.model.states import (
     DECIDED,
     DUPLICATES,
     EARLY,
+    ISOLATED,
     LIVE,
     LOSSES,
     RECOVERIES,
@@ -44,6 +46,7 @@ class Transitions:
         self.rules = rules
         self.nodes = nodes
         self.network = network
+        self.isolation = Isolation(nodes, network, self.is_later)
         self.zones = Interner(clock_zones.Zone())
         self.decided = Interner(())  # the winners of all elections so far
         self.first_epoch = 1  # that is explored
@@ -53,7 +56,7 @@ class Transitions:
         # Whether to leave out orders of events that commute. Exact timers do not commute
         has_one_winner = rules.model.safety == "ever"
         self.reduce = rules.forgets or has_one_winner
-        if rules.has_heartbeats or rules.timed or rules.epochs:
+        if rules.has_heartbeats or rules.timed or rules.is_lease or rules.epochs:
             self.reduce = False
         # Whether an election never changes its winner
         self.winner_is_final = self.reduce or has_one_winner
@@ -75,10 +78,14 @@ class Transitions:
         if change.is_rare:
             if change.response.error:
                 return state
-            if move.lost or move.idle:
+            if move.lost or move.idle or move.isolates:
                 return self.skip(state, after, move, change)
             self.apply_rare(after, move, change)
-        for target, item in change.sends:
+        sends: Iterable[Outgoing] = change.sends
+        if state[ISOLATED]:
+            sends = [(to, item) for to, item in sends if not rules.is_cut(state, item[0])]
+            self.isolation.forget_if_harmless(after, position)
+        for target, item in sends:
             after[target] = self.network.enqueue(after[target], item)
         if change.crashes:
             self.crash(after, position)
@@ -111,6 +118,8 @@ class Transitions:
         """Return the state after a move in which no handler runs."""
         if move.lost:
             after[LOSSES] += 1
+        if move.isolates:
+            self.isolation.isolate(after, move.position)
         if not self.rules.late:
             after[CLOCK] = self.advance_clock(state, after, move, change)
         return tuple(after)
@@ -122,13 +131,16 @@ class Transitions:
         if change is None:
             change = self.compute_change(node_state, move)
             is_start = move.event == START_EVENT
-            is_unusual = is_start or move.lost or move.again or move.early or move.recovers
+            hits_link = move.lost or move.again or move.isolates
+            is_unusual = is_start or hits_link or move.early or move.recovers
             change.is_rare = is_unusual or bool(change.wins or change.response.error)
             node_state.changes[move] = change
         return change
 
     def compute_change(self, node_state: NodeState, move: Move) -> Change:
         """Compute the change that a move makes."""
+        if move.isolates:
+            return Change(NO_RESPONSE, self.network.with_inbox(node_state, node_state.inbox))
         if move.event < 0:
             crashed = self.network.crashed_node_state(node_state, ())
             return Change(NO_RESPONSE, crashed, crashes=True)
@@ -347,12 +359,14 @@ class Transitions:
                 zone = clock_zones.pass_time(zone)
             else:
                 zone = self.time_messages(zone, after)
+        elif self.rules.late_messages and self.have_started(after):
+            zone = clock_zones.pass_time(zone)
         return self.zones[zone]
 
     def fire(self, zone: clock_zones.Zone, move: Move) -> clock_zones.Zone:
         """Return the zone after a timer fires, or a node crashes."""
         timer = move.position, move.event
-        if move.early:
+        if move.early and not self.rules.is_lease:
             return clock_zones.drop_timer(zone, timer)
         if timer in zone.timers:
             zone = clock_zones.pass_time(zone)
@@ -361,16 +375,19 @@ class Transitions:
 
     def time_messages(self, zone: clock_zones.Zone, after: list[int]) -> clock_zones.Zone:
         """Return the zone with these messages in flight, for up to delta each."""
-        node_states = self.network.list_node_states(after)
         inbox = list[InFlight]()
-        for node_state in node_states:
+        for node_state in self.network.list_node_states(after):
             inbox += node_state.in_flight
-        if not any(node_state.starts for node_state in node_states):
+        if self.have_started(after):
             zone = clock_zones.deliver(zone, inbox)
             return clock_zones.pass_time(zone)
         # No time passes until all nodes have started
         messages = [(link, event) for link, event in inbox if event != START_EVENT]
         return clock_zones.deliver(zone, messages)
+
+    def have_started(self, after: list[int]) -> bool:
+        """Return whether no node has still to start."""
+        return not any(node_state.starts for node_state in self.network.list_node_states(after))
 
     def stop_reducing(self) -> None:
         """Turn partial-order reduction off.

@@ -10,8 +10,11 @@ import scipy  # whose modules are loaded when a test needs them
 from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.explorer.fair_cycles import strongly_connected_components
 from bench.verify.explorer.model.states import Move, SystemState
-from bench.verify.explorer.search import explore
+from bench.verify.explorer.search import UNDECIDED, explore
+from bench.verify.first_walks import walk_first
 from bench.verify.options import VerifyOptions, make_system
+from bench.verify.replay_walk_shrink import find_by_random_walks, follow_schedule
+from bench.verify.violation import Violation
 
 
 def test_parts_in_which_each_state_leads_to_all_others() -> None:
@@ -40,3 +43,16 @@ def test_steps_are_found_once_to_judge_endless_executions(monkeypatch: pytest.Mo
     found = explore(make_system(question, "omega", (1, 2)), 10_000)
     assert not found.violation
     assert found.states == len(asked) == asked.total()
+
+
+@pytest.mark.parametrize(("name", "is_stuck"), [("NeverReplaces", True), ("Replaces", False)])
+def test_a_timer_that_is_always_restarted_need_not_fire(name: str, is_stuck: bool) -> None:
+    algorithm = f"tests.faulty_algorithms.timer_bugs:{name}"
+    options = VerifyOptions(algorithms=(algorithm,), nodes=(3,))
+    system = make_system(options, algorithm, (1, 2, 3))
+    found = explore(system, 10_000)
+    assert found.violation == (UNDECIDED if is_stuck else None)
+    replayed = follow_schedule(system, found.counterexample, forever=True)
+    _, hunted = find_by_random_walks(system, 3, seed=1)
+    walked = walk_first(options, algorithm, ["grid"], [(1, 2, 3)])
+    assert [replayed.violates_liveness, hunted is not None, isinstance(walked, Violation)] == [is_stuck] * 3
