@@ -13,16 +13,20 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from bench._support.plural import pluralize
+from bench.engines.base.interface import Settings
 from bench.errors import ElectionBenchWarning
 from bench.runs.engine_registry import get_engine
+from bench.runs.plan.trial_numbering import Schedule
+from bench.runs.row_conditions import format_condition, name_initiator
 from bench.runs.storage.manifest import Manifest
 from bench.trial.corrected_faults import correction_of
-from bench.trial.row import GRID_COLUMNS, Row, SystemTrial, Trial, list_cells
+from bench.trial.row import GRID_COLUMNS, OPTION_COLUMNS, Row, SystemTrial, Trial, list_cells
 
 # Columns in which equal simulations of two runs may differ
 RUN_SPECIFIC_COLUMNS = {"schema", "run", "trial", "rep", "load", *GRID_COLUMNS.values()}
-RUN_SPECIFIC_COLUMNS.remove("option_properties")  # no other cell has the values of all nodes
 RUN_SPECIFIC_COLUMNS.add("cut_outcome")  # which older rows lack
+# Other columns have what these options come to, so equal rows differ at most in their spelling
+RESOLVED_OPTIONS = ("initiators", "latency", "detector", "delta")
 DECIMALS = 6  # that a copy keeps even if a spreadsheet has saved it
 
 
@@ -46,9 +50,34 @@ def trial_key(row: Row) -> Hashable:
     return correction_of(row), *rounded
 
 
+def list_keys(part: Part) -> list[Hashable]:
+    """Return the key of each trial of a run, with the conditions of a simulated one.
+
+    Two cells may share some simulations, such as those that end before either horizon. Without
+    them, one cell would keep a biased sample.
+    """
+    schedule = Schedule(part.manifest.settings or Settings(algorithms=(), nodes=()), {})
+    keys = list[Hashable]()
+    for row in part.rows:
+        # Older rows lack the columns of some options, so these are read from the grid
+        grid = schedule.grid_of(row.trial) if schedule.total else schedule.settings
+        conditions = list_conditions(row, grid) if is_simulated(row) else ()
+        keys.append((trial_key(row), conditions))
+    return keys
+
+
+def list_conditions(row: Row, grid: Settings) -> tuple[str, ...]:
+    """Return the conditions that set the cell of a trial apart, but need not change its row."""
+    names = [name for name in OPTION_COLUMNS if name not in RESOLVED_OPTIONS]
+    initiator = name_initiator(
+        grid.initiators, grid.ids, row.topology, row.detector, row.faults_planned
+    )
+    return initiator, *(format_condition(grid, name) for name in names)
+
+
 def drop_repeated(parts: Sequence[Part]) -> list[Part]:
     """Return the runs with each trial once, and warn of what is left out."""
-    keys = {part.folder: [trial_key(row) for row in part.rows] for part in parts}
+    keys = {part.folder: list_keys(part) for part in parts}
     needed = find_needed(parts, keys)
     owners = dict[Hashable, Path]()
     kept = dict[Path, Part]()

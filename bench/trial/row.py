@@ -216,6 +216,8 @@ class Trial(Row, kw_only=True):
     # Where the leader is, and its mean shortest path to the other live nodes
     leader_position: int | None = None
     leader_distance_s: float | None = None
+    option_horizon: str = ""
+    option_costs: str = ""
     # Not one column, but one for each node property: the leader's values by `leader_column`
     leader_values: dict[str, float] = {}
 

@@ -14,10 +14,11 @@ import pandas as pd
 
 from algorithms import ALGORITHMS
 from bench import services
-from bench.report.data.condition_columns import read_conditions
+from bench.report.data.condition_columns import REFINEMENTS, read_conditions
 from bench.report.data.conditions import distinguishing_conditions
 from bench.report.data.grouping import CellKey, has_heartbeats, read_records
 from bench.report.data.results import Results, once
+from bench.run_options import CONDITION_OPTIONS
 from bench.runs.storage.manifest import Manifest
 from bench.trial.failure_detector import Detector, read_detector_parameters
 from bench.trial.faults.catalogue import FAULTS
@@ -30,10 +31,10 @@ from bench.trial.parameter_units import join_parameters, normalize_value, split_
 Value = float | str
 
 # Their values name things, even if they look like numbers
-CATEGORICAL = (
-    *("algorithm", "fault", "engine", "detector", "ids", "initiators", "dead", "topology"),
-    "properties",
-)
+CATEGORICAL: tuple[str, ...] = ("algorithm", "fault", *REFINEMENTS)
+CATEGORICAL += tuple(name for name, it in CONDITION_OPTIONS.items() if it.is_categorical)
+# Axes only where they keep trials apart. Elsewhere, a parameter may have such a name
+RARE_AXES = (*REFINEMENTS, "horizon", "costs")
 # A trial without such a fault is the start of its sweep
 ZERO_IF_ABSENT = ("loss", "duplicate", "reorder", "delay", "write", "drift")
 WORDS = {
@@ -159,7 +160,9 @@ def find_axes(results: Results, *asked: str) -> Coordinates:
     typed = firsts.assign(algorithm=names, fault=firsts["fault_spec"])
     typed["parameters"] = _add_defaults(typed, results.metadata)
     conditions = read_conditions(typed)
-    texts = _read_cells(typed, conditions)
+    distinguishing = distinguishing_conditions(typed, conditions).columns
+    needless = [name for name in RARE_AXES if name not in distinguishing]
+    texts = _read_cells(typed, conditions.drop(columns=needless))
 
     options = {}
     for name in dict.fromkeys(name for cell in texts for name in cell.texts):
@@ -168,7 +171,7 @@ def find_axes(results: Results, *asked: str) -> Coordinates:
     cells = {key: _locate(it, options) for key, it in zip(results.cell_rows, texts, strict=True)}
 
     # Other conditions, such as the topology, only differ because the algorithms do
-    shared = {"algorithm", "n", "fault", "detector", *distinguishing_conditions(typed, conditions)}
+    shared = {"algorithm", "n", "fault", "detector", *distinguishing}
     axes = {}
     for name, axis in options.items():
         if _varies(cells.values(), name, () if name in shared else ("algorithm",)):

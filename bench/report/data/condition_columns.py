@@ -1,7 +1,7 @@
 """Give the trials of a run a column for each condition, once, when it is loaded.
 
-A row stores its conditions (see `OPTION_COLUMNS`). An older one gets them from the grid that its
-number belongs to.
+A row stores its conditions (see `OPTION_COLUMNS`). One that is older than a column gets its value
+from the grid that its number belongs to.
 """
 
 from collections import Counter
@@ -12,6 +12,7 @@ import pandas as pd
 
 from bench.engines.base.interface import PageSection, Settings
 from bench.report.data.grouping import (
+    Values,
     has_heartbeats,
     mark_delayed,
     mark_every_cut,
@@ -19,19 +20,23 @@ from bench.report.data.grouping import (
     read_schedule,
 )
 from bench.report.data.old_network import OLD_NETWORK, mark_beside_newer
+from bench.run_options import CONDITION_OPTIONS
+from bench.runs.row_conditions import format_condition, name_initiator
 from bench.runs.storage.manifest import Manifest
 from bench.trial.corrected_faults import CORRECTED_SCHEMA, describe_correction
 from bench.trial.ids_initiators_seed import SPREAD
 from bench.trial.network.topology import names_graph, shorten
 from bench.trial.row import OPTION_COLUMNS
 
-# The column of each condition besides the algorithm, its parameters, n and the fault
+# These tell trials apart whose initiators or topology have the same name, and are no options
+REFINEMENTS = ("initiator", "routing")
+# The column of each condition besides the algorithm, its parameters, n and the fault. A name lists
+# them in the order in which they first appear here
 CONDITIONS = {
     **{name: name for name in ("engine", "topology", "dead")},
     **OPTION_COLUMNS,
-    "initiators": "initiated_by",
-    "cores": "cores",
-    "rules": "rules",
+    **{name: it.column or OPTION_COLUMNS[name] for name, it in CONDITION_OPTIONS.items()},
+    **{name: name for name in (*REFINEMENTS, "rules")},
 }
 DEFAULTS = Settings(algorithms=(), nodes=())
 # The values that a name leaves out
@@ -40,17 +45,28 @@ USUAL_CONDITIONS["engine"] = ("processes", "systems")
 
 
 def add_conditions(trials: pd.DataFrame, manifest: Manifest) -> None:
-    """Fill in the options of the rows that lack them, and add `initiated_by` and `rules`."""
-    is_older = trials["option_ids"] == ""
-    if is_older.any():
-        for column, values in _infer_options(trials, manifest).items():
-            trials[column] = trials[column].mask(is_older, values)
+    """Fill in the options that rows lack, and add `initiated_by`, `REFINEMENTS` and `rules`."""
+    grids, places = _locate_grids(trials, manifest)
+    is_older = trials["option_ids"] == ""  # it has no column for any option
+    for name, column in OPTION_COLUMNS.items():
+        texts = np.array([format_condition(grid, name) for grid in grids], dtype=object)
+        trials[column] = trials[column].mask(trials[column] == "", texts[places])
+    is_delayed = is_older & mark_delayed(trials)
+    trials["option_latency"] = trials["option_latency"].mask(is_delayed, trials["link_delay"])
 
     initiators = trials["option_initiators"]
     is_alone = (trials["starts"] == "one") | (initiators == SPREAD)
     # Every node has a timer, and so notices a fault
     is_detected = has_heartbeats(trials) & (trials["faults_planned"] > 0)
     trials["initiated_by"] = initiators.mask(is_alone, "one").mask(is_detected, "all")
+    columns = ["option_initiators", "option_ids", "topology", "detector", "faults_planned"]
+    names = map(name_initiator, *(trials[column].tolist() for column in columns))
+    trials["initiator"] = pd.Series(names, trials.index, dtype="str")
+
+    # On the default graph, heartbeats take its paths only if `--topology` names it
+    is_routed = has_heartbeats(trials) & np.array([grid.routed for grid in grids])[places]
+    is_routed &= (trials["topology"] == DEFAULTS.topology) & (trials["overlay"] == "")
+    trials["routing"] = is_routed.map({True: "over the graph", False: ""})
 
     newer_faults = trials.loc[trials["schema"] >= CORRECTED_SCHEMA, "fault_spec"].unique()
     is_apart = mark_corrected(trials) & trials["fault_spec"].isin(newer_faults)
@@ -71,20 +87,14 @@ def mark_corrected(trials: pd.DataFrame) -> "pd.Series[bool]":
     return in_cell.reindex(trials.index, fill_value=False)
 
 
-def _infer_options(trials: pd.DataFrame, manifest: Manifest) -> pd.DataFrame:
-    """Return the options of the grid that each trial's number belongs to."""
+def _locate_grids(trials: pd.DataFrame, manifest: Manifest) -> tuple[list[Settings], Values]:
+    """Return the grids of a run, and for each trial the index of the one that has its number."""
     schedule = read_schedule(manifest)
     begins = [block.numbers.start for block in schedule.blocks] or [0]
     grids = [block.grid for block in schedule.blocks] or [schedule.settings]
     # A run that was extended past its last trial wrapped around to the first
     numbers = trials["trial"] % max(1, schedule.total)
-    blocks = np.searchsorted(begins, numbers, side="right") - 1
-
-    found = pd.DataFrame(index=trials.index)
-    for name, column in OPTION_COLUMNS.items():
-        found[column] = np.array([str(getattr(grid, name)) for grid in grids], dtype=object)[blocks]
-    latencies = found["option_latency"].mask(mark_delayed(trials), trials["link_delay"])
-    return found.assign(option_latency=latencies)
+    return grids, np.searchsorted(begins, numbers, side="right") - 1
 
 
 def read_conditions(trials: pd.DataFrame) -> pd.DataFrame:

@@ -14,20 +14,20 @@ import pandas as pd
 
 from bench.report.data.condition_columns import DEFAULTS, USUAL_CONDITIONS, read_conditions
 from bench.report.data.grouping import has_heartbeats, mark_delayed, mark_every_cut, mark_measured
+from bench.run_options import CONDITION_OPTIONS
 from bench.trial.failure_detector import DIRECT, read_detector_parameters
 from bench.trial.faults.spec import FaultSpec, read_fault
 from bench.trial.format_names_and_units import BASELINE_FAULTS, fault_label, fault_title
 from bench.trial.parameter_units import join_parameters, normalize_parameters
 from bench.trial.row import NEW_RULES_SCHEMA
 
-# Among which trials a condition must be equal, if not only among those of one algorithm
-EQUAL_AMONG = {
-    # Their formulas and times are not comparable anywhere
-    **{name: ["real"] for name in ("engine", "initiators")},
-    **{name: ["real", "n", "fault"] for name in ("ids", "latency", "cores", "properties")},
-}
+ONE_CELL = ("algorithm", "parameters", "n", "fault")
+# Among which trials a condition must be equal, if not among those of `ONE_CELL`
+EQUAL_AMONG = {name: it.equal_among for name, it in CONDITION_OPTIONS.items() if it.equal_among}
+EQUAL_AMONG["initiator"] = (*ONE_CELL, "initiated_by", "option_ids")
+EQUAL_AMONG["routing"] = (*ONE_CELL, "topology")
 # Two runs may differ in these. They set cells apart only where one run has several values
-LOOSE_CONDITIONS = ("delta", "engine")
+LOOSE_CONDITIONS = tuple(sorted(name for name, it in CONDITION_OPTIONS.items() if it.is_loose))
 ONE_INITIATOR = "one initiator"  # in a run whose other trials have all nodes initiate
 BARE_PIPES = "bare pipes"  # in a run whose other real processes have a link delay
 SHUFFLED = "any followers"  # under `cut:every`
@@ -174,7 +174,7 @@ def distinguishing_conditions(trials: pd.DataFrame, conditions: pd.DataFrame) ->
     beats = has_heartbeats(trials)
     described = pd.DataFrame(index=trials.index)
     for name, values in conditions.loc[:, conditions.nunique() > 1].items():
-        alike = EQUAL_AMONG.get(str(name), ["algorithm", "parameters", "n", "fault"])
+        alike = EQUAL_AMONG.get(str(name), ONE_CELL)
         keys = [trials[key] for key in alike]
         if name != "engine":
             keys.append(beats)

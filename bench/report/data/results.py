@@ -131,6 +131,8 @@ class Results:
             does not depend on the machine.
         starts: which nodes initiated the election: all, one or some.
         initiated_by: the same as a condition: `one`, `all`, or the positions that were given.
+        initiator: the position or policy of a single initiator, if it is not the same as `one`.
+        routing: whether heartbeats take the paths of the default graph, since it was named.
         section: where the report shows it, also if its grid names no `PageSection`.
         leader_faults: how often a leader was crashed, paused or partitioned.
         latency_s: from the start or first suspicion to the last live node's agreement.

@@ -7,6 +7,8 @@ from typing import Any
 import numpy as np
 
 from algorithms import ALGORITHMS
+from bench.report.data.condition_columns import CONDITIONS
+from bench.report.data.conditions import LOOSE_CONDITIONS
 from bench.report.data.grouping import CELL_COLUMNS, CellKey
 from bench.report.data.results import Results
 from bench.report.data.statistic import MEDIAN
@@ -14,6 +16,7 @@ from bench.report.data.winners import list_winner_measures
 from bench.report.diff.samples import MARGIN_IF_BUSY, slowdown_margin
 from bench.report.narrative.hosts_network import list_hosts
 from bench.report.table.cells import list_cells
+from bench.run_options import name_flag
 from bench.trial.format_names_and_units import format_ms
 from bench.trial.loader.checksums import find_changed
 from bench.trial.network.measurements import GivenGraph, Measurement, is_same_network
@@ -33,6 +36,7 @@ def note_conditions(before: Results, after: Results, aliases: dict[str, str]) ->
     if slowdown_margin(before, after) == MARGIN_IF_BUSY:
         factor = f"a factor of {MARGIN_IF_BUSY:g}"
         notes.append(f"the machine was busy: only times that differ by more than {factor} count")
+    notes += _describe_loose_conditions(before, after)
     return [*notes, *_describe_delta(before, after), *_describe_winners(before, after, aliases)]
 
 
@@ -91,6 +95,18 @@ def _find_changed(before: Results, after: Results, aliases: dict[str, str]) -> l
         {name: old[name] for name in same},
         {name: new[other] for name, other in same.items()},
     )
+
+
+def _describe_loose_conditions(before: Results, after: Results) -> Iterator[str]:
+    """Yield the options in which paired cells differ. The engine and δ have notes of their own."""
+    old, new = (run.trials.groupby(CELL_COLUMNS) for run in (before, after))
+    for name in sorted(set(LOOSE_CONDITIONS) - {"engine", "delta"}):
+        column = CONDITIONS[name]
+        then, now = old[column].first().align(new[column].first(), join="inner")
+        for was, value in sorted(set(zip(then, now, strict=True))):
+            if was != value:
+                both = f"{was or 'the default'} before, and {value or 'the default'} after"
+                yield f"other {name_flag(name)}: {both}"
 
 
 def _describe_delta(before: Results, after: Results) -> list[str]:

@@ -37,6 +37,7 @@ from bench.report.diff.changed_rules import (
     select_restated,
 )
 from bench.trial.corrected_faults import CORRECTED_SCHEMA
+from bench.trial.execution_record import StopReason
 from bench.trial.faults.spec import read_fault
 from bench.trial.labels import pair
 
@@ -121,6 +122,9 @@ def align_runs(run: Results, other: Results, aliases: dict[str, str]) -> tuple[R
     run, other = restate_detector(run, other), restate_detector(other, run)
     runs = [_name_cells(run), _name_cells(other)]
     varied = [name for name in LOOSE_CONDITIONS if any(_varies(one, name) for one in runs)]
+    # A horizon that no trial reached has changed none
+    if any(one.trials["stop"].eq(StopReason.HORIZON).any() for one in runs):
+        varied = sorted({*varied, "horizon"})
     if varied:
         runs = [_name_cells(one, varied) for one in runs]
     return runs[0], runs[1]

@@ -158,7 +158,7 @@ def _same_simulation(before: Results, after: Results) -> bool:
     """Return whether a seed gives the same simulation in both runs."""
     old = before.metadata.settings
     new = after.metadata.settings
-    keys = ("latency", "delta", "initiators")
+    keys = ("latency", "delta", "initiators", "costs")
     return all(getattr(old, key, None) == getattr(new, key, None) for key in keys)
 
 

@@ -165,8 +165,7 @@ def _describe_bug(results: Results, broken: pd.DataFrame) -> str:
 
 def _describe_cut_off(results: Results, broken: pd.DataFrame) -> str:
     """Say that the horizon ended these trials, which were safe until then."""
-    settings = results.metadata.settings
-    if settings and settings.horizon != "auto":
+    if (broken["option_horizon"] != "auto").all():
         return "did not terminate within --horizon, which may be too short"
     causes = f"--horizon must be longer, or there is a bug {_format_culprit(results, broken)}"
     return f"did not terminate within the automatic horizon, so {causes}"

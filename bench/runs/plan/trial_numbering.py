@@ -15,6 +15,7 @@ from bench.engines.base.interface import Planned, Settings
 from bench.errors import BadInputError
 from bench.runs.engine_registry import get_engine
 from bench.runs.plan.every_cut import list_block_shapes, spell_cut
+from bench.runs.row_conditions import format_condition
 from bench.runs.storage.manifest import Excluded
 from bench.trial.faults.cut_shapes import shuffle_followers
 from bench.trial.ids_initiators_seed import trial_seed
@@ -30,7 +31,7 @@ def add_conditions(row: Row, grid: Settings) -> None:
     """Copy the options of a trial's grid into its row. A real system takes none of them."""
     if isinstance(row, Trial):
         for option, column in GRID_COLUMNS.items():
-            setattr(row, column, str(getattr(grid, option)))
+            setattr(row, column, format_condition(grid, option))
 
 
 class Block(NamedTuple):

@@ -14,25 +14,9 @@ from bench.runs.single_trial import single_trial_settings
 from bench.runs.stored_settings import check_resumed
 from bench.trial.faults.catalogue import FAULTS
 from bench.trial.faults.planner import make_plan
+from tests.helpers.option_values import OPTION_VALUES
 from tests.tools.docs.pages import DOCS
 
-# Two values of each, which mean different things
-OPTION_VALUES = {
-    "nodes": ("8", "9"),
-    "seed": ("3", "4"),
-    "ids": ("ascending", "descending"),
-    "initiators": ("0", "3"),
-    "dead": ("4", "5"),
-    "topology": ("hypercube", "tree"),
-    "detector": ("heartbeat:period=90ms,timeout=1s", "heartbeat:period=80ms,timeout=1s"),
-    "latency": ("3ms", "4ms"),
-    "loss": ("0.03", "0.04"),
-    "delta": ("20ms", "30ms"),
-    "horizon": ("90s", "80s"),
-    "cores": ("1", "2"),
-    "properties": ("battery=1", "battery=2"),
-    "param": ("bully.coordinator=lower", "bully.coordinator=all"),
-}
 # These choose which trials run, or need a stored run
 OTHER_OPTIONS = {"algorithms", "faults", "engine", "trials", "within_model", "project", "costs"}
 OTHER_OPTIONS |= {"even_phases", "independent_faults"}
@@ -132,7 +116,7 @@ def list_faults_with_parameters(kind: str) -> set[str]:
 
 
 def test_every_option_and_fault_is_tried() -> None:
-    assert {*OPTION_VALUES, *OTHER_OPTIONS} == set(OPTIONS)
+    assert {*OPTION_VALUES, *OTHER_OPTIONS} == set(OPTIONS), "see tests/helpers/option_values.py"
     for kind, forms in (("algorithms", FAULT_FORMS), ("recipes", RECIPE_FAULT_FORMS)):
         assert {form.partition(":")[0] for form in forms} == list_faults_with_parameters(kind)
 

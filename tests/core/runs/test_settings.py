@@ -5,9 +5,7 @@ import tomllib
 import pytest
 
 from algorithms import ALGORITHMS
-from bench import BadInputError, api
-from bench.engines.base.interface import Settings
-from bench.engines.base.options import Options
+from bench import BadInputError
 from bench.regress import main as regress
 from bench.runs.parse_options import OPTIONS
 from bench.runs.plan.trial_numbering import Schedule
@@ -110,11 +108,7 @@ def test_a_wrong_value_in_a_profile_is_named_with_file_key_and_remedy(tmp_path, 
     assert remedy in str(refused.value)
 
 
-def test_each_option_has_a_type_and_an_example_that_it_accepts():
-    derived = {"profile", "parameters", "also", "all_start", "old_rules", "old_horizon", "declared", "routed"}
-    derived.add("old_network")
-    stored = set(Settings.__struct_fields__) - derived
-    assert stored - PROFILE_KEYS.keys() <= OPTIONS.keys() == Options.__annotations__.keys() - {"adapt_detector"}
+def test_each_option_has_an_example_that_it_accepts():
     for name, option in (OPTIONS | PROFILE_KEYS).items():
         check_profile_table(tomllib.loads(f"{name} = {option.example}"), "example")
 
@@ -124,7 +118,3 @@ def test_loss_keeps_the_length_of_a_fault_free_trial():
     settings = make_settings(options, "")
     assert settings.faults == ("loss:0.02", "none:for=10s+loss:0.02")
     assert Schedule(settings, {})[-1].scenario.horizon > 30
-
-
-def test_each_option_is_a_keyword_of_the_python_api():
-    assert api.run.__annotations__.keys() - {"out", "profile", "for_", "options", "return"} == OPTIONS.keys()

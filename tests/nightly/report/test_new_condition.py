@@ -1,35 +1,43 @@
-"""A new condition is one column, as CONTRIBUTING.md shows it."""
+"""A new condition takes the lines that CONTRIBUTING.md shows, and stored runs still compare."""
 
+import re
 import shutil
 import subprocess
 import sys
 
+from bench import api
 from tests import ROOT
 
-LAST_OPTION = '    option_delta: str = ""\n'
-PROFILE = """
-algorithms = ["bully"]
-engine = "simulate"
-nodes = [3]
-faults = "none"
-trials = 2
-horizon = "1s"
-[[also]]
-horizon = "2s"
-"""
-PROGRAM = """
+# For each file of the recipe, the line after which the new one goes
+ANCHORS = {
+    "bench/run_options.py": "RUN_OPTIONS = {\n",
+    "bench/engines/base/options.py": "    horizon: str\n",
+    "bench/engines/base/interface.py": '    horizon: str = DEFAULTS["horizon"]\n',
+    "bench/api.py": "    horizon: str | None = None,\n",
+    "bench/trial/row.py": '    option_horizon: str = ""\n',
+}
+BASE = {"algorithms": "bully", "engine": "simulate", "nodes": 3, "faults": "none", "trials": 2}
+PROGRAM = f"""
+from pathlib import Path
 from bench import api
-run = api.run(profile="two.toml", out="run")
-print(run.faults, api.table(run, "messages", x="horizon")["horizon_ms"].tolist())
+from bench.report.diff.compare import compare_runs
+run = api.run(**{BASE}, skew="1ms,2ms", out="swept")
+print(run.faults, api.table(run, "messages", x="skew")["skew_ms"].tolist())
+api.run(**{BASE}, out="plain")
+print(compare_runs(Path("stored"), Path("plain")).missing)
 """
 
 
-def test_a_new_condition_is_one_column(tmp_path):
+def test_the_recipe_adds_a_condition(tmp_path):
     for package in ("bench", "algorithms"):
         shutil.copytree(ROOT / package, tmp_path / package, ignore=shutil.ignore_patterns("docs"))
-    row = tmp_path / "bench" / "trial" / "row.py"
-    row.write_text(row.read_text("utf-8").replace(LAST_OPTION, LAST_OPTION + '    option_horizon: str = ""\n'), "utf-8")
-    (tmp_path / "two.toml").write_text(PROFILE)
+    recipe = (ROOT / "CONTRIBUTING.md").read_text("utf-8")
+    for name, anchor in ANCHORS.items():
+        (lines,) = re.findall(rf"^# {name}\b.*\n((?:[^#`\n].*\n)+)", recipe, re.MULTILINE)
+        path = tmp_path / name
+        added = "".join(f"    {line}\n" for line in lines.splitlines())
+        path.write_text(path.read_text("utf-8").replace(anchor, anchor + added), "utf-8")
+    api.run(**BASE, out=tmp_path / "stored")
     command = [sys.executable, "-X", "utf8", "-c", PROGRAM]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, encoding="utf-8", check=False)
-    assert done.stdout == "['none · horizon 1s', 'none · horizon 2s'] [1000.0, 2000.0]\n", done.stderr
+    assert done.stdout == "['none · skew 1ms', 'none · skew 2ms'] [1.0, 2.0]\n0\n", done.stderr
