@@ -90,6 +90,20 @@ CASES = {
         {},
         {"initiated_by": ["one", "one", "0,1", "all"], "option_ids": ["random"] * 4, "section": ["main"] * 4},
     ),
+    "a single initiator": (
+        trials(
+            initiators=["0", "2", "1", "1"],
+            option_initiators=["0", "2", "spread", "spread"],
+            option_ids=["random", "random", "random", "ascending"],
+        ),
+        {},
+        {"initiator": ["", "2", "", "spread"]},
+    ),
+    "the default graph was named": (
+        trials(topology="grid", detector=[HEARTBEAT, HEARTBEAT, "perfect"], overlay=["", "ring", ""]),
+        {"settings": {"algorithms": ["flood_max"], "nodes": [4], "routed": True}},
+        {"routing": ["over the graph", "", ""]},
+    ),
     "rules that were corrected": (
         [
             *trials(fault="leader-crash+partition:majority,for=1s", schema=[6, 7]),
