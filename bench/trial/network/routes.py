@@ -72,8 +72,6 @@ class Routes:
     @cached_property
     def backwards(self) -> "Routes":
         """Return the routes against the direction of the messages, in which delays may differ."""
-        if self.delays is None:
-            return self
         ends = enumerate(self.graph.neighbours)
         delays = tuple(tuple(self.links[peer][own] for peer in peers) for own, peers in ends)
         return self if delays == self.delays else Routes(self.graph, delays)
@@ -88,6 +86,8 @@ class Routes:
         n = len(self.graph.neighbours)
         if n > MAX_EXACT_NODES:
             return self.bound_longest()
+        if self.delays is None:
+            return self.graph.diameter
         longest = 0
         at_least = [0] * n
         at_most = dict.fromkeys(range(n), math.inf)  # of those that may reach further

@@ -68,7 +68,9 @@ def test_the_longest_path_is_exact_if_the_directions_differ(seed):
 
 
 def test_the_longest_path_of_a_large_tree_takes_few_searches():
-    found = routes.Routes(build_graph("tree", 2000, 0), None)
+    tree = build_graph("tree", 2000, 0)
+    assert routes.Routes(tree, None).longest == 20
+    found = routes.Routes(tree, tuple((1,) * len(peers) for peers in tree.neighbours))
     assert found.longest == 20
     assert len(found.found) < 10
 
