@@ -1,6 +1,6 @@
 """Values for the tests that go through all options of `run`."""
 
-# Two values of each, which mean different things
+# Two values of each, which give different trials
 OPTION_VALUES = {
     "nodes": ("8", "9"),
     "seed": ("3", "4"),
@@ -16,4 +16,12 @@ OPTION_VALUES = {
     "cores": ("1", "2"),
     "properties": ("battery=1", "battery=2"),
     "param": ("bully.coordinator=lower", "bully.coordinator=all"),
+}
+# The same of the options that only choose which trials run, or change none
+OTHER_VALUES = {
+    "algorithms": ("bully", "ring"),
+    "faults": ("none", "leader-crash"),
+    "engine": ("simulate", "processes"),
+    "trials": (2, 3),
+    **dict.fromkeys(("within_model", "even_phases", "independent_faults"), (False, True)),
 }

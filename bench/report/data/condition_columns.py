@@ -35,7 +35,7 @@ REFINEMENTS = ("initiator", "routing")
 CONDITIONS = {
     **{name: name for name in ("engine", "topology", "dead")},
     **OPTION_COLUMNS,
-    **{name: it.column or OPTION_COLUMNS[name] for name, it in CONDITION_OPTIONS.items()},
+    **{name: it.column or f"option_{name}" for name, it in CONDITION_OPTIONS.items()},
     **{name: name for name in (*REFINEMENTS, "rules")},
 }
 DEFAULTS = Settings(algorithms=(), nodes=())

@@ -14,12 +14,11 @@ from bench.runs.single_trial import single_trial_settings
 from bench.runs.stored_settings import check_resumed
 from bench.trial.faults.catalogue import FAULTS
 from bench.trial.faults.planner import make_plan
-from tests.helpers.option_values import OPTION_VALUES
+from tests.helpers.option_values import OPTION_VALUES, OTHER_VALUES
 from tests.tools.docs.pages import DOCS
 
-# These choose which trials run, or need a stored run
-OTHER_OPTIONS = {"algorithms", "faults", "engine", "trials", "within_model", "project", "costs"}
-OTHER_OPTIONS |= {"even_phases", "independent_faults"}
+# The last two need real processes
+OTHER_OPTIONS = (*OTHER_VALUES, "project", "costs")
 # Each takes a small whole number
 FAULT_FORMS = (
     *(

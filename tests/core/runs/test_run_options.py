@@ -47,12 +47,12 @@ def test_each_option_has_its_typed_fields_and_its_keyword():
 
 
 def test_all_that_a_new_condition_lacks_is_named():
-    skew = RunOption(Role.CONDITION, Flag("--skew", "Clock skew."), Value("parse_time", str, '"1ms"'))
-    assert list_mismatches(RUN_OPTIONS | {"skew": skew}) == [
-        "add the key skew of Options in bench/engines/base/options.py",
-        "add the field skew of Settings in bench/engines/base/interface.py",
-        "add the keyword skew of run in bench/api.py",
-        "add the column option_skew of Trial in bench/trial/row.py",
+    planted = RunOption(Role.CONDITION, Flag("--planted", "Not written out."), Value("parse_time", str, '"1ms"'))
+    assert list_mismatches(RUN_OPTIONS | {"planted": planted}) == [
+        "add the key planted of Options in bench/engines/base/options.py",
+        "add the field planted of Settings in bench/engines/base/interface.py",
+        "add the keyword planted of run in bench/api.py",
+        "add the column option_planted of Trial in bench/trial/row.py",
     ]
 
 

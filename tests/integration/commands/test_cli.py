@@ -280,9 +280,7 @@ def test_a_broken_profile_is_refused(tmp_path: Path) -> None:
 def test_an_algorithm_of_ones_own_runs_from_its_directory(tmp_path: Path) -> None:
     source = (ROOT / "algorithms" / "ring" / "chang_roberts.py").read_text()
     (tmp_path / "own.py").write_text(source.replace("class ChangRoberts", "class Mine"))
-    bench(
-        *["run", "-a", "own:Mine", "-n", "4", "-t", "2", "--delta", "50ms", "--no-report", "-o", "run"], cwd=tmp_path
-    )
+    bench(*["run", "-a", "own:Mine", "-n", "4", "-t", "2", "--delta", "50ms", "--no-report", "-o", "run"], cwd=tmp_path)
     assert {row["verdict"] for row in rows(tmp_path / "run")} == {"elected"}
 
 

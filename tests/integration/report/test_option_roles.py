@@ -16,19 +16,13 @@ from bench.report.diff.paired_cells import overlay_runs
 from bench.run_options import CONDITION_OPTIONS, DEFAULTS, RUN_OPTIONS, Engines, Role
 from bench.runs.merge import store_joined
 from bench.trial.row import OPTION_COLUMNS
-from tests.helpers.option_values import OPTION_VALUES
+from tests.helpers.option_values import OPTION_VALUES, OTHER_VALUES
 
 TRIALS = 3
 BASE = {"engine": "simulate", "algorithms": "bully", "nodes": 8, "faults": "leader-crash", "trials": TRIALS}
 # Its failover takes more than a second
 SLOW_RAFT = {"algorithms": "raft", "nodes": 5, "latency": "20ms", "delta": "50ms"}
-VALUES = OPTION_VALUES | {
-    "algorithms": ("bully", "ring"),
-    "faults": ("none", "leader-crash"),
-    "engine": ("simulate", "processes"),
-    "trials": (2, 3),
-    **dict.fromkeys(("within_model", "even_phases", "independent_faults"), (False, True)),
-}
+VALUES = OPTION_VALUES | OTHER_VALUES
 
 
 def with_role(*roles):
