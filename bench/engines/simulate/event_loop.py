@@ -348,7 +348,7 @@ class EventLoop(SimulationState):
                 self.monitor.elect(now, position, effect.leader, term, node.key[1])
                 # A node may elect the same leader again at each heartbeat, which changes nothing
                 if self.monitor.leaders[position] is not known:
-                    self.fault_model.last_change = now
+                    self.fault_model.note_election(now)
                 if self.fault_model.is_fatal_victory(position, effect):
                     self.fault_model.trigger_crash_point(now, position)
                     break

@@ -37,6 +37,7 @@ from bench.trial.execution_record import name_kinds
 from bench.trial.failure_detector import Heartbeat, HeartbeatDetector, Reaction, Suspicion
 from bench.trial.faults.network_state import NetworkState, SenderFaults
 from bench.trial.faults.plan import CrashPoint, LinkFaults
+from bench.trial.idle_traffic import IdleTraffic
 from bench.trial.scenario import Scenario
 
 BACKGROUND_MESSAGES = (Heartbeat, Suspicion, Periodic)  # messages that are not part of an election
@@ -110,6 +111,7 @@ class FaultModel:
         # Time of the last activity other than heartbeats and detector messages (ns)
         self.last_change = 0
         self.max_detector_hop = 0  # ns
+        self.idle = IdleTraffic() if scenario.heartbeats and scenario.is_undisturbed else None
         self.overtaken = 0  # how many messages overtook another one on their link
         self.cpu: CpuScheduler | None = None  # only in the measured interval, with `--cores`
         self.send_time = 0  # CPU time from the event until the current message leaves (ns)
@@ -243,6 +245,8 @@ class FaultModel:
         if kind in state.background_kinds:
             # Its tally is a number: one sent before the measured interval does not count in it
             tally = 1 if self.began else 0
+            if self.idle is not None:
+                self.idle.add(now, source, size)
         else:
             state.sent_by[source] += 1
             if not self.is_retry_in_vain(target):
@@ -421,6 +425,12 @@ class FaultModel:
         self.state.schedule(position, ON_TRUST, other, time=now)
 
     # -- the end -----------------------------------------------------------------------------------
+
+    def note_election(self, now: int) -> None:
+        """Record that a node follows another leader, or none."""
+        self.last_change = now
+        if self.idle is not None:
+            self.idle.restart(now)
 
     def note_crash(self, position: Position) -> None:
         """Mark the messages in flight to a crashed node as lost, and discard its queue."""

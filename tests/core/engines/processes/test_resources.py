@@ -2,7 +2,6 @@
 
 import pytest
 
-from bench.engines.processes.collect.idle_traffic import compute_rates
 from bench.engines.processes.ipc.log_records import (
     ELECT,
     MESSAGE_FIELDS,
@@ -13,12 +12,19 @@ from bench.engines.processes.ipc.log_records import (
     last_event,
     select_records,
 )
+from bench.trial.idle_traffic import IdleTraffic
 
 
 def test_a_rate_counts_whole_periods() -> None:
-    sends = [Record(SEND, size=3, time=tick * 50_000_000) for tick in range(4) for _ in range(2)]
-    assert compute_rates(sends) == pytest.approx((40, 120))
-    assert compute_rates(sends[:2]) == compute_rates([]) == (0, 0)
+    def measure(ticks):
+        traffic = IdleTraffic()
+        traffic.restart(0)
+        for tick in sorted([*range(ticks)] * 2):
+            traffic.add(tick * 50_000_000, 0, 3)
+        return traffic.measure()
+
+    assert measure(5) == pytest.approx({"idle_messages_s": 40, "idle_bytes_s": 120})
+    assert measure(2) == measure(0) == {}
 
 
 def test_logs_are_read_selectively() -> None:
