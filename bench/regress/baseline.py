@@ -4,6 +4,7 @@ The file has one line per case, so that branches merge easily. It begins with a 
 reviewer of a change, which the gate does not compare.
 """
 
+import json
 import re
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
@@ -51,7 +52,7 @@ CASE_NAME = re.compile(
 )
 # A bare algorithm label, which may name a class in a file
 LABEL = re.compile(r"(.*?\.py:\w+|[^ \[]+)")
-ENTRY_LINE = re.compile(r'\s*("(?:[^"\\]|\\.)*"): (.*?),?\s*')
+ENTRY_KEY = re.compile(r'("(?:[^"\\]|\\.)*")\s*:\s*')
 CONFLICT_MARKER = re.compile(r"(<{7}|\|{7}|={7}|>{7})( .*)?")
 
 
@@ -135,9 +136,8 @@ def read_baseline(path: Path) -> Baseline:
         text = read_text(path)
         check_nesting(text)
         lines = text.splitlines()
-        marked = [number for number, line in enumerate(lines) if CONFLICT_MARKER.fullmatch(line)]
-        if marked:
-            return parse_conflicted(lines, marked)
+        if any(map(CONFLICT_MARKER.fullmatch, lines)):
+            return parse_conflicted(lines)
         raw = msgspec.json.decode(text, type=dict[str, msgspec.Raw])
         entries = {case: decode_entry(case, entry) for case, entry in raw.items()}
     except EntryError as error:
@@ -198,27 +198,46 @@ def normalize_case_name(case: str) -> str:
     return name
 
 
-def parse_conflicted(lines: list[str], marked: list[int]) -> Baseline:
-    """Parse a file with merge conflicts, relying on one entry per line."""
-    baseline = Baseline()
-    is_inside = False
-    for number, line in enumerate(lines):
-        if number in marked:
-            is_inside = not line.startswith(">")
+def parse_conflicted(lines: Sequence[str]) -> Baseline:
+    """Parse both sides of a file with merge conflicts, in whatever way it is formatted."""
+    ours, theirs = map(parse_side, split_sides(lines))
+    entries = ours | theirs
+    differing = [case for case in entries if ours.get(case) != theirs.get(case)]
+    for case in ours.keys() & theirs.keys():
+        # One side has already accepted the higher count
+        entries[case] = max(ours[case], theirs[case], key=entry_size)
+    # Sides that differ only in their layout leave the markers to be removed all the same
+    labels = map(algorithm_label, differing or entries)
+    return Baseline(entries, list(dict.fromkeys(labels)))
+
+
+def split_sides(lines: Sequence[str]) -> tuple[str, str]:
+    """Return the text of each side of a merge, without their common ancestor."""
+    ours, theirs = list[str](), list[str]()
+    sides_after = {"<": [ours], "|": [], "=": [theirs], ">": [ours, theirs]}
+    sides = [ours, theirs]
+    for line in lines:
+        if CONFLICT_MARKER.fullmatch(line):
+            sides = sides_after[line[0]]
             continue
-        found = ENTRY_LINE.fullmatch(line)
-        if not found:
-            continue
-        case = msgspec.json.decode(found[1], type=str)
-        entry = decode_entry(case, found[2])
-        if is_inside:
-            # One side has already accepted the higher count
-            entry = max(baseline.entries.get(case, entry), entry, key=entry_size)
-            label = algorithm_label(case)
-            if label not in baseline.conflicted:
-                baseline.conflicted.append(label)
-        baseline.entries[case] = entry
-    return baseline
+        for side in sides:
+            side.append(line)
+    return "\n".join(ours), "\n".join(theirs)
+
+
+def parse_side(text: str) -> dict[str, Entry]:
+    """Parse one side of a merge, in which a comma between entries may be missing or left over."""
+    entries = dict[str, Entry]()
+    decoder = json.JSONDecoder()
+    end = 0
+    while key := ENTRY_KEY.search(text, end):
+        try:
+            _, end = decoder.raw_decode(text, key.end())
+        except ValueError:
+            raise ValueError("it has unresolved merge conflicts, and is damaged") from None
+        case = msgspec.json.decode(key[1], type=str)
+        entries[case] = decode_entry(case, text[key.end() : end])
+    return entries
 
 
 def count_entry(entry: Entry) -> int:

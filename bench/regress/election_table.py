@@ -5,7 +5,6 @@ from typing import NamedTuple
 
 from rich.table import Column, Table
 
-from algorithms.model import Periodic
 from bench._support.formula_finder import MIN_REGULAR_NODES, Spread, find_class, find_formula
 from bench._support.text_files import escape_controls
 from bench._support.text_tables import make_table
@@ -13,7 +12,7 @@ from bench.regress.baseline import TABLE_MARK, Entry, algorithm_label, count_ent
 from bench.regress.exact_cases import CaseResult, Measure, WorstFound
 from bench.regress.exact_checks import COUNTED_PERIODS, HEARTBEATS_CASE
 from bench.regress.oracle.theorem_check import sends_only_heartbeats
-from bench.regress.sampled.cases import SampledCase
+from bench.regress.sampled.cases import SAMPLED_DELTA
 from bench.regress.sampled.grid import SERIES_SIZES
 from bench.regress.sampled.mean_comparison import (
     CountSample,
@@ -23,6 +22,7 @@ from bench.regress.sampled.mean_comparison import (
     sum_spreads,
 )
 from bench.regress.sampled.payload import PAYLOAD
+from bench.regress.sampled.traffic import count_shown, split_both
 from bench.regress.worst_cases import WORST_FOUND
 from bench.trial.scenario import find_algorithm
 
@@ -33,7 +33,8 @@ ELECTIONS = {  # by the name of their cases, without label and size
     f"{WORST_FOUND} one": "worst first election found",
     HEARTBEATS_CASE: "each heartbeat period",
 }
-NO_LEADER = float("inf")  # in place of the count of an election that fails
+NO_LEADER = float("inf")  # in place of the count of an election without exactly one
+HEARTBEAT_MEASURES = (Measure.HEARTBEATS, Measure.HEARTBEAT_PAYLOAD)
 Counts = dict[int, float]  # messages, by the number of nodes
 
 
@@ -104,9 +105,9 @@ def format_line(row: Row) -> str:
     """Format a row as in `168 messages, 336 payload bytes, 32 nodes`."""
     parts = [row.now if row.now == format_mean(NO_LEADER) else f"{row.now} messages"]
     if sample := row.case.sample:
-        parts.append(f"{format_measure(sample, Measure.PAYLOAD)} payload bytes")
+        parts.append(f"{format_mean(sample.counts.get(PAYLOAD, Mean()).mean)} payload bytes")
         if sample.failed:
-            parts.append(f"{format_measure(sample, Measure.FAILED)} failed")
+            parts.append(f"{format_fraction(sample.failed)} failed")
     return ", ".join([*parts, f"{row.nodes} nodes"])
 
 
@@ -140,8 +141,6 @@ def make_row(algorithm: str, election: str, cases: Sequence[CaseResult]) -> Row 
     shown = max(usual, key=lambda case: (case.n, count_both(case)[1] or 0))
     node_class = find_algorithm(algorithm)
     is_mean = shown.sample is not None
-    if is_mean and sends_only_heartbeats(node_class):
-        election += f", {count_periods(shown)} periods"
     # A class would mislead for a few maxima, for a small grid, whose links grow faster than n, and
     # for the few small sizes that run with heartbeats
     has_class = is_mean and not node_class.model.is_on_graph and node_class.model.pulse is None
@@ -159,23 +158,34 @@ def make_row(algorithm: str, election: str, cases: Sequence[CaseResult]) -> Row 
 
 def make_case_row(case: CaseResult, election: str) -> Row:
     """Return the row of one case, with the measure that has got worse, or else its messages."""
+    only_heartbeats = sends_only_heartbeats(find_algorithm(case.algorithm))
     if case.measure == Measure.MESSAGES:
         before, now = map(format_mean, count_both(case))
     else:
-        before = format_measure(case.sample_before, case.measure)
-        now = format_measure(case.entry or case.sample, case.measure)
+        before = format_measure(case, case.sample_before)
+        now = format_measure(case, case.entry or case.sample)
+    if case.sample and (only_heartbeats or case.measure in HEARTBEAT_MEASURES):
+        election += f", {name_window(case.sample)}"
     if case.is_stopped:
         now = f"stopped at {now}"
+    elif case.remark and case.measure == Measure.MESSAGES and before not in ("", now):
+        now += f" ({case.remark})"
     return Row(escape_controls(case.algorithm), election, case, case.measure, before, now)
 
 
-def format_measure(sample: CountSample | None, measure: Measure) -> str:
-    """Format the failed elections or the payload of a sample; an empty string without one."""
+def format_measure(case: CaseResult, sample: CountSample | None) -> str:
+    """Format the measure of a case in one of its samples; an empty string without one."""
     if sample is None:
         return ""
-    if measure == Measure.FAILED:
+    if case.measure == Measure.FAILED:
         return format_fraction(sample.failed)
-    return format_mean(sample.counts.get(PAYLOAD, Mean()).mean)
+    before = case.sample_before or sample
+    _, parts = split_both(case.algorithm, before, sample)
+    if case.measure == Measure.HEARTBEATS:
+        return format_mean(sum_means(parts.heartbeats))
+    has_election = case.measure == Measure.PAYLOAD and PAYLOAD in parts.election.counts
+    part = parts.election if has_election else parts.heartbeats
+    return format_mean(part.counts.get(PAYLOAD, Mean()).mean)
 
 
 def list_worst_rise(algorithm: str, results: Sequence[CaseResult]) -> list[Row]:
@@ -205,24 +215,19 @@ def count_election(result: CaseResult, sample: CountSample | None) -> float | No
         return None
     if sample.failed > 1 / 2:
         return NO_LEADER
-    node_class = find_algorithm(result.algorithm)
-    if not sends_only_heartbeats(node_class):
-        kinds = [it.__name__ for it in node_class.messages if issubclass(it, Periodic)]
-        return sum_means(sample, without=kinds)
-    return None if sample.window is None else sum_means(sample)
+    if sample.window is None and sends_only_heartbeats(find_algorithm(result.algorithm)):
+        return None
+    return count_shown(result.algorithm, sample)
 
 
-def count_periods(result: CaseResult) -> int:
-    """Return for how many periods the heartbeats of a sampled case are counted."""
-    timing = SampledCase(result.algorithm, result.n, "none").scenario(0).own_heartbeat
-    assert timing is not None
-    assert result.sample is not None
-    return round((result.sample.window or 0) / timing.period)
+def name_window(sample: CountSample) -> str:
+    """Say for how long the heartbeats of a sampled case are counted."""
+    return f"in {sample.window / SAMPLED_DELTA:g} δ" if sample.window else "whole trial"
 
 
 def format_mean(count: float | None) -> str:
     if count == NO_LEADER:
-        return "no leader"
+        return "failed"
     return "" if count is None else f"{count:,.1f}".removesuffix(".0")
 
 

@@ -5,7 +5,7 @@
 
 import re
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from enum import StrEnum, auto
 from itertools import product
 from typing import Annotated, Any
@@ -25,12 +25,9 @@ from bench.regress.oracle.theorem_check import (
 from bench.regress.sampled.cases import format_case_parameters
 from bench.regress.sampled.mean_comparison import (
     CountSample,
-    MeanChange,
     format_count,
     format_percent_change,
-    is_message_type,
 )
-from bench.regress.sampled.payload import PAYLOAD
 from bench.trial.execution_record import Execution, classify
 from bench.trial.faults.parser import Fault
 from bench.trial.ids_initiators_seed import choose_ids
@@ -58,7 +55,10 @@ class Increase(msgspec.Struct, frozen=True):
         change = format_percent_change(self.before, self.now)
         counts = f"{format_count(self.now)} sent, {format_count(self.before)} {self.reference}"
         text = f"{self.kind}: {counts}{change}"
-        return text if self.cause is None else f"{text}, mostly in response to {self.cause}"
+        if self.cause is None:
+            return text
+        # Baselines store the older spelling
+        return f"{text}, mostly in response to {self.cause.replace('time-out', 'timeout')}"
 
 
 def increase_over_theorem(sent: Mapping[str, int], expected: Mapping[str, int]) -> Increase | None:
@@ -68,21 +68,6 @@ def increase_over_theorem(sent: Mapping[str, int], expected: Mapping[str, int]) 
         return None
     kind = max(excess, key=excess.__getitem__)
     return Increase(kind, expected.get(kind, 0), sent[kind], "by the theorem")
-
-
-def increase_over_baseline(
-    worse: Sequence[MeanChange], changes: Sequence[MeanChange]
-) -> Increase | None:
-    """Return the message type that rose most among `worse`, with its cause among `changes`."""
-    types = [it for it in worse if is_message_type(it.kind)]
-    # A failed election matters more, and its messages may never end
-    if not types or any(it.kind == "failed" for it in worse):
-        return None
-    largest = max(types, key=lambda it: it.rise)
-    prefix = f"{largest.kind} after "
-    causes = {it.kind.removeprefix(prefix): it.rise for it in changes if it.kind.startswith(prefix)}
-    cause = max(causes, key=causes.__getitem__, default=None)
-    return Increase(largest.kind, largest.before, largest.now, "in the baseline", cause)
 
 
 class Status(StrEnum):
@@ -106,14 +91,8 @@ class Measure(StrEnum):
     FAILED = "failed elections"
     MESSAGES = "messages"
     PAYLOAD = "payload bytes"
-
-
-def find_measure(worse: Sequence[MeanChange]) -> Measure:
-    """Return the measure that explains why these means have risen."""
-    kinds = {change.kind for change in worse}
-    if "failed" in kinds:
-        return Measure.FAILED
-    return Measure.PAYLOAD if kinds == {PAYLOAD} else Measure.MESSAGES
+    HEARTBEATS = "heartbeats"
+    HEARTBEAT_PAYLOAD = "heartbeat bytes"
 
 
 class WorstFound(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -137,8 +116,9 @@ class CaseResult(msgspec.Struct):
     varies: bool = False
     worse: list[str] = []  # means that are higher than in the baseline
     better: list[str] = []  # means that are lower
+    slower: str | None = None  # how its downtime has grown, which fails nothing
     when: str = ""  # description of the case
-    # Mean total in the baseline, if the count varies; for display only
+    # The mean of `messages` in the baseline, if the count varies; for display only
     mean_before: int | None = None
     # Counts by type that real processes must reproduce, if no theorem gives them
     counts: Counter[str] = msgspec.field(default_factory=Counter)
@@ -154,6 +134,7 @@ class CaseResult(msgspec.Struct):
     entry: CountSample | None = None
     left_out: str | None = None
     measure: Measure = Measure.MESSAGES  # that has risen, if the case is worse
+    remark: str | None = None  # why a difference between the means of `messages` decides nothing
     is_stopped: bool = False  # at a limit, so that it sends more than `messages`
 
     @property

@@ -54,6 +54,7 @@ BOUND_SIZES = (5, 12)  # nodes, for heartbeats and bounds
 FORMULA_SIZES = (4, 6, 7)  # more nodes, so that a formula for the heartbeats can be found
 SETTLING_PERIODS = 100.53  # no round number, at which rounding would decide if a message counts
 COUNTED_PERIODS = 10
+ENDLESS = "do not terminate"
 HEARTBEATS_CASE = " heartbeats"  # its name, without parameters and size
 
 # Late enough that all nodes agree on a new leader first, also on real processes
@@ -241,7 +242,7 @@ def check_elections(
     node_class = find_algorithm(algorithm)
     is_implicit = node_class.model.election == "implicit"
     totals = list[int]()
-    verdicts = list[str]()
+    failures = Counter[str]()
     violations = 0
     false_claims = list[str]()
     for rep in range(BOUND_TRIALS):
@@ -251,19 +252,20 @@ def check_elections(
         scenario = msgspec.structs.replace(scenario, limit=limit, properties=properties)
         execution = CheckedSimulator().run(scenario)
         totals.append(count_by_kind(execution).total())
-        verdicts.append(compute_outcome(execution, scenario.ids, is_implicit).verdict)
+        if failure := describe_failure(execution, scenario):
+            failures[failure] += 1
         violations += execution.monitor.violations
         false_claims += check_inexact_claims(scenario, execution)
-        if not is_implicit and verdicts.count(TrialVerdict.UNKNOWN) == MAX_ENDLESS_TRIALS:
+        if not is_implicit and failures[ENDLESS] == MAX_ENDLESS_TRIALS:
             break
 
     wrong = list[str]()
-    elected = verdicts.count(TrialVerdict.ELECTED)
+    elected = len(totals) - failures.total()
     # An implicit election fails with a small probability
     least = BOUND_TRIALS / 2 if is_implicit else BOUND_TRIALS
     if elected < least:
-        failed = f"{len(verdicts) - elected} of {len(verdicts)} elections"
-        wrong.append(f"{failed} end without a leader, though nothing fails")
+        for failure, count in failures.most_common():
+            wrong.append(f"{count} of {len(totals)} elections {failure}, though nothing fails")
     if violations and node_class.model.safety != "eventual":
         wrong.append("split brain: two leaders in one election")
     wrong += false_claims[:1]
@@ -279,6 +281,22 @@ def check_elections(
     if bounds.worst.limit is None:
         result.agreement = "no limit is declared"
     return result
+
+
+def describe_failure(execution: Execution, scenario: Scenario) -> str | None:
+    """Say how elections like this one fail, or return None if it ended with one leader."""
+    is_implicit = scenario.node_class.model.election == "implicit"
+    verdict = compute_outcome(execution, scenario.ids, is_implicit).verdict
+    if verdict == TrialVerdict.ELECTED:
+        return None
+    if execution.stop == StopReason.ERROR:
+        return f"raise {execution.error}"
+    if verdict == TrialVerdict.UNKNOWN:
+        return ENDLESS
+    leaders = len(execution.monitor.open_intervals)
+    if leaders > 1:
+        return "end with several leaders"
+    return "end with a leader that not all nodes follow" if leaders else "end without a leader"
 
 
 def check_inexact_claims(scenario: Scenario, execution: Execution) -> list[str]:

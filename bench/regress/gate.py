@@ -13,15 +13,20 @@ from bench._support.host.worker_pool import map_in_order
 from bench._support.progress_clock import count_progress
 from bench.regress.baseline import Entry, algorithm_label, has_old_rules
 from bench.regress.complexity_limits import Budget, check_scaling
-from bench.regress.exact_cases import (
-    CaseResult,
-    Measure,
-    WorstFound,
-    find_measure,
-    increase_over_baseline,
-)
+from bench.regress.exact_cases import CaseResult, WorstFound
 from bench.regress.exact_checks import check_cases
-from bench.regress.sampled.cases import SampledCase, crashes_at_unknown_message, parse_case_name
+from bench.regress.sampled.case_result import (
+    add_entry,
+    check_safety,
+    compare_sampled_case,
+    withhold_praise,
+)
+from bench.regress.sampled.cases import (
+    VARIATION_NODES,
+    SampledCase,
+    crashes_at_unknown_message,
+    parse_case_name,
+)
 from bench.regress.sampled.first_look import (
     FirstLook,
     add_message_limits,
@@ -30,20 +35,15 @@ from bench.regress.sampled.first_look import (
 )
 from bench.regress.sampled.grid import list_cases
 from bench.regress.sampled.mean_comparison import (
+    INITIAL_TRIALS,
     INITIAL_Z_THRESHOLD,
-    MAX_ENDLESS_TRIALS,
     Counts,
     CountSample,
-    compare_means,
-    count_messages,
     make_sample,
-    mark_certain_failures,
-    select_decisive,
     simulate_trials,
-    widen_threshold,
     z_threshold,
 )
-from bench.regress.sampled.new_samples import LeftOut, sample_new_case
+from bench.regress.sampled.new_samples import LeftOut, repeat_entry, sample_new_case
 from bench.regress.worst_cases import WorstCaseJob, check_worst_cases
 from bench.trial.resolve import parse_parameters
 from bench.trial.scenario import Scenario, check_ids, find_algorithm
@@ -98,9 +98,12 @@ def simulate_cases(
     for name, label in [*labels.items(), *labels.items()]:  # the exact cases, then the worst ones
         for result, scenario in next(done):
             yield compare_case(result, name, label, known), scenario
-    compared = compare_sampled_cases(labels, samples, done)
+    compared = withhold_praise(compare_sampled_cases(labels, samples, done))
     for result in renew_samples(labels, samples, compared) if search else compared:
         yield result, None
+    if not search:
+        for result in check_without_baseline(labels, samples):
+            yield result, None
 
 
 # -- parallel jobs -------------------------------------------------------------------------------
@@ -108,6 +111,8 @@ def simulate_cases(
 
 def map_parallel(work: Callable[[Any], Any], items: Sequence[Any]) -> Iterator[Any]:
     """Apply `work` to each item in order, on all cores if there are several items."""
+    if not items:
+        return iter(())
     done = map_in_order(work, items) if len(items) > 1 else map(work, items)
     return count_progress(done, len(items), "simulation jobs")
 
@@ -209,14 +214,15 @@ def compare_sampled_cases(
     tabulated = find_tabulated(samples)
     for (situation, before), look in zip(samples.items(), looks, strict=True):
         now = make_sample(look)
-        if now.same == before.same:
+        if now.repeats(before):
             now = before
         result = compare_sampled_case(
             labels[situation.algorithm], situation, before, now, INITIAL_Z_THRESHOLD
         )
         # The table sets two means side by side, which should be those of the same trials
         needs_mean = situation in tabulated and not now.unfinished
-        if now is before or (result.worse and is_long_enough(now) and not needs_mean):
+        is_far_worse = result.worse and is_long_enough(now) and not needs_mean
+        if now is before or result.wrong or is_far_worse:
             yield result
         else:
             again[situation] = PartialSample(look, before.trials)
@@ -224,52 +230,6 @@ def compare_sampled_cases(
     for situation, now in complete_samples(again).items():
         label = labels[situation.algorithm]
         yield compare_sampled_case(label, situation, samples[situation], now, limit)
-
-
-def compare_sampled_case(
-    label: str,
-    situation: SampledCase,
-    before: CountSample,
-    now: CountSample,
-    limit: float,
-) -> CaseResult:
-    """Compare a sampled case with the baseline.
-
-    A mean has changed if it moved by more than `limit` standard errors.
-    """
-    changes = compare_means(before, now)
-    if are_failures_new(situation, before, now):
-        changes = [mark_certain_failures(change, now.trials) for change in changes]
-    decisive = select_decisive(changes, widen_threshold(limit, before.trials + now.trials))
-    worse = [change for change in decisive if change.rise > 0]
-    worse.sort(key=lambda change: change.kind != "failed")
-    measure = find_measure(worse)
-    is_stopped = measure == Measure.FAILED and now.fails_only_at_limit
-    return CaseResult(
-        label + situation.name,
-        now.stopped_after if is_stopped else count_messages(now),
-        proven=False,
-        algorithm=situation.algorithm,
-        when=str(situation),
-        varies=True,
-        worse=[str(change) for change in worse],
-        better=[str(change) for change in decisive if change.rise < 0],
-        increase=increase_over_baseline(worse, changes),
-        mean_before=count_messages(before),
-        sample=now if now is before else replace(now, window=situation.window),
-        sample_before=before,
-        measure=Measure.MESSAGES if is_stopped else measure,
-        is_stopped=is_stopped,
-    )
-
-
-def are_failures_new(case: SampledCase, before: CountSample, now: CountSample) -> bool:
-    """Return whether failed elections in this case show a new bug, and not bad luck."""
-    is_explicit = find_algorithm(case.algorithm).model.election == "explicit"
-    if not (before.checked and is_explicit and case.is_within_model):
-        return False
-    has_begun_to_hang = not before.unfinished and now.unfinished >= MAX_ENDLESS_TRIALS
-    return not before.failed or has_begun_to_hang
 
 
 def complete_samples(
@@ -287,6 +247,21 @@ def complete_samples(
     return {situation: make_sample(*seen) for situation, seen in taken.items()}
 
 
+def check_without_baseline(
+    labels: Mapping[str, str], samples: Mapping[SampledCase, CountSample]
+) -> Iterator[CaseResult]:
+    """Yield the cases with a violation, of the algorithms that have no sampled case to compare."""
+    stored = {case.algorithm for case in samples}
+    cases = [case for name in labels if name not in stored for case in list_cases(name)]
+    cases = [case for case in cases if case.n <= VARIATION_NODES and case.is_within_model]
+    parts = [(case, range(INITIAL_TRIALS)) for case in cases]
+    for case, trials in zip(cases, map_parallel(simulate_trials, parts), strict=True):
+        result = CaseResult(labels[case.algorithm] + case.name, None, algorithm=case.algorithm)
+        check_safety(result, case, make_sample(trials))
+        if result.wrong:
+            yield result
+
+
 def renew_samples(
     labels: Mapping[str, str],
     stored: Mapping[SampledCase, CountSample],
@@ -294,37 +269,33 @@ def renew_samples(
 ) -> list[CaseResult]:
     """Give each case of today's grid a result, with the entry that a new baseline holds for it."""
     results = {result.name: result for result in compared}
-    outdated = list[SampledCase]()
+    # An older baseline has run other trials, and may hold cases in which every election fails
+    current = [case for case in stored if not (case.old_rules or case.has_fixed_ids)]
+    gated = {(case.algorithm, case.name) for case in current}
+    jobs = list[Renewal]()
     for name, label in labels.items():
         for case in list_cases(name):
             new = CaseResult(label + case.name, None, proven=False, algorithm=name, when=str(case))
             result = results.setdefault(new.name, new)
-            if case in stored and result.sample is stored[case]:
-                result.entry = stored[case]
+            unchanged = result.sample if result.sample is stored.get(case) else None
+            if unchanged is not None and unchanged.sizes is not None:
+                result.entry = unchanged
             else:
-                outdated.append(case)
-    # An older baseline has run other trials, and may hold cases in which every election fails
-    current = [case for case in stored if not (case.old_rules or case.has_fixed_ids)]
-    gated = {(case.algorithm, case.name) for case in current}
-    jobs = [(case, (case.algorithm, case.name) in gated) for case in outdated]
-    for (case, is_gated), sample in zip(jobs, map_parallel(measure_case, jobs), strict=True):
-        add_entry(results[labels[case.algorithm] + case.name], sample, is_gated)
+                jobs.append(Renewal(case, (name, case.name) in gated, unchanged))
+    for job, sample in zip(jobs, map_parallel(Renewal.run, jobs), strict=True):
+        result = results[labels[job.case.algorithm] + job.case.name]
+        add_entry(result, job.case, sample, job.is_gated)
     return list(results.values())
 
 
-def measure_case(job: tuple[SampledCase, bool]) -> CountSample | LeftOut:
-    return sample_new_case(*job)
+class Renewal(NamedTuple):
+    """A case that needs a new entry in the baseline."""
 
+    case: SampledCase
+    is_gated: bool  # whether the baseline has it
+    unchanged: CountSample | None  # its entry there, if that only lacks today's details
 
-def add_entry(result: CaseResult, sample: CountSample | LeftOut, was_gated: bool) -> None:
-    """Give a result its entry in the new baseline. A case that loses its entry is worse."""
-    if isinstance(sample, LeftOut):
-        result.left_out = sample.reason
-        if was_gated and not result.worse:
-            result.worse = [f"it can no longer be measured: {sample.reason}"]
-            result.measure = Measure.FAILED
-        return
-    result.entry = sample
-    if result.sample is None:
-        result.sample = sample
-        result.messages = count_messages(sample)
+    def run(self) -> CountSample | LeftOut:
+        if self.unchanged is not None:
+            return repeat_entry(self.case, self.unchanged)
+        return sample_new_case(self.case, self.is_gated)

@@ -35,6 +35,7 @@ from bench.regress.output import (
     FAILING,
     case_as_json,
     first_by_algorithm,
+    format_slowdown,
     format_totals,
     judge_cases,
     print_baseline_gaps,
@@ -235,7 +236,7 @@ def print_summary(
     results: Sequence[CaseResult],
 ) -> Verdict:
     """Print how the results compare with the baseline, and return the verdict."""
-    totals = format_totals(results)
+    totals = format_totals(results) + format_slowdown(results)
     if path.exists():
         print_baseline_gaps(path, stored, labels, results)
     else:

@@ -15,8 +15,8 @@ from bench._support.text_files import escape_controls
 from bench._support.text_tables import as_markdown, make_table, print_table
 from bench._support.verdict import Decision
 from bench.regress.baseline import BASELINE, Baseline, algorithm_label
-from bench.regress.election_table import tabulate_elections
-from bench.regress.exact_cases import CaseResult, Status
+from bench.regress.election_table import ELECTIONS, name_without_size, tabulate_elections
+from bench.regress.exact_cases import CaseResult, Measure, Status
 from bench.regress.growth import fit_growth, show_growth
 from bench.regress.sampled.mean_comparison import format_count
 from bench.regress.show_side_by_side import list_changes
@@ -123,11 +123,30 @@ def show_outcome(results: Sequence[CaseResult], names: Iterable[str], verbose: b
     for status in (Status.INVALID, Status.BETTER, Status.GONE):
         for result in first_by_algorithm(passing, status):
             click.echo(describe_case(result, brief=True))
+    for result in list_slowest(results):
+        click.echo(escape_controls(f"slower {result.name}: {result.slower}"))
+
+
+def list_slowest(results: Sequence[CaseResult]) -> list[CaseResult]:
+    """Return one case of each algorithm whose downtime has grown: a plain one, if there is one."""
+    first = dict[str, CaseResult]()
+    slower = [result for result in results if result.slower]
+    for result in sorted(slower, key=lambda it: (name_without_size(it) not in ELECTIONS, it.n)):
+        first.setdefault(result.algorithm, result)
+    return list(first.values())
+
+
+def format_slowdown(results: Sequence[CaseResult]) -> str:
+    """Format the end of a verdict that counts the slower cases; an empty string without any."""
+    slower = sum(result.slower is not None for result in results)
+    return (
+        f"; longer downtime in {pluralize(slower, 'case')}, which does not fail" if slower else ""
+    )
 
 
 def list_changed(results: Sequence[CaseResult]) -> list[str]:
-    """List the algorithms that send more or fewer messages than in the baseline."""
-    return list(dict.fromkeys(result.algorithm for result in results if result.changes))
+    """List the algorithms that send more or fewer messages than in the baseline, or are slower."""
+    return list(dict.fromkeys(it.algorithm for it in results if it.changes or it.slower))
 
 
 def print_baseline_gaps(
@@ -140,11 +159,20 @@ def print_baseline_gaps(
     if old := ", ".join(sorted(stored.outdated.intersection(labels.values()))):
         lacks = f"lacks many cases of {old}; --update adds them"
         click.echo(f"{path} is from an earlier version, and {lacks}")
+    elif any(lacks_uptime(result) for result in results):
+        lacks = "cannot tell more heartbeats from a faster failover"
+        click.echo(f"{path} is from an earlier version, and {lacks}; --update it on the old code")
     elif judge_cases(results) == Decision.FAIL:
         return
     elif outdated := select_cases(results, Status.BETTER, Status.NEW, Status.GONE):
         risk = "that could hide a regression, and --update rewrites it"
         click.echo(f"{path} is out of date in {format_totals(outdated)}; {risk}")
+
+
+def lacks_uptime(result: CaseResult) -> bool:
+    """Return whether more heartbeats fail a case whose baseline lacks the time with a leader."""
+    before = result.sample_before
+    return result.measure == Measure.HEARTBEATS and before is not None and before.uptime is None
 
 
 def print_source_changes(name: str, path: Path, first: CaseResult) -> None:
@@ -181,6 +209,7 @@ def case_as_json(result: CaseResult) -> dict[str, object]:
         "reason": format_reason(result) if result.fails or result.invalid else result.left_out,
         "messages": result.messages,
         "baseline": baseline_count(result),
+        "slower": result.slower,
     }
 
 
@@ -237,7 +266,8 @@ def judge_cases(results: Sequence[CaseResult]) -> Decision:
 
 def format_headline(results: Sequence[CaseResult], baseline: Path) -> str:
     """Format the totals, and the smallest failing case with the command that shows it."""
-    lines = [f"{SIGNS[judge_cases(results)]} Message counts in {format_totals(results)}"]
+    totals = format_totals(results) + format_slowdown(results)
+    lines = [f"{SIGNS[judge_cases(results)]} Message counts in {totals}"]
     for first in select_cases(results, *FAILING)[:1]:
         reason = f"{first.name}: {format_reason(first, brief=True)}"
         lines.append(f"Start with {escape_markdown(reason)}")

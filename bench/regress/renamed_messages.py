@@ -130,4 +130,6 @@ def rename_counts(sample: CountSample, kinds: Mapping[str, str]) -> CountSample:
     for count, mean in sample.counts.items():
         parts = [kinds.get(part, part) for part in count.split(" after ")]
         counts[" after ".join(parts)] = mean
-    return replace(sample, counts=counts)
+    sizes = sample.sizes and {kinds.get(kind, kind): it for kind, it in sample.sizes.items()}
+    periodic = tuple(kinds.get(kind, kind) for kind in sample.periodic)
+    return replace(sample, counts=counts, sizes=sizes, periodic=periodic)

@@ -259,9 +259,10 @@ def observation_end(execution: Execution, scenario: Scenario) -> int:
     return max(ends)
 
 
-def replay(execution: Execution, scenario: Scenario, end: int) -> tuple[int, Succession]:
-    """Return for how many ns a leader served until `end`, and the succession of leaders."""
-    begin = execution.counted_from
+def replay(
+    execution: Execution, scenario: Scenario, begin: int, end: int
+) -> tuple[int, Succession]:
+    """Return for how many ns of an interval a leader served, and the succession of leaders."""
     timing = scenario.heartbeats
     timeout = timing.timeout if timing else HOPS_PER_TIMEOUT * scenario.delta
     succession = Succession(begin, int(timeout * 1e9))
@@ -282,6 +283,12 @@ def replay(execution: Execution, scenario: Scenario, end: int) -> tuple[int, Suc
             served += -remaining if was_served else remaining
             was_served = not was_served
     return served, succession
+
+
+def measure_uptime(execution: Execution, scenario: Scenario, begin: int, end: int) -> int:
+    """Return for how many ns of an interval a leader served."""
+    served, _ = replay(execution, scenario, begin, end)
+    return served
 
 
 def find_service_start(execution: Execution, scenario: Scenario) -> int | None:
@@ -313,7 +320,7 @@ def measure_availability(execution: Execution, scenario: Scenario) -> Availabili
         succession = Succession(end, 0)
         succession.is_serving = since is not None
     else:
-        served, succession = replay(execution, scenario, end)
+        served, succession = replay(execution, scenario, execution.counted_from, end)
     return Availability(
         observed_s=observed / 1e9,
         availability=served / observed if observed else None,

@@ -4,6 +4,7 @@ from pathlib import Path
 
 from bench.regress import gate, main, renamed_messages, worst_cases
 from bench.regress.sampled.cases import parse_case_name
+from bench.regress.sampled.grid import add_window
 from bench.trial import resolve
 from tests import ROOT
 
@@ -17,7 +18,12 @@ class SmallGate:
     def __init__(self, folder, monkeypatch, capsys, cases, worst_sizes=()):
         self.capsys = capsys
         monkeypatch.chdir(folder)
-        monkeypatch.setattr(gate, "list_cases", lambda name: [parse_case_name(name, f" {it}") for it in cases])
+
+        def list_cases(name):
+            named = (it if it.startswith("[") else f" {it}" for it in cases)
+            return [add_window(parse_case_name(name, it)) for it in named]
+
+        monkeypatch.setattr(gate, "list_cases", list_cases)
         monkeypatch.setattr(gate, "check_cases", lambda name: ())
         monkeypatch.setattr(worst_cases, "WORST_SIZES", worst_sizes)
         for module in (gate, renamed_messages):

@@ -10,7 +10,7 @@ from typing import Any, NamedTuple, TypeVar
 
 import msgspec
 
-from algorithms.model import Id, ascending
+from algorithms.model import Id, Periodic, ascending
 from bench.regress.oracle.checked_simulation import RUNAWAY_EVENTS
 from bench.regress.oracle.property_values import Pattern, draw_properties
 from bench.trial.failure_detector import Detector
@@ -148,6 +148,12 @@ class SampledCase(msgspec.Struct, frozen=True):
         is_late = model.timing == "synchronous" and faults[0].name in LATE_FAULTS
         return not is_late and is_covered(faults, model.timing, model.channels)
 
+    @property
+    def has_declared_parameters(self) -> bool:
+        """Return whether the algorithm names its values itself. The gate also makes up numbers."""
+        declared = find_algorithm(self.algorithm).parameters
+        return all(text in declared[name].variants for name, text in self.parameters)
+
     def draw_ids(self, seed: int) -> tuple[Id, ...]:
         """Return the ids of one trial."""
         if self.has_fixed_ids or self.variation == "ids=large":
@@ -204,6 +210,12 @@ class SampledCase(msgspec.Struct, frozen=True):
             return words
         chosen = ", ".join(f"{name}={text}" for name, text in self.parameters)
         return f"{words}, with {chosen}"
+
+
+def list_periodic_kinds(algorithm: str) -> tuple[str, ...]:
+    """List the message types that are an algorithm's own heartbeats."""
+    kinds = find_algorithm(algorithm).messages
+    return tuple(kind.__name__ for kind in kinds if issubclass(kind, Periodic))
 
 
 def move_extremes_last(values: tuple[Ordered, ...]) -> tuple[Ordered, ...]:

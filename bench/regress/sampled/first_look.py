@@ -33,7 +33,7 @@ class FirstLook(NamedTuple):
         """Run the trials of the checksum, and a few more if that has changed."""
         look = simulate_trials((self.case, range(self.before.first_trials)))
         now = make_sample(look)
-        if now.same == self.before.same or is_long_enough(now):
+        if now.repeats(self.before) or is_long_enough(now):
             return look
         return look + simulate_trials((self.case, range(len(look), DECISIVE_TRIALS)))
 

@@ -18,6 +18,7 @@ import msgspec
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.message_attribution import CauseCountingSimulation
 from bench.regress.sampled.payload import PAYLOAD
+from bench.trial.traffic_rule import MIN_EFFECT_ON_TOTAL, moves_total
 
 FALSE_ALARM_RATE = 0.001  # family-wise, for the whole gate
 INITIAL_TRIALS = 20  # show whether the counts of a case vary
@@ -33,12 +34,19 @@ MAX_ENDLESS_TRIALS = 3  # after this many non-terminating trials, sampling stops
 STOP_FACTOR = 10
 STOP_MARGIN_PER_PAIR = 5  # messages, times n²
 MAX_STOP_MARGIN = 5_000
-MIN_EFFECT_ON_TOTAL = 0.5  # the fraction of a change by cause that the total must show
 ROUNDING = 1e-3  # means that differ by less are equal, because the baseline is rounded
-Counts = dict[str, int]  # the compared counts of one trial, from `observe_trial`
-# Among the counts of a trial that did not terminate: after how many messages a limit stopped it, or
-# 0 if it raised an exception or reached the horizon
-UNFINISHED = "unfinished"
+Counts = dict[str, float]  # of one trial: those of `observe_trial`, and the details below
+
+# The details of a trial are no part of the checksum, which must stay that of older baselines
+DETAIL = "#"
+# If it did not terminate: after how many messages a limit stopped it, or 0 if it raised an
+# exception or reached the horizon
+UNFINISHED = "#unfinished"
+VIOLATED = "#violated"  # 1 if it had two leaders within the model
+UPTIME = "#uptime"  # if heartbeats are counted in a window: the fraction of it with a leader
+DOWNTIME = "#downtime"  # then also `downtime_s` of a row, in δ
+TIMELINE = "#timeline"  # and a checksum of who led when
+SIZE = "#bytes of "  # the payload of the message type whose name follows
 
 
 NonNegative = Annotated[float, msgspec.Meta(ge=0, le=1e15)]
@@ -65,6 +73,13 @@ class CountSample(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknow
     # Trials that did not terminate. They count as failed, but a limit has decided their messages
     unfinished: Annotated[int, msgspec.Meta(ge=0)] = 0
     stopped_after: Annotated[int, msgspec.Meta(ge=0)] = 0  # messages, if all of those hit a limit
+    sizes: dict[str, Mean] | None = None  # `PAYLOAD` by type; None in an older baseline
+    # With a `window`: the types of the heartbeats, and the details of these names
+    periodic: tuple[str, ...] = ()
+    uptime: Mean | None = None
+    downtime: Mean | None = None
+    timeline: int | None = None
+    violations: int = 0  # trials with `VIOLATED`; a baseline is written only without any
 
     def __post_init__(self) -> None:
         if self.unfinished > self.trials:
@@ -89,6 +104,12 @@ class CountSample(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknow
         """Return how many trials show that the code behaves as before."""
         return self.checked or INITIAL_TRIALS
 
+    def repeats(self, stored: "CountSample") -> bool:
+        """Return whether these first trials show that the code behaves as in the baseline."""
+        # A lease that is held for too long sends the same messages
+        has_same_leaders = stored.timeline in (None, self.timeline)
+        return self.same == stored.same and has_same_leaders and not self.violations
+
 
 class MeanChange(msgspec.Struct, frozen=True):
     """The change of one mean."""
@@ -110,7 +131,7 @@ class MeanChange(msgspec.Struct, frozen=True):
     def __str__(self) -> str:
         if self.kind == "failed":
             now, before = format_fraction(self.now), format_fraction(self.before)
-            return f"{now} of elections end without one leader, {before} before"
+            return f"{now} of elections end without exactly one leader, {before} before"
         share = format_percent_change(self.before, self.now)
         return f"{format_count(self.before)} -> {format_count(self.now)} {self.kind}{share}"
 
@@ -148,8 +169,18 @@ def make_simulation(case: SampledCase, rep: int) -> CauseCountingSimulation:
 
 
 def count_trial(simulation: CauseCountingSimulation) -> Counts:
-    """Run a trial and return its counts, with `UNFINISHED` if it did not terminate."""
-    counts, has_ended = simulation.observe()
+    """Run a trial, and return its counts and details."""
+    observed, has_ended = simulation.observe()
+    counts = Counts(observed)
+    for kind, size in simulation.count_bytes().items():
+        counts[SIZE + kind] = size
+    if simulation.window is not None:
+        counts[UPTIME] = simulation.measure_window_uptime()
+        counts[DOWNTIME] = simulation.measure_downtime()
+        leaders = [(it.position, it.begin, it.end) for it in simulation.monitor.intervals]
+        counts[TIMELINE] = crc32(repr(leaders).encode())
+    if simulation.has_violation():
+        counts[VIOLATED] = 1
     if not has_ended:
         counts[UNFINISHED] = simulation.causes.total() if simulation.is_stopped else 0
     return counts
@@ -175,15 +206,22 @@ def make_sample(first: list[Counts], *others: list[Counts]) -> CountSample:
     trials = list(chain(first, *others))
     # One endless trial would add so much variance that no test could find a change
     finished = [seen for seen in trials if UNFINISHED not in seen]
-    stops = [seen[UNFINISHED] for seen in trials if UNFINISHED in seen]
-    counts = {kind: average(kind, finished) for kind in set(chain(*finished))}
+    stops = [int(seen[UNFINISHED]) for seen in trials if UNFINISHED in seen]
+    means = {kind: average(kind, finished) for kind in sorted(set(chain(*finished)) - {TIMELINE})}
+    counts = {kind: mean for kind, mean in means.items() if not kind.startswith(DETAIL)}
     counts["failed"] = average("failed", trials)
+    timelines = [seen[TIMELINE] for seen in first[:INITIAL_TRIALS] if TIMELINE in seen]
     return CountSample(
         len(trials),
         dict(sorted(counts.items())),
         same=compute_checksum(first[:INITIAL_TRIALS]),
         unfinished=len(stops),
         stopped_after=min(stops, default=0),
+        sizes={kind.removeprefix(SIZE): it for kind, it in means.items() if kind.startswith(SIZE)},
+        uptime=means.get(UPTIME),
+        downtime=means.get(DOWNTIME),
+        timeline=crc32(repr(timelines).encode()) if timelines else None,
+        violations=sum(VIOLATED in seen for seen in trials),
     )
 
 
@@ -193,8 +231,8 @@ def average(kind: str, trials: Sequence[Counts]) -> Mean:
 
 
 def compute_checksum(trials: Sequence[Counts]) -> int:
-    """Return the checksum of some trials, which must stay that of older baselines."""
-    items = [sorted(item for item in seen.items() if item[0] != UNFINISHED) for seen in trials]
+    """Return the checksum of the counts of some trials."""
+    items = [sorted(it for it in seen.items() if not it[0].startswith(DETAIL)) for seen in trials]
     return crc32(repr(items).encode())
 
 
@@ -276,16 +314,13 @@ def select_decisive(changes: Sequence[MeanChange], limit: float) -> list[MeanCha
     """
     total = sum(it.rise for it in changes if is_message_type(it.kind))
     significant = [it for it in changes if abs(it.z_score) > limit]
-    if any(it.kind == "failed" and it.rise > 0 for it in changes):
-        # An election that no longer happens saves messages, but is no improvement
-        significant = [it for it in significant if it.rise > 0]
     decisive = [it for it in significant if it.kind in (PAYLOAD, "failed")]
     types = [it for it in significant if is_message_type(it.kind)]
     causes = [it for it in significant if " after " in it.kind]
     for parts, least in ((types, 0), (causes, MIN_EFFECT_ON_TOTAL)):
         net = sum(it.rise for it in parts)
         noise = limit * sum(it.error for it in parts)
-        if abs(net) > max(noise, ROUNDING) and total / net > least:
+        if abs(net) > max(noise, ROUNDING) and moves_total(net, total, least):
             return [it for it in parts if it.rise * net > 0] + decisive
     return decisive
 

@@ -10,9 +10,10 @@ from algorithms.model import Key, Message, Node, Port, Position
 from bench.engines.simulate.state import ON_NEWS, ON_START, ON_SUSPECT, ON_TIMEOUT, ON_TRUST
 from bench.regress.oracle.checked_simulation import CheckedSimulation
 from bench.regress.sampled.payload import PAYLOAD, encode_payload
+from bench.trial.availability import measure_availability, measure_uptime
 from bench.trial.execution_record import COMPLETE, StopReason, TrialVerdict
 from bench.trial.failure_detector import Heartbeat, Suspicion
-from bench.trial.row import compute_outcome
+from bench.trial.row import compute_outcome, is_within_model
 from bench.trial.scenario import Scenario
 
 EVENT_WORDS = {
@@ -45,7 +46,8 @@ class CauseCountingSimulation(CheckedSimulation):
     ) -> None:
         self.max_messages = max_messages
         self.causes = Counter[tuple[str, str]]()  # by message type and event
-        self.uncounted = Counter[str]()  # heartbeats outside the window, and their `PAYLOAD`
+        self.uncounted = Counter[str]()  # heartbeats outside the window, by type
+        self.uncounted_bytes = Counter[str]()
         self.window = None if window is None else round(window * 1e9)
         self.window_end: int | None = None  # ns; None until the window has begun
         self.counts_heartbeats = window is None
@@ -100,7 +102,7 @@ class CauseCountingSimulation(CheckedSimulation):
                 self.causes[kind.__name__, event] += 1
             else:
                 self.uncounted[kind.__name__] += 1
-                self.uncounted[PAYLOAD] += len(encode_payload(effect.msg))
+                self.uncounted_bytes[kind.__name__] += len(encode_payload(effect.msg))
         if self.max_messages and node.effects and self.causes.total() > self.max_messages:
             self.left = 0  # the next event ends the trial
 
@@ -111,6 +113,7 @@ class CauseCountingSimulation(CheckedSimulation):
     def count_from_now(self) -> None:
         self.causes.clear()
         self.uncounted.clear()
+        self.uncounted_bytes.clear()
         self.window_end = None
         super().count_from_now()
 
@@ -133,12 +136,37 @@ class CauseCountingSimulation(CheckedSimulation):
 
         kinds = [kind for kind in execution.sent if kind not in (Heartbeat, Suspicion)]
         sent = Counter({kind.__name__: execution.sent[kind] for kind in kinds})
-        sent[PAYLOAD] = sum(execution.bytes[kind] for kind in kinds)
-        counts = {PAYLOAD: 0, **(sent - self.uncounted)}
+        counts = {PAYLOAD: self.count_bytes().total(), **(sent - self.uncounted)}
         for (kind, event), number in self.causes.items():
             counts[f"{kind} after {event}"] = number
         counts["failed"] = 0 if verdict == TrialVerdict.ELECTED else 1
         return counts, execution.stop in COMPLETE
+
+    # -- after the trial ---------------------------------------------------------------------------
+
+    def count_bytes(self) -> Counter[str]:
+        """Return the payload of the counted messages, by type."""
+        sizes = self.execution.bytes
+        own = {kind.__name__: sizes[kind] for kind in sizes if kind not in (Heartbeat, Suspicion)}
+        return Counter(own) - self.uncounted_bytes
+
+    def measure_window_uptime(self) -> float:
+        """Return the fraction of the window in which a quorum followed a leader."""
+        if not self.window or self.window_end is None:
+            return 0.0
+        begin = self.window_end - self.window
+        return measure_uptime(self.execution, self.scenario, begin, self.window_end) / self.window
+
+    def measure_downtime(self) -> float:
+        """Return the time (δ) without a leader that a quorum follows, as in a row."""
+        downtime = measure_availability(self.execution, self.scenario).downtime_s
+        return (downtime or 0.0) / self.scenario.delta
+
+    def has_violation(self) -> bool:
+        """Return whether there were two leaders within the model, for which `run` exits with 1."""
+        if not self.monitor.violations:
+            return False
+        return is_within_model(self.node_class.model, self.execution, self.scenario)
 
 
 def observe_trial(scenario: Scenario) -> tuple[dict[str, int], bool]:

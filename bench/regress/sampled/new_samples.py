@@ -5,7 +5,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from bench.regress.oracle.checked_simulation import DECLARE_IDS, RUNAWAY_EVENTS
-from bench.regress.sampled.cases import SampledCase
+from bench.regress.sampled.cases import SampledCase, list_periodic_kinds
 from bench.regress.sampled.mean_comparison import (
     INITIAL_TRIALS,
     MAX_ENDLESS_TRIALS,
@@ -50,6 +50,8 @@ def sample_new_case(case: SampledCase, is_gated: bool = False) -> CountSample | 
     is_wanted = is_gated or case.is_within_model
     first = run_elections(case, range(INITIAL_TRIALS))
     look = make_sample(first)
+    if look.violations and case.has_declared_parameters:
+        return look
     if look.failed == 1:
         return LeftOut(explain_failure(case) if is_wanted else OUTSIDE_MODEL)
     if not is_wanted and fails_often(case, look):
@@ -59,9 +61,19 @@ def sample_new_case(case: SampledCase, is_gated: bool = False) -> CountSample | 
     needed = min(count_needed_trials(look, is_program(case.algorithm)), SAMPLE_WORK // work)
     rest = run_elections(case, range(INITIAL_TRIALS, needed))
     least, most = CHECKED_TRIALS
-    checked = max(least, min(most, CHECKED_WORK // work))
-    sample = make_sample(first[:checked], first[checked:], rest)
-    return replace(sample, checked=checked, window=case.window)
+    return make_entry(case, first + rest, checked=max(least, min(most, CHECKED_WORK // work)))
+
+
+def repeat_entry(case: SampledCase, stored: CountSample) -> CountSample:
+    """Repeat the trials of an unchanged entry, for the details that an older baseline lacks."""
+    return make_entry(case, run_elections(case, range(stored.trials)), stored.checked)
+
+
+def make_entry(case: SampledCase, trials: list[Counts], checked: int) -> CountSample:
+    """Summarize the trials of a case, of which the gate will repeat the first `checked`."""
+    sample = make_sample(trials[:checked], trials[checked:])
+    periodic = list_periodic_kinds(case.algorithm)
+    return replace(sample, checked=checked, window=case.window, periodic=periodic)
 
 
 def run_elections(case: SampledCase, reps: range) -> list[Counts]:
@@ -85,7 +97,7 @@ def explain_failure(case: SampledCase) -> str:
     """Say why no trial elects a leader, from the first one."""
     simulation = make_simulation(case, 0)
     execution, scenario = simulation.run(), simulation.scenario
-    reason = "no election ends with one leader"
+    reason = "no election ends with exactly one leader"
     if execution.stop == StopReason.ERROR:
         reason = f"the algorithm raises {execution.error}"
     elif was_disconnected(execution, scenario):

@@ -64,7 +64,7 @@ def test_heartbeats_count_for_a_fixed_time_whatever_the_timeout(tmp_path):
     case = add_window(SampledCase(write_edited(tmp_path, "vrrp"), 2, "leader-crash"))
     assert count_messages(sample(case)) == 8  # one Advert in each period of two timeouts
     patient = write_edited(tmp_path / "patient", "vrrp", "(3 + skew)", "(9 + skew)", "4 * INTERVAL", "10 * INTERVAL")
-    assert sample(replace(case, algorithm=patient)) == sample(case)
+    assert sample(replace(case, algorithm=patient)).counts == sample(case).counts
     hasty = write_edited(tmp_path / "hasty", "vrrp", "INTERVAL = 2", "INTERVAL = 1")
     assert count_messages(sample(replace(case, algorithm=hasty))) == 16
 

@@ -1,0 +1,66 @@
+"""Name what has grown in a case: the message type at the root of a rise, and its cause."""
+
+from collections.abc import Mapping, Sequence
+
+from bench.regress.exact_cases import Increase
+from bench.regress.sampled.mean_comparison import CountSample, Mean, MeanChange, is_message_type
+from bench.regress.sampled.payload import PAYLOAD
+
+BASELINE_REFERENCE = "in the baseline"
+
+
+def find_increase(
+    worse: Sequence[MeanChange], before: CountSample, now: CountSample
+) -> Increase | None:
+    """Return the increase that explains the `worse` means of two samples, if one can be named."""
+    kinds = [change for change in worse if change.kind != PAYLOAD]
+    if not kinds:
+        return find_larger_payload(before, now)
+    largest = max(kinds, key=lambda change: (is_message_type(change.kind), change.rise))
+    kind, cause = trace_to_root(largest.kind.partition(" after ")[0], before.counts, now.counts)
+    old, new = (sample.counts.get(kind, Mean()).mean for sample in (before, now))
+    return Increase(kind, old, new, BASELINE_REFERENCE, cause) if new > old else None
+
+
+def trace_to_root(
+    kind: str, before: Mapping[str, Mean], now: Mapping[str, Mean]
+) -> tuple[str, str | None]:
+    """Follow a rise from the replies to what they answer; return a message type and its cause.
+
+    If a shorter timer repeats more requests, the replies rise as much, but are not to blame.
+    """
+
+    def rise(count: str) -> float:
+        return now.get(count, Mean()).mean - before.get(count, Mean()).mean
+
+    def is_passed_on(replies: str, cause: str) -> bool:
+        """Return whether most of the added replies are due to there being more to answer."""
+        requests = before.get(cause, Mean()).mean
+        if not requests:
+            return rise(cause) > 0
+        due = before.get(replies, Mean()).mean * rise(cause) / requests
+        return due > rise(replies) / 2
+
+    visited = set[str]()
+    while True:
+        visited.add(kind)
+        prefix = f"{kind} after "
+        causes = [count.removeprefix(prefix) for count in now if count.startswith(prefix)]
+        causes.sort(key=lambda cause: rise(prefix + cause), reverse=True)
+        causes = [cause for cause in causes if rise(prefix + cause) > 0]
+        # A token that is forwarded answers itself, and leads to no other root
+        upstream = [it for it in causes if not (it in visited and is_passed_on(prefix + it, it))]
+        cause = next(iter(upstream or causes), None)
+        if cause is None or cause in visited or not is_passed_on(prefix + cause, cause):
+            return kind, cause
+        kind = cause
+
+
+def find_larger_payload(before: CountSample, now: CountSample) -> Increase | None:
+    """Return the message type whose payload has grown most; an older baseline cannot tell."""
+    old, new = before.sizes, now.sizes
+    if old is None or not new:
+        return None
+    kind = max(new, key=lambda kind: new[kind].mean - old.get(kind, Mean()).mean)
+    sizes = old.get(kind, Mean()).mean, new[kind].mean
+    return Increase(f"{PAYLOAD} of {kind}", *sizes, BASELINE_REFERENCE)

@@ -1,0 +1,110 @@
+"""Apply `traffic_rule` to two samples of a case: find the means that make it worse or better."""
+
+import math
+from collections.abc import Collection, Sequence
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from bench.regress.oracle.theorem_check import sends_only_heartbeats
+from bench.regress.sampled.cases import SAMPLED_DELTA, SampledCase, list_periodic_kinds
+from bench.regress.sampled.mean_comparison import (
+    CountSample,
+    Mean,
+    MeanChange,
+    compare_means,
+    select_decisive,
+    sum_means,
+)
+from bench.regress.sampled.payload import PAYLOAD
+from bench.trial.scenario import find_algorithm
+from bench.trial.traffic_rule import Exposure, MeanTime, Quality, allow_rate
+
+
+class Traffic(NamedTuple):
+    """The two parts of a sample that are judged apart."""
+
+    election: CountSample  # with the fraction of elections that failed
+    heartbeats: CountSample
+
+
+def split_traffic(sample: CountSample, periodic: Collection[str]) -> Traffic:
+    """Split a sample by the types of its heartbeats."""
+    if not periodic:
+        return Traffic(sample, replace(sample, counts={}, sizes={}))
+    election, heartbeats = dict[str, Mean](), dict[str, Mean]()
+    for kind, mean in sample.counts.items():
+        part = heartbeats if kind.partition(" after ")[0] in periodic else election
+        part[kind] = mean
+    if sample.sizes is None:
+        # An older baseline has only the sum, which the stricter rule must judge
+        heartbeats[PAYLOAD] = election.pop(PAYLOAD, Mean())
+        return Traffic(replace(sample, counts=election), replace(sample, counts=heartbeats))
+    return Traffic(_make_part(sample, election), _make_part(sample, heartbeats))
+
+
+def _make_part(sample: CountSample, counts: dict[str, Mean]) -> CountSample:
+    """Return a sample with only these counts, and the payload of their types."""
+    sizes = {kind: size for kind, size in (sample.sizes or {}).items() if kind in counts}
+    # The sum of the standard deviations is an upper bound on that of the sum
+    payload = Mean(sum(it.mean for it in sizes.values()), sum(it.spread for it in sizes.values()))
+    return replace(sample, counts=counts | {PAYLOAD: payload}, sizes=sizes)
+
+
+def split_both(algorithm: str, before: CountSample, now: CountSample) -> tuple[Traffic, Traffic]:
+    """Split the baseline's sample and today's, so that their parts can be compared."""
+    if before.sizes is None:
+        now = replace(now, sizes=None)
+    periodic = {*before.periodic, *list_periodic_kinds(algorithm)}
+    return split_traffic(before, periodic), split_traffic(now, periodic)
+
+
+def judge_heartbeats(
+    case: SampledCase, before: CountSample, now: CountSample, limit: float
+) -> list[MeanChange]:
+    """Return the decisive changes of the heartbeats, by more than `limit` standard errors."""
+    changes = compare_means(before, now)
+    timing = case.scenario(0).own_heartbeat if changes else None
+    if timing is None:
+        return []
+    old, new = (_read_exposure(sample, case.window) for sample in (before, now))
+    low, high = allow_rate(old, new, timing.period, has_fault=case.fault != "none")
+    risen = _select_beyond(before, now, high, limit)
+    fallen = _select_beyond(before, now, low, limit)
+    kinds = {it.kind for it in risen if it.rise > 0} | {it.kind for it in fallen if it.rise < 0}
+    return [change for change in changes if change.kind in kinds]
+
+
+def _read_exposure(sample: CountSample, window: float | None) -> Exposure | None:
+    if window is None or sample.uptime is None:
+        return None
+    return Exposure(MeanTime(window), _read_time(sample.uptime, window, sample.trials))
+
+
+def read_quality(sample: CountSample) -> Quality:
+    if sample.downtime is None:
+        return Quality(sample.failed, None)
+    return Quality(sample.failed, _read_time(sample.downtime, SAMPLED_DELTA, sample.trials))
+
+
+def _read_time(time: Mean, unit_s: float, trials: int) -> MeanTime:
+    return MeanTime(time.mean * unit_s, time.spread * unit_s / math.sqrt(trials))
+
+
+def _select_beyond(
+    before: CountSample, now: CountSample, factor: float, limit: float
+) -> Sequence[MeanChange]:
+    """Return the decisive changes from `factor` times the baseline."""
+    if math.isinf(factor):
+        return []
+    allowed = {
+        kind: Mean(factor * it.mean, factor * it.spread) for kind, it in before.counts.items()
+    }
+    return select_decisive(compare_means(replace(before, counts=allowed), now), limit)
+
+
+def count_shown(algorithm: str, sample: CountSample) -> float:
+    """Return the mean messages without heartbeats; if there are no others, the heartbeats."""
+    if sends_only_heartbeats(find_algorithm(algorithm)):
+        return sum_means(sample)
+    return sum_means(sample, without={*sample.periodic, *list_periodic_kinds(algorithm)})

@@ -1,0 +1,123 @@
+"""The gate judges an algorithm's own heartbeats apart from its elections, and as a rate."""
+
+import re
+
+import pytest
+from msgspec.structs import replace
+
+from bench.regress.baseline import read_baseline, write_baseline
+from bench.regress.sampled.mean_comparison import CountSample
+from bench.trial.traffic_rule import Exposure, MeanTime, allow_rate
+from tests.helpers import raft_edits as edits
+from tests.helpers.gate import BASELINE, SmallGate
+
+CRASH = "under leader-crash n=4"
+
+
+@pytest.fixture
+def make_gate(tmp_path, monkeypatch, capsys):
+    def make_gate(source, *cases, work=4000):
+        monkeypatch.setattr("bench.regress.sampled.new_samples.SAMPLE_WORK", work)
+        gate = SmallGate(tmp_path, monkeypatch, capsys, cases)
+        return lambda *edit, **options: gate(*edit, source=source, **options)
+
+    return make_gate
+
+
+def test_a_slow_failover_is_not_better_and_its_repair_is_not_worse(make_gate):
+    regress = make_gate(edits.RAFT, CRASH, "under partition:leader-alone,for=40ms n=4", work=8000)
+    regress(update=True)
+    code, said = regress(*edits.ABSTAINS)
+    assert code == 0
+    assert re.search(r"PASS: 2 cases: 2 unchanged; longer downtime in . cases?, which does not fail\n$", said)
+    assert re.search(rf"slower mine.py:Mine {CRASH}: [\d.]+ -> [\d.]+ δ of downtime", said)
+    assert re.search(r"after a leader crash +4 +[\d.]+ +[\d.]+ \(within noise\)", said)
+
+    before = read_baseline(BASELINE).entries[f"mine.py:Mine {CRASH}"].counts["Heartbeat"].mean
+    assert regress(*edits.ABSTAINS, update=True)[0] == 0
+    assert read_baseline(BASELINE).entries[f"mine.py:Mine {CRASH}"].counts["Heartbeat"].mean < 0.75 * before
+    code, said = regress()
+    assert (code, said.splitlines()[-1]) == (0, "PASS: 2 cases: 2 unchanged")
+
+    code, said = regress(*edits.MORE_HEARTBEATS, "= 2", "= 1")
+    assert code == 1, "a faster failover excuses only the heartbeats of the time that it gains"
+
+
+def test_fewer_messages_under_loss_are_not_better_beside_a_slower_failover(make_gate):
+    regress = make_gate(edits.RAFT, "under loss:0.3 n=6", work=12_000)
+    regress(update=True)
+    assert regress(*edits.HESITATES)[1].endswith("PASS: 1 case: 1 better\n")
+    regress = make_gate(edits.RAFT, "under loss:0.3 n=6", CRASH, work=12_000)
+    regress(update=True)
+    assert "PASS: 2 cases: 2 unchanged; longer downtime in 1 case" in regress(*edits.HESITATES)[1]
+
+
+def test_fewer_heartbeats_do_not_pay_for_more_votes(make_gate):
+    regress = make_gate(edits.RAFT, CRASH)
+    regress(update=True)
+    code, said = regress(*edits.SPLITS_VOTES, "1.5", "0.7", *edits.FEWER_HEARTBEATS)
+    assert (code, f"WORSE mine.py:Mine {CRASH}: RequestVote: " in said) == (1, True)
+
+
+@pytest.mark.parametrize(
+    ("source", "storm", "kind"),
+    [(edits.RAFT, edits.FAILOVER_STORM, "Heartbeat"), (edits.OMEGA, edits.OMEGA_STORM, "Alive")],
+)
+def test_a_storm_during_a_failover_fails(make_gate, source, storm, kind):
+    regress = make_gate(source, "under none n=4", CRASH)
+    regress(update=True)
+    code, said = regress(*storm)
+    assert said.endswith("FAIL: 2 cases: 1 worse, 1 unchanged\n")
+    assert f"WORSE mine.py:Mine {CRASH}: {kind}: " in said
+    before, now = re.search(r"after a leader crash, in \d+ δ +4 +heartbeats +([\d.]+) +([\d.]+)", said).groups()
+    assert (code, float(now) > 1.1 * float(before)) == (1, True)
+
+
+def test_fewer_heartbeats_are_better_only_without_a_fault(make_gate):
+    regress = make_gate(edits.OMEGA, "under none n=4", CRASH)
+    regress(update=True)
+    _, said = regress(*edits.OMEGA_FEWER)
+    assert "moved mine.py:Mine under none n=4" in said
+    assert said.endswith("PASS: 2 cases: 1 better, 1 unchanged\n")
+    assert re.search(r"after a leader crash, in 8 δ +4 +72 +[\d.]+ \(counts as unchanged\)", said)
+
+
+def test_a_larger_heartbeat_is_named(make_gate):
+    regress = make_gate(edits.RAFT, "under none n=4")
+    regress(update=True)
+    only_heartbeats = edits.add_method("send_heartbeats(self): self.size = 201; super().send_heartbeats()")
+    _, said = regress('"x"', '"x" * self.size', *edits.add_to_init("self.size = 1"), *only_heartbeats)
+    assert "WORSE mine.py:Mine under none n=4: payload bytes of Heartbeat: " in said
+    assert re.search(r"first election, in 20 δ +4 +heartbeat bytes", said)
+
+
+def test_an_older_baseline_passes_and_an_update_adds_what_it_lacks(make_gate):
+    regress = make_gate(edits.RAFT, CRASH)
+    regress(*edits.ABSTAINS, update=True)
+    current = read_baseline(BASELINE).entries
+    newer = {"sizes": None, "periodic": (), "uptime": None, "downtime": None, "timeline": None}
+    write_baseline(
+        BASELINE, {k: replace(it, **newer) if isinstance(it, CountSample) else it for k, it in current.items()}
+    )
+    assert regress(*edits.ABSTAINS)[1].endswith("PASS: 1 case: 1 unchanged\n")
+    assert regress(*edits.ABSTAINS, *edits.FEWER_HEARTBEATS)[1].endswith("PASS: 1 case: 1 unchanged\n")
+    assert regress(*edits.ABSTAINS, *edits.LARGER_PAYLOAD)[0] == 1
+    assert "cannot tell more heartbeats from a faster failover" in regress()[1]
+    regress(*edits.ABSTAINS, update=True)
+    assert read_baseline(BASELINE).entries == current
+
+
+@pytest.mark.parametrize(
+    ("counted", "uptime", "has_fault", "allowed"),
+    [
+        (20, 11, False, (1, 1)),
+        (20, 11, True, (0, 1)),
+        (20, 15, False, (1, 1.5)),  # 15 / (11 - 1)
+        (20, 11.22, False, (1, 1.02)),  # within noise, so without a period more
+        (20, 6.5, False, (0.5, 1)),  # (6.5 - 1) / 11
+        (38, 11, False, (20 / 38, 2 * 20 / 38)),  # as many heartbeats, or 38 / (20 - 1) times as many
+    ],
+)
+def test_the_time_with_a_leader_explains_a_rate(counted, uptime, has_fault, allowed):
+    before = Exposure(MeanTime(20), MeanTime(11, 0.2))
+    assert allow_rate(before, Exposure(MeanTime(counted), MeanTime(uptime)), 1, has_fault) == pytest.approx(allowed)
