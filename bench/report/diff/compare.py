@@ -8,10 +8,12 @@ There are three kinds of comparison:
 - `samples`: each measure of the report's table is compared cell by cell, as two samples.
 - `failures`: so are the fractions of trials that failed, by the table's outcomes.
 
-For the first two, `evidence` also tests all cells of an algorithm together.
+For the first two, `evidence` also tests all cells of an algorithm together. `traffic` adds the
+payload and the heartbeats to the measures, and judges them by the same rule as the gate.
 """
 
 from dataclasses import replace
+from math import isnan
 from pathlib import Path
 
 from bench._support.plural import pluralize
@@ -34,11 +36,11 @@ from bench.report.diff.omissions import (
     describe_lacking_kinds,
     describe_other_parameters,
     describe_uncounted,
+    describe_unmeasured,
     describe_unpaired,
     find_ambiguous,
     find_copy,
     find_interrupted,
-    find_more_heartbeats,
     find_unpaired,
     find_untimed,
 )
@@ -50,11 +52,11 @@ from bench.report.diff.paired_cells import (
     pair_algorithms,
 )
 from bench.report.diff.samples import (
-    add_rate,
     compare_measures,
     count_needed_trials,
     keep_shared_measures,
 )
+from bench.report.diff.traffic import add_traffic, name_larger_types, withhold_praise
 
 
 def compare_runs(first: Path, second: Path) -> Comparison:
@@ -69,7 +71,7 @@ def compare_results(before: Results, after: Results) -> Comparison:
     aliases = pair_algorithms(after, before)
     notes = note_renames(aliases)
     gaps += find_ambiguous(before, after, aliases)
-    before, after = map(add_rate, align_runs(before, after, aliases))
+    before, after = add_traffic(*align_runs(before, after, aliases))
     before, after = keep_shared_measures(before, after)
     elections = {**before.elections, **after.elections}
     cells_before = find_cells(before.trials)
@@ -87,8 +89,10 @@ def compare_results(before: Results, after: Results) -> Comparison:
     changes, exact = compare_counts(before, after, unpooled=affected)
     changes += compare_safety(before, after)
     untimed = 0
+    caveats = list[str]()
     if before.engine == after.engine:
         changes += compare_measures(before, after, exact, unpooled=affected)
+        caveats += describe_unmeasured(before, after, changes)
         missed = find_untimed(before, changes) | find_untimed(after, changes)
         if untimed := len(shared & missed):
             what = f"a time could not be compared in {untimed} of {len(shared)} cells"
@@ -98,6 +102,7 @@ def compare_results(before: Results, after: Results) -> Comparison:
         engines = f"{before.engine} and {after.engine}"
         notes.append(f"{engines}: only exact counts and properties are compared")
 
+    changes = name_larger_types(withhold_praise(changes, before, after), before, after)
     if missing := len(cells_before - shared):
         newly = [it for it in after.metadata.skipped if it not in before.metadata.skipped]
         gaps += [f"{names[1]} skipped trials: {reason}" for reason in newly]
@@ -132,14 +137,16 @@ def compare_results(before: Results, after: Results) -> Comparison:
         other_parameters=describe_other_parameters(cells_before, cells_after),
         unpaired=unpaired,
         noisy_rises=sum(_is_noisy_rise(it) for it in changes if it.cell not in affected),
-        more_heartbeats=len(find_more_heartbeats(before, after) - affected),
+        caveats=caveats,
         outcomes=list(compare_outcomes(before, after)),
     )
 
 
 def _is_noisy_rise(change: ComparedValue) -> bool:
     is_paired_count = bool(change.pairs[1])
-    return is_paired_count and change.verdict is Difference.CHANGED and change.after > change.before
+    # A type that has replaced another is significant, and has a p-value
+    is_noise = change.verdict is Difference.CHANGED and isnan(change.p)
+    return is_paired_count and is_noise and change.after > change.before
 
 
 def _excuse(change: ComparedValue, edited: set[str]) -> ComparedValue:

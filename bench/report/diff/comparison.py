@@ -10,6 +10,8 @@ from bench.report.data.grouping import CellKey
 from bench.report.data.measures import (
     DOWNTIME,
     FAILOVER,
+    IDLE_BYTES,
+    IDLE_MESSAGES,
     MEASURES,
     MESSAGES,
     SYSTEM_MEASURES,
@@ -18,13 +20,25 @@ from bench.report.data.measures import (
 from bench.report.table.outcomes import Ending
 from bench.runs.storage.manifest import Manifest
 
-# A column that only a comparison has: heartbeats per second, or in a simulation their number
+# Columns that only a comparison has (see `traffic`). Bytes are without the names of the types
 RATE = "heartbeats"
-HEARTBEATS = Measure("Heartbeats", RATE, "heartbeats", "Of an algorithm that sends nothing else.")
-COMPARED = {
-    measure.column: measure for measure in (MESSAGES, HEARTBEATS, *MEASURES, *SYSTEM_MEASURES)
+PAYLOAD = Measure("Payload bytes", "payload", "bytes", "Of the messages of an election.")
+HEARTBEATS = Measure("Heartbeats", RATE, "per second", "An algorithm's own, in a whole trial.")
+HEARTBEAT_BYTES = Measure("Heartbeat bytes", "heartbeat_bytes", "per second", "Their payload.")
+IDLE_RATES = (IDLE_MESSAGES, IDLE_BYTES)
+_TRAFFIC = (MESSAGES, PAYLOAD, *IDLE_RATES, HEARTBEATS, HEARTBEAT_BYTES)
+COMPARED = {measure.column: measure for measure in (*_TRAFFIC, *MEASURES, *SYSTEM_MEASURES)}
+# More of these fails a comparison; other measures are only reported
+GATED = tuple(measure.column for measure in _TRAFFIC)
+RATES = tuple(measure.column for measure in (*IDLE_RATES, HEARTBEATS, HEARTBEAT_BYTES))
+BYTES = (PAYLOAD.column, IDLE_BYTES.column, HEARTBEAT_BYTES.column)
+# A reader is spared a change if one of these has the same verdict in its cell
+EXPLAINED_BY = {
+    PAYLOAD.column: (MESSAGES.column,),
+    RATE: (IDLE_MESSAGES.column,),
+    IDLE_BYTES.column: (IDLE_MESSAGES.column,),
+    HEARTBEAT_BYTES.column: (RATE, IDLE_MESSAGES.column, IDLE_BYTES.column),
 }
-GATED = (MESSAGES.column, RATE)  # more of these fails a comparison; other measures are reported
 TIME_COLUMNS = [column for column, measure in COMPARED.items() if measure.is_time]
 
 
@@ -57,6 +71,7 @@ class ComparedValue:
     trials: tuple[int, int] = (0, 0)  # of failures: the trials that count in both runs
     seen_in: int | None = None  # of failures: a trial of the second run that fails
     pooled: int = 0  # the number of cells, if only their pooled test gives the verdict
+    kind: str | None = None  # of a larger payload: the message type that has grown most
 
 
 class OutcomeChange(NamedTuple):
@@ -87,14 +102,25 @@ class Comparison:
     outcomes: list[OutcomeChange] = field(default_factory=list)
     # The algorithms that are left out because their parameters differ, and how they do
     other_parameters: dict[str, str] = field(default_factory=dict)
-    more_heartbeats: int = 0  # cells that send clearly more of them beside their other messages
+    caveats: list[str] = field(default_factory=list)  # the traffic that was not compared
     noisy_rises: int = 0  # counts of a message type that rose, by no more than chance explains
 
     @property
-    def shown(self) -> list[ComparedValue]:
-        """Return the changes for readers: the downtime of a cell replaces its failover time."""
+    def counted(self) -> list[ComparedValue]:
+        """Return the values that a summary counts: a cell's downtime replaces its failover time."""
         replaced = {it.cell for it in self.changes if it.what == DOWNTIME.column}
         return [it for it in self.changes if it.what != FAILOVER.column or it.cell not in replaced]
+
+    @property
+    def shown(self) -> list[ComparedValue]:
+        """Return the values that a table lists: those that are not `EXPLAINED_BY` another."""
+        verdicts = {(it.cell, it.what): it.verdict for it in self.changes}
+
+        def is_explained(change: ComparedValue) -> bool:
+            causes = (verdicts.get((change.cell, it)) for it in EXPLAINED_BY.get(change.what, ()))
+            return change.verdict is not Difference.SAME and change.verdict in causes
+
+        return [change for change in self.counted if not is_explained(change)]
 
     @property
     def fails(self) -> bool:

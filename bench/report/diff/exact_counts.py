@@ -1,5 +1,6 @@
 """Compare the messages of trials that must send the same, pair by pair."""
 
+from collections import defaultdict
 from collections.abc import Container
 from dataclasses import replace
 from typing import Any
@@ -12,6 +13,7 @@ from bench.report.diff.comparison import ComparedValue, Difference
 from bench.report.diff.evidence import Evidence, key_trials, weigh_evidence
 from bench.report.diff.paired_trials import pair_kinds, pair_trials
 from bench.report.diff.significance import sign_trend
+from bench.trial.traffic_rule import MIN_EFFECT_ON_TOTAL, moves_total
 
 TOTAL = "all"  # the only message type of a cell that lacks its counts by type
 BY_DIRECTION = {1: Difference.WORSE, 0: Difference.CHANGED, -1: Difference.BETTER}
@@ -52,9 +54,19 @@ def compare_counts(
         sizes = (len(differing), len(own))
         changes.append(ComparedValue(cell, str(kind), old, new, verdict, pairs=sizes))
 
-    for place, found in zip(noisy, weigh_evidence(list(noisy.values()), 1), strict=True):
-        verdict = BY_DIRECTION[found.direction]
-        changes[place] = replace(changes[place], verdict=verdict, pooled=found.pooled)
+    findings = dict(zip(noisy, weigh_evidence(list(noisy.values()), 1), strict=True))
+    totals = defaultdict[CellKey, float](float)
+    for change in changes:
+        totals[change.cell] += change.after - change.before
+    moved = {(changes[place].cell, found.direction) for place, found in findings.items()}
+    for place, found in findings.items():
+        change = replace(changes[place], verdict=BY_DIRECTION[found.direction], pooled=found.pooled)
+        is_offset = (change.cell, -found.direction) in moved
+        least = MIN_EFFECT_ON_TOTAL if is_offset else 0.0
+        rise = change.after - change.before
+        if found.direction and not moves_total(rise, totals[change.cell], least):
+            change = replace(change, verdict=Difference.CHANGED, p=found.p)
+        changes[place] = change
     return changes, _find_fixed(before, after, pairs)
 
 

@@ -7,14 +7,21 @@ from typing import NamedTuple
 from bench._support.plural import pluralize
 from bench.report.data.classification import FAILURES
 from bench.report.data.conditions import NamedConditions
-from bench.report.data.grouping import CELL_COLUMNS, CellKey
-from bench.report.data.measures import DOWNTIME, FAILOVER, MESSAGES
+from bench.report.data.grouping import CellKey
+from bench.report.data.measures import DOWNTIME, FAILOVER, IDLE_MESSAGES, MESSAGES
 from bench.report.data.results import Results
-from bench.report.diff.comparison import COMPARED, GATED, TIME_COLUMNS, ComparedValue, Difference
+from bench.report.diff.comparison import (
+    COMPARED,
+    GATED,
+    RATE,
+    TIME_COLUMNS,
+    ComparedValue,
+    Difference,
+)
 from bench.report.diff.exact_counts import find_lacking_kinds
 from bench.report.diff.paired_cells import describe_election, find_cells, list_unpaired
 from bench.report.diff.paired_trials import pair_trials
-from bench.report.diff.samples import SUSPECT_SUM, count_needed_trials, pair_samples
+from bench.report.diff.samples import count_needed_trials, pair_samples
 from bench.runs.storage.rerun_commands import format_resume
 
 
@@ -86,21 +93,32 @@ def describe_uncounted(
     decided = {(it.cell, it.what) for it in changes if it.verdict is not Difference.UNCLEAR}
     decided |= {(cell, MESSAGES.column) for cell in exact}
     sampled = set[CellKey]()
-    lacking = set[CellKey]()
-    for column in GATED:
+    # By column. All other traffic counts here only if it looks worse
+    lacking = defaultdict[str, set[CellKey]](set)
+    for change in changes:
+        if change.what in GATED and change.verdict is Difference.UNCLEAR:
+            lacking[change.what].add(change.cell)
+    electing = find_cells(before.trials[before.trials["messages"] > 0])
+    for column in (MESSAGES.column, RATE):
         for samples in pair_samples(before, after, column):
             sampled.add(samples.cell)
-            if not samples.is_equal and (samples.cell, column) not in decided:
-                lacking.add(samples.cell)
+            is_main = column == MESSAGES.column or samples.cell not in electing
+            if is_main and not samples.is_equal and (samples.cell, column) not in decided:
+                lacking[column].add(samples.cell)
 
-    def describe(cells: set[CellKey]) -> str:
-        what = f"no message count could be compared in {len(cells)} of {len(counted)} cells"
+    def describe(cells: set[CellKey], what: str = "no message count could be compared") -> str:
+        what += f" in {len(cells)} of {len(counted)} cells"
         if cells == counted:
             return what
         return f"{what} (such as {_name_cell(dict(before.elections), min(cells))})"
 
-    if lacking := lacking - excused:
-        yield Omission(f"{describe(lacking)}: {_advise(before, after, lacking)}", is_gap=True)
+    columns = [column for column in GATED if lacking[column] - excused]
+    if columns:
+        cells = lacking[columns[0]] - excused
+        rise = f"{COMPARED[columns[0]].name.lower()} seem to have risen"
+        is_count = columns[0] in (MESSAGES.column, RATE)
+        what = describe(cells) if is_count else describe(cells, rise)
+        yield Omission(f"{what}: {_advise(before, after, cells, columns[0])}", is_gap=True)
     if unfinished := counted - sampled:
         text = f"{describe(unfinished)}: most of their trials did not finish in one run or both"
         # A cell that had no count before hides no growth
@@ -108,33 +126,34 @@ def describe_uncounted(
         yield Omission(text, is_gap=bool(lost) or not sampled)
 
 
-def _advise(before: Results, after: Results, cells: set[CellKey]) -> str:
-    """Say what would let the messages of some cells be compared."""
+def _advise(before: Results, after: Results, cells: set[CellKey], column: str) -> str:
+    """Say what would let a measure of some cells be compared."""
     if before.engine != after.engine:
         return "they depend on the schedule; repeat one run on the engine of the other"
-    needed = count_needed_trials(before, after, MESSAGES.column)
+    needed = count_needed_trials(before, after, column)
     if any(cells & find_cells(run.trials[~run.trials["finished"]]) for run in (before, after)):
         needed *= 2  # a cell that has a count has finished at least half of its trials
     return f"they have too few trials; repeat both runs with --trials {needed}"
 
 
-def find_more_heartbeats(before: Results, after: Results) -> set[CellKey]:
-    """Return the cells in which every trial sends far more heartbeats than any did before.
+def describe_unmeasured(
+    before: Results, after: Results, changes: list[ComparedValue]
+) -> Iterator[str]:
+    """Describe the cells whose payload or heartbeats were not compared, but do not look worse."""
+    compared = {(change.cell, change.what) for change in changes}
+    few = set[CellKey]()
+    for column in GATED[1:]:
+        samples = pair_samples(before, after, column)
+        few |= {it.cell for it in samples if (it.cell, column) not in compared}
+    if few:
+        yield f"too few trials for the payload or heartbeats of {pluralize(len(few), 'cell')}"
 
-    Beside other messages they fail nothing, because their number also depends on how long a trial
-    waits for its end.
-    """
-    if before.engine != after.engine:
-        return set()
-    counts = []
-    for run in (before, after):
-        electing = run.finished[run.finished["messages"] > 0]
-        counts.append(
-            electing.groupby(CELL_COLUMNS)["detector_messages"].agg(["min", "max", "mean"])
-        )
-    old, new = counts[0].align(counts[1], join="inner", axis="index")
-    has_grown = (new["min"] > old["max"]) & (new["mean"] > SUSPECT_SUM * old["mean"])
-    return set(map(CellKey._make, old.index[has_grown]))
+    old, new = (
+        find_cells(run.trials.dropna(subset=IDLE_MESSAGES.column)) for run in (before, after)
+    )
+    shared = find_cells(before.finished) & find_cells(after.finished)
+    if lacking := len((old ^ new) & shared):
+        yield f"idle rates not compared in {pluralize(lacking, 'cell')}: one run has none"
 
 
 def describe_lacking_kinds(*runs: Results) -> Iterator[Omission]:

@@ -25,6 +25,7 @@ from bench.report.data.grouping import CellKey, Variant
 from bench.report.data.measures import LEADERLESS, MESSAGES
 from bench.report.diff.comparison import (
     COMPARED,
+    RATES,
     TIME_COLUMNS,
     ComparedValue,
     Comparison,
@@ -82,7 +83,7 @@ def describe_changes(comparison: Comparison) -> list[str]:
     """Summarize a comparison: one line for each measure, then notes on the runs."""
     lines = []
     for name in (EXACT, *SAMPLED.values(), SAFETY):
-        if changes := [change for change in comparison.shown if _name_group(change) == name]:
+        if changes := [change for change in comparison.counted if _name_group(change) == name]:
             lines.append(f"{name}: {_sum_up(changes)}")
     lines += _describe_outcomes(comparison)
     if any(not np.isnan(change.p) for change in comparison.shown):
@@ -92,7 +93,7 @@ def describe_changes(comparison: Comparison) -> list[str]:
 
 
 def _list_notes(comparison: Comparison) -> list[str]:
-    notes = list(comparison.notes)
+    notes = [*comparison.notes, *comparison.caveats]
     for name, difference in comparison.other_parameters.items():
         notes.append(f"{_name(comparison, name)} is left out, with other parameters: {difference}")
     return notes
@@ -153,7 +154,7 @@ def judge_comparison(comparison: Comparison) -> Verdict:
         return Verdict(Decision.FAIL, reason)
     if comparison.gaps:
         return Verdict(Decision.INCONCLUSIVE, comparison.gaps[0])
-    reason = f"no regression in {len(comparison.shown):,} compared values"
+    reason = f"no regression in {len(comparison.counted):,} compared values"
     return Verdict(Decision.PASS, "; ".join([reason, *_list_caveats(comparison)]))
 
 
@@ -161,9 +162,7 @@ def _list_caveats(comparison: Comparison) -> Iterator[str]:
     """Yield what a PASS does not rule out."""
     if slower := sum(change.verdict is Difference.SLOWER for change in comparison.shown):
         yield f"{slower} slower, which does not fail"
-    if comparison.more_heartbeats:
-        cells = pluralize(comparison.more_heartbeats, "cell")
-        yield f"far more heartbeats in {cells}, which does not fail"
+    yield from comparison.caveats
     if comparison.noisy_rises:
         counts = pluralize(comparison.noisy_rises, "message count")
         yield f"{counts} rose within noise, which more trials would test"
@@ -236,12 +235,20 @@ def _list_fields(change: ComparedValue, comparison: Comparison) -> tuple[str, ..
         _label(comparison, cell.algorithm, cell.parameters),
         str(cell.n),
         describe_election(comparison.elections, cell),
-        MEASURE_LABELS.get(change.what, change.what),
+        _name_measure(change),
         write(change.before),
         write(change.after),
         _format_ratio(change),
         verdict + _format_pool(change),
     )
+
+
+def _name_measure(change: ComparedValue) -> str:
+    """Name what was compared, as in `idle bytes per second (Heartbeat)`."""
+    name = MEASURE_LABELS.get(change.what, change.what)
+    if change.what in RATES:
+        name += " per second"
+    return f"{name} ({change.kind})" if change.kind else name
 
 
 def _format_time(seconds: float) -> str:
@@ -262,10 +269,10 @@ def _format_ratio(change: ComparedValue) -> str:
         return f"{percent} {trials}"
     if np.isnan(change.ratio):
         return ""
-    interval = f"({change.low:.2f} to {change.high:.2f})"
-    if np.isnan(change.p):
-        return f"{change.ratio:.2f} {interval}"
-    return f"{change.ratio:.2f} {interval}, p = {change.p:.2g}"
+    text = f"{change.ratio:.2f}"
+    if not np.isnan(change.low):
+        text += f" ({change.low:.2f} to {change.high:.2f})"
+    return text if np.isnan(change.p) else f"{text}, p = {change.p:.2g}"
 
 
 def _format_pool(change: ComparedValue) -> str:
@@ -294,7 +301,7 @@ def _head_lines(comparison: Comparison) -> tuple[str, str, str]:
     command = format_command("report", newer, "--against", older)
     worst = _find_worst(comparison)
     if worst is None:
-        gaps = [*comparison.gaps, f"{len(comparison.shown)} values compared"]
+        gaps = [*comparison.gaps, f"{len(comparison.counted)} values compared"]
         what = _overall_verdict(comparison).capitalize()
         return f"**{what}**", escape_markdown(gaps[0]), f"See both: {quote_markdown(command)}"
 
@@ -312,7 +319,7 @@ def _head_lines(comparison: Comparison) -> tuple[str, str, str]:
 
 def _name_value(comparison: Comparison, change: ComparedValue) -> str:
     """Name what was compared, and in which cell."""
-    measure = MEASURE_LABELS.get(change.what, change.what)
+    measure = _name_measure(change)
     if _name_group(change) == EXACT:
         measure = f"{measure} messages"
     return f"{measure} of {_name_cell(comparison, change.cell)}"
@@ -416,7 +423,7 @@ def _scale_ratios(axis: Axes, changes: list[ComparedValue]) -> None:
     """Let an axis show all ratios with their intervals, and 1 in the middle."""
     most = 1.25
     for change in changes:
-        most = max(most, change.high, 1 / change.low)
+        most = max(most, change.high, 1 / change.low, change.ratio, 1 / change.ratio)
     most *= 1.05
     steps = [0.8, 1, 1.25] if most < 2 else [0.1, 0.2, 0.5, 1, 2, 5, 10]
     ticks = [tick for tick in steps if 1 / most <= tick <= most]

@@ -14,7 +14,8 @@ from bench.report.data.statistic import Sample
 from bench.report.diff.comparison import (
     COMPARED,
     GATED,
-    RATE,
+    PAYLOAD,
+    RATES,
     TIME_COLUMNS,
     ComparedValue,
     Difference,
@@ -27,10 +28,21 @@ from bench.report.diff.significance import (
     sign_trend,
     stratified_rank_test,
 )
+from bench.report.diff.traffic import allow_heartbeats
+from bench.trial.traffic_rule import Allowance
 
+# The measures of a family share a level of significance, so that others do not weaken it
+FAMILIES = (
+    (MESSAGES.column,),
+    tuple(column for column in GATED if column != MESSAGES.column),
+    tuple(column for column in COMPARED if column not in GATED),
+)
+# No machine makes an algorithm send more messages, or take more hops
+COUNTS = (MESSAGES.column, PAYLOAD.column, HOPS.column)
 # How many times as long real processes must take to count as slower, by what else the machine did
 MARGIN_IF_QUIET = 1.1
 MARGIN_IF_BUSY = 2.0
+MIN_RATE_MARGIN = 1.01  # also in a simulation, a rate depends a little on where its trial ends
 # A cell with too few trials for a test is suspect if the whole interval of its ratio is above the
 # first, or if every pair grew and their sum by the second. In 28 pairs of equal runs of the profile
 # `quick` on real processes, such a sum reached 1.36
@@ -40,15 +52,6 @@ SUSPECT_SUM = 1.5
 NEARLY_ZERO = 1e-30
 NEARLY_INFINITE = 1e30
 MAX_RATIO = 1e15
-
-
-def add_rate(results: Results) -> Results:
-    """Return a run with the column `RATE`."""
-    trials = results.trials
-    heartbeats = trials["detector_messages"]
-    rate = heartbeats / trials["wall_s"].fillna(1)
-    sent_only_heartbeats = (trials["messages"] == 0) & (heartbeats > 0)
-    return replace(results, trials=trials.assign(**{RATE: rate.where(sent_only_heartbeats)}))
 
 
 def keep_shared_measures(before: Results, after: Results) -> tuple[Results, Results]:
@@ -63,22 +66,19 @@ def compare_measures(
     before: Results, after: Results, exact: set[CellKey], unpooled: Container[CellKey] = ()
 ) -> list[ComparedValue]:
     """Compare counts and times as samples; not the messages of cells whose counts are `exact`."""
-    gated = [column for column in GATED if before.trials[column].notna().any()]
-    reported = []
-    for column in COMPARED:
-        is_measured = any(
-            (COMPARED[column].evaluate(run.trials) > 0).any() for run in (before, after)
-        )
-        if is_measured and column not in GATED:
-            reported.append(column)
-
     changes = []
-    # Each family shares a level of significance, so that a new measure does not weaken the gate
-    for family in (gated, reported):
-        for column in family:
+    for family in FAMILIES:
+        measured = [column for column in family if _is_measured(column, before, after)]
+        for column in measured:
             without = exact if column == MESSAGES.column else set()
-            changes += compare_measure(before, after, column, without, len(family), unpooled)
+            changes += compare_measure(before, after, column, without, len(measured), unpooled)
     return changes
+
+
+def _is_measured(column: str, *runs: Results) -> bool:
+    if column == MESSAGES.column:  # none at all are a count, too
+        return bool(runs[0].trials[column].notna().any())
+    return any((COMPARED[column].evaluate(run.trials) > 0).any() for run in runs)
 
 
 def count_needed_trials(before: Results, after: Results, column: str) -> int:
@@ -87,7 +87,7 @@ def count_needed_trials(before: Results, after: Results, column: str) -> int:
     It depends only on the number of cells, so it stays true when the runs are repeated.
     """
     cells = len(before.cell_rows.keys() & after.cell_rows.keys())
-    measures = len(GATED) if column in GATED else len(COMPARED) - len(GATED)
+    measures = next(len(family) for family in FAMILIES if column in family)
     # A cell has up to two tests, and a pool has at least two cells
     return count_enough_trials((2 * cells + cells // 2) * measures)
 
@@ -122,16 +122,16 @@ class CellSamples(NamedTuple):
 
 
 def pair_samples(before: Results, after: Results, column: str) -> Iterator[CellSamples]:
-    """Yield the cells in which both runs have a measure; a time must be above 0 in one of them."""
+    """Yield the cells in which both runs have a measure; times and payloads must not all be 0."""
     is_time = column in TIME_COLUMNS
     tables = (run.tabulate(COMPARED[column])["sample"] for run in (before, after))
     for key, old, new in pd.concat(tables, axis="columns", join="inner").itertuples():
-        if is_time and not old.values.any() and not new.values.any():
+        if (is_time or column == PAYLOAD.column) and not old.values.any() and not new.values.any():
             continue
         partners = _key_values(new, "seed")
         own = _key_values(old, "seed")
         pairs = {seed: (value, partners[seed]) for seed, value in own.items() if seed in partners}
-        delta = _delta_ratio(old, new) if is_time else 1.0
+        delta = _delta_ratio(old, new) if is_time or column in RATES else 1.0
         yield CellSamples(CellKey(*key), old, new, pairs, delta)
 
 
@@ -187,22 +187,22 @@ def _collect_evidence(samples: CellSamples, is_settled: bool, is_alone: bool) ->
 def _judge_samples(
     samples: CellSamples, column: str, found: Finding, margin: float, has_enough: bool
 ) -> ComparedValue:
-    """Decide whether a measure changed in a cell by more than noise and the machine explain.
-
-    A machine may be `margin` times as fast or slow, and nodes wait for multiples of δ.
-    """
-    cell, old, new, _, delta = samples
+    """Decide whether a measure changed in a cell by more than noise and the machine explain."""
+    cell, old, new, _, _ = samples
     ratio = _estimate_ratio(old, new)
-    # No machine makes an algorithm send more messages, or take more hops
-    is_count = COMPARED[column] in (MESSAGES, HOPS)
-    longest = 1.0 if is_count else margin * max(1.0, delta)
-    shortest = min(1.0, delta) / margin
-    explained = not is_count and ratio.low <= longest and ratio.high >= shortest
+    lowest, highest = _bound_ratio(ratio, old, new)
+    by_machine = _allow_change(samples, column, margin)
+    allowed = by_machine
+    if column in RATES:
+        allowed = by_machine.times(allow_heartbeats(column, old, new))
+    explained = column not in COUNTS and by_machine.overlaps(lowest, highest)
 
     if not found.direction or explained:
         matters = column in (*GATED, *TIME_COLUMNS)
-        is_suspect = matters and not has_enough and _is_suspect(samples, ratio, longest)
+        is_suspect = matters and not has_enough and _is_suspect(samples, lowest, allowed.high)
         verdict = Difference.UNCLEAR if is_suspect else Difference.SAME
+    elif column in RATES and allowed.overlaps(lowest, highest):
+        verdict = Difference.CHANGED
     elif column in GATED:
         verdict = Difference.WORSE if found.direction > 0 else Difference.BETTER
     elif column in (*TIME_COLUMNS, HOPS.column):
@@ -210,8 +210,10 @@ def _judge_samples(
     else:
         verdict = Difference.CHANGED
 
-    if not old.values.any() or max(ratio.high, 1 / ratio.low) > MAX_RATIO:
+    if not old.values.any() or max(highest, 1 / lowest) > MAX_RATIO:
         ratio = Ratio(np.nan, np.nan, np.nan)
+    elif not ratio.has_interval:
+        ratio = Ratio(ratio.value, np.nan, np.nan)
     return ComparedValue(
         cell,
         column,
@@ -224,6 +226,26 @@ def _judge_samples(
         p=found.p,
         pooled=found.pooled,
     )
+
+
+def _allow_change(samples: CellSamples, column: str, margin: float) -> Allowance:
+    """Return by which factors a measure may change although the algorithm has not.
+
+    A machine may be `margin` times as fast or slow, and nodes wait for multiples of δ.
+    """
+    if column in COUNTS:
+        return Allowance()
+    by_delta = samples.delta
+    if column in RATES:
+        by_delta = 1 / samples.delta
+        margin = max(margin, MIN_RATE_MARGIN)
+    return Allowance(min(1.0, by_delta) / margin, max(1.0, by_delta) * margin)
+
+
+def _bound_ratio(ratio: Ratio, old: Sample, new: Sample) -> tuple[float, float]:
+    """Return the interval of a ratio; with too few trials for one, the extremes of all pairs."""
+    before, after = _clip(old.values), _clip(new.values)
+    return max(ratio.low, after.min() / before.max()), min(ratio.high, after.max() / before.min())
 
 
 def _estimate_ratio(old: Sample, new: Sample) -> Ratio:
@@ -243,12 +265,12 @@ def _clip(values: Values) -> Values:
     return values.clip(NEARLY_ZERO, NEARLY_INFINITE)
 
 
-def _is_suspect(samples: CellSamples, ratio: Ratio, longest: float) -> bool:
+def _is_suspect(samples: CellSamples, lowest: float, longest: float) -> bool:
     """Return whether a cell has visibly grown, by more than the `longest` ratio that is excused.
 
     A pooled test cannot clear such a cell, because the unchanged cells outvote it.
     """
-    if ratio.low > SUSPECT_INTERVAL * longest:
+    if lowest > SUSPECT_INTERVAL * longest:
         return True
     if set(samples.growth.values()) != {1}:
         return False

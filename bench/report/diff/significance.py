@@ -5,18 +5,18 @@ Each test returns a `Significance`, and `holm_correction` corrects for multiple 
 
 from bisect import bisect_right
 from collections.abc import Iterable, Sequence
-from math import floor, log2
-from statistics import NormalDist
+from math import floor, inf, log2
 from typing import NamedTuple
 
 import numpy as np
 
 from bench._support.stats import fisher_exact, sign_test
 from bench.report.data.grouping import Values
-from bench.report.diff.rank_sum import Stratum, compute_least_p, compute_p
+from bench.report.diff.rank_sum import Stratum, compute_least_p, compute_p, find_critical_u
 
 # How often chance may call anything a change between two equal runs: counts, times, failures each
 ALPHA = 0.01
+INTERVAL_TAIL = 0.025  # on each side of the interval of a ratio
 
 
 class Significance(NamedTuple):
@@ -37,8 +37,12 @@ class Ratio(NamedTuple):
     """How many times as much one sample is as another."""
 
     value: float
-    low: float  # of its 95 % interval
+    low: float  # of its 95 % interval; from 0 to infinity if the samples are too small for one
     high: float
+
+    @property
+    def has_interval(self) -> bool:
+        return self.high < inf
 
 
 def paired_sign_test(more: int, differ: int) -> Significance:
@@ -127,15 +131,11 @@ def hodges_lehmann(before: Values, after: Values) -> Ratio:
     lower = find_ratio(old, new, middle)
     upper = find_ratio(old, new, pairs // 2)
 
-    spread = np.sqrt(pairs * (m + n + 1) / 12)
-    errors = NormalDist().inv_cdf(0.975)
-    rank = int(pairs / 2 - errors * spread)
-    rank = min(max(rank, 0), middle)
-    return Ratio(
-        value=(lower + upper) / 2,
-        low=find_ratio(old, new, rank),
-        high=find_ratio(old, new, pairs - 1 - rank),
-    )
+    value = (lower + upper) / 2
+    rank = find_critical_u(m, n, INTERVAL_TAIL)
+    if rank is None:
+        return Ratio(value, 0.0, inf)
+    return Ratio(value, find_ratio(old, new, rank), find_ratio(old, new, pairs - 1 - rank))
 
 
 def find_ratio(before: Values, after: Values, rank: int) -> float:

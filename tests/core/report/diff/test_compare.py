@@ -71,9 +71,18 @@ def test_any_growth_of_a_count_that_a_theorem_fixes_is_worse(tmp_path) -> None:
 
 def test_in_the_same_simulation_the_sign_test_tells_growth_from_noise(tmp_path) -> None:
     run = run_of(tmp_path / "run", trials(fault="loss:0.1", seed=[*range(13)], **SIMULATED))
-    after = {"Same": [5] * 13, "More": [6] * 12 + [4], "Fewer": [4] * 12 + [6], "Few differ": [6] * 3 + [5] * 10}
-    changes, exact = compare_counts(with_kinds(run, **dict.fromkeys(after, (5,) * 13)), with_kinds(run, **after))
-    assert ([it.verdict for it in changes], exact) == (["same", "worse", "better", "changed"], set())
+
+    def judge(*counts):
+        after = dict(zip("AB", counts, strict=False))
+        changes, exact = compare_counts(with_kinds(run, **dict.fromkeys(after, (5,) * 13)), with_kinds(run, **after))
+        assert not exact
+        return [it.verdict for it in changes]
+
+    same, more, fewer, few_differ = [5] * 13, [6] * 12 + [4], [4] * 12 + [6], [6] * 3 + [5] * 10
+    assert judge(same, more) == ["same", "worse"]
+    assert judge(fewer, few_differ) == ["better", "changed"]
+    assert judge(more, fewer) == ["changed", "changed"], "one type replaces the other"
+    assert judge([9] * 13, fewer) == ["worse", "changed"]
 
 
 # -- failures --------------------------------------------------------------------------------------------------------

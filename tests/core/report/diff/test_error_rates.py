@@ -49,7 +49,7 @@ def make_runs(tmp_path_factory):
             sent = np.round(20 * rows["n"] * np.exp(luck + noise) * np.broadcast_to(more, cells).repeat(count))
             latency = np.exp(luck + noise + drift) * np.broadcast_to(longer, cells).repeat(count)
             own = rows.assign(seed=seeds, messages=sent, latency_s=latency, message_delays=np.nan)
-            kinds = own[["trial"]].assign(kind="Bid", count=sent, **{"class": "election"})
+            kinds = own[["trial"]].assign(kind="Bid", count=sent, bytes=5 * sent, **{"class": "election"})
             runs.append(replace(template, trials=own, kinds=kinds))
         return runs
 
@@ -112,7 +112,7 @@ def test_cells_that_share_their_seeds_count_once(make_runs) -> None:
 
 
 def test_a_cell_that_fails_alone_does_not_take_its_pool_along(make_runs) -> None:
-    changes = compare_results(*make_runs(20, 2, ("processes", "paired"), messages=[2.0, 1.005])).changes
+    changes = compare_results(*make_runs(20, 2, ("processes", "paired"), messages=[2.0, 1.005])).shown
     assert [(it.cell.fault, it.pooled) for it in changes if it.verdict == "worse"] == [(FAULTS[0], 0)]
 
 

@@ -61,7 +61,8 @@ def test_markdown_has_every_change_and_a_line_for_each_measure() -> None:
             "| Bully | 8 | first election | Ok | 20 | 25 | +25.0% in 2 of 5 trials | WORSE |",
             "| Ring | 4 | leader-crash, dead 0 | Token | 0 | 1 | in 5 of 5 trials | WORSE |",
             "| Ring | 4 | leader-crash, dead 0 | messages | 10 | 15 | 1.50 (1.25 to 1.75), p = 0.002 | WORSE |",
-            "| Ring | 4 | leader-crash, dead 0 | heartbeats | 10 | 5 | 0.50 (0.40 to 0.60), p = 0.002 | better |",
+            "| Ring | 4 | leader-crash, dead 0 | heartbeats per second | 10 | 5 |"
+            " 0.50 (0.40 to 0.60), p = 0.002 | better |",
             "| Bully | 8 | first election | latency, ms | 1.00 | 8.00 | 8.00 (7.00 to 9.00), p = 0.0012 | slower |",
             "| Ring | 4 | leader-crash, dead 0 | leaderless time, ms | 0 | 250 |  | slower |",
             "",

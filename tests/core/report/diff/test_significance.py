@@ -99,10 +99,18 @@ def test_holms_correction_leaves_out_tests_that_could_never_be_significant(tests
     assert holm_correction(tests, measures) == pytest.approx(corrected, nan_ok=True)
 
 
-@pytest.mark.parametrize(("m", "n", "rank"), [(1, 1, 0), (2, 3, 0), (5, 5, 3), (8, 8, 13), (4, 15, 10), (20, 20, 127)])
+@pytest.mark.parametrize(("m", "n", "rank"), [(4, 4, 0), (5, 5, 2), (8, 8, 13), (4, 15, 10), (20, 20, 127)])
 def test_the_ratio_is_the_median_of_all_pairs_and_its_interval_is_that_of_moses(m, n, rank) -> None:
-    """The rank is mn / 2 − 1.96 √(mn (m + n + 1) / 12), rounded down."""
+    """The rank is the critical value of the Mann-Whitney U test at 5%, two-sided."""
     rng = np.random.default_rng(1)
     before, after = rng.lognormal(size=m), rng.lognormal(size=n)
     ratios = sorted(new / old for new in after for old in before)
     assert hodges_lehmann(before, after) == pytest.approx((np.median(ratios), ratios[rank], ratios[-1 - rank]))
+
+
+@pytest.mark.parametrize(("m", "n"), [(1, 1), (2, 3), (3, 3), (3, 5), (4, 4), (5, 5), (2, 9)])
+def test_the_interval_of_a_ratio_holds_the_truth_in_95_percent_of_all_rankings(m, n) -> None:
+    values = np.arange(1.0, m + n + 1)
+    found = [hodges_lehmann(values[list(it)], np.delete(values, it)) for it in combinations(range(m + n), m)]
+    assert np.mean([it.low <= 1 <= it.high for it in found]) >= 0.95
+    assert {it.has_interval for it in found} == {len(found) >= 40}, "else even the extremes cover too little"

@@ -246,16 +246,6 @@ def test_the_delta_of_a_cell_that_is_not_compared_gets_no_note(tmp_path) -> None
     assert not [note for note in compare_results(before, after).notes if "delta" in note]
 
 
-def test_a_pass_names_far_more_heartbeats(tmp_path) -> None:
-    heartbeats = {"doubled": [80, 84, 88], "a few more": [45, 46, 47], "overlapping": [40, 90, 99]}
-    cells = {
-        cell: ({"messages": 9, "detector_messages": [40, 42, 44]}, {"messages": 9, "detector_messages": counts})
-        for cell, counts in heartbeats.items()
-    }
-    verdict = judge_comparison(compare_results(*two_runs(tmp_path, cells)))
-    assert "far more heartbeats in 1 cell," in verdict.reason
-
-
 def test_a_pass_counts_the_message_types_that_rose_within_noise(tmp_path) -> None:
     run = run_of(tmp_path / "run", trials(fault="loss:0.1", seed=[*range(13)], **SIMULATED))
     after = {"Rose": [6] * 3 + [5] * 10, "Fell": [4] * 3 + [5] * 10}

@@ -1,0 +1,167 @@
+"""Apply `traffic_rule` to two runs: add the columns of payload and heartbeats, and judge cells."""
+
+import math
+from dataclasses import replace
+
+import msgspec
+import numpy as np
+import pandas as pd
+
+from bench.report.data.grouping import CellKey, Values
+from bench.report.data.results import Results
+from bench.report.data.statistic import Sample
+from bench.report.diff.comparison import (
+    BYTES,
+    GATED,
+    HEARTBEAT_BYTES,
+    HEARTBEATS,
+    IDLE_RATES,
+    PAYLOAD,
+    ComparedValue,
+    Difference,
+)
+from bench.report.diff.exact_counts import find_lacking_kinds
+from bench.trial.faults.spec import read_fault
+from bench.trial.traffic_rule import (
+    Allowance,
+    Exposure,
+    MeanTime,
+    Quality,
+    allow_rate,
+    find_setback,
+)
+
+COUNTED = "counted_s"  # a column: for how long a trial's heartbeats were counted
+
+# -- the columns ---------------------------------------------------------------------------------
+
+
+def add_traffic(before: Results, after: Results) -> tuple[Results, Results]:
+    """Return both runs with the columns of all `GATED` measures."""
+    are_timed = all(_count_seconds(run.trials).notna().any() for run in (before, after))
+    renamed = _find_renamed_heartbeats(before, after)
+    return _add_columns(before, are_timed, renamed), _add_columns(after, are_timed, renamed)
+
+
+def _count_seconds(trials: pd.DataFrame) -> "pd.Series[float]":
+    """Return how long trials with their own heartbeats last: one timeout beyond the agreement."""
+    return trials["observed_s"].astype(float) + trials["max_timeout_s"].astype(float)
+
+
+def _add_columns(run: Results, are_timed: bool, renamed: set[str]) -> Results:
+    trials = run.trials
+    heartbeats = trials["detector_messages"]
+    counted = _count_seconds(trials)
+    seconds = counted
+    if not are_timed:
+        # Older rows do not tell an algorithm's heartbeats from a detector's, unless it has no other
+        # messages, nor how long a simulation lasted
+        counted = counted * np.nan
+        seconds = trials["wall_s"].fillna(1).where((trials["messages"] == 0) & (heartbeats > 0))
+
+    payload = _add_payload(run.kinds).groupby(["is_periodic", "trial"])["payload"].sum()
+    is_complete = ~trials["trial"].isin(find_lacking_kinds(run)) & trials["messages"].notna()
+
+    def sum_payload(is_periodic: bool) -> "pd.Series[float]":
+        by_trial = payload.get(is_periodic, pd.Series(dtype=float))
+        return trials["trial"].map(by_trial).astype(float).where(is_complete)
+
+    has_own = trials["max_timeout_s"].notna()
+    idle_messages, idle_bytes = (trials[it.column].where(has_own) for it in IDLE_RATES)
+    columns = {
+        COUNTED: counted,
+        PAYLOAD.column: sum_payload(is_periodic=False),
+        HEARTBEATS.column: heartbeats / seconds,
+        HEARTBEAT_BYTES.column: sum_payload(is_periodic=True) / seconds,
+        IDLE_RATES[0].column: idle_messages,
+        # These include the names of the types
+        IDLE_RATES[1].column: idle_bytes.mask(trials["algorithm"].isin(renamed)),
+    }
+    return replace(run, trials=trials.assign(**columns))
+
+
+def _add_payload(kinds: pd.DataFrame) -> pd.DataFrame:
+    """Return rows of `kinds.csv` with `is_periodic`, and the bytes without the type's name."""
+    names = {it: msgspec.msgpack.encode(it.rpartition(".")[2]) for it in kinds["kind"].unique()}
+    name_bytes = kinds["kind"].map(lambda kind: len(names[kind])).astype(float)
+    payload = (kinds["bytes"] - kinds["count"] * name_bytes).clip(lower=0)
+    return kinds.assign(payload=payload, is_periodic=kinds["class"] == "detector")
+
+
+def _find_renamed_heartbeats(before: Results, after: Results) -> set[str]:
+    """Return the algorithms whose heartbeats have other types in one of the runs."""
+    sides = []
+    for run in (before, after):
+        periodic = run.kinds[run.kinds["class"] == "detector"]
+        own = run.trials.loc[run.trials["max_timeout_s"].notna(), ["trial", "algorithm"]]
+        named = periodic.merge(own, on="trial")
+        sides.append(set(zip(named["algorithm"], named["kind"], strict=True)))
+    return {algorithm for algorithm, _ in sides[0] ^ sides[1]}
+
+
+# -- the rule ------------------------------------------------------------------------------------
+
+
+def allow_heartbeats(column: str, old: Sample, new: Sample) -> Allowance:
+    """Return by which factors a rate of heartbeats may change in a cell."""
+    if column in (measure.column for measure in IDLE_RATES):
+        return Allowance()  # there is a leader all the time
+    period = float(np.median(old.read("heartbeat_s").astype(float)))
+    has_fault = read_fault(read_fault(str(old.read("fault_spec")[0])).undelayed).names != ("none",)
+    return allow_rate(_read_exposure(old), _read_exposure(new), period, has_fault)
+
+
+def _read_exposure(sample: Sample) -> Exposure | None:
+    counted = sample.read(COUNTED).astype(float)
+    uptime = counted - sample.read("downtime_s").astype(float)
+    return None if np.isnan(uptime).any() else Exposure(_average(counted), _average(uptime))
+
+
+def _average(times: Values) -> MeanTime:
+    return MeanTime(float(times.mean()), float(times.std()) / math.sqrt(len(times)))
+
+
+def withhold_praise(
+    changes: list[ComparedValue], before: Results, after: Results
+) -> list[ComparedValue]:
+    """Return the changes, with less traffic only `changed` in cells whose elections got worse."""
+    judged = []
+    for change in changes:
+        is_traffic = change.what in GATED or change.pairs[1]
+        if is_traffic and change.verdict is Difference.BETTER:
+            old, new = (_read_quality(run, change.cell) for run in (before, after))
+            if find_setback(old, new):
+                change = replace(change, verdict=Difference.CHANGED)
+        judged.append(change)
+    return judged
+
+
+def _read_quality(run: Results, cell: CellKey) -> Quality:
+    trials = run.trials.iloc[run.cell_rows[cell]]
+    trials = trials[~trials["invalid"]]
+    downtime = trials.loc[trials[COUNTED].notna(), "downtime_s"].dropna().to_numpy(float)
+    failed = 1 - float(trials["elected"].mean())
+    return Quality(failed, _average(downtime) if len(downtime) else None)
+
+
+def name_larger_types(
+    changes: list[ComparedValue], before: Results, after: Results
+) -> list[ComparedValue]:
+    """Return the changes, with the message type that has grown most in each larger payload."""
+    named = []
+    for change in changes:
+        if change.what in BYTES and change.verdict is Difference.WORSE:
+            is_periodic = change.what != PAYLOAD.column
+            old, new = (_sum_by_type(run, change.cell, is_periodic) for run in (before, after))
+            growth = new.sub(old, fill_value=0)
+            change = replace(change, kind=str(growth.idxmax()) if len(growth) else None)
+        named.append(change)
+    return named
+
+
+def _sum_by_type(run: Results, cell: CellKey, is_periodic: bool) -> "pd.Series[float]":
+    """Return the payload of each message type in a mean trial of a cell."""
+    numbers = run.trials["trial"].iloc[run.cell_rows[cell]]
+    kinds = _add_payload(run.kinds[run.kinds["trial"].isin(numbers)])
+    own = kinds[kinds["is_periodic"] == is_periodic]
+    return own.groupby("kind")["payload"].sum() / len(numbers)

@@ -1,0 +1,82 @@
+"""The gate and `compare` give the same verdicts on the same planted edits."""
+
+from dataclasses import replace
+from itertools import count
+from math import nan
+from pathlib import Path
+
+import election_bench as eb
+import pytest
+
+from bench.report.diff.compare import compare_results
+from bench.report.diff.comparison import Difference
+from bench.report.diff.output import judge_comparison
+from tests import ROOT
+from tests.helpers import raft_edits as edits
+from tests.helpers.gate import SmallGate
+
+FAULTS = ("none", "leader-crash", "partition:leader-alone,for=40ms")
+# By name: the edit of the older version, that of the newer, and the verdict
+RAFT = {
+    "redraws": ((), edits.REDRAWS, "unchanged"),
+    "slow failover": ((), edits.ABSTAINS, "unchanged"),
+    "its repair": (edits.ABSTAINS, (), "unchanged"),
+    "split votes": ((), edits.SPLITS_VOTES, "worse"),
+    "storm": ((), edits.FAILOVER_STORM, "worse"),
+    "more heartbeats": ((), edits.MORE_HEARTBEATS, "worse"),
+    "fewer heartbeats": ((), edits.FEWER_HEARTBEATS, "better"),
+    "larger payload": ((), edits.LARGER_PAYLOAD, "worse"),
+}
+OMEGA = {"Omega's storm": ((), edits.OMEGA_STORM, "worse")}
+CASES = [pytest.param(edits.RAFT, *case, id=name) for name, case in RAFT.items()]
+CASES += [pytest.param(edits.OMEGA, *case, id=name) for name, case in OMEGA.items()]
+FOLDERS = count()
+
+
+def run_mine(faults=FAULTS, trials=40):
+    options = {"nodes": 5, "faults": faults, "trials": trials, "seed": 1, "delta": "1ms", "engine": "simulate"}
+    return eb.run(algorithms="mine.py", **options, out=Path(f"run{next(FOLDERS)}"))
+
+
+@pytest.mark.parametrize(("source", "older", "newer", "verdict"), CASES)
+def test_the_gate_and_compare_agree(tmp_path, monkeypatch, capsys, source, older, newer, verdict):
+    regress = SmallGate(tmp_path, monkeypatch, capsys, [f"under {fault} n=5" for fault in FAULTS])
+    regress(*older, source=source, update=True)
+    before = run_mine()
+    code, said = regress(*newer, source=source)
+    comparison = compare_results(before, run_mine())
+
+    found = {change.verdict for change in comparison.changes}
+    by_compare = next((it for it in (Difference.WORSE, Difference.BETTER) if it in found), "unchanged")
+    by_gate = next(it for it in ("worse", "better", "unchanged") if f" {it}" in said.splitlines()[-1])
+    assert (by_gate, by_compare) == (verdict, verdict)
+    assert (code == 1) == comparison.fails == (verdict == "worse")
+
+
+def test_compare_names_a_larger_type_and_ignores_a_longer_name(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+    def run(source):
+        Path("mine.py").write_text(source)
+        return run_mine(["none"], trials=12)
+
+    source = (ROOT / "bench/docs/programs/majority_lease.py").read_text()
+    before = run(source)
+    renamed = run(source.replace("Renewed", "RenewedAgain").replace("on_renewed", "on_renewed_again"))
+    assert judge_comparison(compare_results(before, renamed)).outcome == "PASS"
+
+    before = run(edits.RAFT)
+    reason = judge_comparison(compare_results(before, run(edits.RAFT.replace(*edits.LARGER_PAYLOAD)))).reason
+    assert reason.startswith("payload bytes (AppendEntries) of Mine")
+
+
+def test_older_simulated_rows_have_no_idle_rates_to_compare(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("mine.py").write_text(edits.RAFT)
+    run = run_mine(["none"], trials=5)
+    # Four heartbeats and their answers in each period of 2.5 ms; the answers are delayed at random
+    assert run.trials["idle_messages_s"].tolist() == pytest.approx([8 / 0.0025] * 5, rel=0.06)
+    older = replace(run, trials=run.trials.assign(idle_messages_s=nan, idle_bytes_s=nan))
+    verdict = judge_comparison(compare_results(older, run))
+    assert verdict.outcome == "PASS"
+    assert "idle rates not compared in 1 cell" in verdict.reason
