@@ -15,12 +15,6 @@ from bench.regress.baseline import Entry, algorithm_label, has_old_rules
 from bench.regress.complexity_limits import Budget, check_scaling
 from bench.regress.exact_cases import CaseResult, WorstFound
 from bench.regress.exact_checks import check_cases
-from bench.regress.sampled.case_result import (
-    add_entry,
-    check_safety,
-    compare_sampled_case,
-    withhold_praise,
-)
 from bench.regress.sampled.cases import (
     VARIATION_NODES,
     SampledCase,
@@ -44,6 +38,12 @@ from bench.regress.sampled.mean_comparison import (
     z_threshold,
 )
 from bench.regress.sampled.new_samples import LeftOut, repeat_entry, sample_new_case
+from bench.regress.sampled_checks import (
+    add_entry,
+    check_safety,
+    compare_sampled_case,
+    withhold_praise,
+)
 from bench.regress.worst_cases import WorstCaseJob, check_worst_cases
 from bench.trial.resolve import parse_parameters
 from bench.trial.scenario import Scenario, check_ids, find_algorithm

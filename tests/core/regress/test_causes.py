@@ -7,9 +7,9 @@ import pytest
 from bench.errors import BadInputError
 from bench.regress.baseline import read_baseline
 from bench.regress.exact_checks import check_bounds
+from bench.regress.root_cause import trace_to_root
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.mean_comparison import Mean, make_sample, simulate_trials
-from bench.regress.sampled.root_cause import trace_to_root
 from tests import ROOT
 from tests.helpers.gate import BASELINE, LCR, SmallGate
 

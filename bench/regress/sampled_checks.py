@@ -1,4 +1,4 @@
-"""Turn the samples of a case into its result."""
+"""Compare the samples of a case with the baseline, and check them for two leaders."""
 
 from collections.abc import Iterable, Iterator, Sequence
 
@@ -7,6 +7,7 @@ from msgspec.structs import replace
 from bench.regress.exact_cases import CaseResult, Measure, Status
 from bench.regress.oracle.checked_simulation import replay_command
 from bench.regress.oracle.theorem_check import sends_only_heartbeats
+from bench.regress.root_cause import find_increase
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.mean_comparison import (
     MAX_ENDLESS_TRIALS,
@@ -20,7 +21,6 @@ from bench.regress.sampled.mean_comparison import (
 from bench.regress.sampled.message_attribution import CauseCountingSimulation
 from bench.regress.sampled.new_samples import LeftOut
 from bench.regress.sampled.payload import PAYLOAD
-from bench.regress.sampled.root_cause import find_increase
 from bench.regress.sampled.traffic import (
     Traffic,
     count_shown,
