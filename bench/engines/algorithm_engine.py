@@ -139,6 +139,7 @@ class AlgorithmEngine(Engine):
         manifest: Mapping[str, Any],
     ) -> Scenario:
         grid = msgspec.structs.replace(grid, latency=grid.link_latency)
+        has_latency = has_delays(grid)
         delta = self.find_delta(grid, n, manifest)
         is_auto = grid.delta == "auto"
         has_paths = takes_paths(grid, algorithm)
@@ -162,9 +163,13 @@ class AlgorithmEngine(Engine):
             limit = max_delta(find_algorithm(algorithm).parameters, grid.parameters[algorithm])
             delta = min(delta, limit)
 
-        if needs_search(grid, algorithm, n, fault):
-            return make_searched_scenario(grid, algorithm, n, fault, rep, delta)
-        return make_grid_scenario(grid, algorithm, n, fault, rep, delta)
+        is_searched = needs_search(grid, algorithm, n, fault)
+        make = make_searched_scenario if is_searched else make_grid_scenario
+        scenario = make(grid, algorithm, n, fault, rep, delta)
+        if not delays or grid.old_network:
+            return scenario
+        stated = [scenario.latency, *delays] if has_latency else delays
+        return msgspec.structs.replace(scenario, stated_delays=tuple(stated))
 
     def exclusion_reason(self, grid: Settings, algorithm: str, fault: str) -> str | None:
         node_class = find_variant(algorithm, grid.parameters.get(algorithm, {}))

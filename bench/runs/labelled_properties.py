@@ -6,9 +6,9 @@ from typing import Any, NamedTuple
 
 from bench.runs.plan.value_sweep import expand_options
 from bench.trial.network.latency import get_given_graph
-from bench.trial.network.names import is_numbering, list_names
-from bench.trial.network.places import match_names
-from bench.trial.network.topology import check_topology_name, shorten
+from bench.trial.network.names import list_names
+from bench.trial.network.places import match_names, name_nodes
+from bench.trial.network.topology import check_topology_name, count_nodes, shorten
 
 
 class Labelled(NamedTuple):
@@ -20,20 +20,16 @@ class Labelled(NamedTuple):
 
     def order(self, name: str, topology: str) -> tuple[str, ...]:
         """Return the values of the property `name` by position, or raise ValueError."""
-        graph = get_given_graph(topology)
-        if graph is None:
-            if self.is_ordered:
-                return self.values
-            raise ValueError(
-                f"{name} names its nodes, which needs a graph as topology; give a list"
-            )
-        named = match_names(graph.labels, self.labels)
-        missing = [label for label in graph.labels if label not in named]
+        # A single value would count for all nodes
+        nodes = name_nodes(topology, count_nodes(topology) or max(2, len(self.labels)))
+        named = match_names(nodes, self.labels)
+        missing = [node for node in nodes if node not in named]
         if not missing:
             return tuple(self.values[at] for at in named.values())
-        problem = f"{name} has no value for {list_names(missing)} of {shorten(topology)}"
-        if not self.is_ordered or (named and not is_numbering(self.labels)):
-            raise ValueError(f"{problem}; give one for each node")
+        whose = shorten(topology) if get_given_graph(topology) else "the nodes numbered from 0"
+        problem = f"{name} has no value for {list_names(missing)} of {whose}"
+        if not self.is_ordered or len(self.values) not in (1, len(nodes)):
+            raise ValueError(f"{problem}; give one for each node, or a graph with these names")
         print(f"election-bench: {problem}, so positions decide", file=sys.stderr)
         return self.values
 
@@ -65,8 +61,7 @@ def find_labelled(given: object, format_value: Callable[[Any], str]) -> Labelled
     sources = dict[str, str | Labelled]()
     for name, source in given.items() if isinstance(given, Mapping) else ():
         is_dict = isinstance(source, Mapping)
-        # The default index of a Series is no more than the order of a list
-        is_series = hasattr(source, "iloc") and list(source.index) != list(range(len(source)))
+        is_series = hasattr(source, "iloc") and not _has_default_index(source)
         if is_dict or is_series:
             labels = tuple(str(label) for label, _ in source.items())
             values = tuple(format_value(value) for _, value in source.items())
@@ -75,3 +70,9 @@ def find_labelled(given: object, format_value: Callable[[Any], str]) -> Labelled
             sources[name] = format_value(source)
     has_labels = any(isinstance(source, Labelled) for source in sources.values())
     return LabelledProperties(sources) if has_labels else None
+
+
+def _has_default_index(series: Any) -> bool:
+    """Return whether the index is no more than the order of a list, as pandas makes it."""
+    is_range = hasattr(series.index, "step")
+    return is_range and list(series.index) == list(range(len(series)))

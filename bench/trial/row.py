@@ -503,14 +503,17 @@ def measure_distance(
 
     It is None unless the user gave a graph or a matrix, and on pipes without a delay.
     """
-    is_bare = scenario.latency == "0" or (not scenario.latency and "wall_s" in execution.measured)
-    is_placed = scenario.routed or read_matrix(scenario.latency)
+    delays = scenario.stated_delays or (scenario.latency,)
+    is_bare = delays == ("0",) or (delays == ("",) and "wall_s" in execution.measured)
+    is_placed = scenario.routed or any(map(read_matrix, delays))
     if leader is None or len(execution.live) < 2 or is_bare or not is_placed:
         return None
-    if scenario.network:
-        return scenario.network.mean_distance(leader, execution.live, scenario.delta)
+    if scenario.routed:
+        network, *added = map(scenario.make_network, delays)
+        return network.mean_distance(leader, execution.live, scenario.delta, added)
     others = [position for position in execution.live if position != leader]
-    return sum(scenario.mean_delay(leader, other) or 0 for other in others) / len(others)
+    hops = (scenario.mean_hop(delay, leader, other) for delay in delays for other in others)
+    return sum(hops) / len(others)
 
 
 def read_leader_values(scenario: Scenario, leader: Id | None) -> dict[str, float]:

@@ -82,7 +82,8 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True):
     old_rules: bool = False  # whether it was stored before schema 6: see `Scenario.old_rules`
     old_horizon: bool = False  # whether it was stored when only times with a unit extended `auto`
     # Whether it was stored when δ covered all places of a matrix and was only estimated on large
-    # graphs, when positions alone placed nodes, and when properties needed the graph's own spelling
+    # graphs, when positions alone placed nodes, when properties needed the graph's own spelling,
+    # and when the leader's distance ignored the fault `delay`
     old_network: bool = False
     also: tuple["Settings", ...] = ()  # more grids of the same run
 

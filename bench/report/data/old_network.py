@@ -15,13 +15,19 @@ from bench.trial.faults.parser import list_delays, parse_joined
 from bench.trial.network.latency import get_matrix, is_bundled
 from bench.trial.network.measurements import GivenGraph, Matrix
 from bench.trial.network.names import find_spelling, fold_attribute
+from bench.trial.network.places import has_numbered_places
 from bench.trial.network.routes import MAX_EXACT_NODES, OLD_MAX_EXACT_NODES
 
 OLD_NETWORK = "older network rules"
 
 
-def mark_old_network(trials: pd.DataFrame, manifest: Manifest) -> "pd.Series[bool]":
-    """Mark the trials that may differ from those of today's code."""
+def mark_old_network(
+    trials: pd.DataFrame, manifest: Manifest, newer: Manifest | None = None
+) -> "pd.Series[bool]":
+    """Mark the trials that may differ from those of today's code.
+
+    A `newer` run has the names of the places of a matrix, which earlier versions did not store.
+    """
     marks = pd.Series(False, trials.index)
     if not any(grid.old_network for grid in (manifest.settings.grids if manifest.settings else ())):
         return marks
@@ -29,7 +35,7 @@ def mark_old_network(trials: pd.DataFrame, manifest: Manifest) -> "pd.Series[boo
     # A run that was extended past its last trial wrapped around to the first
     numbers = trials["trial"] % max(1, schedule.total)
     for block in schedule.blocks:
-        if block.grid.old_network and may_differ(block, manifest):
+        if block.grid.old_network and may_differ(block, manifest, newer or manifest):
             marks |= numbers.between(block.numbers.start, block.numbers.stop, inclusive="left")
     return marks
 
@@ -43,7 +49,7 @@ def mark_beside_newer(trials: pd.DataFrame, manifest: Manifest) -> "pd.Series[bo
     return is_old & ~is_old.groupby(networks).transform("all")
 
 
-def may_differ(block: Block, manifest: Manifest) -> bool:
+def may_differ(block: Block, manifest: Manifest, newer: Manifest) -> bool:
     """Return whether the rules matter to a block. It reads none of the user's files."""
     _, grid, n, fault = block
     is_auto = grid.delta == "auto"
@@ -61,6 +67,9 @@ def may_differ(block: Block, manifest: Manifest) -> bool:
         matrix = get_matrix(delay) if is_bundled(delay) else manifest.measurements.get(delay)
         if not isinstance(matrix, Matrix) or len(matrix.round_trip_ms) == 1:
             continue
+        named = newer.measurements.get(delay)
+        if isinstance(named, Matrix) and has_numbered_places(named):
+            return True
         has_unused_places = is_auto and len(matrix.round_trip_ms) > n
         if grid.routed or has_unused_places or has_one_sided_zero(matrix):
             return True

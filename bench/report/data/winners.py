@@ -7,6 +7,7 @@ import pandas as pd
 from bench.report.data.grouping import is_graph
 from bench.report.data.measures import LEADER_DISTANCE, MEASURES, Measure, measure_property
 from bench.report.data.results import Results, once
+from bench.trial.faults.parser import list_steady_delays, parse_joined
 from bench.trial.network.graph import Graph
 from bench.trial.network.graph_families import is_random
 from bench.trial.network.latency import is_model
@@ -71,6 +72,9 @@ def list_distances(results: Results) -> list[float]:
         return []
     graph, given = get_one_graph(results)
     name, latency, delta = trials[["topology", "link_delay", "delta_s"]].iloc[0]
+    of_faults = list_steady_delays(parse_joined(trials["fault_spec"].iloc[0]))
+    if of_faults:
+        return []  # whether they count depends on the version that ran the trials
     if latency != name and not is_model(latency):
         return []  # a report reads no file of latencies
     network = Network(graph, given if given and latency == name else latency, is_overlay=True)

@@ -231,6 +231,6 @@ def find_affected(before: Results, after: Results) -> set[CellKey]:
         corrected = find_cells(older[mark_corrected(older)])
         cells |= corrected & find_cells(newer[newer["schema"] >= CORRECTED_SCHEMA])
     for old, new in ((before, after), (after, before)):
-        outdated = find_cells(old.trials[mark_old_network(old.trials, old.metadata)])
+        outdated = find_cells(old.trials[mark_old_network(old.trials, old.metadata, new.metadata)])
         cells |= outdated & find_cells(new.trials[~mark_old_network(new.trials, new.metadata)])
     return cells

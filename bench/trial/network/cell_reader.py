@@ -257,6 +257,36 @@ def name_unit(unit: float | None) -> str:
     return {1e3: "s", 1.0: "ms", 1e-3: "us", 1e-6: "ns", None: "ms (assumed)"}[unit]
 
 
+def attach_units(
+    values: Sequence[str], title: str, columns: Iterable[tuple[str, Sequence[str]]]
+) -> tuple[list[str], tuple[str, ...]]:
+    """Return the values with the unit of their row, if one of the titled `columns` has units.
+
+    That overrules the unit in the `title` of the values, and a note says so.
+    """
+    for name, units in columns:
+        if not is_unit_title(name):
+            continue
+        rows = list(zip(values, units, strict=True))
+        cells = [value + unit if is_bare(value) else value for value, unit in rows]
+        used = {find_unit(unit.lower()) for value, unit in rows if unit and is_bare(value)}
+        titled = find_unit(title)
+        if titled and used - {titled}:
+            return cells, (f"the column {name!r} overrules the unit in {title!r}",)
+        return cells, ()
+    return list(values), ()
+
+
+def is_unit_title(title: str) -> bool:
+    return title.lower() in ("unit", "units")
+
+
+def is_bare(cell: str) -> bool:
+    """Return whether a cell is a number without a unit."""
+    number = NUMBER.fullmatch(cell)
+    return number is not None and not number[2]
+
+
 def format_duration(value: object) -> object:
     """Return a `timedelta` as a cell with its unit, and any other value as it is."""
     return f"{value / timedelta(milliseconds=1)}ms" if isinstance(value, timedelta) else value

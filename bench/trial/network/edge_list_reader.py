@@ -5,6 +5,7 @@ import re
 from collections.abc import Hashable
 from typing import Any
 
+from bench.trial.network.arrows import drop_arrows
 from bench.trial.network.cell_reader import (
     NUMBER,
     Row,
@@ -35,7 +36,8 @@ PAIRED_TITLES = re.compile(r"u,v|(node|vertex|site|host|id)([ _]?)(1,\1\2[2]|a,\
 
 def parse_edge_list(text: str) -> GivenGraph:
     """Read an edge list, or raise ValueError with the reason."""
-    lines = [TUPLES.sub(quote_tuples, line) for line in text.splitlines()]
+    lines, has_arrows = drop_arrows(text.splitlines())
+    lines = [TUPLES.sub(quote_tuples, line) for line in lines]
     plain = "\n".join(DICTIONARY.sub("", line) for line in lines)
     table = split_cells(plain, is_edge_list=True)
     rows = trim(table.rows)
@@ -57,7 +59,7 @@ def parse_edge_list(text: str) -> GivenGraph:
     nodes: dict[Hashable, Attributes] = {end: {} for link in links for end in link[:2]}
     notes += describe_similar_names(list(map(str, nodes)))
     # Gephi has a column for it
-    is_directed = any(link.attributes.get("Type") == "Directed" for link in links)
+    is_directed = has_arrows or any(link.attributes.get("Type") == "Directed" for link in links)
     return build_graph(nodes, links, Direction.ONE_WAY if is_directed else Direction.EITHER, notes)
 
 

@@ -14,9 +14,11 @@ from bench.trial.network.cell_reader import (
     AMBIGUOUS_COMMA,
     NUMBER,
     UNITS,
+    attach_units,
     check_decimal_marks,
     find_ambiguous_point,
     find_unit,
+    is_unit_title,
     parse_ms,
 )
 from bench.trial.network.measurements import MAX_GRAPH_LINKS, MAX_GRAPH_NODES, GivenGraph
@@ -78,6 +80,7 @@ def build_graph(
     labels = label_nodes(nodes)
     position = {node: at for at, node in enumerate(nodes)}
     proper = [link for link in links if link.source != link.target]
+    proper, unit_notes = apply_units(proper)
     attribute = choose_delay(proper)
     if attribute:
         check_decimal_marks(str(link.attributes.get(attribute.name)).strip() for link in proper)
@@ -99,6 +102,7 @@ def build_graph(
     notes = [
         *notes,
         *describe_link_attributes(proper, attribute),
+        *unit_notes,
         *describe_directions(fastest, direction),
     ]
     if loops := len(links) - len(proper):
@@ -128,16 +132,49 @@ def name_link(labels: tuple[str, ...], source: int, target: int) -> str:
     return f"the link from {labels[source][:40]!r} to {labels[target][:40]!r}"
 
 
+def apply_units(links: list[Link]) -> tuple[list[Link], list[str]]:
+    """Return the links with their attribute `unit` attached to the delays, and notes on that."""
+    names = dict.fromkeys(name for link in links for name in link.attributes)
+    titles = [name for name in names if is_unit_title(str(name))]
+    units = [(str(name), list_cells(links, name)) for name in titles]
+    # It may be the unit of something else, such as a capacity
+    if not any(NUMBER.fullmatch(f"1{cell}") for _, cells in units for cell in cells if cell):
+        return links, [
+            f"the column {name!r} has no unit of time, and is not used" for name in titles
+        ]
+    notes = list[str]()
+    for name in filter(match_delay_title, names):
+        cells, conflicts = attach_units(list_cells(links, name), str(name), units)
+        links = [
+            link._replace(attributes={**link.attributes, name: cell})
+            for link, cell in zip(links, cells, strict=True)
+        ]
+        notes += conflicts
+    return links, notes
+
+
+def list_cells(links: list[Link], name: object) -> list[str]:
+    """List the value of an attribute on each link as text, which is empty if it has none."""
+    values = (link.attributes.get(name) for link in links)
+    return ["" if value is None else str(value).strip() for value in values]
+
+
+def match_delay_title(name: object) -> re.Match[str] | None:
+    """Match the name of an attribute that may be a delay. The group is its unit, if it has one."""
+    # `delays` is a plural, and no delay in s
+    if str(name).lower() in ("delays", "rtts"):
+        return None
+    plain = fold_attribute(str(name))
+    return ONE_WAY_TITLE.fullmatch(plain) or ROUND_TRIP_TITLE.fullmatch(plain)
+
+
 def choose_delay(links: list[Link]) -> DelayAttribute | None:
     """Return the attribute whose title or values say that it is a delay, and in which unit."""
     names = dict.fromkeys(name for link in links for name in link.attributes)
     found = []
     for name in names:
-        plain = fold_attribute(str(name))
-        title = ONE_WAY_TITLE.fullmatch(plain) or ROUND_TRIP_TITLE.fullmatch(plain)
-        values = (str(link.attributes.get(name, "")) for link in links)
-        # `delays` is a plural, and no delay in s
-        if not title or str(name).lower() in ("delays", "rtts") or not any(values):
+        title = match_delay_title(name)
+        if not title or not any(str(link.attributes.get(name, "")) for link in links):
             continue
         numbers = (NUMBER.fullmatch(str(link.attributes.get(name))) for link in links)
         if title[1] or any(number and number[2] for number in numbers):

@@ -5,7 +5,8 @@ from collections.abc import Sequence
 from functools import lru_cache
 
 from bench.trial.network.latency import Places, get_given_graph, get_matrix
-from bench.trial.network.names import find_spelling, fold_place
+from bench.trial.network.measurements import Matrix
+from bench.trial.network.names import find_spelling, fold_place, is_numbering
 
 SHARED_LABEL = re.compile(r" \(.*\)$")  # a label of several nodes is followed by the node's id
 
@@ -14,16 +15,26 @@ def place_nodes(latency: str, topology: str, n: int) -> Places:
     """Return the places of n nodes in the matrix `latency`; none if that is no matrix.
 
     If the matrix names every node of the graph `topology`, each is at its namesake. Otherwise the
-    nodes take the places in turn.
+    nodes take the places in turn. Nodes without names are called by their positions.
     """
     matrix = get_matrix(latency)
     if matrix is None:
         return ()
+    in_turn = range(min(n, len(matrix.round_trip_ms)))
+    labels = name_nodes(topology, len(in_turn))
+    named = match_names(labels, matrix.places)
+    return tuple(named.values() if len(named) == len(labels) else in_turn)
+
+
+def name_nodes(topology: str, n: int) -> tuple[str, ...]:
+    """Return the names of the nodes of a user's graph, or else the first n positions."""
     graph = get_given_graph(topology)
-    named = match_names(graph.labels, matrix.places) if graph else {}
-    if len(named) == n:
-        return tuple(named.values())
-    return tuple(range(min(n, len(matrix.round_trip_ms))))
+    return graph.labels if graph else tuple(map(str, range(n)))
+
+
+def has_numbered_places(matrix: Matrix) -> bool:
+    """Return whether the places have numbers as names, which do not merely count the rows."""
+    return any(map(str.isdecimal, matrix.places)) and not is_numbering(matrix.places)
 
 
 @lru_cache(maxsize=8)  # every trial asks

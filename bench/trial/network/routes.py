@@ -156,18 +156,32 @@ class Network:
             return length * compute_mean_delay(self.model, delta)
         return length / 1e9
 
-    def mean_distance(self, source: Position, live: Collection[Position], delta: float) -> float:
+    def mean_distance(
+        self,
+        source: Position,
+        live: Collection[Position],
+        delta: float,
+        added: Sequence["Network"] = (),
+    ) -> float:
         """Return the mean time (s) of the shortest paths from a position to the other live ones.
 
         The paths avoid the nodes that are down, because an algorithm for graphs cannot use those.
         If the live ones have no other way, which only an overlay survives, they cross them.
+        The delays of the `added` networks, which have the same graph, add to those of each link.
         """
         whole = self.routes.graph
         graph = whole.without(tuple(sorted(set(range(len(whole.neighbours))).difference(live))))
-        lengths = Routes(graph, _list_delays(graph, self.latency, self.places)).search(source)
-        if len(lengths) < len(live):
-            lengths = self.routes.search(source)
-        return self.to_seconds(sum(lengths[it] for it in live) / (len(live) - 1), delta)
+        delays: Delays | None
+        for usable in (graph, whole):
+            if added:
+                delays = _add_delays(usable, [self, *added], delta)
+            else:
+                delays = _list_delays(usable, self.latency, self.places)
+            lengths = Routes(usable, delays).search(source)
+            if len(lengths) >= len(live):
+                break
+        mean = sum(lengths[it] for it in live) / (len(live) - 1)
+        return mean / 1e9 if added else self.to_seconds(mean, delta)
 
     @property
     def slowest_link(self) -> float:
@@ -186,6 +200,17 @@ class Network:
         if isinstance(self.model, str):
             return length * choose_delta(self.model)
         return round_up_to_ms((length + 1) / 1e9)
+
+
+def _add_delays(graph: Graph, networks: Sequence[Network], delta: float) -> Delays:
+    """Return the mean delay of each link of `graph`, summed over networks that all have it."""
+    units_ns = [(it.routes.links, 1e9 * it.to_seconds(1, delta)) for it in networks]
+
+    def add(source: Position, peer: Position) -> int:
+        return round(sum(links[source][peer] * unit for links, unit in units_ns))
+
+    ends = enumerate(graph.neighbours)
+    return tuple(tuple(add(source, peer) for peer in peers) for source, peers in ends)
 
 
 def _list_delays(graph: Graph, latency: str | GivenGraph, places: Places) -> Delays | None:

@@ -9,6 +9,7 @@ from bench.trial.network.cell_reader import (
     NO_VALUE,
     NUMBER,
     Row,
+    attach_units,
     check_decimal_marks,
     find_ends,
     find_unit,
@@ -112,30 +113,12 @@ def read_long_form(rows: list[Row], titles: list[str], unit: float | None) -> Re
         return None  # the probes of one link
     chosen = choose_pair_column(timed, titles)
     unit = read_unit(titles[chosen]) or unit
-    values = attach_units(columns[chosen], columns, titles)
+    values, notes = attach_units(columns[chosen], titles[chosen], zip(titles, columns, strict=True))
     for (_, cells), value in zip(rows, values, strict=True):
         cells[chosen] = value
     unit = confirm_unit(values, unit)
-    return read_pairs(rows, titles, (*ends, chosen), unit)
-
-
-def attach_units(values: list[str], columns: list[list[str]], titles: list[str]) -> list[str]:
-    """Return the values with the unit of their row, if the table has a column for it."""
-    named = (column for column, title in zip(columns, titles, strict=False) if is_unit_title(title))
-    units = next(named, [""] * len(values))
-    return [
-        value + unit if is_bare(value) else value for value, unit in zip(values, units, strict=True)
-    ]
-
-
-def is_unit_title(title: str) -> bool:
-    return title.lower() in ("unit", "units")
-
-
-def is_bare(cell: str) -> bool:
-    """Return whether a cell is a number without a unit."""
-    number = NUMBER.fullmatch(cell)
-    return number is not None and not number[2]
+    reading = read_pairs(rows, titles, (*ends, chosen), unit)
+    return reading._replace(notes=(*notes, *reading.notes))
 
 
 def find_untitled_ends(rows: list[Row]) -> tuple[int, int] | None:
@@ -190,7 +173,8 @@ def read_column(rows: list[Row], titles: list[str], unit: float | None) -> Readi
     chosen = choose_column(columns, titles)
     title, cells = titles.pop(chosen), columns.pop(chosen)
     unit = read_unit(title) or unit
-    cells = attach_units(cells, columns, titles)
+    others = list(zip(titles, columns, strict=False))
+    cells, notes = attach_units(cells, title, others)
     probes = [read_cell(at, cell, unit) for (at, _), cell in zip(rows, cells, strict=True)]
     if any(NO_VALUE.issuperset(map(str.lower, end)) for end in (cells[:2], cells[-2:])):
         hint = "delete them if nothing was measured, or write `lost`"
@@ -198,10 +182,9 @@ def read_column(rows: list[Row], titles: list[str], unit: float | None) -> Readi
     probes = mark_zeros_lost(probes)
     unit = confirm_unit(cells, unit)
 
-    others = list(zip(titles, columns, strict=False))
     placed = place_probes(probes, others)
     source = f"column {repr(title) if title else chosen + 1} in {name_unit(unit)}"
-    return Reading(placed or RoundTrips.of(probes), source, is_ordered=placed is not None)
+    return Reading(placed or RoundTrips.of(probes), source, placed is not None, notes)
 
 
 def choose_column(columns: list[list[str]], titles: list[str]) -> int:

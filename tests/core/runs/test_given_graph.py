@@ -51,6 +51,27 @@ def test_a_file_gives_the_size_the_delays_and_the_winners_distance(line):
     assert (row.leader_position, row.elect_s + row.agree_s) == (3, pytest.approx(0.045))
 
 
+@pytest.mark.parametrize(
+    ("options", "distance_ms"),
+    [
+        ({"topology": "0-1/1-2/2-3"}, (5 + 35 + 45) / 3),
+        ({"topology": "0-1/1-2/2-3", "latency": "0"}, (5 + 35 + 45) / 3),
+        ({"topology": "0-1/1-2/2-3", "latency": "1ms"}, (6 + 37 + 48) / 3),
+        ({"topology": "0-1/1-2/2-3", "latency": "trips.csv"}, (5 + 35 + 45) / 3),
+        ({"topology": "line.csv"}, (10 + 70 + 90) / 3),
+        ({"topology": "line.csv", "faults": "delay:2ms"}, (7 + 39 + 51) / 3),
+        ({"topology": "line.csv", "faults": "delay:2ms,for=5ms"}, (5 + 35 + 45) / 3),
+        ({"nodes": 4}, (35 + 25 + 5) / 3),
+    ],
+)
+def test_the_winners_distance_includes_the_delay_of_a_fault(line, options, distance_ms):
+    rows = ["site,Oslo,Paris,Rome,Tunis", "Oslo,0,20,80,70", "Paris,20,0,60,50", "Rome,80,60,0,10", "Tunis,70,50,10,0"]
+    line.with_name("trips.csv").write_text("\n".join(rows))
+    options = ONE_TRIAL | {"faults": "delay:trips.csv", "ids": "ascending"} | options
+    trials = eb.run(algorithms="flood_max,bully", **options).trials
+    assert trials["leader_distance_s"].tolist() == pytest.approx([distance_ms / 1e3] * 2)
+
+
 def test_the_algorithms_of_a_trial_share_its_random_graph():
     options = {"algorithms": "flood_max,raft", "nodes": "12", "topology": "erdos-renyi:0.3"}
     settings = choose_settings(options | ONE_TRIAL | {"trials": 2}, "")

@@ -102,6 +102,22 @@ def test_positions_decide_with_a_note(nodes, table, delays, says, capsys):
     assert says in capsys.readouterr().err
 
 
+@pytest.mark.parametrize("options", [{"topology": "0-1/1-2/2-3"}, {"nodes": 4}, {"nodes": 6}])
+@pytest.mark.parametrize(
+    ("places", "delays", "says"),
+    [
+        ([3, 1, 2, 0], [450, 450, 10], "are joined by name"),
+        ([3, 1, 2, 7], [450, 450, 50], "no place for 0, so positions"),
+    ],
+)
+def test_numbered_places_are_joined_to_nodes_without_names(options, places, delays, says, capsys):
+    pd.DataFrame(TRIPS, places, places).rename_axis("site").to_csv("numbers.csv")
+    algorithm = "flood_max" if "topology" in options else "raft"
+    scenario = plan(latency="numbers.csv", algorithms=algorithm, **options)
+    assert list_link_delays(scenario)[:3] == pytest.approx(delays)
+    assert says in capsys.readouterr().err
+
+
 @pytest.mark.parametrize("first", ["hub,n0", "n0,hub"])
 def test_a_large_graph_has_one_delta(tmp_path, first):
     links = [f"{first},10", *(f"hub,n{it},10" for it in range(1, 300))]
@@ -120,15 +136,39 @@ def test_values_with_names_are_joined_to_the_graph(values):
     assert scenario.properties == {"battery": (90, 20, 10), "speed": (2, 2, 2)}
 
 
-def test_without_a_graph_a_series_is_a_list():
-    assert plan(nodes=4, properties={"battery": pd.Series(CHARGES)}).properties == {"battery": (10, 0, 20, 90)}
+NUMBERED = [{"nodes": 4}, {"topology": "0-1/1-2/2-3"}, {"topology": "line", "nodes": 4}, {"topology": nx.path_graph(4)}]
+SHUFFLED = pd.Series([90, 1, 2, 3], [3, 0, 1, 2])
+
+
+@pytest.mark.parametrize("options", NUMBERED)
+@pytest.mark.parametrize("values", [SHUFFLED, SHUFFLED.to_dict()])
+def test_numbers_name_the_nodes_with_or_without_a_graph(options, values):
+    assert plan(properties={"battery": values}, **options).properties == {"battery": (1, 2, 3, 90)}
+
+
+def test_a_sorted_index_still_names_the_nodes():
+    scenario = plan(topology=nx.path_graph([3, 0, 1, 2]), properties={"battery": SHUFFLED.sort_index()})
+    assert scenario.properties == {"battery": (90, 1, 2, 3)}
+
+
+@pytest.mark.parametrize("options", NUMBERED)
+@pytest.mark.parametrize("index", [CITIES, [0, 2, 5, 7], [1, 1, 0, 0]])
+def test_a_series_with_another_index_is_a_list_with_a_note(options, index, capsys):
+    scenario = plan(properties={"battery": SHUFFLED.set_axis(index)}, **options)
+    assert scenario.properties == {"battery": (90, 1, 2, 3)}
+    assert "so positions decide" in capsys.readouterr().err
+
+
+def test_the_value_of_one_node_is_not_given_to_all():
+    with pytest.raises(BadInputError, match="battery has no value for 1 of the nodes"):
+        plan(nodes=4, properties={"battery": {0: 90}})
 
 
 @pytest.mark.parametrize(
     ("options", "says"),
     [
         ({"topology": nx.path_graph(["Oslo", "Rome"])}, "battery has no value for Rome"),
-        ({"nodes": 4}, "needs a graph as topology"),
+        ({"nodes": 4}, "no value for 0, 1, 2, 3 of the nodes numbered from 0"),
         ({"topology": [LINE, nx.path_graph(["Oslo", "Paris", "Lima"])]}, "in different orders"),
     ],
 )

@@ -24,6 +24,8 @@ DELTAS = {
     "large_graph": (300, 150),
     "zeros": (101, 101),
     "spelling": (1, 1),
+    "numbered": (41, 41),
+    "delayed_graph": (6, 6),
 }
 
 
@@ -74,7 +76,7 @@ def test_the_command_that_began_a_run_resumes_it_under_its_rules(stored, name):
     assert (1e3 * whole[0][0], 1e3 * today[0][0]) == pytest.approx(DELTAS[name])
 
 
-@pytest.mark.parametrize("name", [name for name in DELTAS if name != "fitted_delta"])
+@pytest.mark.parametrize("name", [name for name in DELTAS if name not in ("fitted_delta", "delayed_graph")])
 def test_compare_blames_no_algorithm_for_the_new_rules(stored, name):
     today = run_today(stored / name)
     verdicts = {it.verdict for it in compare_runs(stored / name, today).changes}

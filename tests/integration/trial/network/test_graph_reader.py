@@ -74,6 +74,15 @@ FORMS = {
     "arrows": "\n".join(nx.generate_gml(make_graph(nx.DiGraph))),
     "arrows of Gephi": "Source,Target,Type,delay_ms\n" + rows("{},{},Directed,{}"),
     "zeros on the way back": HEADER + rows("{0},{1},{2}\n{1},{0},0"),
+    "arrows in the lines": rows("{} -> {} {}"),
+    "arrows without blanks": "Backbone\n# a -> b\n" + rows("{}->{},{}"),
+    "arrows and quotes": rows('"{}" → "{}": {}ms # fibre'),
+    "arrows and units": rows("{}\t->\t{} {} ms"),
+    "dashes": rows("{} -- {} {};"),
+    "arrows in the names of links": "link,source,target,delay_ms\n" + rows("{0}->{1},{0},{1},{2}"),
+    "a column of units": "source,target,delay,unit\n" + rows("{},{},{us},us"),
+    "units against the title": "source,target,rtt_s,Unit\n" + rows("{},{},{rtt},ms"),
+    "units of something else": "source,target,delay_ms,rate,unit\n" + rows("{},{},{},10,Gbit/s"),
     "counts": "4,3\n" + rows("{},{},{}"),
     "unit in the title": "Delays in us\n" + rows("{},{},{us}"),
     "unit in a comment": "# measured by Kim\n# unit: us\n" + rows("{},{},{us}"),
@@ -188,6 +197,14 @@ def test_a_graph_of_networkx_may_have_arrows_and_durations():
     assert convert_graph(graph).delays_ms == DELAYS
 
 
+def test_both_readers_let_a_column_of_units_overrule_the_title(read, tmp_path):
+    graph = read("source,target,rtt_ms,unit\na,b,100,us\nb,c,300,us\nc,a,50,\n")
+    reading = read_file(str(tmp_path / "graph.txt"))
+    trips = reading.measurement.round_trip_ms
+    assert graph.delays_ms == tuple(trips[a][b] / 2 for a, b in graph.links) == pytest.approx((0.05, 25, 0.15))
+    assert "the column 'unit' overrules the unit in 'rtt_ms'" in set(graph.notes) & set(reading.notes)
+
+
 def test_a_node_attribute_with_an_ambiguous_point_is_not_used():
     graph = make_graph()
     nx.set_node_attributes(graph, dict(zip(LABELS, ["1.200", "2,5", "3", "4"], strict=True)), "load")
@@ -207,6 +224,11 @@ def test_a_number_that_may_be_no_delay_is_named_and_not_used(read, title):
         (FORMS["round trips"], "the delays are half of 'rtt_ms'"),
         (FORMS["arrows"], "3 directed links used in both directions"),
         (FORMS["zeros on the way back"], "3 zeros replaced by the other direction"),
+        ("Oslo -> Paris\nParis -> Rome", "3 nodes, 2 links, no delays; 2 directed links used in both directions"),
+        ("Router 1 -> Router 2\nRouter 2 -> Router 3", "3 nodes, 2 links, no delays"),
+        ("a->b,b->c\nb->c,c->d\nc->d,d->e", "4 nodes, 3 links, no delays"),
+        ("1 -> 2 5\n2 -> 3 7", "3 nodes, 2 links, one-way delays of 5 to 7 ms"),
+        (FORMS["units of something else"], "the column 'unit' has no unit of time, and is not used"),
         (FORMS["counts"], "line 1 counts the nodes and links"),
         (CLEAN + "Köln,Rome,5.2", "the directions of 1 link differ a little"),
         (CLEAN.replace("2.5", "0"), "0 to 10 ms (1 link with 0)"),
