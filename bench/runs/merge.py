@@ -14,6 +14,7 @@ import msgspec
 
 from bench.engines.base.interface import Settings
 from bench.errors import BadInputError
+from bench.runs.code_version import CodeVersion
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.repeated_trials import Part, drop_repeated
 from bench.runs.start_or_resume import choose_folder
@@ -28,7 +29,6 @@ from bench.runs.storage.reader import (
 )
 from bench.runs.storage.writer import Run
 from bench.trial.events import Log
-from bench.trial.loader.checksums import find_changed
 from bench.trial.network.measurements import strip_additions
 from bench.trial.row import SCHEMA, KindCount, SystemTrial, Trial
 
@@ -110,13 +110,14 @@ def join_manifests(parts: Sequence[Part]) -> Manifest:
     """Merge the manifests; raise BadInputError if the runs are incompatible."""
     joined = deepcopy(parts[0].manifest)
     for folder, manifest, _ in parts[1:]:
-        changed = find_changed(joined.sources, manifest.sources)
+        changed = CodeVersion.stored_in(joined).list_changes(CodeVersion.stored_in(manifest))
         changed += joined.list_changed_files(manifest)
         if changed:
             raise BadInputError(
                 f"{changed[0]} differs between {parts[0].folder} and {folder}; compare them instead"
             )
         joined.sources |= manifest.sources
+        joined.bases |= manifest.bases
         joined.revisions |= manifest.revisions
         joined.labels |= manifest.labels
         joined.needs |= manifest.needs

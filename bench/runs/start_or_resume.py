@@ -17,6 +17,7 @@ from bench._support.plural import pluralize
 from bench.engines.base.interface import Settings
 from bench.engines.extremes.searched_ids import list_searched
 from bench.errors import BadInputError, __version__
+from bench.runs.code_version import CodeVersion
 from bench.runs.engine_registry import get_engine
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.projection.find_costs import find_costs
@@ -25,13 +26,12 @@ from bench.runs.storage.reader import read_manifest, read_rows
 from bench.runs.storage.writer import Run
 from bench.trial.corrected_faults import list_corrections
 from bench.trial.labels import (
-    declared_defaults,
     declared_labels,
     declared_needs,
     list_one_shot,
     list_with_pulse,
 )
-from bench.trial.loader.checksums import Checksums, find_changed, hash_sources
+from bench.trial.loader.checksums import Checksums
 from bench.trial.network.latency import collect_measurements, read_file
 from bench.trial.network.measurements import GivenGraph, Measurement, is_same_network
 from bench.trial.resolve import list_origins
@@ -45,18 +45,20 @@ def start_run(settings: Settings, out: str, command: str) -> Run:
     Schedule(settings, {})  # refuses too many trials, before anything is written
     costs = find_costs(settings)
     folder = Path(out) if out else choose_folder(settings)
+    code = CodeVersion.current(settings.names)
     # Enough to rerun any row's trial. `record_environment` adds the machine
     manifest = Manifest(
         run=folder.name,
         created=time.strftime("%Y-%m-%dT%H:%M:%S%z"),
         command=command,
         settings=settings,
-        sources={name: hash_sources(name) for name in settings.names},
+        sources=code.sources,
+        bases=code.bases,
         revisions=list_revisions(settings),
         finished=False,
         labels=declared_labels(settings.names),
         needs=declared_needs(settings.names),
-        defaults=declared_defaults(settings.names),
+        defaults=code.defaults,
         one_shot=list_one_shot(settings.names),
         own_heartbeats=list_with_pulse(settings.names),
         searched=list_searched(settings),
@@ -101,14 +103,14 @@ def choose_folder(settings: Settings) -> Path:
 def resume_run(settings: Settings, folder: Path, mixed: bool = False) -> Run:
     """Open a run to finish it.
 
-    It is refused if the code of its algorithms has changed, unless versions may be `mixed`.
+    It is refused if its algorithms or their defaults have changed, unless versions may be `mixed`.
     """
     check_programs(settings)
-    before = read_manifest(folder).sources
-    now = {name: hash_sources(name) for name in settings.names}
-    changed = find_changed(before, now)
-    if settings.old_rules and has_all_checksums(now, before):
-        changed = []
+    before = CodeVersion.stored_in(read_manifest(folder))
+    now = CodeVersion.current(settings.names)
+    changed = before.list_changes(now)
+    if settings.old_rules and has_all_checksums(now.sources, before.sources):
+        changed = before._replace(sources={}).list_changes(now)
     # Without rows, nothing can be mixed
     if changed and not read_rows(folder):
         changed = []
@@ -122,12 +124,14 @@ def resume_run(settings: Settings, folder: Path, mixed: bool = False) -> Run:
     warn_of_other_machine(run, settings)
     warn_of_changed_files(run)
     warn_of_corrections(folder)
-    if before:
-        run.manifest.sources = now
+    manifest = run.manifest
+    if before.sources:
+        manifest.sources, manifest.bases, manifest.defaults = now
     if changed:
-        run.manifest.earlier.append(Earlier(len(run.done), before, run.manifest.revisions))
-    if find_changed(before, now):
-        run.manifest.revisions = list_revisions(settings)
+        earlier = Earlier(len(run.done), revisions=manifest.revisions, **before._asdict())
+        manifest.earlier.append(earlier)
+    if before.list_changed_files(now):
+        manifest.revisions = list_revisions(settings)
     return run
 
 
@@ -179,13 +183,13 @@ def warn_of_other_machine(run: Run, settings: Settings) -> None:
 
 
 def describe_source_changes(manifest: Manifest, algorithm: str) -> Iterator[str]:
-    """Yield a line for each change to an algorithm's code since the run began."""
-    now = {algorithm: hash_sources(algorithm)}
-    changed = find_changed(manifest.sources, now)
+    """Yield a line for each change to an algorithm's code or defaults since the run began."""
+    stored = CodeVersion.stored_in(manifest).select({algorithm: algorithm})
+    changed = stored.list_changes(CodeVersion.current([algorithm]))
     if changed:
         yield f"{', '.join(changed)} changed after this run began"
     for earlier in manifest.earlier:
-        mixed = find_changed(earlier.sources, {algorithm: manifest.sources[algorithm]})
+        mixed = CodeVersion.stored_in(earlier).list_changes(stored)
         if mixed:
             trials = pluralize(earlier.trials, "trial")
             yield f"{', '.join(mixed)} changed after {trials} of this run"

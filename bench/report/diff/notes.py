@@ -17,8 +17,8 @@ from bench.report.diff.samples import MARGIN_IF_BUSY, slowdown_margin
 from bench.report.narrative.hosts_network import list_hosts
 from bench.report.table.cells import list_cells
 from bench.run_options import name_flag
+from bench.runs.code_version import CodeVersion
 from bench.trial.format_names_and_units import format_ms
-from bench.trial.loader.checksums import find_changed
 from bench.trial.network.measurements import GivenGraph, Measurement, is_same_network
 from bench.trial.network.topology import shorten
 
@@ -29,8 +29,11 @@ def note_conditions(before: Results, after: Results, aliases: dict[str, str]) ->
     machines = [_describe_machine(before), _describe_machine(after)]
     if machines[0] != machines[1] and not before.simulated:
         notes.append(f"other machines: {'; '.join(machines)}")
-    if changed := _find_changed(before, after, aliases):
+    old, new = _pair_versions(before, after, aliases)
+    if changed := old.list_changed_files(new):
         notes.append(f"other code: {', '.join(changed)}")
+    if defaults := old.list_changed_defaults(new):
+        notes.append(f"other defaults: {', '.join(defaults)}")
     if files := _list_other_networks(before, after):
         notes.append(f"another network under the same name: {', '.join(files)}")
     if slowdown_margin(before, after) == MARGIN_IF_BUSY:
@@ -48,8 +51,9 @@ def note_renames(aliases: dict[str, str]) -> list[str]:
 
 def list_edited(before: Results, after: Results, aliases: dict[str, str]) -> set[str]:
     """Return the users' algorithms whose files differ, by their names in the first run."""
-    pairs = [(new, old) for new, old in aliases.items() if old not in ALGORITHMS]
-    return {old for new, old in pairs if _find_changed(before, after, {new: old})}
+    old, new = _pair_versions(before, after, aliases)
+    users = (old.sources.keys() & new.sources.keys()) - ALGORITHMS.keys()
+    return {name for name in users if old.sources[name] != new.sources[name]}
 
 
 def _list_other_networks(before: Results, after: Results) -> list[str]:
@@ -86,15 +90,12 @@ def _describe_machine(results: Results) -> str:
     return f"{machine.cpu}, {machine.cores}, {machine.release}"
 
 
-def _find_changed(before: Results, after: Results, aliases: dict[str, str]) -> list[str]:
-    """Return the algorithm files that differ between the runs, whatever their directory."""
-    old = before.metadata.sources
-    new = after.metadata.sources
-    same = {name: other for other, name in aliases.items() if name in old and other in new}
-    return find_changed(
-        {name: old[name] for name in same},
-        {name: new[other] for name, other in same.items()},
-    )
+def _pair_versions(
+    before: Results, after: Results, aliases: dict[str, str]
+) -> tuple[CodeVersion, CodeVersion]:
+    """Return the code of both runs, with the algorithms under their names in the first."""
+    newer = CodeVersion.stored_in(after.metadata).select(aliases)
+    return CodeVersion.stored_in(before.metadata), newer
 
 
 def _describe_loose_conditions(before: Results, after: Results) -> Iterator[str]:

@@ -52,6 +52,8 @@ class Earlier(Struct, omit_defaults=True):
     trials: int
     sources: Sources
     revisions: dict[str, str] = {}
+    bases: Sources = {}
+    defaults: dict[str, dict[str, str]] = {}
 
 
 class Excluded(Struct, frozen=True):
@@ -73,6 +75,7 @@ class Manifest(Struct):
     command: str = ""
     settings: Settings | None = None
     sources: Sources = {}
+    bases: Sources = {}  # of the built-in algorithms from which a user's algorithm derives
     revision: str = ""  # of the suite, if it runs from a checkout
     revisions: dict[str, str] = {}  # of each user's algorithm that git tracks; + if it was edited
     machine: Machine = field(default_factory=Machine)

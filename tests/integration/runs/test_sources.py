@@ -107,3 +107,33 @@ def test_the_manifest_has_the_revision_of_the_users_files(own: str, tmp_path: Pa
     assert read_manifest(tmp_path / "run").revisions == {own: head}
     (tmp_path / "rules.py").write_text("it = 1")
     assert list_revisions(settings) == {own: f"{head}+"}
+
+
+@pytest.mark.parametrize(
+    ("key", "older", "change", "note"),
+    [
+        ("defaults", {"timeout": "5"}, "the default of Slow.timeout (5 → 20)", "other defaults: Slow.timeout (5 → 20)"),
+        ("bases", {"quorum/raft.py": "0"}, "quorum/raft.py", "other code: quorum/raft.py"),
+    ],
+)
+def test_a_subclass_that_the_suite_has_changed_is_another_version(tmp_path, key, older, change, note) -> None:
+    (tmp_path / "slow.py").write_text("from election_bench import Raft\nclass Slow(Raft):\n    timeout = 20\n")
+    own = f"{tmp_path}/slow.py:Slow"
+    old, new = tmp_path / "old", tmp_path / "new"
+    for out in (old, new):
+        bench("run", "-e", "simulate", "-a", own, "-n", "3", "-f", "none", "-t", "4", "--no-report", "-o", str(out))
+    manifest = msgspec.json.decode((old / "manifest.json").read_bytes())
+    manifest[key][own] |= older
+    (old / "manifest.json").write_bytes(msgspec.json.encode(manifest))
+
+    assert note in compare_runs(old, new).notes
+    assert f"{change} changed after this run began" in bench("replay", str(old), "0", "-a", own).stderr
+    assert f"{change} differs between" in bench("report", str(old), str(new), "-o", str(tmp_path / "m"), code=2).stderr
+
+    rows = (old / "trials.csv").read_bytes().splitlines(keepends=True)
+    (old / "trials.csv").write_bytes(b"".join(rows[:3]))
+    resume = ("run", "--resume", "--no-report", "-o", str(old), "-a", own)
+    assert f"--resume: {change} has changed" in bench(*resume, code=2).stderr
+    said = bench(*resume, "--mixed").stderr
+    assert f"{change} changed after 2 trials of this run" in said
+    assert "after this run began" not in said
