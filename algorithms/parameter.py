@@ -1,5 +1,6 @@
 """Declare the options of an algorithm, and the properties of its nodes, in its class."""
 
+import re
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from functools import lru_cache
@@ -7,6 +8,8 @@ from math import isfinite
 from typing import Any
 
 import msgspec
+
+DURATION = re.compile(r"[\d.]+ ?[nuµm]?s")
 
 
 class Parameter(msgspec.Struct, frozen=True):
@@ -47,7 +50,10 @@ class Parameter(msgspec.Struct, frozen=True):
                 known = (self.default, *self.variants) if self.variants else ()
                 variants = tuple(dict.fromkeys(known))
                 return msgspec.structs.replace(self, default=text, variants=variants)
-        raise ValueError(f"cannot be {value!r}; it accepts {self.accepts}")
+        problem = f"cannot be {value!r}; it accepts {self.accepts}"
+        if DURATION.fullmatch(text) and type(self.parse(self.default)) is float:
+            problem += f"; only --param takes a duration such as {text}"
+        raise ValueError(problem)
 
 
 def format_default(value: object) -> str:

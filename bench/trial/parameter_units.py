@@ -13,6 +13,8 @@ from algorithms.model import Parameter
 from bench.trial.network.latency import seconds
 
 Declared = Mapping[str, Parameter]
+# The words of a switch for Python's truth values, and those of some real systems
+TRUTH_WORDS = {"True": ("on", "yes"), "False": ("off", "no")}
 
 
 def accepts(parameter: Parameter, text: str) -> bool:
@@ -22,6 +24,12 @@ def accepts(parameter: Parameter, text: str) -> bool:
     except ValueError:
         return False
     return True
+
+
+def spell_truth(parameter: Parameter | None, text: str) -> str:
+    """Return `True` or `False` in a parameter's own word, and any other text as it is."""
+    words = (text, *TRUTH_WORDS.get(text, ()))
+    return next((word for word in words if parameter and accepts(parameter, word)), text)
 
 
 def split_parameters(text: str) -> dict[str, str]:

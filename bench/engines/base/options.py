@@ -12,6 +12,7 @@ from bench.trial.faults.parser import (
     Faults,
 )
 from bench.trial.network.topology import is_overlay
+from bench.trial.parameter_units import spell_truth
 from bench.trial.resolve import Configurable, parse_parameters
 
 
@@ -106,8 +107,11 @@ def check_assignments(
     """Check that the algorithms accept these values, and return them by algorithm and name."""
     parameters = group_parameters(assignments, node_classes)
     for algorithm, node_class in node_classes.items():
+        texts = parameters.get(algorithm, {})
+        for name, text in texts.items():
+            texts[name] = spell_truth(node_class.parameters.get(name), text)
         with reading(f"--param: {algorithm}"):
-            parse_parameters(node_class, parameters.get(algorithm, {}))
+            parse_parameters(node_class, texts)
     return parameters
 
 

@@ -6,7 +6,7 @@ from itertools import product
 from math import prod
 
 import bench.services as services
-from algorithms.model import Parameter
+from algorithms.model import Parameter, switch
 from bench.engines.base.interface import Settings
 from bench.engines.base.options import Assignment, Options, check_owner, name_owners
 from bench.errors import BadInputError, reading
@@ -14,10 +14,17 @@ from bench.runs.parse_options import split_words
 from bench.runs.plan.value_sweep import MAX_COMBINATIONS, expand_ranges
 from bench.trial.algorithm_names import canonical_name
 from bench.trial.failure_detector import DIRECT, Detector, parse_detector, read_detector_parameters
-from bench.trial.parameter_units import accepts, durations, normalize_value
+from bench.trial.parameter_units import (
+    TRUTH_WORDS,
+    accepts,
+    durations,
+    normalize_value,
+    spell_truth,
+)
 from bench.trial.scenario import find_algorithm
 
 DETECTOR = "heartbeat"  # the owner of the failure detector's parameters
+DETECTOR_SWITCHES = {DIRECT: switch("whether heartbeats go to all nodes")}
 
 Combination = tuple[Assignment, ...]  # one value for each parameter
 
@@ -46,7 +53,7 @@ def expand_sweeps(options: Options, are_algorithms: bool) -> Iterator[Options]:
         combinations[name] = _combine(assignments, declared)
     if of_detector:
         detectors = _sweep_detectors(
-            options.get("detector", (DETECTOR,)), _combine(of_detector, {})
+            options.get("detector", (DETECTOR,)), _combine(of_detector, DETECTOR_SWITCHES)
         )
         options = {**options, "detector": detectors}
     for place in range(max(map(len, combinations.values()))):
@@ -59,14 +66,19 @@ def has_values(settings: Settings, assignments: Iterable[Assignment]) -> bool:
     asked = defaultdict[tuple[str, str], set[str]](set)
     for assignment in name_owners(assignments, settings.names):
         for (one,) in _combine([assignment], _declared_by_system(assignment.owner)):
-            asked[canonical_name(one.owner), one.name].add(normalize_value(one.text))
+            asked[canonical_name(one.owner), one.name].add(_normalize(one.text))
     stored = defaultdict[tuple[str, str], set[str]](set)
     for grid in settings.grids:
         timing = read_detector_parameters(grid.detector.partition(":")[2])
         for owner, texts in (grid.parameters | {DETECTOR: timing}).items():
             for name, text in texts.items():
-                stored[canonical_name(owner), name].update(map(normalize_value, split_words(text)))
+                stored[canonical_name(owner), name].update(map(_normalize, split_words(text)))
     return all(stored[parameter] == values for parameter, values in asked.items())
+
+
+def _normalize(text: str) -> str:
+    """Return one text for all spellings of a value, without loading its algorithm."""
+    return next((it for it, words in TRUTH_WORDS.items() if text in words), normalize_value(text))
 
 
 def names_detector(assignments: Iterable[Assignment]) -> bool:
@@ -89,7 +101,8 @@ def _combine(
         with reading("--param"):
             words = [text] if is_one else expand_ranges(split_words(text))
         for word in words:
-            one = _in_own_unit(Assignment(owner, name, word), declared)
+            spelled = spell_truth(declared.get(name), word)
+            one = _in_own_unit(Assignment(owner, name, spelled), declared)
             values.setdefault(name, {}).setdefault(normalize_value(one.text), one)
     count = prod(map(len, values.values()))
     if count > MAX_COMBINATIONS:

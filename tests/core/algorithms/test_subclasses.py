@@ -100,3 +100,10 @@ def test_a_mixin_may_declare_a_parameter() -> None:
 def test_a_plain_value_is_the_new_default_of_an_adapter_too() -> None:
     mine = derive("body", get_adapter("etcd-election"), ttl=7)
     assert parse_parameters(mine, {})["ttl"] == 7
+
+
+def test_a_duration_as_a_plain_value_points_to_param() -> None:
+    with pytest.raises(TypeError, match=r"a number >= 1; only --param takes a duration such as 150ms$"):
+        derive("mixin", Raft, timeout="150ms")
+    with pytest.raises(TypeError, match=r"off or on$"):
+        derive("mixin", Raft, pre_vote="150ms")

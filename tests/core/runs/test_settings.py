@@ -6,8 +6,9 @@ import pytest
 
 from algorithms import ALGORITHMS
 from bench import BadInputError
+from bench.api import format_options
 from bench.regress import main as regress
-from bench.runs.parse_options import OPTIONS
+from bench.runs.parse_options import OPTIONS, collect_parameters
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.profiles import PROFILE_KEYS, check_profile_table, read_profile
 from bench.runs.settings import choose_settings, make_settings
@@ -118,3 +119,26 @@ def test_loss_keeps_the_length_of_a_fault_free_trial():
     settings = make_settings(options, "")
     assert settings.faults == ("loss:0.02", "none:for=10s+loss:0.02")
     assert Schedule(settings, {})[-1].scenario.horizon > 30
+
+
+@pytest.mark.parametrize(
+    ("algorithm", "name", "values", "words"),
+    [
+        ("raft", "raft.pre_vote", True, "on"),
+        ("raft", "raft.pre_vote", [False, True, "on"], "off,on"),
+        ("bully", "heartbeat.direct", True, "on"),
+        ("redis-lock", "redis-lock.defaults", True, "yes"),
+    ],
+)
+def test_a_switch_takes_the_truth_values_of_python(algorithm, name, values, words):
+    usual = {"algorithms": algorithm, "nodes": 3, "faults": "leader-crash"}
+    given, typed = (format_options(usual | {"param": {name: it}}) for it in (values, words))
+    assert make_settings(given, "") == make_settings(typed, "")
+    check_resumed(make_settings(typed, ""), given, None)
+
+
+def test_only_a_switch_takes_a_truth_value():
+    raft = {"raft": ALGORITHMS["raft"]}
+    assert collect_parameters(["raft.pre_vote=True"], raft) == {"raft": {"pre_vote": "on"}}
+    with pytest.raises(BadInputError, match="timeout cannot be 'True'"):
+        collect_parameters(["raft.timeout=True"], raft)
