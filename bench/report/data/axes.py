@@ -70,6 +70,12 @@ class Axis(NamedTuple):
             return "nodes"
         return f"{self.words} (ms)" if self.unit == "ms" else self.words
 
+    @property
+    def default_name(self) -> str:
+        """Return what stands for its value where none was given."""
+        option = None if self.is_parameter else CONDITION_OPTIONS.get(self.name)
+        return "auto" if option and option.default == "auto" else "default"
+
     def format_tick(self, value: Value) -> str:
         if isinstance(value, str):
             return value
@@ -197,6 +203,18 @@ def _list_defaults(algorithm: str, manifest: Manifest) -> dict[str, str]:
     if known := ALGORITHMS.get(algorithm):
         return {name: parameter.default for name, parameter in known.parameters.items()}
     return manifest.defaults.get(algorithm, {})
+
+
+def has_option(results: Results, coordinates: Coordinates, algorithm: str, axis: Axis) -> bool:
+    """Return whether an option applies to an algorithm, so that a cell without it had a default."""
+    if axis.name in CONDITION_OPTIONS and not axis.is_parameter:
+        return True
+    declared = _list_defaults(algorithm, results.metadata)
+    if axis.is_parameter and axis.name.removeprefix("param.") in declared:
+        return True
+    return any(
+        it["algorithm"] == algorithm and axis.name in it for it in coordinates.cells.values()
+    )
 
 
 def _read_cells(typed: pd.DataFrame, conditions: pd.DataFrame) -> list[OptionTexts]:

@@ -14,9 +14,10 @@ import pandas as pd
 
 from algorithms import ALGORITHMS
 from bench.errors import BadInputError
-from bench.report.data.condition_columns import CONDITIONS, mark_corrected
+from bench.report.data.condition_columns import CONDITIONS, DEFAULTS, mark_corrected
 from bench.report.data.conditions import (
     LOOSE_CONDITIONS,
+    SHUFFLED,
     NamedConditions,
     describe_all_conditions,
     name_conditions,
@@ -36,8 +37,10 @@ from bench.report.diff.changed_rules import (
     select_affected,
     select_restated,
 )
+from bench.run_options import CONDITION_OPTIONS, name_flag
 from bench.trial.corrected_faults import CORRECTED_SCHEMA
 from bench.trial.execution_record import StopReason
+from bench.trial.failure_detector import Detector
 from bench.trial.faults.spec import read_fault
 from bench.trial.labels import pair
 
@@ -170,8 +173,7 @@ def explain_no_common_cell(
         for new in sorted(after):
             same_fault = elections[old.fault].fault == elections[new.fault].fault
             if same_fault and old[:3] == new[:3] and old != new:
-                unlike = "; ".join(describe_election(elections, cell) for cell in (old, new))
-                reason = f"their conditions differ: {unlike}"
+                reason = _describe_differences(names, elections, old, new)
                 return f"{both} cannot be compared, because {reason}; {ADVICE}"
     for old, new in product(sorted(before), sorted(after)):
         if old != new and old._replace(parameters=new.parameters) == new:
@@ -186,6 +188,36 @@ def explain_no_common_cell(
             unlike = "; ".join(describe_election(elections, cell) for cell in (old, new))
             return f"{both} cannot be compared, because their faults differ: {unlike}; {ADVICE}"
     return f"{both} have no algorithm, size and fault in common; {ADVICE}"
+
+
+def _describe_differences(
+    names: tuple[str, str], elections: NamedConditions, old: CellKey, new: CellKey
+) -> str:
+    """Name each condition in which two cells differ, with its value in each run."""
+    before, after = (_read_conditions(elections, cell) for cell in (old, new))
+    parts = []
+    for name in before | after:
+        usual = getattr(DEFAULTS, name, "") or "the default"
+        was, now = before.get(name, usual), after.get(name, usual)
+        if was != now:
+            option = name_flag(name) if name in CONDITION_OPTIONS else f"the {name}"
+            parts.append(f"{option} differs ({was} in {names[0]}, {now} in {names[1]})")
+    return " and ".join(parts) or "their conditions differ"
+
+
+def _read_conditions(elections: NamedConditions, cell: CellKey) -> dict[str, str]:
+    """Return the conditions of a cell that `describe_all_conditions` has named, by option."""
+    election = elections[cell.fault]
+    values = {"dead": cell.dead or "none"}
+    for words in election.conditions:
+        name, _, value = words.partition(" ")
+        if name in CONDITIONS:
+            values[name] = value
+        elif words != SHUFFLED:
+            values["topology"] = words
+    if election.beats:
+        values["detector"] = ":".join(filter(None, [Detector.HEARTBEAT, values.get("detector")]))
+    return values
 
 
 def describe_election(elections: NamedConditions, cell: CellKey) -> str:

@@ -66,7 +66,7 @@ def _list_ideas(table: AxisTable) -> dict[str, str]:
     for curve in table.panels[0].curves:
         variants = [table.results.variant(point.key.algorithm) for point in curve.points]
         idea, *others = set(map(describe_idea, variants))
-        if curve.is_level:
+        if curve.is_level and not curve.is_default:
             ideas[curve.label] = "not swept: one setting in all columns"
         elif idea and not others:
             ideas[curve.label] = idea

@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from bench.report.data.axes import Axis, Coordinates, Value, find_axes
+from bench.report.data.axes import Axis, Coordinates, Value, find_axes, has_option
 from bench.report.data.grouping import CellKey, Variant
 from bench.report.data.measures import (
     DOWNTIME,
@@ -37,7 +37,7 @@ CASE_ORDER: dict[Value, int] = {"best": -1, "worst": 1}  # the average case lies
 class Point(NamedTuple):
     """A cell at its place on the axis."""
 
-    x: Value | None  # None if the option does not apply to it, so that it holds for every value
+    x: Value | None  # None if it has no number there: see `Curve.is_level`
     cell: Cell
     key: CellKey
     theorem: float = math.nan  # the messages that a theorem gives for its ids
@@ -53,13 +53,16 @@ class Curve(NamedTuple):
     name: str  # which decides its colour
     label: str
     points: list[Point]
+    is_default: bool = False  # whether it is level, but ran with a value of its own, such as `auto`
 
     @property
     def is_level(self) -> bool:
-        """Return whether the axis does not apply to it."""
+        """Return whether it has no place on the axis. Unless `is_default`, it holds everywhere."""
         return self.points[0].x is None
 
     def at(self, x: Value) -> Point | None:
+        if self.is_default:
+            return None
         return next((point for point in self.points if point.x in (x, None)), None)
 
 
@@ -203,6 +206,7 @@ class PanelMaker:
         self.results = table.results
         self.x = table.x
         self.statistic = table.statistic
+        self.coordinates = table.coordinates
         self.options = table.coordinates.cells
         self.sections = {key: it for it in list_sections(table.results) for key in it.keys}
         algorithms = list(map(str, table.coordinates.list_values("algorithm")))
@@ -248,8 +252,10 @@ class PanelMaker:
                 placed.sort(key=lambda point: point.x or 0)
             if placed:
                 curves.append(Curve(variant.name, variant.label, placed))
-            label = f"{variant.label} (default)" if placed else variant.label
-            curves += [Curve(variant.name, label, [point]) for point in levels]
+            label = f"{variant.label} ({self.x.default_name})" if placed else variant.label
+            for point in levels:
+                is_default = has_option(self.results, self.coordinates, variant.algorithm, self.x)
+                curves.append(Curve(variant.name, label, [point], is_default))
         words = self._list_words(sections, self.options[keys[0]])
         return Panel(words, measure, self.x, curves, sections, self.statistic)
 

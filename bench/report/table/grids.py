@@ -104,6 +104,9 @@ def make_axis_grid(
     columns = []
     for x, head in heads.items():
         columns.append(GridColumn("", head, [make_entry(curve, x) for curve in panel.curves]))
+    if any(curve.is_default for curve in panel.curves):
+        entries = [make_entry(it, None) if it.is_default else Entry() for it in panel.curves]
+        columns.append(GridColumn("", panel.x.default_name, entries))
     return Grid(title, [curve.label for curve in panel.curves], columns)
 
 

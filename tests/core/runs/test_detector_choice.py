@@ -114,7 +114,7 @@ def test_compare_blames_the_suite_but_not_for_own_heartbeats(runs, order) -> Non
 
 def test_a_detector_that_the_user_chose_is_another_condition(runs, tmp_path) -> None:
     eb.run(**OPTIONS, detector="heartbeat", out=tmp_path / "chosen")
-    with pytest.raises(BadInputError, match=r"conditions differ.*detector direct"):
+    with pytest.raises(BadInputError, match=r"--detector differs .*heartbeat:direct"):
         compare_runs(tmp_path / "chosen", runs[1])
 
 

@@ -13,6 +13,8 @@ from bench.errors import BadInputError, ElectionBenchWarning
 from bench.report.data.load import load_results
 from bench.report.diff.compare import compare_runs
 from bench.report.diff.paired_cells import overlay_runs
+from bench.report.table.grids import make_axis_grid
+from bench.report.table.query import Question, query
 from bench.run_options import CONDITION_OPTIONS, DEFAULTS, RUN_OPTIONS, Engines, Role
 from bench.runs.merge import store_joined
 from bench.trial.row import OPTION_COLUMNS
@@ -93,10 +95,10 @@ def test_compare_names_the_condition_in_which_runs_differ(name, run_pair):
         word = "simulat" if name == "engine" else name
         assert word in " ".join(compare_runs(first, second).notes)
         return
-    word = {"initiators": "initiator 3", "topology": "tree"}.get(name, name)
-    with pytest.raises(BadInputError, match=f"their conditions differ: .*{word}"):
+    word = {"initiators": "initiator", "properties": "--property"}.get(name, f"--{name}")
+    with pytest.raises(BadInputError, match=f"because .*{word}.* differs \\(.+ in {name}0, .+ in {name}1\\)"):
         compare_runs(first, second)
-    with pytest.raises(BadInputError, match="their conditions differ"):
+    with pytest.raises(BadInputError, match=f"{word}.* differs"):
         overlay_runs(load_results(second), load_results(first))
 
 
@@ -130,7 +132,7 @@ def test_a_horizon_that_stopped_trials_keeps_runs_apart(tmp_path):
     merged = load_results(*folders)
     assert merged.faults == ["leader-crash", "leader-crash · horizon 900ms"]
     assert sorted(api.table(merged, "elected")["value"]) == [0, 100]
-    with pytest.raises(BadInputError, match=r"their conditions differ: .*horizon 900ms"):
+    with pytest.raises(BadInputError, match=r"because --horizon differs \(auto in a, 900ms in b\); repeat"):
         compare_runs(*folders)
 
 
@@ -164,3 +166,22 @@ def test_a_cell_keeps_the_simulations_that_another_has_by_chance(tmp_path):
     # Among three nodes, one in six random arrangements is descending
     folders = run_both(tmp_path, {}, {"ids": "descending"}, nodes=3, trials=30)
     assert count_trials(*folders) == [30, 30]
+
+
+@pytest.mark.parametrize(
+    ("x", "option", "values", "head"),
+    [
+        ("horizon", "horizon", ("8ms", "5s"), "auto"),
+        ("delta", "delta", ("2ms", "5ms"), "auto"),
+        ("latency", "latency", ("2ms", "5ms"), "default"),
+        ("heartbeat", "param", ("raft.heartbeat=1", "raft.heartbeat=2"), "default"),
+    ],
+)
+def test_a_default_is_not_shown_under_values_that_it_never_ran_with(x, option, values, head, tmp_path):
+    raft = BASE | {"algorithms": "raft", "nodes": 3}
+    folders = [api.run(**raft | {option: it}, out=tmp_path / str(at)).folder for at, it in enumerate((*values, None))]
+    table = query(load_results(*folders), Question("elected", x, "median", {}))
+    grid = make_axis_grid(table, table.panels[0])
+    assert grid.columns[-1].head == head
+    filled = {label: [bool(entry.text) for entry in entries] for label, entries in grid.rows}
+    assert filled == {"Raft": [True, True, False], f"Raft ({head})": [False, False, True]}

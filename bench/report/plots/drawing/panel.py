@@ -185,7 +185,7 @@ def _draw_lines(axes: Axes, panel: Panel, look: Look) -> None:
         shift = ScaledTranslation(inches, 0, axes.figure.dpi_scale_trans)
         if curve.is_level:
             curve = curve._replace(points=[curve.points[0]._replace(x=x) for x in panel.x_values])
-            style = style._replace(marker="")
+            style = style._replace(marker="", line="dotted" if curve.is_default else style.line)
         _draw_curve(axes, curve, style, axes.transData + shift if is_shifted else axes.transData)
         if failed := [point.x for point in curve.points if is_crossed(point)]:
             top = axes.get_xaxis_transform() + shift
@@ -232,7 +232,7 @@ def _describe(panel: Panel, curve: Curve, point: Point) -> str:
 
 
 def _name_point(panel: Panel, curve: Curve, point: Point) -> str:
-    if point.x is None or panel.x.name == "algorithm":
+    if point.x is None or curve.is_default or panel.x.name == "algorithm":
         return curve.label
     return f"{curve.label}, {panel.x.describe(point.x)}"
 

@@ -214,7 +214,7 @@ def test_the_notes_name_all_else_that_differs(tmp_path) -> None:
     [
         ({"n": 4}, "have no algorithm, size and fault in common"),
         ({"fault": "loss:0.1"}, "cannot be compared, because their faults differ: first election; loss:0.1"),
-        ({"dead": "0"}, "cannot be compared, because their conditions differ: first election; first election, dead 0"),
+        ({"dead": "0"}, r"cannot be compared, because --dead differs \(none in old, 0 in new\)"),
         (
             {"parameters": "victory=wait"},
             "cannot be compared, because bully has other parameters: the defaults; victory=wait; "
