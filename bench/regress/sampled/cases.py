@@ -70,6 +70,7 @@ VARIATIONS = {  # by their words in the name of a case
     ),
     # The last microsecond draws the order of messages that would arrive together
     "latency=equal": Variation({"latency": "uniform:999us:1ms"}, "with equal link delays"),
+    "latency=short": Variation({"latency": "uniform:1us:10us"}, "with short link delays"),
     "latency=1ms": Variation({"latency": "1ms"}, "with equal link delays"),  # in older baselines
     **{
         f"topology={graph}": Variation(

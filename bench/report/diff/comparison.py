@@ -31,14 +31,13 @@ COMPARED = {measure.column: measure for measure in (*_TRAFFIC, *MEASURES, *SYSTE
 # More of these fails a comparison; other measures are only reported
 GATED = tuple(measure.column for measure in _TRAFFIC)
 RATES = tuple(measure.column for measure in (*IDLE_RATES, HEARTBEATS, HEARTBEAT_BYTES))
-BYTES = (PAYLOAD.column, IDLE_BYTES.column, HEARTBEAT_BYTES.column)
-# A reader is spared a change if one of these has the same verdict in its cell
+# A reader is spared a change in bytes if their messages have the same verdict
 EXPLAINED_BY = {
-    PAYLOAD.column: (MESSAGES.column,),
-    RATE: (IDLE_MESSAGES.column,),
-    IDLE_BYTES.column: (IDLE_MESSAGES.column,),
-    HEARTBEAT_BYTES.column: (RATE, IDLE_MESSAGES.column, IDLE_BYTES.column),
+    PAYLOAD.column: MESSAGES.column,
+    IDLE_BYTES.column: IDLE_MESSAGES.column,
+    HEARTBEAT_BYTES.column: RATE,
 }
+BYTES = tuple(EXPLAINED_BY)
 TIME_COLUMNS = [column for column, measure in COMPARED.items() if measure.is_time]
 
 
@@ -117,8 +116,8 @@ class Comparison:
         verdicts = {(it.cell, it.what): it.verdict for it in self.changes}
 
         def is_explained(change: ComparedValue) -> bool:
-            causes = (verdicts.get((change.cell, it)) for it in EXPLAINED_BY.get(change.what, ()))
-            return change.verdict is not Difference.SAME and change.verdict in causes
+            cause = verdicts.get((change.cell, EXPLAINED_BY.get(change.what, "")))
+            return change.verdict is not Difference.SAME and change.verdict is cause
 
         return [change for change in self.counted if not is_explained(change)]
 

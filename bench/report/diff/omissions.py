@@ -154,6 +154,10 @@ def describe_unmeasured(
     shared = find_cells(before.finished) & find_cells(after.finished)
     if lacking := len((old ^ new) & shared):
         yield f"idle rates not compared in {pluralize(lacking, 'cell')}: one run has none"
+    # Under a fault, the time with a leader may hide a period that is a little shorter
+    beating = {it.cell.algorithm for it in changes if it.what == RATE}
+    if beating - {cell.algorithm for cell in old | new}:
+        yield "idle rates not compared: that needs new trials with -f none"
 
 
 def describe_lacking_kinds(*runs: Results) -> Iterator[Omission]:

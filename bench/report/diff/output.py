@@ -162,6 +162,7 @@ def _list_caveats(comparison: Comparison) -> Iterator[str]:
     """Yield what a PASS does not rule out."""
     if slower := sum(change.verdict is Difference.SLOWER for change in comparison.shown):
         yield f"{slower} slower, which does not fail"
+    yield from _describe_noisy_failure(comparison)
     yield from comparison.caveats
     if comparison.noisy_rises:
         counts = pluralize(comparison.noisy_rises, "message count")
@@ -176,6 +177,19 @@ def _list_caveats(comparison: Comparison) -> Iterator[str]:
         yield f"{comparison.after} lacks {pluralize(comparison.missing, 'cell')}"
     if names := [_name(comparison, name) for name in comparison.other_parameters]:
         yield f"not compared, because the parameters differ: {join_names(names)}"
+
+
+def _describe_noisy_failure(comparison: Comparison) -> Iterator[str]:
+    """Yield the failure that has become more frequent by the most, if chance can explain that."""
+
+    def rise(change: ComparedValue) -> float:
+        old, new = change.trials
+        return change.after / new - change.before / old
+
+    changed = [it for it in comparison.shown if it.verdict is Difference.CHANGED]
+    worst = max((it for it in changed if it.what in FAILURES), key=rise, default=None)
+    if worst is not None and rise(worst) > 0:
+        yield f"{_name_measure(worst)} {_format_growth(worst)}, which more trials would test"
 
 
 def make_json(comparison: Comparison) -> dict[str, Any]:

@@ -9,6 +9,7 @@ from bench.regress.baseline import read_baseline
 from bench.regress.exact_checks import check_bounds
 from bench.regress.root_cause import trace_to_root
 from bench.regress.sampled.cases import SampledCase
+from bench.regress.sampled.grid import add_window, list_lease_cases
 from bench.regress.sampled.mean_comparison import Mean, make_sample, simulate_trials
 from tests import ROOT
 from tests.helpers.gate import BASELINE, LCR, SmallGate
@@ -72,11 +73,12 @@ def test_a_trial_that_is_stopped_keeps_the_fault_that_excuses_it():
     assert (sample.unfinished, sample.violations) == (3, 0)
 
 
-def test_a_lease_fails_if_its_holder_outstays_its_grant(make_gate):
-    regress = make_gate("under partition:leader-alone,for=40ms n=3")
+def test_a_lease_fails_if_its_holder_outstays_its_grant(make_gate, monkeypatch):
+    regress = make_gate()
+    monkeypatch.setattr("bench.regress.gate.list_cases", lambda name: map(add_window, list_lease_cases(name)))
     lease = (ROOT / "bench/docs/programs/majority_lease.py").read_text()
     assert regress(source=lease, update=True)[0] == 0
-    code, said = regress("number(9,", "number(14,", source=lease)
+    code, said = regress("number(9,", "number(10.5,", source=lease)
     assert (code, "split brain: two leaders in " in said) == (1, True)
 
 

@@ -67,7 +67,7 @@ def test_compare_names_a_larger_type_and_ignores_a_longer_name(tmp_path, monkeyp
 
     before = run(edits.RAFT)
     reason = judge_comparison(compare_results(before, run(edits.RAFT.replace(*edits.LARGER_PAYLOAD)))).reason
-    assert reason.startswith("payload bytes (AppendEntries) of Mine")
+    assert reason.startswith("heartbeat bytes per second (Heartbeat) of Mine")
 
 
 def test_older_simulated_rows_have_no_idle_rates_to_compare(tmp_path, monkeypatch):
@@ -80,3 +80,6 @@ def test_older_simulated_rows_have_no_idle_rates_to_compare(tmp_path, monkeypatc
     verdict = judge_comparison(compare_results(older, run))
     assert verdict.outcome == "PASS"
     assert "idle rates not compared in 1 cell" in verdict.reason
+
+    crashes = run_mine(["leader-crash"], trials=5)
+    assert "idle rates not compared: that needs" in judge_comparison(compare_results(crashes, crashes)).reason

@@ -7,6 +7,7 @@ import pandas as pd
 from bench.report.diff.compare import compare_results
 from bench.report.diff.exact_counts import compare_counts
 from bench.report.diff.failures import compare_safety
+from bench.report.diff.output import judge_comparison
 from bench.report.diff.samples import compare_measure
 from tests.helpers.written_runs import FAILED, KILLED, SIMULATED, run_of, trials
 
@@ -109,6 +110,9 @@ def test_a_violated_property_is_never_noise_and_another_failure_may_be(tmp_path)
     assert len(found) == 4 * len(cells)
     assert {key: (it.before, it.after, it.trials, it.verdict) for key, it in found.items() if it.verdict != "same"} == {
         ("bug", "broken promises"): (0, 2, (10, 10), "worse"),
+        ("bug", "failed elections"): (0, 2, (10, 10), "changed"),
+        ("noise", "failed elections"): (0, 5, (10, 10), "changed"),
+        ("often failed", "failed elections"): (1, 3, (3, 3), "changed"),
         ("fixed", "broken promises"): (1, 0, (10, 10), "better"),
         ("fails", "failed elections"): (1, 10, (10, 10), "worse"),
         ("recovers", "failed elections"): (10, 0, (10, 10), "better"),
@@ -154,3 +158,9 @@ def test_counts_of_two_engines_pass_only_if_they_are_equal(tmp_path) -> None:
         "no message count could be compared in 1 of 2 cells (such as b, n = 8, first election): "
         "they depend on the schedule; repeat one run on the engine of the other"
     ]
+
+
+def test_a_pass_names_a_failure_that_rose_within_noise(tmp_path) -> None:
+    verdict = judge_comparison(compare_results(*two_runs(tmp_path, {"mine": (failing(1, 10), failing(4, 10))})))
+    assert verdict.outcome == "PASS"
+    assert "; failed elections in 4 of 10 trials, before in 1 of 10, which more trials would test" in verdict.reason
