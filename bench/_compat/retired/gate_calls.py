@@ -62,6 +62,10 @@ def write_baseline(
     baseline_file.write_baseline(path, {**others, **counts})
 
 
+def read_conflict(lines: list[str], marked: list[int]) -> Baseline:
+    return baseline_file.parse_conflicted(lines)
+
+
 def run_gate(algorithms: tuple[str, ...], baseline: dict[str, int]) -> Iterator[CaseResult]:
     return gate.run_gate(choose_new_labels(algorithms, set()), baseline)
 

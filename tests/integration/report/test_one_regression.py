@@ -47,7 +47,7 @@ def test_the_growth_leaves_out_the_crashed_leader(runs):
 
 def test_compare_fails_for_the_changed_algorithm_alone(runs):
     before, after = runs
-    worse = [it for it in compare_results(before, after).changes if it.verdict is Difference.WORSE]
+    worse = [it for it in compare_results(before, after).shown if it.verdict is Difference.WORSE]
     assert {(it.cell.algorithm.rpartition(":")[2], it.cell.n, it.what) for it in worse} == {
         ("Caller", n, "messages") for n in SIZES
     }

@@ -50,7 +50,7 @@ def with_kinds(run, **counts: list[int]):
         for kind, sent in counts.items()
         for trial, count in enumerate(sent)
     ]
-    return replace(run, kinds=pd.DataFrame(rows, columns=["trial", "kind", "class", "count"]))
+    return replace(run, kinds=pd.DataFrame(rows, columns=["trial", "kind", "class", "count"]).assign(bytes=0))
 
 
 def test_any_growth_of_a_count_that_a_theorem_fixes_is_worse(tmp_path) -> None:

@@ -119,7 +119,7 @@ def test_counts_that_the_schedule_decides_are_samples(tmp_path) -> None:
         ("simulated heartbeats", "heartbeats"): (103.5, 203.5, "worse"),
     }
     assert plain(found["faster heartbeats", "messages"].ratio) is None
-    assert found["more", "messages"].p == pytest.approx(APART * 2 * 5)
+    assert found["more", "messages"].p == pytest.approx(APART * 5)
     assert (comparison.fails, comparison.notes) == (True, [])
 
 
