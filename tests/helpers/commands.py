@@ -12,9 +12,10 @@ from collections.abc import Mapping
 from multiprocessing import get_context
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from unittest.mock import patch
 
 from bench.__main__ import main
-from bench._support import progress_clock
+from bench._support import import_path, progress_clock
 from bench.engines.processes import scheduler
 from tests import ROOT
 
@@ -60,7 +61,9 @@ def run_command(
     with TemporaryDirectory() as name:
         out, err = Path(name, "out"), Path(name, "out" if together else "err")
         process = CONTEXT.Process(target=become, args=(command, cwd, {**os.environ, **environment}, (out, err)))
-        process.start()
+        # The child gets this `sys.path`, in which an earlier test's `mine.py` would hide that of `cwd`
+        with patch.object(sys, "path", [it for it in sys.path if it not in import_path.folders]):
+            process.start()
         process.join(TIMEOUT)
         if process.exitcode is None:
             process.kill()
