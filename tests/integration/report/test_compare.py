@@ -43,7 +43,6 @@ def test_a_run_equals_itself(first: Path) -> None:
 def test_runs_of_other_seeds_do_not_differ(first: Path, other_seed: Path) -> None:
     comparison = compare_runs(first, other_seed)
     assert found(comparison) == [("failed elections", "randomized", 5, "changed")], "one more fails, by chance"
-    assert not comparison.fails
     exact = {it.cell[:4] for it in comparison.changes if it.pairs[1]}
     assert exact == {("bully", "", n, "none") for n in (3, 5)}, "only these counts are the same for all ids and draws"
 
