@@ -66,14 +66,8 @@ def _discount_noise(changes: list[ComparedValue]) -> list[ComparedValue]:
     judged = []
     for change, p in zip(changes, corrected, strict=True):
         if not p < ALPHA:  # nor if it is NaN
-            change = replace(change, verdict=_judge_noise(change))
+            _, size = change.trials
+            all_fail = not change.before and change.after == size
+            change = replace(change, verdict=Difference.UNCLEAR if all_fail else Difference.SAME)
         judged.append(change)
     return judged
-
-
-def _judge_noise(change: ComparedValue) -> Difference:
-    """Return the verdict on a failure rate that has not changed significantly."""
-    _, size = change.trials
-    if not change.before and change.after == size:
-        return Difference.UNCLEAR
-    return Difference.CHANGED if change.verdict is Difference.WORSE else Difference.SAME

@@ -186,8 +186,8 @@ def _describe_noisy_failure(comparison: Comparison) -> Iterator[str]:
         old, new = change.trials
         return change.after / new - change.before / old
 
-    changed = [it for it in comparison.shown if it.verdict is Difference.CHANGED]
-    worst = max((it for it in changed if it.what in FAILURES), key=rise, default=None)
+    failures = [it for it in comparison.shown if it.what in FAILURES]
+    worst = max((it for it in failures if it.verdict is Difference.SAME), key=rise, default=None)
     if worst is not None and rise(worst) > 0:
         yield f"{_name_measure(worst)} {_format_growth(worst)}, which more trials would test"
 

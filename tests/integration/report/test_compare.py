@@ -42,7 +42,7 @@ def test_a_run_equals_itself(first: Path) -> None:
 
 def test_runs_of_other_seeds_do_not_differ(first: Path, other_seed: Path) -> None:
     comparison = compare_runs(first, other_seed)
-    assert found(comparison) == [("failed elections", "randomized", 5, "changed")], "one more fails, by chance"
+    assert found(comparison) == []
     exact = {it.cell[:4] for it in comparison.changes if it.pairs[1]}
     assert exact == {("bully", "", n, "none") for n in (3, 5)}, "only these counts are the same for all ids and draws"
 
@@ -130,8 +130,8 @@ def test_times_are_told_and_no_error(first: Path, second: Path) -> None:
 def test_a_broken_promise_is_worse(first: Path, second: Path) -> None:
     change(second, "trials.csv", lambda row: row["trial"] == "7" and row.update(verdict="split"))
     comparison = compare_runs(first, second)
-    verdicts = [(what, verdict) for what, _, _, verdict in found(comparison)]
-    assert verdicts == [("broken promises", "worse"), ("failed elections", "changed")]
+    ((what, _, _, verdict),) = found(comparison)
+    assert (what, verdict) == ("broken promises", "worse")
     assert comparison.fails
     assert compare(second, first).exit_code == 0
 
@@ -180,9 +180,7 @@ def test_heartbeats_alone_are_compared(tmp_path: Path) -> None:
 def test_two_leaders_outside_the_model_may_be_chance(first: Path, second: Path) -> None:
     change(second, "trials.csv", lambda row: row["fault"] == LOSSY and row.update(within_model="False"))
     change(second, "trials.csv", add("violations", 1, fault=LOSSY, algorithm="bully", n="3", rep="0"))
-    by_chance = compare_runs(first, second)
-    assert found(by_chance) == [(what, "bully", 3, "changed") for what in ("split brain", "two leaders")]
-    assert not by_chance.fails
+    assert found(compare_runs(first, second)) == []
     change(second, "trials.csv", add("violations", 1, fault=LOSSY, algorithm="bully", n="3"))
     comparison = compare_runs(first, second)
     assert found(comparison) == [(what, "bully", 3, "worse") for what in ("split brain", "two leaders")]

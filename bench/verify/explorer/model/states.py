@@ -61,7 +61,7 @@ class Scope(msgspec.Struct, kw_only=True):
     recoveries: int = 0  # how many times a crashed node may recover, with what it saved
     losses: int = 0  # how many messages may be lost
     duplicates: int = 0  # how many messages may arrive twice
-    isolations: int = 0  # how many nodes may be isolated for good; only safety is checked then
+    isolations: int = 0  # how many nodes may be isolated without end; only safety is checked then
     # How many timers may fire while a message is in flight, if they usually wait for all messages
     early_timers: int = 0
     # Whether timers may fire at any time, whatever the model says. Those of a lease stay exact, and

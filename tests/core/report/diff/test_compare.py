@@ -110,9 +110,6 @@ def test_a_violated_property_is_never_noise_and_another_failure_may_be(tmp_path)
     assert len(found) == 4 * len(cells)
     assert {key: (it.before, it.after, it.trials, it.verdict) for key, it in found.items() if it.verdict != "same"} == {
         ("bug", "broken promises"): (0, 2, (10, 10), "worse"),
-        ("bug", "failed elections"): (0, 2, (10, 10), "changed"),
-        ("noise", "failed elections"): (0, 5, (10, 10), "changed"),
-        ("often failed", "failed elections"): (1, 3, (3, 3), "changed"),
         ("fixed", "broken promises"): (1, 0, (10, 10), "better"),
         ("fails", "failed elections"): (1, 10, (10, 10), "worse"),
         ("recovers", "failed elections"): (10, 0, (10, 10), "better"),
