@@ -18,7 +18,7 @@ from bench.trial.network.names import find_spelling, fold_attribute
 from bench.trial.network.places import has_numbered_places
 from bench.trial.network.routes import MAX_EXACT_NODES, OLD_MAX_EXACT_NODES
 
-OLD_NETWORK = "older network rules"
+OLD_NETWORK = "before 0.7.0"
 
 
 def mark_old_network(

@@ -28,7 +28,7 @@ from bench.report.diff.comparison import (
 )
 from bench.report.diff.exact_counts import compare_counts
 from bench.report.diff.failures import compare_outcomes, compare_safety
-from bench.report.diff.notes import list_edited, note_conditions, note_renames
+from bench.report.diff.notes import list_edited, list_other_networks, note_conditions, note_renames
 from bench.report.diff.omissions import (
     describe_changed_rules,
     describe_inconclusive,
@@ -138,6 +138,7 @@ def compare_results(before: Results, after: Results) -> Comparison:
         unpaired=unpaired,
         noisy_rises=sum(_is_noisy_rise(it) for it in changes if it.cell not in affected),
         caveats=caveats,
+        other_networks=list_other_networks(before, after),
         outcomes=list(compare_outcomes(before, after)),
     )
 

@@ -103,6 +103,7 @@ class Comparison:
     other_parameters: dict[str, str] = field(default_factory=dict)
     caveats: list[str] = field(default_factory=list)  # the traffic that was not compared
     noisy_rises: int = 0  # counts of a message type that rose, by no more than chance explains
+    other_networks: list[str] = field(default_factory=list)  # files that differ under one name
 
     @property
     def counted(self) -> list[ComparedValue]:

@@ -34,7 +34,7 @@ def note_conditions(before: Results, after: Results, aliases: dict[str, str]) ->
         notes.append(f"other code: {', '.join(changed)}")
     if defaults := old.list_changed_defaults(new):
         notes.append(f"other defaults: {', '.join(defaults)}")
-    if files := _list_other_networks(before, after):
+    if files := list_other_networks(before, after):
         notes.append(f"another network under the same name: {', '.join(files)}")
     if slowdown_margin(before, after) == MARGIN_IF_BUSY:
         factor = f"a factor of {MARGIN_IF_BUSY:g}"
@@ -56,7 +56,7 @@ def list_edited(before: Results, after: Results, aliases: dict[str, str]) -> set
     return {name for name in users if old.sources[name] != new.sources[name]}
 
 
-def _list_other_networks(before: Results, after: Results) -> list[str]:
+def list_other_networks(before: Results, after: Results) -> list[str]:
     """List the files that differ under one name. Outputs name a graph without its directory."""
 
     def by_name(results: Results) -> dict[str, Measurement]:
@@ -124,4 +124,4 @@ def _describe_delta(before: Results, after: Results) -> list[str]:
     now = format_ms(new[key])
     then = format_ms(old[key])
     what = f"delta is {now} ms instead of {then} ms at n = {CellKey(*key).n}"
-    return [f"{what}: times of nodes that wait for it count as other ones only beyond that"]
+    return [f"{what}: timeouts scale with it, so only a larger change of a time counts"]

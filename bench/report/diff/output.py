@@ -151,6 +151,8 @@ def judge_comparison(comparison: Comparison) -> Verdict:
         reason = f"{_name_value(comparison, worst)}: {_format_growth(worst)}{_format_pool(worst)}"
         if verdicts[Difference.WORSE] > 1:
             reason += f" ({verdicts[Difference.WORSE]} regressions in all)"
+        if comparison.other_networks:
+            reason += f"; the network has changed, too: {', '.join(comparison.other_networks)}"
         return Verdict(Decision.FAIL, reason)
     if comparison.gaps:
         return Verdict(Decision.INCONCLUSIVE, comparison.gaps[0])

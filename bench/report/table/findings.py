@@ -175,10 +175,12 @@ def _describe_fault_tolerance(book: Results, trials: pd.DataFrame) -> Iterator[s
     size = pluralize(sheet.n, "node")
     fraction = recovered.groupby(shown["algorithm"]).transform("mean")
     time = _describe_time(sections, set(shown.loc[fraction == 1, "algorithm"]))
+    is_unreached = mark_unreached(shown).groupby(shown["algorithm"]).transform("all")
     groups = {
         f"{what} in {time}" if time else what: shown[fraction == 1],
         f"{what}, but not in every trial": shown[fraction.between(0, 1, inclusive="neither")],
-        f"{what} in no trial": shown[fraction == 0],
+        f"{what} in no trial": shown[(fraction == 0) & ~is_unreached],
+        "reached the horizon before any fault": shown[is_unreached],
     }
     scope = f" (median, {size})" if time else f" ({size})"
     for words, own in groups.items():

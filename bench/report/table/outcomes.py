@@ -17,7 +17,7 @@ SLOW_LINK_S = 0.01
 MEANINGS = {
     Outcome.SPLIT_BRAIN: "two leaders at the same time, however briefly",
     Outcome.NO_LEADER: "the trial ended without a stable leader that a majority follows",
-    Outcome.DISAGREEMENT: "a leader was elected, but the trial ended before all nodes followed it",
+    Outcome.DISAGREEMENT: "a leader was elected, but the trial ended before all settled on it",
     Outcome.STALE_LEADER: "two nodes led; the algorithm declares that the old one, which has no "
     "majority, cannot commit",
     Outcome.NOT_TESTED: "the fault was not injected or ended too soon, or the clocks cannot tell",

@@ -8,6 +8,7 @@ import pytest
 from bench.report.data.load import load_results
 from bench.report.data.winners import count_wins, select_one_graph
 from bench.report.diff.compare import compare_runs
+from bench.report.diff.output import judge_comparison
 from bench.report.plots.drawing.graph_layout import lay_out
 from bench.report.plots.paper import write_paper
 from bench.report.plots.render import list_figures
@@ -81,6 +82,20 @@ def test_a_graph_that_falls_apart_is_named_as_the_cause(tmp_path):
     assert "On a graph that fell apart, FloodMax had two leaders until the trial ended" in said
     (sheet,) = list_sheets(run.textbook.main)
     assert sheet.sections[0].endings["flood_max"].details[-1].endswith("until the end")
+
+
+def test_a_failed_comparison_names_an_edited_graph(tmp_path):
+    runs = []
+    for name, extra in (("before", ""), ("after", "b,c\n")):
+        (tmp_path / name).mkdir()
+        path = tmp_path / name / "net.csv"
+        path.write_text(f"source,target\na,b\na,c\na,d\n{extra}")
+        runs.append(
+            eb.run(topology=path, trials=6, out=tmp_path / name / "run", **SIMULATED | {"algorithms": "flood_max"})
+        )
+    verdict = judge_comparison(compare_runs(*(run.folder for run in runs)))
+    assert verdict.outcome == "FAIL"
+    assert verdict.reason.endswith("the network has changed, too: net.csv")
 
 
 def test_a_comparison_notes_other_winners_and_another_graph_of_the_same_name(tmp_path):

@@ -201,7 +201,7 @@ def test_the_notes_name_all_else_that_differs(tmp_path) -> None:
         "another network under the same name: ping.txt",
         "the machine was busy: only times that differ by more than a factor of 2 count",
         "delta is 25.0 ms instead of 50.0 ms at n = 16: "
-        "times of nodes that wait for it count as other ones only beyond that",
+        "timeouts scale with it, so only a larger change of a time counts",
         "processes, systems and cluster, processes, systems: only exact counts and properties are compared",
     ]
     assert (comparison.before, comparison.after, comparison.gaps) == ("old", "new", [])

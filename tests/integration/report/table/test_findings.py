@@ -75,6 +75,12 @@ def test_those_that_did_not_replace_a_leader_are_named_apart(tmp_path):
     assert "| no leader in 2 of 3 |" in read_markdown(tmp_path)
 
 
+def test_a_crash_that_the_horizon_prevented_is_no_failed_replacement(tmp_path):
+    stopped = CRASH | LEADERLESS | {"stop": "horizon", "faults_fired": 0, "fault_log": ""}
+    said = say(tmp_path, trials("raft", **stopped))
+    assert said["Fault tolerance"] == "Raft reached the horizon before any fault (8 nodes)."
+
+
 def test_without_a_majority_the_sentences_say_so(tmp_path):
     crash = CRASH | {"n": 2, "fault_log": "leader-crash: crash 1 (leader) after 0s"}
     said = say(tmp_path, trials("ring", **crash), trials("raft", **crash | LEADERLESS))
