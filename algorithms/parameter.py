@@ -85,15 +85,34 @@ def collect_parameters(cls: Any) -> None:
             elif name in collected:
                 parameters[name] = collected[name]
             elif name in parameters and is_plain(value) and getattr(cls, name) is value:
-                try:
-                    parameters[name] = parameters[name].with_default(value)
-                except ValueError as error:
-                    raise TypeError(f"{base.__name__}.{name} {error}") from None
+                parameters[name] = _set_default(parameters[name], value, f"{base.__name__}.{name}")
     for name, declared in parameters.items():
         is_new = declared is not cls.parameters.get(name)
         if is_new or isinstance(getattr(cls, name, None), Parameter):
             setattr(cls, name, declared.parse(declared.default))
     cls.parameters = parameters
+
+
+def collect_assigned(cls: Any) -> None:
+    """Take what was assigned after the class statement, as in `Mine.timeout = 50`, as defaults.
+
+    Raises:
+        TypeError: if a parameter does not accept its value.
+    """
+    for name, declared in cls.parameters.items():
+        value = getattr(cls, name)
+        # Other objects may differ from their default only because each is parsed anew
+        if isinstance(value, int | float | str) and value != declared.parse(declared.default):
+            changed = _set_default(declared, value, f"{cls.__name__}.{name}")
+            cls.parameters = {**cls.parameters, name: changed}
+            setattr(cls, name, changed.parse(changed.default))
+
+
+def _set_default(declared: Parameter, value: object, attribute: str) -> Parameter:
+    try:
+        return declared.with_default(value)
+    except ValueError as error:
+        raise TypeError(f"{attribute} {error}") from None
 
 
 def parameter(

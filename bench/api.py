@@ -89,12 +89,14 @@ def format_option(value: Any) -> str:
 def format_options(given: Mapping[str, object]) -> dict[str, Any]:
     """Format the options as text, except for graphs and data frames, which a run has to store."""
     options = {name: value for name, value in given.items() if value is not None}
-    words: dict[str, Any] = {
-        name: _format_network(value) if name in CLASSES else format_option(value)
-        for name, value in options.items()
-    }
-    if labelled := find_labelled(options.get("properties"), format_option):
-        words["properties"] = labelled
+    words = dict[str, Any]()
+    for name, value in options.items():
+        if name in CLASSES:
+            words[name] = _format_network(value)
+        elif name == "properties" and (labelled := find_labelled(value, format_option)):
+            words[name] = labelled
+        else:
+            words[name] = format_option(value)
     return words
 
 

@@ -23,6 +23,7 @@ from bench.engines.base.options import (
 from bench.engines.base.overlay import (
     bound_any_pair,
     bound_link,
+    bound_neighbours,
     bound_path,
     has_delays,
     takes_paths,
@@ -156,8 +157,11 @@ class AlgorithmEngine(Engine):
             slowest = (bound_path if has_paths else bound_link)(grid, n, fault, rep)
             if has_paths or slowest != link:
                 delta = round(delta - link + slowest, 9)
-        if adds_delays:
+        if adds_delays and has_paths:
+            # A fault delays a message once, by its two ends
             delta += sum(bound_any_pair(grid, delay, n) for delay in delays)
+        elif adds_delays:
+            delta += sum(bound_neighbours(grid, delay, n, fault, rep) for delay in delays)
         if is_auto and algorithm in grid.parameters:
             # A timeout in real units keeps its length, so δ gives way, and slower hops are late
             limit = max_delta(find_algorithm(algorithm).parameters, grid.parameters[algorithm])

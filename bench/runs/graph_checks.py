@@ -6,7 +6,7 @@ from typing import Any
 
 import msgspec
 
-from bench.engines.base.grid_properties import describe_sources
+from bench.engines.base.grid_properties import describe_plain_values, describe_sources
 from bench.engines.base.interface import Settings
 from bench.engines.base.overlay import bound_messages, list_overlays
 from bench.errors import BadInputError
@@ -22,8 +22,10 @@ def check_against_graphs(settings: Settings, options: Mapping[str, Any]) -> None
     """Refuse the `options` that no graph allows, and warn of those that will not do as meant."""
     check_sizes_used(settings, options)
     check_places(settings)
-    sources = (line for grid in settings.grids for line in describe_sources(grid))
-    for line in dict.fromkeys([*describe_places(settings), *sources]):
+    lines = list(describe_places(settings))
+    for grid in settings.grids:
+        lines += [*describe_sources(grid), *describe_plain_values(grid)]
+    for line in dict.fromkeys(lines):
         print(f"election-bench: {line}", file=sys.stderr)
     warn_of_slow_paths(settings)
     warn_of_unused_latency(settings, options)

@@ -43,8 +43,9 @@ def register_objects(options: Mapping[str, Any]) -> dict[str, Any]:
             words = (register(option, it, taken) if find_option(it) else str(it) for it in values)
             named[option] = ",".join(words)
     if isinstance(options.get("properties"), LabelledProperties):
+        topology, latency = (str(named.get(it, "")) for it in ("topology", "latency"))
         with reading("--property"):
-            named["properties"] = options["properties"].format(str(named.get("topology", "")))
+            named["properties"] = options["properties"].format(topology, latency)
     return named
 
 

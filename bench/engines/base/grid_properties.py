@@ -9,10 +9,10 @@ from algorithms.node import NODE_NAMES
 from algorithms.parameter import declared_properties
 from bench.engines.base.interface import Settings
 from bench.trial.network.latency import get_given_graph
-from bench.trial.network.names import list_names
+from bench.trial.network.names import find_spelling, fold_attribute, list_names
 from bench.trial.network.topology import shorten
 from bench.trial.properties import leader_column, match_attributes, parse_properties
-from bench.trial.resolve import find_algorithm
+from bench.trial.resolve import find_algorithm, is_users_code
 
 MISSPELLING_CUTOFF = 0.75  # difflib ratio
 
@@ -53,6 +53,26 @@ def describe_sources(grid: Settings) -> Iterator[str]:
     used = {*spellings.values(), *(graph.coordinates or ())}
     if unused := [name for name in graph.attributes if name not in used]:
         yield f"node attributes of {shorten(grid.topology)} not used: {list_names(unused)}"
+
+
+def describe_plain_values(grid: Settings) -> Iterator[str]:
+    """Name the plain values in users' classes that look like settings, but are none."""
+    given = parse_properties(grid.properties)
+    for algorithm in filter(is_users_code, grid.algorithms):
+        try:
+            node_class = find_algorithm(algorithm)
+        except ValueError:  # a real system
+            continue
+        settings = {*node_class.parameters, *declared_properties(node_class)}
+        for name in sorted(set(dir(node_class)) - settings):
+            value = getattr(node_class, name, None)
+            if name.startswith("_") or not isinstance(value, int | float | str):
+                continue
+            attribute = f"{node_class.__name__}.{name}"
+            if name in given:
+                yield f"{attribute} stays {value!r}; declare it with per_node to read --property"
+            elif not name.isupper() and (meant := find_spelling(name, settings, fold_attribute)):
+                yield f"{attribute} does not set {meant}, which is spelt differently"
 
 
 def check_names(text: str, algorithms: Sequence[str]) -> None:

@@ -25,12 +25,11 @@ def takes_paths(grid: Settings, algorithm: str) -> bool:
     return grid.routed and (has_detector or is_overlay(model, grid.topology))
 
 
-def make_network(grid: Settings, n: int, fault: str, rep: int) -> Network:
-    """Return the graph of one trial with its delays."""
+def make_network(grid: Settings, delay: str, n: int, fault: str, rep: int) -> Network:
+    """Return the graph of one trial with one of the grid's `delays`."""
     graph = get_graph(grid.topology, n, choose_seed(grid, n, fault, rep))
-    latency = grid.link_latency
-    places = grid.places_in(latency, n)
-    return Network(graph, get_given_graph(latency) or latency, is_overlay=True, places=places)
+    places = grid.places_in(delay, n)
+    return Network(graph, get_given_graph(delay) or delay, is_overlay=True, places=places)
 
 
 def bound_any_pair(grid: Settings, delay: str, n: int) -> float:
@@ -38,16 +37,21 @@ def bound_any_pair(grid: Settings, delay: str, n: int) -> float:
     return choose_delta(delay, grid.places_in(delay, n))
 
 
+def bound_neighbours(grid: Settings, delay: str, n: int, fault: str, rep: int) -> float:
+    """Return the bound (s) on one of the grid's `delays` between two neighbours of a trial."""
+    if grid.routed and not grid.old_network and get_matrix(delay):
+        return make_network(grid, delay, n, fault, rep).slowest_link
+    return bound_any_pair(grid, delay, n)
+
+
 def bound_link(grid: Settings, n: int, fault: str, rep: int) -> float:
     """Return the bound (s) on a message over one link of a trial."""
-    if grid.routed and not grid.old_network and get_matrix(grid.link_latency):
-        return make_network(grid, n, fault, rep).slowest_link
-    return bound_any_pair(grid, grid.link_latency, n)
+    return bound_neighbours(grid, grid.link_latency, n, fault, rep)
 
 
 def bound_path(grid: Settings, n: int, fault: str, rep: int) -> float:
     """Return the bound (s) on a message between any two nodes of one trial."""
-    network = make_network(grid, n, fault, rep)
+    network = make_network(grid, grid.link_latency, n, fault, rep)
     link = bound_link(grid, n, fault, rep)
     if grid.old_network and n > OLD_MAX_EXACT_NODES:
         return max(network.bound_time(network.routes.bound_longest()), link)

@@ -11,6 +11,8 @@ from types import FunctionType, ModuleType
 
 from msgspec.structs import replace
 
+from algorithms.model import Node
+from algorithms.parameter import collect_assigned
 from bench._support.text_files import check_exists, explain_unreadable, read_text
 from bench.errors import LoadError
 from bench.trial.loader.import_graph import INIT
@@ -141,6 +143,7 @@ def load_class(name: str) -> type:
     for word in attribute.split("."):
         found = getattr(found, word, None)
     if isinstance(found, type):
+        apply_assignments(found, name)
         if constants:
             from bench.trial.loader.given_class import set_constants  # most runs need none
 
@@ -153,6 +156,15 @@ def load_class(name: str) -> type:
     near = find_similar(module, attribute)
     hint = f"; it has {', '.join(near)}" if near else ""
     raise LoadError(f"{place} has no class {attribute!r}{hint}")
+
+
+def apply_assignments(kind: type, name: str) -> None:
+    """Let the values take effect that a file gives to parameters below their class."""
+    if issubclass(kind, Node) and not is_built_in(name):
+        try:
+            collect_assigned(kind)
+        except TypeError as error:
+            raise LoadError(f"cannot load {name}: {error}") from None
 
 
 def explain_failure(name: str, unfit: str, error: BaseException) -> str:

@@ -283,6 +283,6 @@ def tabulate_pairs(places: list[str], trips: Mapping[Pair, float]) -> list[list[
     """Return a row for each place, or raise ValueError if a pair has neither direction."""
     for source, target in product(places, repeat=2):
         if source != target and (source, target) not in trips and (target, source) not in trips:
-            hint = "add a row for each pair, or give a graph as --topology"
+            hint = "add a row for each pair, or give this file as --topology instead"
             raise ValueError(f"it has no round trip between {source!r} and {target!r}; {hint}")
     return [[trips.get((source, target)) for target in places] for source in places]

@@ -48,6 +48,8 @@ def list_link_delays(scenario):
         ({"faults": "delay:four.csv"}, 17),
         ({"latency": "four.csv", "topology": "line"}, 23),
         ({"latency": "four.csv", "topology": "line", "algorithms": "flood_max"}, 13),
+        ({"faults": "delay:four.csv", "topology": "line", "algorithms": "flood_max"}, 14),
+        ({"faults": "delay:four.csv", "topology": "line"}, 18),
     ],
 )
 def test_only_occupied_places_set_delta(options, delta_ms):
@@ -160,7 +162,7 @@ def test_a_series_with_another_index_is_a_list_with_a_note(options, index, capsy
 
 
 def test_the_value_of_one_node_is_not_given_to_all():
-    with pytest.raises(BadInputError, match="battery has no value for 1 of the nodes"):
+    with pytest.raises(BadInputError, match=r"battery has no value for 1 \(the node numbers"):
         plan(nodes=4, properties={"battery": {0: 90}})
 
 
@@ -168,10 +170,28 @@ def test_the_value_of_one_node_is_not_given_to_all():
     ("options", "says"),
     [
         ({"topology": nx.path_graph(["Oslo", "Rome"])}, "battery has no value for Rome"),
-        ({"nodes": 4}, "no value for 0, 1, 2, 3 of the nodes numbered from 0"),
+        ({"nodes": 4}, r"no value for 0, 1, 2, 3 \(the node numbers"),
         ({"topology": [LINE, nx.path_graph(["Oslo", "Paris", "Lima"])]}, "in different orders"),
     ],
 )
 def test_values_that_cannot_be_joined_are_refused(options, says):
     with pytest.raises(BadInputError, match=f"--property: .*{says}"):
         plan(properties={"battery": CHARGES}, **options)
+
+
+def test_a_series_that_misspells_one_node_is_refused():
+    with pytest.raises(BadInputError, match="battery has no value for Paris"):
+        plan(topology=LINE, properties={"battery": pd.Series({"Oslo": 10, "Pariss": 20, "New York": 90})})
+
+
+@pytest.mark.parametrize(("order", "has_note"), [([0, 1, 2], False), ([2, 0, 1], True)])
+def test_a_default_index_gets_a_note_if_it_could_name_other_nodes(order, has_note, capsys):
+    scenario = plan(topology=nx.path_graph(order), properties={"battery": pd.Series([5, 6, 7])})
+    assert scenario.properties == {"battery": (5, 6, 7)}
+    assert ("battery has the default index" in capsys.readouterr().err) == has_note
+
+
+@pytest.mark.parametrize("latency", [TABLE, "square.csv"], ids=["frame", "file"])
+def test_without_a_graph_the_columns_of_a_frame_are_joined_to_the_places(latency):
+    frame = pd.DataFrame({"battery": CHARGES}).sort_index()
+    assert plan(nodes=4, latency=latency, properties=frame).properties == {"battery": (10, 0, 20, 90)}
