@@ -134,7 +134,7 @@ class CaseResult(msgspec.Struct):
     entry: CountSample | None = None
     left_out: str | None = None
     measure: Measure = Measure.MESSAGES  # that has risen, if the case is worse
-    remark: str | None = None  # why a difference between the means of `messages` decides nothing
+    remark: str | None = None  # why a difference in `messages` decides nothing
     is_stopped: bool = False  # at a limit, so that it sends more than `messages`
 
     @property
@@ -166,7 +166,7 @@ class CaseResult(msgspec.Struct):
             return Status.LEFT_OUT
         if self.messages is None:
             return Status.GONE
-        if self.better or self.rise < 0:
+        if self.better or (self.rise < 0 and not self.remark):
             return Status.BETTER
         if self.before is not None or self.mean_before is not None:
             return Status.UNCHANGED

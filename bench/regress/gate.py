@@ -3,6 +3,7 @@
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
+from itertools import chain
 from typing import Any, NamedTuple
 
 from msgspec.structs import replace
@@ -40,6 +41,7 @@ from bench.regress.sampled.mean_comparison import (
 from bench.regress.sampled.new_samples import LeftOut, repeat_entry, sample_new_case
 from bench.regress.sampled_checks import (
     add_entry,
+    check_lease,
     check_safety,
     compare_sampled_case,
     withhold_praise,
@@ -95,10 +97,15 @@ def simulate_cases(
         for name, label in labels.items()
     ]
     done = map_parallel(partial(run_job, budget=budget), [*labels, *worst, *looks])
-    for name, label in [*labels.items(), *labels.items()]:  # the exact cases, then the worst ones
+    for name, label in labels.items():
         for result, scenario in next(done):
             yield compare_case(result, name, label, known), scenario
-    compared = withhold_praise(compare_sampled_cases(labels, samples, done))
+    searched = (
+        compare_case(result, name, label, known)
+        for name, label in labels.items()
+        for result, _ in next(done)
+    )
+    compared = withhold_praise(chain(searched, compare_sampled_cases(labels, samples, done)))
     for result in renew_samples(labels, samples, compared) if search else compared:
         yield result, None
     if not search:
@@ -122,8 +129,8 @@ def run_job(
 ) -> Any:
     """Check the exact or the worst cases of an algorithm, or run some trials of a sampled case."""
     if isinstance(job, str):
-        scaling = [(result, None) for result in check_scaling(job, budget)]
-        return [*check_cases(job), *scaling]
+        simulated = [*check_scaling(job, budget), *check_lease(job)]
+        return [*check_cases(job), *((result, None) for result in simulated)]
     if isinstance(job, WorstCaseJob):
         return [(result, None) for result in check_worst_cases(job, budget)]
     return job.run() if isinstance(job, FirstLook) else simulate_trials(job)

@@ -6,6 +6,7 @@ from msgspec.structs import replace
 
 from bench.regress.exact_cases import CaseResult, Measure, Status
 from bench.regress.oracle.checked_simulation import replay_command
+from bench.regress.oracle.lease_trials import find_split_brain
 from bench.regress.oracle.theorem_check import sends_only_heartbeats
 from bench.regress.root_cause import find_increase
 from bench.regress.sampled.cases import SampledCase
@@ -29,7 +30,9 @@ from bench.regress.sampled.traffic import (
     split_both,
 )
 from bench.trial.scenario import find_algorithm
-from bench.trial.traffic_rule import LONGER_DOWNTIME, find_setback
+from bench.trial.traffic_rule import find_setback
+
+LEASE_SIZES = (3, 7)  # among more nodes, the first successor stands sooner
 
 
 def compare_sampled_case(
@@ -166,7 +169,7 @@ def withhold_praise(results: Iterable[CaseResult]) -> Iterator[CaseResult]:
     for result in improved:
         if result.algorithm in slower:
             result.better = []
-            result.remark = result.remark or f"but {LONGER_DOWNTIME}"
+            result.remark = result.remark or "but another case is slower"
         yield result
 
 
@@ -207,6 +210,21 @@ def find_violating_run(case: SampledCase, trials: int) -> str | None:
         if simulation.has_violation():
             return replay_command(simulation.scenario, "simulate")
     return None
+
+
+def check_lease(algorithm: str) -> Iterator[CaseResult]:
+    """Yield a broken case if a lease has two holders in one of its worst cases."""
+    for n in find_algorithm(algorithm).model.possible_sizes(LEASE_SIZES):
+        if found := find_split_brain(SampledCase(algorithm, n, "none").scenario(0)):
+            yield CaseResult(
+                f" lease n={n}",
+                None,
+                ["split brain: two leaders at the same time, which its model rules out"],
+                proven=False,
+                when=f"an election of {n} nodes in which {found.when}",
+                rerun=replay_command(found.scenario, "simulate"),
+            )
+            return
 
 
 def add_entry(

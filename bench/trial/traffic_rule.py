@@ -13,7 +13,6 @@ import math
 from typing import NamedTuple
 
 MIN_EFFECT_ON_TOTAL = 0.5  # the fraction of a doubtful change that the total must show
-LONGER_DOWNTIME = "longer downtime"
 NOISE_Z_SCORE = 2  # standard errors by which a mean time may differ by chance
 
 
@@ -64,25 +63,41 @@ def find_setback(before: Quality, now: Quality) -> str | None:
     if before.downtime is None or now.downtime is None:
         return None
     is_longer = now.downtime.mean > before.downtime.mean
-    return LONGER_DOWNTIME if is_longer and _differ(before.downtime, now.downtime) else None
+    return "longer downtime" if is_longer and _differ(before.downtime, now.downtime) else None
 
 
 def allow_rate(
-    before: Exposure | None, now: Exposure | None, period: float, has_fault: bool
+    before: Exposure | None,
+    now: Exposure | None,
+    period: float,
+    has_fault: bool,
+    shift: float = 0.0,
 ) -> Allowance:
     """Return by which factors the rate of heartbeats may change, with a `period` in seconds.
 
     Some algorithms send them all the time, and others only while they have a leader, so the rate
     has changed only if it has by both clocks. Under a fault, a lower rate is never better: a node
     that is late to rejoin saves heartbeats, too. An exposure is None if it was not stored.
+
+    Another timeout may `shift` the counted time by some seconds, into a phase with another rate, as
+    when a crashed node is back. The heartbeats of those seconds decide nothing.
     """
     if before is None or now is None or not before.counted.mean or not now.counted.mean:
         return Allowance(low=0.0)
     by_time = _allow_count(before.counted, now.counted, period)
     by_uptime = _allow_count(before.uptime, now.uptime, period)
     longer = now.counted.mean / before.counted.mean
-    low = 0.0 if has_fault else min(by_time.low, by_uptime.low) / longer
-    return Allowance(low, max(by_time.high, by_uptime.high) / longer)
+    slack = shift / max(before.counted.mean, now.counted.mean)
+    low = min(by_time.low, by_uptime.low) / longer - slack
+    high = max(by_time.high, by_uptime.high) / longer + slack
+    return Allowance(0.0 if has_fault else max(0.0, low), high)
+
+
+def measure_shift(before: MeanTime | None, now: MeanTime | None) -> float:
+    """Return by how many seconds two times differ; 0 if chance explains it, or one is unknown."""
+    if before is None or now is None or not _differ(before, now):
+        return 0.0
+    return abs(now.mean - before.mean)
 
 
 def _allow_count(before: MeanTime, now: MeanTime, period: float) -> Allowance:

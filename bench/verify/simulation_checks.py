@@ -2,7 +2,8 @@
 
 For a partially synchronous algorithm, a search lets timers wait until no message is in flight, so
 it assumes that timeouts are longer than the messages that they wait for. It also prunes executions
-with unboundedly many random draws, as if all of them terminated.
+with unboundedly many random draws, as if all of them terminated. And it adds too few faults
+at a time to show a lease whose grantors forget their promises.
 """
 
 from collections.abc import Iterator
@@ -12,6 +13,7 @@ from typing import NamedTuple
 import msgspec
 
 from bench.regress.oracle.checked_simulation import CheckedSimulator, replay_command
+from bench.regress.oracle.lease_trials import find_split_brain
 from bench.regress.oracle.theorem_check import measure_trial
 from bench.trial.execution_record import StopReason
 from bench.trial.faults.parser import parse_joined
@@ -39,6 +41,8 @@ class FailedElection(NamedTuple):
 
 def find_failed_election(options: VerifyOptions, system: StateSpace) -> FailedElection | None:
     """Return a simulated election that fails for what a search left out, or None."""
+    if failed := find_failed_lease(options, system):
+        return failed
     timers_wait = not (system.rules.late or system.rules.timed)
     if not (timers_wait or system.randomness.draws_truncated):
         return None
@@ -50,6 +54,16 @@ def find_failed_election(options: VerifyOptions, system: StateSpace) -> FailedEl
             again = replay_command(scenario, "simulate")
             return FailedElection(system, what, again, is_rerun(scenario))
     return None
+
+
+def find_failed_lease(options: VerifyOptions, system: StateSpace) -> FailedElection | None:
+    """Return a simulated election in which a lease has two holders, or None."""
+    usual = msgspec.structs.replace(system.scenario, delta=SIMULATED_DELTA, limit=MAX_MESSAGES)
+    found = find_split_brain(usual, may_crash=options.crashes > 0)
+    if found is None:
+        return None
+    what = f"split brain: two leaders at the same time when {found.when}"
+    return FailedElection(system, what, replay_command(found.scenario, "simulate"))
 
 
 def list_elections(options: VerifyOptions, system: StateSpace) -> Iterator[Scenario]:

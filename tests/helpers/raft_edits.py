@@ -29,6 +29,10 @@ def add_method(text: str) -> tuple[str, str]:
     return "    def init(self):", f"    def {text}\n\n    def init(self):"
 
 
+def set_default(line: str) -> tuple[str, str]:
+    return "    def init(self):", f"    {line}\n\n    def init(self):"
+
+
 def add_to_init(line: str) -> tuple[str, str]:
     return "super().init()", f"super().init(); {line}"
 

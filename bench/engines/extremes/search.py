@@ -14,7 +14,7 @@ from typing import NamedTuple
 from msgspec import Struct
 from msgspec.structs import replace
 
-from algorithms.model import Position, ascending
+from algorithms.model import Message, Periodic, Position, ascending
 from bench.engines.base.handler_errors import name_error
 from bench.engines.extremes.id_patterns import Ids, list_patterns, list_zigzags
 from bench.engines.simulate.simulation import Simulation
@@ -84,14 +84,20 @@ def max_useful_messages(n: int) -> int:
 
 
 def count_messages(scenario: Scenario, limit: int | None = None) -> Count:
-    """Simulate an election, and stop it after `limit` messages, or `max_useful_messages`."""
-    limit = limit or max_useful_messages(scenario.n)
-    delivered = 0
+    """Simulate an election, and stop it after `limit` messages, or `max_useful_messages`.
 
-    def observe(*_: object) -> None:
-        nonlocal delivered
+    Heartbeats count only for the second, since more of them flow while a longer timeout runs.
+    """
+    most = max_useful_messages(scenario.n)
+    limit = limit or most
+    delivered = 0
+    heartbeats = 0
+
+    def observe(_now: int, _source: Position, _target: Position, msg: Message, _depth: int) -> None:
+        nonlocal delivered, heartbeats
         delivered += 1
-        if delivered > limit:
+        heartbeats += isinstance(msg, Periodic)
+        if delivered - heartbeats > limit or delivered > max(limit, most):
             raise _MessageLimitError
 
     try:

@@ -25,6 +25,8 @@ SAMPLED_DELTA = 0.001  # seconds
 LONG_HORIZON = 60.0  # simulated seconds; waiting costs nothing unless heartbeats are sent
 SAMPLED_HORIZON = 0.5  # with heartbeats, unless their timeout is long
 HORIZON_TIMEOUTS = 45
+BUDGET_TIMEOUTS = 8  # for which the limit on events lets all nodes send heartbeats to all
+MAX_EVENTS = 10 * RUNAWAY_EVENTS
 MAX_SAMPLED_NODES = 1023
 HEARTBEATS = "heartbeat:period=3ms,timeout=11ms"
 SAMPLED_PARTITIONS = ("halves", "leader-alone", "bridge", "one-way")
@@ -70,7 +72,6 @@ VARIATIONS = {  # by their words in the name of a case
     ),
     # The last microsecond draws the order of messages that would arrive together
     "latency=equal": Variation({"latency": "uniform:999us:1ms"}, "with equal link delays"),
-    "latency=short": Variation({"latency": "uniform:1us:10us"}, "with short link delays"),
     "latency=1ms": Variation({"latency": "1ms"}, "with equal link delays"),  # in older baselines
     **{
         f"topology={graph}": Variation(
@@ -176,7 +177,6 @@ class SampledCase(msgspec.Struct, frozen=True):
             seed=seed,
             delta=SAMPLED_DELTA,
             horizon=SAMPLED_HORIZON,
-            limit=RUNAWAY_EVENTS,
             parameters=dict(self.parameters),
             faults=parse_joined(self.fault),
             detector=self.detector,
@@ -184,7 +184,8 @@ class SampledCase(msgspec.Struct, frozen=True):
         )
         fields = VARIATIONS[self.variation].fields if self.variation else {}
         horizon = SAMPLED_HORIZON if self.has_fixed_ids else choose_horizon(scenario)
-        scenario = msgspec.structs.replace(scenario, horizon=horizon, **fields)
+        limit = RUNAWAY_EVENTS if self.has_fixed_ids else choose_event_limit(scenario)
+        scenario = msgspec.structs.replace(scenario, horizon=horizon, limit=limit, **fields)
         return self.add_properties(scenario)
 
     def add_properties(self, scenario: Scenario) -> Scenario:
@@ -230,6 +231,15 @@ def choose_horizon(scenario: Scenario) -> float:
     if scenario.heartbeats is None:
         return LONG_HORIZON
     return max(SAMPLED_HORIZON, HORIZON_TIMEOUTS * scenario.heartbeats.timeout)
+
+
+def choose_event_limit(scenario: Scenario) -> int:
+    """Return after how many events an election counts as endless. A long timeout needs more."""
+    timing = scenario.own_heartbeat
+    if timing is None:
+        return RUNAWAY_EVENTS
+    periods = BUDGET_TIMEOUTS * timing.timeout / timing.period
+    return min(max(RUNAWAY_EVENTS, round(periods * scenario.n**2)), MAX_EVENTS)
 
 
 def format_case_parameters(parameters: Mapping[str, str]) -> str:

@@ -54,7 +54,6 @@ def list_cases(algorithm: str) -> list[SampledCase]:
         list_series(algorithm),
         list_fault_cases(algorithm),
         list_follower_crashes(algorithm),
-        list_lease_cases(algorithm),
         list_variations(algorithm),
         list_parameter_cases(algorithm),
         list_property_cases(algorithm),
@@ -152,16 +151,6 @@ def list_follower_crashes(algorithm: str) -> Iterator[SampledCase]:
     for kind in list_election_kinds(node_class):
         fault = f"crash-at:{kind},nth=1,node={VARIATION_NODES // 2}"
         yield SampledCase(algorithm, VARIATION_NODES, fault, variation="ids=ascending")
-
-
-def list_lease_cases(algorithm: str) -> Iterator[SampledCase]:
-    """Yield the worst case for a lease: its holder is isolated, and a successor loses no time."""
-    if find_algorithm(algorithm).model.safety != "lease":
-        return
-    timing = SampledCase(algorithm, VARIATION_NODES, "none").scenario(0).own_heartbeat
-    if timing is not None:
-        fault = f"partition:leader-alone,for={WINDOW_TIMEOUTS * timing.timeout * 1e3:g}ms"
-        yield SampledCase(algorithm, VARIATION_NODES, fault, variation="latency=short")
 
 
 def list_election_kinds(node_class: type[Node]) -> list[str]:

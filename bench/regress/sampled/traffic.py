@@ -18,7 +18,7 @@ from bench.regress.sampled.mean_comparison import (
 )
 from bench.regress.sampled.payload import PAYLOAD
 from bench.trial.scenario import find_algorithm
-from bench.trial.traffic_rule import Exposure, MeanTime, Quality, allow_rate
+from bench.trial.traffic_rule import Exposure, MeanTime, Quality, allow_rate, measure_shift
 
 
 class Traffic(NamedTuple):
@@ -68,11 +68,22 @@ def judge_heartbeats(
     if timing is None:
         return []
     old, new = (_read_exposure(sample, case.window) for sample in (before, now))
-    low, high = allow_rate(old, new, timing.period, has_fault=case.fault != "none")
+    has_fault = case.fault != "none"
+    low, high = allow_rate(old, new, timing.period, has_fault, _find_shift(case, before, now))
     risen = _select_beyond(before, now, high, limit)
     fallen = _select_beyond(before, now, low, limit)
     kinds = {it.kind for it in risen if it.rise > 0} | {it.kind for it in fallen if it.rise < 0}
     return [change for change in changes if change.kind in kinds]
+
+
+def _find_shift(case: SampledCase, before: CountSample, now: CountSample) -> float:
+    """Return by how many seconds the window has moved against the later steps of a fault.
+
+    It begins once a node has noticed the first step, so it moves with the downtime.
+    """
+    if len({injection.at for injection in case.scenario(0).plan.injections}) < 2:
+        return 0.0
+    return measure_shift(read_quality(before).downtime, read_quality(now).downtime)
 
 
 def _read_exposure(sample: CountSample, window: float | None) -> Exposure | None:

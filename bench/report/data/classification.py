@@ -16,7 +16,8 @@ from bench.report.data.grouping import (
 from bench.runs.storage.manifest import Manifest
 from bench.trial import cut_outcome
 from bench.trial.execution_record import StopReason, TrialVerdict
-from bench.trial.fault_log import count_most_down
+from bench.trial.fault_log import LoggedFault, count_most_down
+from bench.trial.faults.spec import read_fault
 from bench.trial.labels import MAJORITY
 
 
@@ -145,9 +146,12 @@ def _mark_unseated(trials: pd.DataFrame) -> "pd.Series[bool]":
     """Mark the trials whose leader could not serve during the fault."""
     by_design = mark_faults(trials, lambda fault: fault.unseats_leader)
     # A fault that names a position hits the leader in some trials only
-    hit_leader = count_logged(trials, lambda entry: entry.hit_leader) > 0
-    disables = mark_faults(trials, lambda fault: fault.disables_target)
+    hit_leader = count_logged(trials, _disables_leader) > 0
     # If it hits half of the nodes, the others may be too few to elect a successor
     group = map_faults(trials, lambda fault: fault.most_disabled)
     leaves_majority = (group <= 1) | (2 * group < trials["n"])
-    return (by_design | (hit_leader & disables)) & leaves_majority
+    return (by_design | hit_leader) & leaves_majority
+
+
+def _disables_leader(entry: LoggedFault) -> bool:
+    return entry.hit_leader and read_fault(entry.fault).disables_target

@@ -151,13 +151,22 @@ def judge_comparison(comparison: Comparison) -> Verdict:
         reason = f"{_name_value(comparison, worst)}: {_format_growth(worst)}{_format_pool(worst)}"
         if verdicts[Difference.WORSE] > 1:
             reason += f" ({verdicts[Difference.WORSE]} regressions in all)"
-        if comparison.other_networks:
-            reason += f"; the network has changed, too: {', '.join(comparison.other_networks)}"
-        return Verdict(Decision.FAIL, reason)
+        return Verdict(Decision.FAIL, "; ".join([reason, *_list_context(comparison, worst)]))
     if comparison.gaps:
         return Verdict(Decision.INCONCLUSIVE, comparison.gaps[0])
     reason = f"no regression in {len(comparison.counted):,} compared values"
     return Verdict(Decision.PASS, "; ".join([reason, *_list_caveats(comparison)]))
+
+
+def _list_context(comparison: Comparison, worst: ComparedValue) -> Iterator[str]:
+    """Yield what may matter more than the `worst` regression, or explain it."""
+    if worst.what not in FAILURES:
+        yield from _describe_noisy_failure(comparison)
+        failures = [it for it in comparison.shown if it.what in FAILURES]
+        if repaired := next((it for it in failures if it.verdict is Difference.BETTER), None):
+            yield f"but {_name_measure(repaired)} {_format_growth(repaired)}"
+    if comparison.other_networks:
+        yield f"the network has changed, too: {', '.join(comparison.other_networks)}"
 
 
 def _list_caveats(comparison: Comparison) -> Iterator[str]:
@@ -364,7 +373,8 @@ def _format_growth(change: ComparedValue) -> str:
     values = f"{write(change.after)} instead of {write(change.before)}"
     if change.pairs[1]:
         return f"{values} on average, {_format_ratio(change)}"
-    if np.isnan(change.ratio):
+    # Among counts with few values, most pairs of trials may be equal although the medians differ
+    if np.isnan(change.ratio) or np.isclose(change.ratio, 1):
         return values
     return f"{values}, {change.ratio:.2f} times as much"
 

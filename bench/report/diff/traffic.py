@@ -7,7 +7,8 @@ import msgspec
 import numpy as np
 import pandas as pd
 
-from bench.report.data.grouping import CellKey, Values
+from bench.report.data.grouping import CellKey, Values, mark_faults
+from bench.report.data.measures import DOWNTIME, LATENCY
 from bench.report.data.results import Results
 from bench.report.data.statistic import Sample
 from bench.report.diff.comparison import (
@@ -29,6 +30,7 @@ from bench.trial.traffic_rule import (
     Quality,
     allow_rate,
     find_setback,
+    measure_shift,
 )
 
 COUNTED = "counted_s"  # a column: for how long a trial's heartbeats were counted
@@ -45,7 +47,11 @@ def add_traffic(before: Results, after: Results) -> tuple[Results, Results]:
 
 def _count_seconds(trials: pd.DataFrame) -> "pd.Series[float]":
     """Return how long trials with their own heartbeats last: one timeout beyond the agreement."""
-    return trials["observed_s"].astype(float) + trials["max_timeout_s"].astype(float)
+    observed, timeout = (trials[it].astype(float) for it in ("observed_s", "max_timeout_s"))
+    # Under `none:for=1s`, that timeout has passed by the end of the observation
+    is_watched = (trials["faults_fired"] == 0) & mark_faults(trials, lambda it: bool(it.duration))
+    has_settled = observed > trials["downtime_s"].astype(float) + timeout
+    return observed + timeout.mask(is_watched & has_settled, 0.0)
 
 
 def _add_columns(run: Results, are_timed: bool, renamed: set[str]) -> Results:
@@ -108,7 +114,10 @@ def allow_heartbeats(column: str, old: Sample, new: Sample) -> Allowance:
         return Allowance()  # there is a leader all the time
     period = float(np.median(old.read("heartbeat_s").astype(float)))
     has_fault = read_fault(read_fault(str(old.read("fault_spec")[0])).undelayed).names != ("none",)
-    return allow_rate(_read_exposure(old), _read_exposure(new), period, has_fault)
+    # A trial goes on for one timeout after its last change
+    timeouts = (_average(sample.read("max_timeout_s").astype(float)) for sample in (old, new))
+    shift = measure_shift(*timeouts)
+    return allow_rate(_read_exposure(old), _read_exposure(new), period, has_fault, shift)
 
 
 def _read_exposure(sample: Sample) -> Exposure | None:
@@ -124,16 +133,27 @@ def _average(times: Values) -> MeanTime:
 def withhold_praise(
     changes: list[ComparedValue], before: Results, after: Results
 ) -> list[ComparedValue]:
-    """Return the changes, with less traffic only `changed` in cells whose elections got worse."""
-    judged = []
-    for change in changes:
+    """Return the changes, with no improvement that a worse election may have bought.
+
+    As in the gate, one cell with a longer downtime counts for all of its algorithm. The latency
+    runs from the first suspicion, so a later one shortens it if a trial waits for its fault to end.
+    """
+    beating = {it.cell for it in changes if it.what == HEARTBEATS.column}
+    downtimes = (it for it in changes if it.what == DOWNTIME.column)
+    slower = {it.cell for it in downtimes if it.verdict is Difference.SLOWER}
+    hesitant = {(cell.algorithm, cell.parameters) for cell in slower & beating}
+
+    def is_bought(change: ComparedValue) -> bool:
+        cell = change.cell
+        if change.what == LATENCY.column:
+            return change.verdict is Difference.FASTER and cell in slower
         is_traffic = change.what in GATED or change.pairs[1]
-        if is_traffic and change.verdict is Difference.BETTER:
-            old, new = (_read_quality(run, change.cell) for run in (before, after))
-            if find_setback(old, new):
-                change = replace(change, verdict=Difference.CHANGED)
-        judged.append(change)
-    return judged
+        if not is_traffic or change.verdict is not Difference.BETTER:
+            return False
+        old, new = (_read_quality(run, cell) for run in (before, after))
+        return (cell.algorithm, cell.parameters) in hesitant or find_setback(old, new) is not None
+
+    return [replace(it, verdict=Difference.CHANGED) if is_bought(it) else it for it in changes]
 
 
 def _read_quality(run: Results, cell: CellKey) -> Quality:

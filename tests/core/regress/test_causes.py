@@ -9,7 +9,6 @@ from bench.regress.baseline import read_baseline
 from bench.regress.exact_checks import check_bounds
 from bench.regress.root_cause import trace_to_root
 from bench.regress.sampled.cases import SampledCase
-from bench.regress.sampled.grid import add_window, list_lease_cases
 from bench.regress.sampled.mean_comparison import Mean, make_sample, simulate_trials
 from tests import ROOT
 from tests.helpers.gate import BASELINE, LCR, SmallGate
@@ -73,13 +72,21 @@ def test_a_trial_that_is_stopped_keeps_the_fault_that_excuses_it():
     assert (sample.unfinished, sample.violations) == (3, 0)
 
 
-def test_a_lease_fails_if_its_holder_outstays_its_grant(make_gate, monkeypatch):
-    regress = make_gate()
-    monkeypatch.setattr("bench.regress.gate.list_cases", lambda name: map(add_window, list_lease_cases(name)))
+@pytest.mark.parametrize(
+    ("edit", "when"),
+    [
+        (("number(9,", "number(10.5,"), "the holder is isolated"),
+        (("number(10,", "number(60,", "number(9,", "number(70,"), "the holder is isolated"),
+        (("self.promise(FORGOTTEN)", "self.on_start()"), "its grantors restart"),
+    ],
+    ids=["outstays its grant", "outstays a far longer one", "forgets its promise"],
+)
+def test_an_unsafe_lease_fails_against_the_baseline_of_a_safe_one(make_gate, edit, when):
+    regress = make_gate("under none n=3")
     lease = (ROOT / "bench/docs/programs/majority_lease.py").read_text()
     assert regress(source=lease, update=True)[0] == 0
-    code, said = regress("number(9,", "number(10.5,", source=lease)
-    assert (code, "split brain: two leaders in " in said) == (1, True)
+    code, said = regress(*edit, source=lease)
+    assert (code, "split brain: two leaders at the same time" in said, f"{when}\n" in said) == (1, True, True)
 
 
 @pytest.mark.parametrize(("case", "default", "code"), [("[stagger=0] under none n=3", 3, 0), ("under none n=3", 0, 1)])

@@ -6,7 +6,9 @@ import pytest
 from msgspec.structs import replace
 
 from bench.regress.baseline import read_baseline, write_baseline
+from bench.regress.exact_cases import CaseResult, Status
 from bench.regress.sampled.mean_comparison import CountSample
+from bench.regress.sampled_checks import withhold_praise
 from bench.trial.traffic_rule import Exposure, MeanTime, allow_rate
 from tests.helpers import raft_edits as edits
 from tests.helpers.gate import BASELINE, SmallGate
@@ -16,9 +18,9 @@ CRASH = "under leader-crash n=4"
 
 @pytest.fixture
 def make_gate(tmp_path, monkeypatch, capsys):
-    def make_gate(source, *cases, work=4000):
+    def make_gate(source, *cases, work=4000, worst_sizes=()):
         monkeypatch.setattr("bench.regress.sampled.new_samples.SAMPLE_WORK", work)
-        gate = SmallGate(tmp_path, monkeypatch, capsys, cases)
+        gate = SmallGate(tmp_path, monkeypatch, capsys, cases, worst_sizes)
         return lambda *edit, **options: gate(*edit, source=source, **options)
 
     return make_gate
@@ -41,6 +43,28 @@ def test_a_slow_failover_is_not_better_and_its_repair_is_not_worse(make_gate):
 
     code, said = regress(*edits.MORE_HEARTBEATS, "= 2", "= 1")
     assert code == 1, "a faster failover excuses only the heartbeats of the time that it gains"
+
+
+@pytest.mark.parametrize(
+    ("case", "timeout"), [("under crash-recover:after=20ms n=4", 9), ("under leader-crash n=8", 150)]
+)
+def test_a_longer_timeout_is_no_storm_of_heartbeats(make_gate, case, timeout):
+    regress = make_gate(edits.OMEGA, case)
+    regress(update=True)
+    assert "PASS: 1 case: 1 unchanged; longer downtime" in regress(*edits.set_default(f"timeout = {timeout}"))[1]
+
+
+def test_heartbeats_do_not_stop_a_worst_case(make_gate):
+    regress = make_gate(edits.RAFT, worst_sizes=(3,))
+    regress(update=True)
+    assert regress(*edits.set_default("timeout = 200; heartbeat = 2.5"))[0] == 0
+
+
+def test_a_cheaper_worst_case_is_not_better_beside_a_slower_failover():
+    cheaper = CaseResult("mine worst found n=3", 6, before=22, algorithm="mine")
+    assert cheaper.status == Status.BETTER
+    slower = CaseResult(f"mine {CRASH}", 6, mean_before=6, algorithm="mine", slower="twice the downtime")
+    assert {it.status for it in withhold_praise([cheaper, slower])} == {Status.UNCHANGED}
 
 
 def test_fewer_messages_under_loss_are_not_better_beside_a_slower_failover(make_gate):

@@ -83,3 +83,39 @@ def test_older_simulated_rows_have_no_idle_rates_to_compare(tmp_path, monkeypatc
 
     crashes = run_mine(["leader-crash"], trials=5)
     assert "idle rates not compared: that needs" in judge_comparison(compare_results(crashes, crashes)).reason
+
+
+def test_another_timeout_is_no_other_rate_of_heartbeats(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    runs = []
+    for timeout in (9, 3):
+        Path("mine.py").write_text(edits.OMEGA.replace(*edits.set_default(f"timeout = {timeout}")))
+        runs.append(run_mine(["none", "none:for=50ms", "leader-crash"], trials=20))
+    for pair in (runs, runs[::-1]):
+        rates = [it for it in compare_results(*pair).changes if it.what == "heartbeats"]
+        assert len(rates) == 3
+        assert {it.verdict for it in rates} == {Difference.SAME, Difference.CHANGED}
+
+
+def test_compare_praises_nothing_that_a_slower_failover_has_bought(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    runs = []
+    for source in (edits.RAFT, edits.RAFT.replace(*edits.HESITATES)):
+        Path("mine.py").write_text(source)
+        runs.append(run_mine([*FAULTS[1:], "loss:0.3"]))
+    changes = compare_results(*runs).changes
+    assert Difference.BETTER not in {it.verdict for it in changes}
+    (latency,) = (it for it in changes if it.what == "latency_s" and "partition" in it.cell.fault)
+    assert (latency.after < latency.before, latency.verdict) == (True, Difference.CHANGED)
+
+
+def test_a_fail_for_traffic_names_the_split_brain_that_it_has_ended(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    lease = (ROOT / "bench/docs/programs/majority_lease.py").read_text()
+    runs = []
+    for source in (lease.replace("number(9,", "number(30,"), lease.replace('"renew", 3)', '"renew", 2)')):
+        Path("mine.py").write_text(source)
+        runs.append(run_mine(FAULTS[::2], trials=20))
+    verdict = judge_comparison(compare_results(*runs))
+    assert verdict.outcome == "FAIL"
+    assert verdict.reason.endswith("in 0 of 20 trials, before in 20 of 20")

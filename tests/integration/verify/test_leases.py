@@ -5,6 +5,7 @@ import shlex
 from pathlib import Path
 from typing import Any
 
+import election_bench as eb
 import pytest
 
 from bench._support.verdict import Decision
@@ -157,3 +158,19 @@ def test_a_grant_that_arrives_as_the_lease_ends_makes_no_second_leader(
     schedule = f"0!=0 1!={longest} 2!={longest} 0@try 2<0 1@try 0@promise 0<1 1<0:2 0<2"
     _, said = examine(LEASE, tmp_path, hold, late=True, schedule=schedule)
     assert (TWO_LEADERS not in said, said.count("; elects ")) == (is_safe, 2)
+
+
+def test_a_grantor_that_forgets_its_promise_fails_and_replays(tmp_path: Path) -> None:
+    source = Path(LEASE.removesuffix(":MajorityLease")).read_text()
+    (tmp_path / "forgetful.py").write_text(source.replace("self.promise(FORGOTTEN)", "self.on_start()"))
+    found, _ = examine(f"{tmp_path}/forgetful.py:MajorityLease", tmp_path, crashes=1)
+    assert (found.outcome, found.reason.endswith("its grantors restart")) == (Decision.FAIL, True)
+    words = shlex.split(found.replay)
+    again = bench(*words[words.index("run") :], "-o", str(tmp_path / "again"), code=1)
+    assert TWO_LEADERS in again.stderr
+
+
+def test_a_restart_of_a_follower_does_not_make_a_cut_too_short(tmp_path: Path) -> None:
+    fault = "cut:leader-f1,for=60ms+crash:f2,at=20ms,for=1ms"
+    run = eb.run(algorithms=LEASE, engine="simulate", nodes=3, trials=4, faults=fault, out=tmp_path / "run")
+    assert "not tested" not in set(run.trials["outcome"])
