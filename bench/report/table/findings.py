@@ -321,12 +321,24 @@ def _locate(
     Of several rates of loss, it names the lowest at which each algorithm has a marked trial.
     """
     if situation != LOSS:
-        return situation, trials
+        return _add_drift(situation, trials, marks)
     rates = map_faults(trials, lambda fault: fault.loss)
     for rate in sorted(set(rates)):
         if set(trials.loc[marks & (rates == rate), "algorithm"]) == set(trials["algorithm"]):
             return f"with {100 * rate:g}% message loss", trials[rates == rate]
     return f"with up to {100 * rates.max():g}% message loss", trials
+
+
+def _add_drift(
+    situation: str, trials: pd.DataFrame, marks: "pd.Series[bool]"
+) -> tuple[str, pd.DataFrame]:
+    """Narrow a situation to the clock drift that all marked trials had. A lease is safe without."""
+    drifts = map_faults(trials, lambda fault: fault.drift)
+    least = drifts[marks].min()
+    if not least > 0 or "drift" in situation:
+        return situation, trials
+    or_more = " or more" if drifts.max() > least else ""
+    return f"{situation} with {100 * least:g}% clock drift{or_more}", trials[drifts >= least]
 
 
 def _qualify(what: str, trials: pd.DataFrame, marks: "pd.Series[bool]") -> str:

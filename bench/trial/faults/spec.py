@@ -120,6 +120,11 @@ class FaultSpec:
         return next((float(it.values[""]) for it in self.link_faults if it.name == "loss"), 0.0)
 
     @property
+    def drift(self) -> float:
+        """Return the fraction by which clocks drift."""
+        return self.values["drift"].number if "drift" in self.values else 0.0
+
+    @property
     def duration_s(self) -> float:
         """Return its `duration` in seconds, or NaN."""
         return self.duration.number if self.duration else math.nan

@@ -34,6 +34,18 @@ def test_declaring_a_quorum_does_not_clear_an_algorithm(tmp_path):
     assert said["Uniqueness"] == "In a network partition, declared had a second, stale leader."
 
 
+@pytest.mark.parametrize(
+    ("split", "where"),
+    [((0.1, 0.2), " with 10% clock drift or more"), ((0.2,), " with 20% clock drift"), ((0, 0.1, 0.2), "")],
+)
+def test_two_leaders_that_take_clock_drift_are_not_blamed_on_the_partition(tmp_path, split, where):
+    cells = []
+    for drift in (0, 0.1, 0.2):
+        columns = SPLIT if drift in split else ISOLATED
+        cells.append(trials("bully", 2, **columns | {"fault": f"{columns['fault']}+drift:{drift}"}))
+    assert say(tmp_path, *cells)["Uniqueness"] == f"In a network partition{where}, Bully had two leaders."
+
+
 def test_a_fault_that_was_too_short_tests_nothing(tmp_path):
     said = say(tmp_path, trials("bully", 5, **ISOLATED | {"failover_s": None}))
     assert said["Uniqueness"].endswith("“leader isolated for 1 s” ended too soon to test Bully.")
