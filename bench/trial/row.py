@@ -362,7 +362,9 @@ def is_within_model(model: Model, execution: Execution, scenario: Scenario) -> b
     has_recovery = any(fired.what == EventKind.RECOVER for fired in execution.fired)
     if has_recovery and not allows_recovery(scenario.node_class):
         return False
-    if model.safety == "lease" and scenario.plan.drift:
+    # The suite makes such a node anew, without the promise that it gave
+    has_forgotten = has_recovery and model.failures == "none"
+    if model.safety == "lease" and (scenario.plan.drift or has_forgotten):
         return False
 
     is_punctual = execution.max_hop <= round(scenario.delta * 1e9)

@@ -106,8 +106,11 @@ def _allow_count(before: MeanTime, now: MeanTime, period: float) -> Allowance:
         return Allowance()
     # Heartbeats come in whole periods, so a time that really differs may hold one more or less
     rounding = period if _differ(before, now) else 0.0
-    low = _divide(max(0.0, now.mean - rounding), before.mean)
-    return Allowance(low, _divide(now.mean, before.mean - rounding))
+    factors = []
+    for more in (-rounding, rounding):
+        factors.append(_divide(max(0.0, now.mean + more), before.mean))
+        factors.append(_divide(now.mean, before.mean + more))
+    return Allowance(min(factors), max(factors))
 
 
 def _differ(before: MeanTime, now: MeanTime) -> bool:

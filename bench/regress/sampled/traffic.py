@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from bench.regress.oracle.theorem_check import sends_only_heartbeats
 from bench.regress.sampled.cases import SAMPLED_DELTA, SampledCase, list_periodic_kinds
+from bench.regress.sampled.grid import add_window
 from bench.regress.sampled.mean_comparison import (
     CountSample,
     Mean,
@@ -79,11 +80,14 @@ def judge_heartbeats(
 def _find_shift(case: SampledCase, before: CountSample, now: CountSample) -> float:
     """Return by how many seconds the window has moved against the later steps of a fault.
 
-    It begins once a node has noticed the first step, so it moves with the downtime.
+    It begins once a node has noticed the first step, so it moves with the timeouts: those that the
+    model declares, which would give another window today, and those that only the downtime shows.
     """
     if len({injection.at for injection in case.scenario(0).plan.injections}) < 2:
         return 0.0
-    return measure_shift(read_quality(before).downtime, read_quality(now).downtime)
+    today = add_window(case).window
+    declared = abs(today - case.window) if today and case.window else 0.0
+    return max(declared, measure_shift(read_quality(before).downtime, read_quality(now).downtime))
 
 
 def _read_exposure(sample: CountSample, window: float | None) -> Exposure | None:

@@ -22,6 +22,8 @@ from bench.report.diff.comparison import (
     Difference,
 )
 from bench.report.diff.exact_counts import find_lacking_kinds
+from bench.trial.execution_record import EventKind
+from bench.trial.fault_log import read_fault_log
 from bench.trial.faults.spec import read_fault
 from bench.trial.traffic_rule import (
     Allowance,
@@ -34,6 +36,7 @@ from bench.trial.traffic_rule import (
 )
 
 COUNTED = "counted_s"  # a column: for how long a trial's heartbeats were counted
+ENDINGS = (EventKind.RECOVER, EventKind.RESUME, EventKind.HEAL)
 
 # -- the columns ---------------------------------------------------------------------------------
 
@@ -114,10 +117,15 @@ def allow_heartbeats(column: str, old: Sample, new: Sample) -> Allowance:
         return Allowance()  # there is a leader all the time
     period = float(np.median(old.read("heartbeat_s").astype(float)))
     has_fault = read_fault(read_fault(str(old.read("fault_spec")[0])).undelayed).names != ("none",)
-    # A trial goes on for one timeout after its last change
+    # A timeout passes twice in a fault that ends: until it is noticed, and after its last step
+    is_temporary = any(map(_has_ended, old.read("fault_log")))
     timeouts = (_average(sample.read("max_timeout_s").astype(float)) for sample in (old, new))
-    shift = measure_shift(*timeouts)
+    shift = 2 * measure_shift(*timeouts) if is_temporary else 0.0
     return allow_rate(_read_exposure(old), _read_exposure(new), period, has_fault, shift)
+
+
+def _has_ended(fault_log: str) -> bool:
+    return any(entry.action in ENDINGS for entry in read_fault_log(fault_log))
 
 
 def _read_exposure(sample: Sample) -> Exposure | None:

@@ -89,6 +89,11 @@ def test_an_unsafe_lease_fails_against_the_baseline_of_a_safe_one(make_gate, edi
     assert (code, "split brain: two leaders at the same time" in said, f"{when}\n" in said) == (1, True, True)
 
 
+def test_a_lease_is_not_blamed_for_a_node_that_the_suite_makes_anew(make_gate):
+    lease = (ROOT / "bench/docs/programs/majority_lease.py").read_text()
+    assert make_gate()('"minority"', '"none", max_id=8', source=lease, update=True)[0] == 0
+
+
 @pytest.mark.parametrize(("case", "default", "code"), [("[stagger=0] under none n=3", 3, 0), ("under none n=3", 0, 1)])
 def test_a_number_that_the_gate_makes_up_is_no_promise(make_gate, case, default, code):
     regress = make_gate(case)

@@ -54,6 +54,14 @@ def test_a_longer_timeout_is_no_storm_of_heartbeats(make_gate, case, timeout):
     assert "PASS: 1 case: 1 unchanged; longer downtime" in regress(*edits.set_default(f"timeout = {timeout}"))[1]
 
 
+def test_a_minority_may_elect_its_own_leader_sooner(make_gate):
+    regress = make_gate(
+        edits.OMEGA, "under partition:halves,for=40ms with ids=fixed n=5", "under partition:halves,for=40ms n=6"
+    )
+    regress(*edits.set_default("senders = 'leader'"), update=True)
+    assert regress(*edits.set_default("senders = 'leader'; timeout = 2.2"))[0] == 0
+
+
 def test_heartbeats_do_not_stop_a_worst_case(make_gate):
     regress = make_gate(edits.RAFT, worst_sizes=(3,))
     regress(update=True)

@@ -27,7 +27,10 @@ RAFT = {
     "fewer heartbeats": ((), edits.FEWER_HEARTBEATS, "better"),
     "larger payload": ((), edits.LARGER_PAYLOAD, "worse"),
 }
-OMEGA = {"Omega's storm": ((), edits.OMEGA_STORM, "worse")}
+OMEGA = {
+    "Omega's storm": ((), edits.OMEGA_STORM, "worse"),
+    "its storm after a longer timeout": ((), (*edits.OMEGA_STORM, *edits.set_default("timeout = 4")), "worse"),
+}
 CASES = [pytest.param(edits.RAFT, *case, id=name) for name, case in RAFT.items()]
 CASES += [pytest.param(edits.OMEGA, *case, id=name) for name, case in OMEGA.items()]
 FOLDERS = count()
@@ -119,3 +122,19 @@ def test_a_fail_for_traffic_names_the_split_brain_that_it_has_ended(tmp_path, mo
     verdict = judge_comparison(compare_results(*runs))
     assert verdict.outcome == "FAIL"
     assert verdict.reason.endswith("in 0 of 20 trials, before in 20 of 20")
+
+
+@pytest.mark.parametrize(
+    ("older", "newer", "fault", "says"),
+    [
+        ("timeout = 3", "timeout = 9; period = 0.7", "leader-crash", "heartbeats per second"),
+        ("timeout = 9", "timeout = 3", "partition:halves,for=40ms", "no regression"),
+    ],
+)
+def test_another_timeout_excuses_heartbeats_only_if_the_fault_ends(tmp_path, monkeypatch, older, newer, fault, says):
+    monkeypatch.chdir(tmp_path)
+    runs = []
+    for line in (older, newer):
+        Path("mine.py").write_text(edits.OMEGA.replace(*edits.set_default(f"senders = 'leader'; {line}")))
+        runs.append(run_mine([fault], trials=30))
+    assert judge_comparison(compare_results(*runs)).reason.startswith(says)
