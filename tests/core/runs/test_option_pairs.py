@@ -101,7 +101,7 @@ def understand(target: Target, options: dict[str, Any]) -> list[object] | None:
         scenario = trial.scenario
         plan = scenario.plan if target.runs_algorithms else make_plan(scenario.faults, scenario.ids, (), 0, 0)
         found += [getattr(scenario, name) for name in scenario.__struct_fields__ if name != "faults"]
-        found += [[(it.action, it.at) for it in plan.injections], plan.link_faults, plan.crash_point]
+        found += [[(it.action, it.at) for it in plan.injections], plan.link_faults, plan.crash_point, plan.drift]
     return found
 
 
