@@ -27,9 +27,11 @@ RAFT = {
     "fewer heartbeats": ((), edits.FEWER_HEARTBEATS, "better"),
     "larger payload": ((), edits.LARGER_PAYLOAD, "worse"),
 }
+THRICE = ("self.broadcast(Alive())", "[self.broadcast(Alive()) for _ in range(3)]")
 OMEGA = {
     "Omega's storm": ((), edits.OMEGA_STORM, "worse"),
-    "its storm after a longer timeout": ((), (*edits.OMEGA_STORM, *edits.set_default("timeout = 4")), "worse"),
+    # Longer trials may hold one more period, so compare needs more than one added broadcast
+    "its storm after a longer timeout": ((), (*edits.OMEGA_STORM, *THRICE, *edits.set_default("timeout = 4")), "worse"),
 }
 CASES = [pytest.param(edits.RAFT, *case, id=name) for name, case in RAFT.items()]
 CASES += [pytest.param(edits.OMEGA, *case, id=name) for name, case in OMEGA.items()]
