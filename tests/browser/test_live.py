@@ -13,7 +13,6 @@ from msgspec.structs import replace
 
 from bench.engines.simulate.run_trial import Simulate
 from bench.runs.storage.reader import read_events, read_rows
-from bench.services.model import wait_until
 from bench.trial.faults.parser import parse_joined
 from bench.trial.format_names_and_units import format_time
 from bench.trial.row import Trial, make_row
@@ -80,9 +79,11 @@ def test_a_click_injects_a_fault_into_a_real_process(live: Callable[..., Live], 
     first = page.evaluate("view.leaders[0]")
     page.set_viewport_size({"width": 1920, "height": 1080})
     page.wait_for_function("width > 1000")
-    # The nodes move to their new places
-    wait_until(lambda: not find_unreadable(page, least=19), 10)
+    # Messages may cross in flight, so only a page at rest can be judged
+    page.emulate_media(reduced_motion="reduce")
+    shown.wait("still.matches && flying.size === 0")
     assert find_unreadable(page, least=19) == [], "the last row of a lecture hall"
+    page.emulate_media(reduced_motion="no-preference")
 
     page.click("#kill")
     shown.wait(f"{AGREED} && view.leaders[0] !== {first}")
@@ -109,6 +110,24 @@ def test_a_click_injects_a_fault_into_a_real_process(live: Callable[..., Live], 
     assert page.locator("#stage .cut").count() == 4
     page.keyboard.press(str(third))
     shown.wait(f"{AGREED} && !view.cuts.length")
+
+
+def test_a_message_in_flight_follows_its_nodes_when_the_window_grows(live: Callable[..., Live]) -> None:
+    shown = live("-a", "bully", "-n", "5")
+    page = shown.page
+    shown.wait("width > 0")
+    # It leaves in an hour, so it stays until the test moves it
+    page.evaluate("launch({ source: 1, target: 2, kind: 0, text: 'x', time: 3600e3 }); held = [...flying].at(-1)")
+    page.set_viewport_size({"width": 1920, "height": 1080})
+    shown.wait("width > 1000")
+    radii_from_target = page.evaluate(
+        """() => {
+          fly(held.from + 0.999 * held.lasts);
+          const { e: x, f: y } = held.group.transform.baseVal[0].matrix;
+          return Math.hypot(x - nodes[2].x, y - nodes[2].y) / radius;
+        }"""
+    )
+    assert 1 < radii_from_target < 1.5
 
 
 def test_what_was_done_is_kept_and_can_be_repeated(live: Callable[..., Live], tmp_path: Path) -> None:

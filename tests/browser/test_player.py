@@ -90,6 +90,8 @@ def test_it_fits_the_screen(player: Any, width: int, height: int, scheme: str) -
     player.emulate_media(color_scheme=scheme)
     player.set_viewport_size({"width": width, "height": height})
     player.evaluate("seek(35)")
+    # The page arranges its nodes only in the next frame
+    player.wait_for_function("width === stage.clientWidth && height === stage.clientHeight")
     size = "[document.documentElement.scrollWidth, document.documentElement.scrollHeight]"
     assert player.evaluate(size) == [width, height]
     for button in ("#back", "#play", "#next", "#at", "#speed", "#jumps button:last-child"):
