@@ -129,6 +129,42 @@ class AlgorithmEngine(Engine):
         """Return the hop bound δ in seconds for when it is neither given nor calibrated."""
         return 0.001
 
+    # It takes five arguments to identify a trial
+    def fit_delta(  # noqa: PLR0913
+        self, delta: float, grid: Settings, algorithm: str, n: int, fault: str, rep: int
+    ) -> tuple[float, Settings]:
+        """Fit an automatic δ (s) to the paths, delays and timeouts of one trial.
+
+        Also returns the grid, with its default delay written out if that must not grow with δ.
+        """
+        is_auto = grid.delta == "auto"
+        has_paths = takes_paths(grid, algorithm)
+        delays = list_steady_delays(parse_joined(fault))
+        adds_delays = is_auto and delays not in ([], [grid.latency])
+        if self.takes_latency and not grid.latency and (has_paths or adds_delays):
+            # The default delay stays that of one link, although δ grows below
+            grid = msgspec.structs.replace(grid, latency=f"uniform:0ms:{delta * 1e3:g}ms")
+        if not is_auto:
+            return delta, grid
+
+        if has_delays(grid):
+            link = bound_any_pair(grid, grid.latency, n)
+            if not self.takes_latency:
+                delta += link
+            slowest = (bound_path if has_paths else bound_link)(grid, n, fault, rep)
+            if has_paths or slowest != link:
+                delta = round(delta - link + slowest, 9)
+        if adds_delays and has_paths:
+            # A fault delays a message once, by its two ends
+            delta += sum(bound_any_pair(grid, delay, n) for delay in delays)
+        elif adds_delays:
+            delta += sum(bound_neighbours(grid, delay, n, fault, rep) for delay in delays)
+        if algorithm in grid.parameters:
+            # A timeout in real units keeps its length, so δ gives way, and slower hops are late
+            limit = max_delta(find_algorithm(algorithm).parameters, grid.parameters[algorithm])
+            delta = min(delta, limit)
+        return delta, grid
+
     # The signature is that of the `Engine` interface
     def make_scenario(  # noqa: PLR0913
         self,
@@ -142,34 +178,12 @@ class AlgorithmEngine(Engine):
         grid = msgspec.structs.replace(grid, latency=grid.link_latency)
         has_latency = has_delays(grid)
         delta = self.find_delta(grid, n, manifest)
-        is_auto = grid.delta == "auto"
-        has_paths = takes_paths(grid, algorithm)
-        delays = list_steady_delays(parse_joined(fault))
-        adds_delays = is_auto and delays not in ([], [grid.latency])
-        if self.takes_latency and not grid.latency and (has_paths or adds_delays):
-            # The default delay stays that of one link, although δ grows below
-            grid = msgspec.structs.replace(grid, latency=f"uniform:0ms:{delta * 1e3:g}ms")
-
-        if is_auto and has_delays(grid):
-            link = bound_any_pair(grid, grid.latency, n)
-            if not self.takes_latency:
-                delta += link
-            slowest = (bound_path if has_paths else bound_link)(grid, n, fault, rep)
-            if has_paths or slowest != link:
-                delta = round(delta - link + slowest, 9)
-        if adds_delays and has_paths:
-            # A fault delays a message once, by its two ends
-            delta += sum(bound_any_pair(grid, delay, n) for delay in delays)
-        elif adds_delays:
-            delta += sum(bound_neighbours(grid, delay, n, fault, rep) for delay in delays)
-        if is_auto and algorithm in grid.parameters:
-            # A timeout in real units keeps its length, so δ gives way, and slower hops are late
-            limit = max_delta(find_algorithm(algorithm).parameters, grid.parameters[algorithm])
-            delta = min(delta, limit)
+        delta, grid = self.fit_delta(delta, grid, algorithm, n, fault, rep)
 
         is_searched = needs_search(grid, algorithm, n, fault)
         make = make_searched_scenario if is_searched else make_grid_scenario
         scenario = make(grid, algorithm, n, fault, rep, delta)
+        delays = list_steady_delays(parse_joined(fault))
         if not delays or grid.old_network:
             return scenario
         stated = [scenario.latency, *delays] if has_latency else delays
