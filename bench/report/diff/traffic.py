@@ -36,6 +36,7 @@ from bench.trial.traffic_rule import (
 )
 
 COUNTED = "counted_s"  # a column: for how long a trial's heartbeats were counted
+IDLE_RATE = "usual_idle_messages_s"  # a column: that of the same cluster without a fault
 ENDINGS = (EventKind.RECOVER, EventKind.RESUME, EventKind.HEAL)
 
 # -- the columns ---------------------------------------------------------------------------------
@@ -77,8 +78,10 @@ def _add_columns(run: Results, are_timed: bool, renamed: set[str]) -> Results:
 
     has_own = trials["max_timeout_s"].notna()
     idle_messages, idle_bytes = (trials[it.column].where(has_own) for it in IDLE_RATES)
+    clusters = [trials[it] for it in ("algorithm", "parameters", "n", "heartbeat_s")]
     columns = {
         COUNTED: counted,
+        IDLE_RATE: idle_messages.astype(float).groupby(clusters, dropna=False).transform("median"),
         PAYLOAD.column: sum_payload(is_periodic=False),
         HEARTBEATS.column: heartbeats / seconds,
         HEARTBEAT_BYTES.column: sum_payload(is_periodic=True) / seconds,
@@ -117,11 +120,26 @@ def allow_heartbeats(column: str, old: Sample, new: Sample) -> Allowance:
         return Allowance()  # there is a leader all the time
     period = float(np.median(old.read("heartbeat_s").astype(float)))
     has_fault = read_fault(read_fault(str(old.read("fault_spec")[0])).undelayed).names != ("none",)
-    # A timeout passes twice in a fault that ends: until it is noticed, and after its last step
-    is_temporary = any(map(_has_ended, old.read("fault_log")))
-    timeouts = (_average(sample.read("max_timeout_s").astype(float)) for sample in (old, new))
-    shift = 2 * measure_shift(*timeouts) if is_temporary else 0.0
+    shift = _find_shift(old, new)
     return allow_rate(_read_exposure(old), _read_exposure(new), period, has_fault, shift)
+
+
+def _find_shift(old: Sample, new: Sample) -> float:
+    """Return the heartbeats of how many seconds another timeout may add to a trial, or remove."""
+    if not any(map(_has_ended, old.read("fault_log"))):
+        return 0.0
+    # A timeout passes twice in a fault that ends: until it is noticed, and after its last step
+    before, now = (_average(sample.read("max_timeout_s").astype(float)) for sample in (old, new))
+    shift = 2 * measure_shift(before, now)
+    if now.mean < before.mean:
+        return shift  # the nodes may react to a fault that they did not notice before
+
+    # A longer timeout adds idle time, which takes the rate no further than to the idle rate
+    idle, rate = (old.read(it).astype(float).mean() for it in (IDLE_RATE, HEARTBEATS.column))
+    if np.isnan(idle) or not rate:
+        return shift
+    counted = max(sample.read(COUNTED).astype(float).mean() for sample in (old, new))
+    return min(shift, float(abs(idle / rate - 1) * counted))
 
 
 def _has_ended(fault_log: str) -> bool:

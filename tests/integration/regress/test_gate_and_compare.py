@@ -140,3 +140,32 @@ def test_another_timeout_excuses_heartbeats_only_if_the_fault_ends(tmp_path, mon
         Path("mine.py").write_text(edits.OMEGA.replace(*edits.set_default(f"senders = 'leader'; {line}")))
         runs.append(run_mine([fault], trials=30))
     assert judge_comparison(compare_results(*runs)).reason.startswith(says)
+
+
+@pytest.mark.parametrize(
+    ("storm", "fault", "says"),
+    [
+        (True, "partition:leader-alone,for=20ms", "heartbeats per second"),
+        (False, "partition:leader-alone,for=20ms", "no regression"),
+        (False, "crash:f1,for=40ms+crash:f2,for=40ms", "no regression"),
+    ],
+)
+def test_a_longer_timeout_excuses_heartbeats_only_up_to_the_idle_rate(tmp_path, monkeypatch, storm, fault, says):
+    monkeypatch.chdir(tmp_path)
+    Path("mine.py").write_text(edits.OMEGA)
+    before = run_mine(["none", fault], trials=20)
+    source = edits.OMEGA.replace(*edits.set_default("timeout = 10"))
+    if storm:
+        source = source.replace(*edits.OMEGA_STORM).replace(*THRICE)
+    Path("mine.py").write_text(source)
+    assert judge_comparison(compare_results(before, run_mine(["none", fault], trials=20))).reason.startswith(says)
+
+
+def test_a_shorter_timeout_that_notices_a_brief_partition_is_no_storm(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    runs = []
+    for timeout in (15, 2.4):
+        Path("mine.py").write_text(edits.OMEGA.replace(*edits.set_default(f"senders = 'leader'; timeout = {timeout}")))
+        runs.append(run_mine(["none", "partition:halves,for=12ms"], trials=20))
+    (rate,) = (it for it in compare_results(*runs).changes if it.what == "heartbeats" and "halves" in it.cell.fault)
+    assert (rate.ratio > 1.3, rate.verdict) == (True, Difference.CHANGED)
