@@ -191,7 +191,8 @@ def format_measure(case: CaseResult, sample: CountSample | None) -> str:
 def list_worst_rise(algorithm: str, results: Sequence[CaseResult]) -> list[Row]:
     """Return a row for the case that has got worse by the most messages, if any has."""
     worse = [it for it in results if it.algorithm == algorithm and it.has_grown]
-    counted = [(it, *count_both(it)) for it in worse]
+    own = [it for it in worse if it.has_declared_parameters]
+    counted = [(it, *count_both(it)) for it in own or worse]
     if not counted:
         return []
     result, _, _ = max(counted, key=lambda it: (it[2] or 0) - (it[1] or 0))

@@ -136,6 +136,8 @@ class CaseResult(msgspec.Struct):
     measure: Measure = Measure.MESSAGES  # that has risen, if the case is worse
     remark: str | None = None  # why a difference in `messages` decides nothing
     is_stopped: bool = False  # at a limit, so that it sends more than `messages`
+    saves_heartbeats: bool = False  # which under a fault is not better, but outdates the baseline
+    has_declared_parameters: bool = True  # False if the gate has made up a value
 
     @property
     def n(self) -> int:

@@ -82,9 +82,10 @@ def select_cases(results: Iterable[CaseResult], *statuses: Status) -> list[CaseR
     return sorted((it for it in results if it.status in statuses), key=severity, reverse=True)
 
 
-def severity(result: CaseResult) -> tuple[bool, bool, int, int]:
-    """Rank a case: a violation is highest, then what `--show` can print, then the smallest."""
-    return bool(result.wrong), bool(result.when), -result.n, -(result.messages or 0)
+def severity(result: CaseResult) -> tuple[bool, bool, bool, int, int]:
+    """Rank a case: a violation, what `--show` can print, the user's own settings, the smallest."""
+    is_own = result.has_declared_parameters
+    return bool(result.wrong), bool(result.when), is_own, -result.n, -(result.messages or 0)
 
 
 def first_by_algorithm(results: Iterable[CaseResult], *statuses: Status) -> list[CaseResult]:
@@ -156,6 +157,7 @@ def print_baseline_gaps(
     results: Sequence[CaseResult],
 ) -> None:
     """Print why the baseline should be updated, if it could hide a regression."""
+    risk = "that could hide a regression, and --update rewrites it"
     if old := ", ".join(sorted(stored.outdated.intersection(labels.values()))):
         lacks = f"lacks many cases of {old}; --update adds them"
         click.echo(f"{path} is from an earlier version, and {lacks}")
@@ -165,8 +167,10 @@ def print_baseline_gaps(
     elif judge_cases(results) == Decision.FAIL:
         return
     elif outdated := select_cases(results, Status.BETTER, Status.NEW, Status.GONE):
-        risk = "that could hide a regression, and --update rewrites it"
         click.echo(f"{path} is out of date in {format_totals(outdated)}; {risk}")
+    elif saving := sum(result.saves_heartbeats for result in results):
+        cases = pluralize(saving, "case")
+        click.echo(f"{path} is out of date in {cases} with fewer heartbeats; {risk}")
 
 
 def lacks_uptime(result: CaseResult) -> bool:

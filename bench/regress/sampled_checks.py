@@ -25,6 +25,7 @@ from bench.regress.sampled.payload import PAYLOAD
 from bench.regress.sampled.traffic import (
     Traffic,
     count_shown,
+    have_heartbeats_fallen,
     judge_heartbeats,
     read_quality,
     split_both,
@@ -67,7 +68,10 @@ def compare_sampled_case(
         sample_before=before,
         remark=remark,
         slower=describe_slowdown(before, now, limit),
+        has_declared_parameters=case.has_declared_parameters,
     )
+    if not setback:
+        result.saves_heartbeats = have_heartbeats_fallen(old.heartbeats, new.heartbeats, limit)
     describe_changes(result, election, heartbeats)
     explain_rise(result, (old, new), select_rises(election), select_rises(heartbeats))
     check_safety(result, case, now)
@@ -162,13 +166,14 @@ def withhold_praise(results: Iterable[CaseResult]) -> Iterator[CaseResult]:
     for result in results:
         if result.slower:
             slower.add(result.algorithm)
-        if result.status == Status.BETTER:
+        if result.status == Status.BETTER or (result.saves_heartbeats and not result.fails):
             improved.append(result)
         else:
             yield result
     for result in improved:
         if result.algorithm in slower:
             result.better = []
+            result.saves_heartbeats = False
             result.remark = result.remark or "but another case is slower"
         yield result
 

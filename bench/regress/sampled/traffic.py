@@ -77,6 +77,11 @@ def judge_heartbeats(
     return [change for change in changes if change.kind in kinds]
 
 
+def have_heartbeats_fallen(before: CountSample, now: CountSample, limit: float) -> bool:
+    """Return whether there are fewer heartbeats or bytes, by more than `limit` standard errors."""
+    return any(change.rise < 0 for change in select_decisive(compare_means(before, now), limit))
+
+
 def _find_shift(case: SampledCase, before: CountSample, now: CountSample) -> float:
     """Return by how many seconds the window has moved against the later steps of a fault.
 

@@ -34,6 +34,7 @@ def test_a_slow_failover_is_not_better_and_its_repair_is_not_worse(make_gate):
     assert re.search(r"PASS: 2 cases: 2 unchanged; longer downtime in . cases?, which does not fail\n$", said)
     assert re.search(rf"slower mine.py:Mine {CRASH}: [\d.]+ -> [\d.]+ δ of downtime", said)
     assert re.search(r"after a leader crash +4 +[\d.]+ +[\d.]+ \(within noise\)", said)
+    assert "out of date" not in said
 
     before = read_baseline(BASELINE).entries[f"mine.py:Mine {CRASH}"].counts["Heartbeat"].mean
     assert regress(*edits.ABSTAINS, update=True)[0] == 0
@@ -103,6 +104,25 @@ def test_a_storm_during_a_failover_fails(make_gate, source, storm, kind):
     assert f"WORSE mine.py:Mine {CRASH}: {kind}: " in said
     before, now = re.search(r"after a leader crash, in \d+ δ +4 +heartbeats +([\d.]+) +([\d.]+)", said).groups()
     assert (code, float(now) > 1.1 * float(before)) == (1, True)
+
+
+def test_a_repaired_storm_asks_for_an_update_so_that_it_cannot_return(make_gate):
+    regress = make_gate(edits.OMEGA, CRASH)
+    regress(*edits.OMEGA_STORM, update=True)
+    _, said = regress()
+    assert "is out of date in 1 case with fewer heartbeats" in said
+    assert said.endswith("PASS: 1 case: 1 unchanged\n")
+    regress(update=True)
+    assert "out of date" not in regress()[1]
+    assert regress(*edits.OMEGA_STORM)[0] == 1
+
+
+def test_a_fail_names_the_users_own_settings_before_a_value_that_the_gate_made_up(make_gate):
+    regress = make_gate(edits.OMEGA, "[timeout=100] under none n=5", "under partition:halves,for=40ms n=6")
+    regress(update=True)
+    _, said = regress(*edits.set_default("period = 0.5"))
+    assert said.endswith("FAIL: 2 cases: 2 worse\n")
+    assert "timeout=100" not in said
 
 
 def test_fewer_heartbeats_are_better_only_without_a_fault(make_gate):
