@@ -130,9 +130,13 @@ def show_outcome(results: Sequence[CaseResult], names: Iterable[str], verbose: b
 
 def list_slowest(results: Sequence[CaseResult]) -> list[CaseResult]:
     """Return one case of each algorithm whose downtime has grown: a plain one, if there is one."""
+
+    def rank(case: CaseResult) -> tuple[bool, bool, int]:
+        return name_without_size(case) not in ELECTIONS, not case.has_declared_parameters, case.n
+
     first = dict[str, CaseResult]()
     slower = [result for result in results if result.slower]
-    for result in sorted(slower, key=lambda it: (name_without_size(it) not in ELECTIONS, it.n)):
+    for result in sorted(slower, key=rank):
         first.setdefault(result.algorithm, result)
     return list(first.values())
 

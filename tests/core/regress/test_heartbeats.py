@@ -7,6 +7,7 @@ from msgspec.structs import replace
 
 from bench.regress.baseline import read_baseline, write_baseline
 from bench.regress.exact_cases import CaseResult, Status
+from bench.regress.output import list_slowest
 from bench.regress.sampled.mean_comparison import CountSample
 from bench.regress.sampled_checks import withhold_praise
 from bench.trial.traffic_rule import Exposure, MeanTime, allow_rate
@@ -123,6 +124,12 @@ def test_a_fail_names_the_users_own_settings_before_a_value_that_the_gate_made_u
     _, said = regress(*edits.set_default("period = 0.5"))
     assert said.endswith("FAIL: 2 cases: 2 worse\n")
     assert "timeout=100" not in said
+
+
+def test_a_longer_downtime_is_shown_with_the_users_own_settings():
+    own = CaseResult("mine under loss:0.3 n=6", 6, algorithm="mine", slower="twice the downtime")
+    made_up = replace(own, name=f"mine[timeout=16] {CRASH}", has_declared_parameters=False)
+    assert list_slowest([made_up, own]) == [own]
 
 
 def test_fewer_heartbeats_are_better_only_without_a_fault(make_gate):
