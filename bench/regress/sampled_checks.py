@@ -166,14 +166,13 @@ def withhold_praise(results: Iterable[CaseResult]) -> Iterator[CaseResult]:
     for result in results:
         if result.slower:
             slower.add(result.algorithm)
-        if result.status == Status.BETTER or (result.saves_heartbeats and not result.fails):
+        if result.status == Status.BETTER:
             improved.append(result)
         else:
             yield result
     for result in improved:
         if result.algorithm in slower:
             result.better = []
-            result.saves_heartbeats = False
             result.remark = result.remark or "but another case is slower"
         yield result
 

@@ -134,12 +134,12 @@ def _find_shift(old: Sample, new: Sample) -> float:
     if now.mean < before.mean:
         return shift  # the nodes may react to a fault that they did not notice before
 
-    # A longer timeout adds idle time, which takes the rate no further than to the idle rate
+    # A longer timeout adds idle time, which raises the rate no further than to the idle rate
     idle, rate = (old.read(it).astype(float).mean() for it in (IDLE_RATE, HEARTBEATS.column))
     if np.isnan(idle) or not rate:
         return shift
     counted = max(sample.read(COUNTED).astype(float).mean() for sample in (old, new))
-    return min(shift, float(abs(idle / rate - 1) * counted))
+    return min(shift, float(max(0, idle / rate - 1) * counted))
 
 
 def _has_ended(fault_log: str) -> bool:

@@ -118,6 +118,12 @@ def test_a_repaired_storm_asks_for_an_update_so_that_it_cannot_return(make_gate)
     assert regress(*edits.OMEGA_STORM)[0] == 1
 
 
+def test_one_slower_case_does_not_hide_that_the_baseline_would_let_a_storm_return():
+    repaired = CaseResult(f"mine {CRASH}", 120, mean_before=195, algorithm="mine", saves_heartbeats=True)
+    slower = CaseResult(f"mine[timeout=1] {CRASH}", 6, mean_before=6, algorithm="mine", slower="a tenth more")
+    assert [it.name for it in withhold_praise([repaired, slower]) if it.saves_heartbeats] == [repaired.name]
+
+
 def test_a_fail_names_the_users_own_settings_before_a_value_that_the_gate_made_up(make_gate):
     regress = make_gate(edits.OMEGA, "[timeout=100] under none n=5", "under partition:halves,for=40ms n=6")
     regress(update=True)

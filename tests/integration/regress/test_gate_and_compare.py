@@ -161,6 +161,19 @@ def test_a_longer_timeout_excuses_heartbeats_only_up_to_the_idle_rate(tmp_path, 
     assert judge_comparison(compare_results(before, run_mine(["none", fault], trials=20))).reason.startswith(says)
 
 
+def test_a_longer_timeout_excuses_no_rise_away_from_the_idle_rate(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    plain = edits.OMEGA.replace(*edits.set_default("senders = 'leader'; timeout = 3"))
+    stormy = plain.replace("timeout = 3", "timeout = 9").replace(*edits.OMEGA_STORM).replace(*THRICE)
+    runs = []
+    for source in (plain, stormy):
+        Path("mine.py").write_text(source)
+        # Both sides have a leader, so the rate is above the idle rate already
+        runs.append(run_mine(["none", "partition:minority,for=30ms"], trials=20))
+    (rate,) = (it for it in compare_results(*runs).changes if it.what == "heartbeats" and "minority" in it.cell.fault)
+    assert rate.verdict is Difference.WORSE
+
+
 def test_a_shorter_timeout_that_notices_a_brief_partition_is_no_storm(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     runs = []
