@@ -14,6 +14,8 @@ from algorithms import ALGORITHMS
 from bench._support.host.platforms import IS_LINUX, NEEDS_LINUX
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.trial.faults.catalogue import list_forms
+from tests import ROOT
+from tests.helpers.nightly import AREAS, find_area
 
 os.environ.pop("CI", None)  # commands are stricter there; tests of that set it themselves
 os.environ["OPENBLAS_NUM_THREADS"] = "1"  # its idle threads would spin in each process that loads numpy
@@ -52,6 +54,21 @@ MAY_BE_SKIPPED = ("Python reads annotations at once until 3.13",)
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--complete", action="store_true", help="a test fails if it is skipped for want of something")
+    parser.addoption("--nightly", action="store_true", help="add the tests and cases that have the mark `nightly`")
+    parser.addoption("--area", choices=["all", *AREAS], help="run only the nightly tests of this job")
+
+
+def is_selected(item: pytest.Item) -> bool:
+    """Return whether `--nightly` and `--area` let a test run."""
+    is_marked = item.get_closest_marker("nightly") is not None
+    if item.config.option.area:
+        return is_marked or item.path.is_relative_to(ROOT / "tests" / "nightly")
+    return item.config.option.nightly or not is_marked
+
+
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    config.hook.pytest_deselected(items=[item for item in items if not is_selected(item)])
+    items[:] = filter(is_selected, items)
 
 
 @pytest.hookimpl(wrapper=True)
@@ -104,9 +121,13 @@ def pytest_collection_finish() -> None:
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """With `-m timing`, skip the files without that mark, which are slow to load."""
-    if config.option.markexpr == "timing" and collection_path.name.startswith("test_"):
-        return not has_timing_mark(collection_path) or None
+    """Skip the files of other nightly jobs, and with `-m timing` those without that mark, which are slow to load."""
+    if not collection_path.match("test_*.py"):
+        return None
+    if config.option.area in AREAS and find_area(collection_path) != config.option.area:
+        return True
+    if config.option.markexpr == "timing" and not has_timing_mark(collection_path):
+        return True
     return None
 
 
