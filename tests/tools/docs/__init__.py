@@ -1,1 +1,1 @@
-"""Write the manual: `pages`, `pictures` and `site` are programs, and the other modules supply their tables."""
+"""Write the manual: `pages`, `pictures`, `reference_run` and `site` are programs; the other modules supply tables."""

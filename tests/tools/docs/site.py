@@ -28,6 +28,7 @@ from tests.tools.docs.formatting import LINK, heading_anchor
 DOCS = Path("bench/docs")
 SERVE = ".venv/bin/python -m http.server --bind 127.0.0.1 --directory build/pages"
 REPORTS = ("reference", "systems")  # stored runs that are published whole
+MERGED_PAGES = {"paper.html": "axes.html", "verdicts.html": "verify.html"}
 # Where directories of the clone lie in the site; the first match counts
 PLACES = {
     DOCS / "players": Path("lecture"),
@@ -116,7 +117,9 @@ def stage(root: Path, staged: Path) -> None:
 
 
 def stage_redirects(staged: Path) -> None:
-    """Keep the addresses that the studies had up to 0.5.0, one directory higher."""
+    """Keep the addresses that the studies had up to 0.5.0, one directory higher, and those of merged pages."""
+    for name, address in MERGED_PAGES.items():
+        (staged / name).write_text(REDIRECT_PAGE.format(address=address))
     for page in list(staged.rglob("studies/*.md")):
         name = page.with_suffix(".html").name
         (page.parents[1] / name).write_text(REDIRECT_PAGE.format(address=f"studies/{name}"))

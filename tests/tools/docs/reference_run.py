@@ -1,0 +1,43 @@
+"""Store a run of `make bench` as results/reference, for a release.
+
+python -m tests.tools.docs.reference_run [RUN]      takes results/latest unless RUN is given
+
+Each renewal stays in the history, so only the report and the files that it is built from are kept.
+"""
+
+import re
+import shutil
+import sys
+from pathlib import Path
+
+from bench.report.data.load import load_results
+from bench.report.plots.failover import select_timelines
+from bench.runs.storage.reader import stored_events
+from tests import ROOT
+
+REFERENCE = ROOT / "results" / "reference"
+# The page embeds its figures, and only offers their files for download
+FIGURE_LINKS = re.compile(r'\s*Figures:(\s*<a href="figures/[^<]*</a>[,.])+')
+
+
+def list_shown_trials(run: Path) -> set[int]:
+    """Return the trials whose events the page can show, in a timeline or in the player."""
+    results = load_results(run)
+    logged = results.trials[results.trials["trial"].isin(stored_events(run))]
+    played = logged.groupby(["fault", "algorithm"])["trial"].min()
+    return {*played, *select_timelines(results.textbook).trials["trial"]}
+
+
+def store(run: Path, target: Path) -> None:
+    """Replace `target` with the report of `run`, its rows, and the events that the report shows."""
+    logs = [f"events/{trial}.jsonl.gz" for trial in list_shown_trials(run)]
+    files = {name: (run / name).read_bytes() for name in ("manifest.json", "trials.csv", "kinds.csv", *logs)}
+    files["report.html"] = FIGURE_LINKS.sub("", (run / "report.html").read_text()).encode()
+    shutil.rmtree(target, ignore_errors=True)
+    (target / "events").mkdir(parents=True)
+    for name, content in files.items():
+        (target / name).write_bytes(content)
+
+
+if __name__ == "__main__":
+    store(Path(sys.argv[1]) if sys.argv[1:] else ROOT / "results" / "latest", REFERENCE)
