@@ -39,7 +39,7 @@ PYTEST = $(BIN)/pytest --benchmark-disable
 CORES = $$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)
 WORKERS ?= $$(($(CORES) * 3 / 2 + 1))
 
-# Runs the tests of a directory: in parallel, and then those that depend on timing, alone.
+# Runs the tests of some directories: in parallel, and then those that depend on timing, alone.
 # pytest exits with 5 if there are none of the latter.
 define run_tests
 $(PYTEST) $(1) -n $(WORKERS) --dist worksteal -m 'not timing' $(TESTS)
@@ -152,8 +152,8 @@ test-all: test test-integration # both, as in CI
 test-again: setup # the tests that failed last, one after the other
 	$(PYTEST) tests/core tests/integration --last-failed --last-failed-no-failures none $(TESTS)
 
-test-nightly: setup # the exhaustive tests, in tests/nightly; AREA=report runs those of one directory
-	$(call run_tests,tests/nightly/$(AREA))
+test-nightly: setup # the tests and cases that CI leaves out; AREA=report runs those of one job
+	$(call run_tests,tests/core tests/integration tests/browser tests/nightly --area=$(or $(AREA),all))
 
 # Older names
 test-costly: test-integration

@@ -16,7 +16,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        area: # the directories of tests/nightly
+        area: # those of tests/helpers/nightly.py
           - browser
           - compare
           - conformance

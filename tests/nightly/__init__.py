@@ -1,1 +1,1 @@
-"""`make test-nightly`: what is exhaustive. Each directory is one job of .github/workflows/nightly.yml."""
+"""`make test-nightly`: behaviours that have only slow tests. Others have their nightly tests in their own file."""
