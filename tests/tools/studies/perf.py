@@ -140,7 +140,7 @@ COLUMNS = (*(name for name in SPEED_COLUMNS if name != "load"), "other load")
 NOTES = {
     "naive": "the row about Python that only reads and writes shows the fixed part of a hop. The rest decodes a message, "
     "calls its handler, and writes three log records and the counters, which must survive a SIGKILL.",
-    "trials": "a trial mostly waits for processes to wake, so the ratio was 4 to 12 on one virtual machine.",
+    "trials": "a trial mostly waits for processes to wake, so this ratio varies widely from run to run.",
     "simulator": "without faults. The simulator also keeps each link in order, and counts bytes, causal depth and leaders.",
 }
 WARMTH = """Warm C pipes pass on one message without a pause, so the processor's caches still hold what each process needs.

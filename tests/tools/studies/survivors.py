@@ -31,6 +31,33 @@ FILE = Path("results/studies/survivors.md")
 TRIALS = {name: 10_000 for name, algorithm in ALGORITHMS.items() if algorithm.model.failures != "none"}
 TRIALS |= {"chang_roberts": 100_000}  # which `algorithms/reelection.py` runs again after each crash
 DELTA = 0.001  # seconds
+COLUMNS = (
+    "algorithm",
+    "seeds",
+    "failed trials",
+    "crashes and recoveries (median)",
+    "messages overtaken",
+    "messages lost",
+    "messages duplicated",
+)
+PAGE = """# Survivors of random crashes
+
+After random crashes and recoveries on bad links, do all live nodes agree on one leader?
+They did in {agreed:,} of {trials:,} simulated trials.
+
+```text
+make study NAME=survivors
+```
+
+{table}
+
+A trial has up to six nodes, and two to eight crashes and recoveries. Until the last of these, the
+links reorder messages. If the algorithm's model allows lossy channels, they also lose 10% and
+duplicate 10%. The last three columns add up those messages over all trials.
+
+A trial fails unless it ends with one leader that all live nodes follow, and without a violation.
+Each seed is one trial: `make study NAME=survivors ARGS='paxos --seed 7'` repeats one.
+"""
 
 
 class Storm(Scenario, frozen=True):
@@ -101,19 +128,23 @@ def main(algorithms: tuple[str, ...], seed: int | None) -> None:
         for algorithm in algorithms:
             click.echo(f"{algorithm}: {survive(algorithm, seed)}")
         return
-    columns, lines = ("algorithm", "seeds", "not one leader", "strikes (median)", "overtaken", "lost", "doubled"), []
+    lines = []
+    failed = 0
     for algorithm in algorithms or TRIALS:
         outcomes = list(map_in_order(partial(survive, algorithm), range(TRIALS[algorithm])))
         wrong = [outcome for outcome in outcomes if outcome.wrong]
+        failed += len(wrong)
         for outcome in wrong[:5]:
             click.echo(f"{algorithm}, seed {outcome.seed}: {outcome.wrong}", err=True)
         strikes = median(outcome.strikes for outcome in outcomes)
-        counts = (f"{sum(getattr(outcome, what) for outcome in outcomes):,}" for what in columns[4:])
+        counts = (f"{sum(getattr(outcome, what) for outcome in outcomes):,}" for what in ("overtaken", "lost", "doubled"))
         lines.append([algorithm, f"0 to {len(outcomes) - 1:,}", str(len(wrong)), f"{strikes:g}", *counts])
         click.echo(" | ".join(lines[-1]))
     if not algorithms:
-        FILE.write_text(as_markdown(make_table(columns, lines)) + "\n")
-    raise SystemExit(any(line[2] != "0" for line in lines))
+        trials = sum(TRIALS.values())
+        table = as_markdown(make_table(COLUMNS, lines))
+        FILE.write_text(PAGE.format(agreed=trials - failed, trials=trials, table=table))
+    raise SystemExit(failed > 0)
 
 
 if __name__ == "__main__":
