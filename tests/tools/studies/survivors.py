@@ -137,7 +137,9 @@ def main(algorithms: tuple[str, ...], seed: int | None) -> None:
         for outcome in wrong[:5]:
             click.echo(f"{algorithm}, seed {outcome.seed}: {outcome.wrong}", err=True)
         strikes = median(outcome.strikes for outcome in outcomes)
-        counts = (f"{sum(getattr(outcome, what) for outcome in outcomes):,}" for what in ("overtaken", "lost", "doubled"))
+        counts = (
+            f"{sum(getattr(outcome, what) for outcome in outcomes):,}" for what in ("overtaken", "lost", "doubled")
+        )
         lines.append([algorithm, f"0 to {len(outcomes) - 1:,}", str(len(wrong)), f"{strikes:g}", *counts])
         click.echo(" | ".join(lines[-1]))
     if not algorithms:
