@@ -22,9 +22,7 @@ from bench.report.table.details import make_detail_grid
 from bench.report.table.outcomes import Outcome
 from bench.report.table.sections import list_sections
 from bench.report.table.sheets import Sheet, default_sheet, list_sheets
-from bench.trial.execution_record import EventKind
-from bench.trial.fault_log import list_targets
-from bench.trial.format_names_and_units import algorithm_label, fault_title, format_ms, format_range, format_time
+from bench.trial.format_names_and_units import fault_title, format_ms, format_range, format_time
 from tests import ROOT
 from tests.tools.docs.formatting import format_table
 
@@ -142,24 +140,6 @@ def format_headline() -> str:
     )
 
 
-def format_classics() -> str:
-    """Tabulate how the five classics fared in the run `classics`, whose leader fails."""
-    trials = load_results(ROOT / "results" / "studies" / "classics").trials
-    victims = [list_targets(log, EventKind.CRASH) for log in trials["fault_log"].fillna("")]
-    ids = trials["ids"].str.split(",")
-    former = [int(own[crashed[0]]) if crashed else 0 for own, crashed in zip(ids, victims, strict=True)]
-    trials = trials.assign(again=trials["leader"] == former)
-    rows = []
-    for name, own in trials.groupby("algorithm", sort=False):
-        crash, partition, recovery = (
-            own[own["fault"].str.startswith(fault)] for fault in ("leader-crash", PARTITION, "crash-recover")
-        )
-        times = f"{crash['leaderless_s'].median():.2f} s", f"{partition['overlap_s'].median():.1f} s"
-        rows.append([algorithm_label(str(name)), *times, f"{recovery['again'].sum()} of {len(recovery)}"])
-    head = ("algorithm", "leaderless after a crash", "split brain in a partition", "a recovered leader leads again")
-    return format_table(head, rows)
-
-
 PARTS: dict[str, Callable[..., str]] = {
     "method": format_method,
     "messages": lambda: "\n\n".join(format_by_size(MESSAGES, starts) for starts in ("one", "all")),
@@ -167,7 +147,6 @@ PARTS: dict[str, Callable[..., str]] = {
     "loss": format_loss,
     "failover": format_failover,
     "headline": format_headline,
-    "classics": format_classics,
     "prevote": format_prevote,
 }
 
