@@ -58,6 +58,13 @@ if TYPE_CHECKING:
 
 Numbers = int | Iterable[int | str]  # such as 4, [4, 8] or "4,8"
 MAX_COLOURS = 1000  # of a palette, which may be an endless cycle
+DEFAULT_REPLICAS = 3
+# Second names of the options of `try`, each with the first name and its default
+TRY_ALIASES = {
+    "replicas": ("nodes", DEFAULT_REPLICAS),
+    "timeout": ("patience", None),
+    "max_failover": ("at_most", None),
+}
 
 
 def format_option(value: Any) -> str:
@@ -162,11 +169,15 @@ def run(  # noqa: PLR0913 (the options of the command)
 ) -> Results:
     """Run a sweep and return its results, whose `trials` and `kinds` are data frames.
 
-    The keywords are the options of `election-bench run` and of a profile, such as `nodes=[4, 8]` or
-    `param={"raft.timeout": "50ms"}`. `--property` is `properties={"battery": [20, 90, 50]}`. An
-    option that you leave out comes from the profile.
+    The keywords are the options of `election-bench run` that define the trials, such as
+    `nodes=[4, 8]` or `param={"raft.timeout": "50ms"}`. `--property` is
+    `properties={"battery": [20, 90, 50]}`. An option that you leave out comes from the profile.
     `topology` also takes a networkx graph, and `latency` a data frame of round trips in ms: a
     square one, or one with the columns `source`, `destination` and `rtt_ms`.
+
+    It writes no report. `--cluster`, `--resume`, `--dry-run`, `--markdown` and `--json` exist only
+    on the command line, and `fewer_trials`, `first_election_heartbeats`, `section` and `brief` only
+    in a profile.
 
     Parameters:
         out: the directory of the results; by default a new one in `results`.
@@ -209,7 +220,7 @@ def benchmark_election(benchmark: Any, algorithm: str | type, **options: object)
     Parameters:
         benchmark: the fixture.
         algorithm: a name, a class, or `path/to/file.py:Class`.
-        options: the long options of `election-bench run` for one size and one fault, such as
+        options: the keywords of `run` that define the trials, for one size and one fault, such as
             `nodes=8, faults="leader-crash"`.
 
     Raises:
@@ -360,7 +371,7 @@ def try_service(  # noqa: PLR0913 (the options of the command)
     leads: str = "",
     stops: str = "",
     ask: str = "",
-    nodes: int = 3,
+    nodes: int = DEFAULT_REPLICAS,
     patience: str | None = None,
     at_most: str | None = None,
     as_: str | None = None,
@@ -373,6 +384,12 @@ def try_service(  # noqa: PLR0913 (the options of the command)
     after_start: str | None = None,
     config: str | None = None,
     prepare: str | None = None,
+    replicas: int | None = None,
+    timeout: str | None = None,
+    max_failover: str | None = None,
+    out: str | Path | None = None,
+    junit: str | Path | None = None,
+    markdown: str | Path | None = None,
 ) -> "Tried":
     """Inject faults into replicas of an unmodified program, and check for split brain and failover.
 
@@ -384,11 +401,24 @@ def try_service(  # noqa: PLR0913 (the options of the command)
         through, leads, stops, ask, nodes, patience, at_most, as_, for_, at, faults, max_overlap,
             operation, init, after_start, config, prepare: the long options of `election-bench try`,
             with the same defaults.
+        replicas, timeout, max_failover: other names for `nodes`, `patience` and `at_most`.
+        out, junit, markdown: files for the timeline as CSV, for JUnit XML, and for the verdict and
+            its table. The returned value takes the place of `--json`.
 
     Raises:
         BadInputError: if an option is wrong, or the program could not be tested.
     """
     options = dict(locals())
+    for alias, (name, default) in TRY_ALIASES.items():
+        value = options.pop(alias)
+        if value is None:
+            continue
+        if options[name] != default:
+            raise BadInputError(f"{alias} is another name for {name}; give only one of them")
+        options[name] = value
+    for name in ("out", "junit", "markdown"):
+        if options[name]:
+            options[name] = expand_home(str(options[name]))
     with reading("command"):
         words = shlex.split(command) if isinstance(command, str) else command
     return probe_program(**options | {"command": tuple(words)})

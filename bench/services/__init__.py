@@ -100,8 +100,7 @@ def probe_program(**options: Any) -> "Tried":
     require_linux()
     from bench.services.probe import main, result
 
-    report = main.run_probe(main.plan_probe(**options))
-    main.print_report(report)
+    report = main.probe_and_report(**options)
     if report.is_interrupted:
         raise KeyboardInterrupt
     return result.make_result(report)

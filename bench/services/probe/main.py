@@ -313,6 +313,18 @@ def try_service(
     **options: Any,
 ) -> int:
     """Probe a program, print the report, and return the exit code."""
+    report = probe_and_report(junit, markdown, out, **options)
+    if as_json is not None:
+        click.echo(json.dumps(report.as_json(), indent=2), as_json)
+    if report.is_interrupted:
+        raise KeyboardInterrupt
+    return report.exit_code
+
+
+def probe_and_report(
+    junit: str | None = None, markdown: str | None = None, out: str | None = None, **options: Any
+) -> ProbeReport:
+    """Probe a program, write the files that are named, and print and return the report."""
     trial = plan_probe(**options)
     for option, file in (("junit", junit), ("markdown", markdown), ("out", out)):
         if file:
@@ -329,11 +341,7 @@ def try_service(
     if out:
         outputs.write_timeline(Path(out), report.list_named_findings())
     print_report(report)
-    if as_json is not None:
-        click.echo(json.dumps(report.as_json(), indent=2), as_json)
-    if report.is_interrupted:
-        raise KeyboardInterrupt
-    return report.exit_code
+    return report
 
 
 @progress_by_clock()
