@@ -1,5 +1,6 @@
 """The page of the reference run is short and legible. Each check returns what is wrong, and finds a planted fault."""
 
+import shutil
 from collections.abc import Callable
 from itertools import pairwise
 from pathlib import Path
@@ -9,8 +10,9 @@ import pytest
 
 from bench import api
 from bench.report.html_report import build_report
+from tests import ROOT
 from tests.browser.readable import find_unreadable
-from tests.browser.report_page import open_page, texts
+from tests.browser.report_page import SCREENS, open_page, texts
 from tests.browser.report_page import page as page
 
 # From the top down; the elements of one part stand side by side
@@ -180,14 +182,17 @@ def test_the_overview_fits_and_has_room_for_six_columns(tab: Any, reports: dict[
     assert check_fit(page) + check_headings(page) + check_legibility(page) == []
 
 
-@pytest.mark.parametrize("screen", ["laptop", "phone"])
-def test_every_text_is_legible_with_the_folds_open(tab: Any, reports: dict[str, Path], screen: str) -> None:
-    page = open_page(tab, reports["reference"], screen)
+def assert_legible_with_the_folds_open(page: Any) -> None:
     open_folds(page)
     for scheme in ("light", "dark"):
         page.emulate_media(color_scheme=scheme)
         assert check_legibility(page) == []
     assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
+
+
+@pytest.mark.parametrize("screen", ["laptop", "phone"])
+def test_every_text_is_legible_with_the_folds_open(tab: Any, reports: dict[str, Path], screen: str) -> None:
+    assert_legible_with_the_folds_open(open_page(tab, reports["reference"], screen))
 
 
 @pytest.mark.parametrize("screen", ["laptop", "phone"])
@@ -231,3 +236,12 @@ def test_each_check_finds_a_planted_fault(page: Any) -> None:
         page.locator(selector).first.evaluate(f"it => {{ {fault}; }}")
         assert check(page) != [], fault
         page.evaluate("html => { document.body.innerHTML = html; }", body)
+
+
+@pytest.mark.nightly
+def test_the_page_with_all_its_figures_is_legible_on_every_screen(tab: Any, tmp_path: Path) -> None:
+    path = build_report(Path(shutil.copytree(ROOT / "results" / "reference", tmp_path / "run")))
+    for screen in SCREENS:
+        assert_legible_with_the_folds_open(open_page(tab, path, screen))
+        assert tab.locator("#simulation .panel:visible").count()
+        assert check_fit(tab) == [], screen

@@ -18,6 +18,8 @@ from bench.trial.format_names_and_units import format_time
 from bench.trial.row import Trial, make_row
 from tests import ROOT
 from tests.browser.readable import find_unreadable
+from tests.helpers.needs import need_system
+from tests.helpers.nightly import parametrize
 
 AGREED = "view.leaders.length === 1 && view.nodes.every(({ leader, state }) => state || leader === view.leaders[0])"
 
@@ -71,7 +73,7 @@ def live(browser: Any) -> Iterator[Callable[..., Live]]:
         one.end()
 
 
-@pytest.mark.parametrize("algorithm", ["bully"])
+@parametrize("algorithm", ["bully"], nightly=["raft", "chang_roberts"])
 def test_a_click_injects_a_fault_into_a_real_process(live: Callable[..., Live], algorithm: str) -> None:
     shown = live("-a", algorithm, "-n", "5")
     page, nodes = shown.page, shown.nodes()
@@ -173,3 +175,19 @@ def test_once_the_command_has_ended_nobody_is_said_to_lead(browser: Any) -> None
     live.command.communicate(timeout=30)
     live.wait("document.querySelector('#who').textContent === 'The leader is unknown.'")
     live.page.close()
+
+
+@pytest.mark.nightly
+def test_it_injects_faults_into_the_replicas_of_a_recipe(live: Callable[..., Live]) -> None:
+    need_system("redis-lock")
+    shown = live("-a", "redis-lock", "-n", "2", "--param", "redis-lock.ttl=1")
+    page = shown.page
+    assert page.text_content("#stage .mid:not(.id)") == "Redis"
+    for tool, state in (("crash it", "down"), ("pause it", "paused"), ("isolate it", "apart")):
+        leader = page.evaluate("view.leaders[0]")
+        page.click(f"#tool span:text-is('{tool}')")
+        page.keyboard.press(str(leader))
+        shown.wait(f"view.leaders.length === 1 && view.leaders[0] === {3 - leader}")
+        assert page.evaluate(f"view.nodes[{leader} - 1].state") == state
+        page.click("#back")
+        shown.wait("view.nodes.every(({ state }) => !state) && view.leaders.length === 1")

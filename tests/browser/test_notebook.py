@@ -4,6 +4,7 @@ import os
 
 import pytest
 
+from tests.helpers.nightly import parametrize
 from tests.helpers.projects import CALLER
 
 SET_UP = """
@@ -45,7 +46,7 @@ def execute(tmp_path):
     manager.shutdown_kernel(now=True)
 
 
-@pytest.mark.parametrize(("engine", "is_automatic"), [("processes", False)])
+@parametrize(("engine", "is_automatic"), [("processes", False)], nightly=[("simulate", False), ("simulate", True)])
 def test_each_edit_is_measured_and_plotted(execute, engine, is_automatic):
     if is_automatic:
         execute("%load_ext autoreload\n%autoreload 2")

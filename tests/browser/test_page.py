@@ -1,6 +1,7 @@
 """The report in a real headless browser: what a reader sees and clicks. Screenshots are left in `build/screenshots`."""
 
 import re
+from itertools import product
 from pathlib import Path
 from typing import Any
 
@@ -10,11 +11,12 @@ from tests import ROOT
 from tests.browser.readable import find_unreadable
 from tests.browser.report_page import SCREENS, open_page, texts
 from tests.browser.report_page import page as page
+from tests.helpers.nightly import parametrize
 
 RUNS = {"reference": "#findings", "systems": ".sheet:not([hidden]) .answer"}
 
 
-@pytest.mark.parametrize("by", ["keys"])
+@parametrize("by", ["keys"], nightly=["click"])
 def test_the_button_plays_the_chosen_election(page: Any, by: str) -> None:
     page.locator("#faults summary").click()
     page.get_by_label("Algorithm", exact=True).select_option("ring")
@@ -71,7 +73,7 @@ def test_never_is_the_darkest_cell_and_is_named_before_anything_is_chosen(tab: A
 FIRST_SCREENS = [("reference", "phone", "light"), ("reference", "laptop", "dark"), ("systems", "phone", "dark")]
 
 
-@pytest.mark.parametrize(("run", "screen", "scheme"), FIRST_SCREENS)
+@parametrize(("run", "screen", "scheme"), FIRST_SCREENS, nightly=product(RUNS, SCREENS, ("light", "dark")))
 def test_the_first_screen_has_the_answer_its_numbers_and_where_it_holds(
     tab: Any, reports: dict[str, Path], run: str, screen: str, scheme: str
 ) -> None:
@@ -128,3 +130,40 @@ def test_every_link_leads_somewhere(page: Any, reports: dict[str, Path]) -> None
     links = page.eval_on_selector_all("a", "links => links.map(link => link.getAttribute('href'))")
     assert {"trials.csv", "figures/messages_by_n.png"} <= set(links)
     assert [link for link in links if not (reports["reference"].parent / link).is_file()] == []
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("screen", SCREENS)
+def test_a_run_of_many_services_begins_with_its_answer(tab: Any, reports: dict[str, Path], screen: str) -> None:
+    page, (_, height) = open_page(tab, reports["studies/libraries"], screen), SCREENS[screen]
+    for part in (".answer", ".chart thead", ".chart tbody tr"):
+        box = page.locator(part).first.bounding_box()
+        assert box["y"] + box["height"] < height, part
+    assert "bench/docs" not in page.inner_text("#systems")
+    assert find_unreadable(page, least=10) == []
+
+
+@pytest.mark.nightly
+def test_the_replay_of_real_systems_shows_the_outcome_before_it_is_started(tab: Any, reports: dict[str, Path]) -> None:
+    page = open_page(tab, reports["systems"])
+    page.locator(".replay:visible summary").click()
+    lanes = dict(zip(texts(page, ".race:visible .who"), texts(page, ".race:visible .lane"), strict=True))
+    assert re.fullmatch(r"0\.0\d s", lanes["postgres-lock"])
+    assert len(lanes) > 10
+    assert all("trial ended" in text or re.search(r"\d s", text) for text in lanes.values())
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("run", RUNS)
+def test_a_printer_gets_everything_on_white_paper(tab: Any, reports: dict[str, Path], run: str) -> None:
+    page = open_page(tab, reports[run])
+    page.emulate_media(color_scheme="dark")
+    path = ROOT / "build" / "screenshots" / f"{run}.pdf"
+    paper = page.pdf(path=path, format="A4", print_background=True, prefer_css_page_size=True)
+    assert len(re.findall(rb"/Type ?/Page\b", paper)) in range(3, 120)
+    assert page.eval_on_selector_all("details:not([open])", "all => all.length") == 0
+    page.emulate_media(media="print", color_scheme="dark")
+    width = {"reference": 718, "systems": 1046}[run]  # of A4, upright and across, without margins
+    page.set_viewport_size({"width": width, "height": 700})
+    assert page.evaluate("document.documentElement.scrollWidth") == width, "the browser would shrink every page"
+    assert page.evaluate("getComputedStyle(document.body).backgroundColor") == "rgb(255, 255, 255)"

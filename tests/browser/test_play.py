@@ -12,6 +12,7 @@ from bench.play.levels import LEVELS
 from tests import ROOT
 from tests.browser.readable import find_small_targets, find_unreadable
 from tests.helpers.commands import bench
+from tests.helpers.nightly import parametrize
 
 PHONE = (390, 844, "light", 12)
 STEPS = (2, 0, 6, 7, 6, 5, 0)  # of the shortest way, once all nodes have started; 0 if there is none
@@ -40,7 +41,7 @@ def solve(tab: Any) -> int:
     return steps
 
 
-@pytest.mark.parametrize("level", [1, 2])
+@parametrize("level", [1, 2], nightly=range(3, len(LEVELS) + 1))
 def test_a_level_is_solved_by_its_hints(tab: Any, folder: Path, level: int) -> None:
     tab.goto((folder / f"{level}.html").as_uri())
     wait(tab)
@@ -115,7 +116,9 @@ def test_a_game_that_nobody_can_win_says_so_until_its_end(tab: Any, folder: Path
     assert "Level 3 " in tab.inner_text("nav")
 
 
-@pytest.mark.parametrize(("width", "height", "scheme", "letters"), [PHONE])
+@parametrize(
+    ("width", "height", "scheme", "letters"), [PHONE], nightly=[(1280, 800, "dark", 12), (1920, 1080, "light", 20)]
+)
 def test_people_can_read_a_game(browser: Any, folder: Path, width: int, height: int, scheme: str, letters: int) -> None:
     """On a phone with a finger, in a dark room, and from the last row."""
     page = browser.new_page(viewport={"width": width, "height": height}, color_scheme=scheme)

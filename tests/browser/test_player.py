@@ -10,14 +10,18 @@ from bench.runs.storage.reader import read_events
 from bench.trace.print_or_export import show
 from tests import ROOT
 from tests.browser.readable import find_unreadable
+from tests.helpers.nightly import parametrize
 from tests.helpers.traces import simulated
 
-RUN = ROOT / "results" / "studies" / "classics"
+RUN = ROOT / "tests" / "stored_runs" / "classics"
 TRIAL = 53  # the leader is paused, and two lead at once
 # Pixels of the smallest text by the width of the screen; the widest is that of a lecture hall
 LEAST_LETTERS = {1920: 19, 1280: 12, 844: 10, 390: 10}
 SCREENS = [(1280, 800, "dark"), (390, 844, "light")]
 STEPS = "document.querySelectorAll('ol li').length"
+
+SIZES = ((1920, 1080), (1280, 800), (390, 844), (844, 390))
+ALL_SCREENS = [(*size, scheme) for size in SIZES for scheme in ("light", "dark")]
 
 
 @pytest.fixture
@@ -85,7 +89,7 @@ def test_the_slider_leads_to_any_step(player: Any) -> None:
     assert player.input_value("#at") == "1"
 
 
-@pytest.mark.parametrize(("width", "height", "scheme"), SCREENS)
+@parametrize(("width", "height", "scheme"), SCREENS, nightly=ALL_SCREENS)
 def test_it_fits_the_screen(player: Any, width: int, height: int, scheme: str) -> None:
     player.emulate_media(color_scheme=scheme)
     player.set_viewport_size({"width": width, "height": height})

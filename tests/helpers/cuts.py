@@ -1,5 +1,8 @@
-"""Spell out the links of a cut among nodes of which none has crashed."""
+"""Spell out the links of a cut among nodes of which none has crashed, and run Raft under a cut."""
 
+from pathlib import Path
+
+import bench
 from bench.trial.faults.partitions import resolve_links
 from bench.trial.faults.plan import Cut, Leader
 from bench.trial.faults.whom import Roles
@@ -12,3 +15,9 @@ def resolve_cut(kind, live, leader):
 
 def cut_links(kind, live, leader):
     return list_links(resolve_cut(kind, live, leader))
+
+
+def run_cuts(folder: Path, fault: str, n: int = 3, **options):
+    options = {"engine": "simulate", "delta": "1ms"} | options
+    results = bench.run(algorithms="raft", nodes=n, faults=fault, trials=1, out=folder / "run", **options)
+    return results.trials.iloc[0]

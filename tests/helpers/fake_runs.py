@@ -119,3 +119,20 @@ def lossy() -> list[Trial]:
             rows.append(make_trial(len(rows), "bully", fault=fault, messages=60 + rep**2))
             rows.append(make_trial(len(rows), "ring", fault=fault, **(failure if rep < failures else {})))
     return rows
+
+
+ENDS: list[dict[str, Any]] = [
+    {},
+    {"verdict": "no_leader", "leader": None, "within_model": False},
+    {"verdict": "split", "within_model": False, "faults_planned": 2},
+    {"verdict": "unknown", "stop": "horizon", "within_model": False, "leaderless_s": 99.0},
+    {"violations": 2, "overlap_s": 0.1, "within_model": False},
+    {"overlap_s": 0.2},
+    {"verdict": "split"},
+    {"violations": 2},
+    {"lost": 1},
+    {"in_flight": 1, "sent": 65},
+    {"stop": "error", "verdict": "unknown", "error": "boom"},
+    {"faults_fired": 0, "verdict": "split", "violations": 2, "leaderless_s": 99.0, "messages": 10**6},
+    {"faults_fired": 0},
+]

@@ -49,3 +49,8 @@ def check_drift(run: Callable[[Scenario], Trial]) -> None:
     assert (exact.violations, exact.overlap_s) == (0, 0)
     assert drifting.violations > 0
     assert drifting.overlap_s > 0
+
+
+def run_election(engine: LauncherClient, algorithm: str, n: int, horizon: float = 20, delta: float = 0.05) -> Trial:
+    scenario = Scenario(algorithm=algorithm, ids=tuple(range(1, n + 1)), seed=1, delta=delta, horizon=horizon)
+    return make_row(engine.run(scenario), scenario, "test", 0, 0, engine.name)[0]

@@ -185,18 +185,38 @@ def test_imports_between_directories_run_one_way() -> None:
         TopologicalSorter(directory_imports(sources)).prepare()
 
 
-# What the tests of a directory may import beside helpers: a higher tier takes the same test to more cases
-LOWER_TIERS = {"integration": {"core"}, "nightly": {"core", "integration", "browser"}}
-IMPORT_OF_A_TEST = re.compile(r"^ *(?:from|import) tests\.(\w+)\b.*\btest_", re.MULTILINE)  # captures its tier
+def list_imported_names(source: str) -> set[str]:
+    """Return every part of the names that a file imports, such as `os`, `path` and `join`."""
+    statements = (it for it in ast.walk(parse(source)) if isinstance(it, ast.Import | ast.ImportFrom))
+    return {word for statement in statements for word in re.findall(r"\w+", ast.unparse(statement))}
 
 
-def test_a_test_module_is_imported_only_by_a_higher_tier() -> None:
-    for path in (ROOT / "tests").rglob("*.py"):
-        # Parsing takes long, and few files can be wrong
-        if IMPORT_OF_A_TEST.search(text := path.read_text()):
-            statements = (it for it in ast.walk(parse(text)) if isinstance(it, ast.Import | ast.ImportFrom))
-            tiers = set(IMPORT_OF_A_TEST.findall("\n".join(map(ast.unparse, statements))))
-            assert tiers <= LOWER_TIERS.get(path.relative_to(ROOT).parts[1], set()), path
+def imports_a_test(source: str) -> bool:
+    return any(name.startswith("test_") for name in list_imported_names(source))
+
+
+def test_nothing_imports_a_test_module() -> None:
+    importers = [path for path in (ROOT / "tests").rglob("*.py") if imports_a_test(path.read_text())]
+    assert importers == [], "move what they share to tests/helpers"
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        "import tests.core.test_x",
+        "from tests.core.test_x import run",
+        "from tests.core import (\n    test_x as sample,\n)",
+        "def run():\n    from .test_x import CASES",
+    ],
+)
+def test_an_import_of_a_test_module_is_found(source: str) -> None:
+    assert imports_a_test(source)
+
+
+def test_the_tests_of_the_report_use_no_retired_code() -> None:
+    files = list((ROOT / "tests").glob("*/report/**/*.py"))
+    assert files
+    assert [path for path in files if "_compat" in list_imported_names(path.read_text())] == []
 
 
 def test_no_imports_go_in_a_circle() -> None:

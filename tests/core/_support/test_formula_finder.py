@@ -1,15 +1,11 @@
 """Formulas are found from counts alone."""
 
+import random
+
 import pytest
 
-from algorithms.formula import Formula
 from bench._support.formula_finder import Spread, describe_counts, find_class, find_formula
-
-SIZES = (2, 3, 4, 5, 8, 16, 32)
-
-
-def counts_of(text, sizes=SIZES):
-    return {n: Formula(text).value(n, n) for n in sizes}
+from tests.helpers.formula_counts import SIZES, counts_of
 
 
 @pytest.mark.parametrize(
@@ -60,3 +56,25 @@ def test_a_straight_line_is_linear(counts):
 def test_noise_gives_a_straight_line_no_other_class(noise):
     counts = {4: 20, 8: 100, 16: 260, 32: 580}
     assert find_class(counts, {n: Spread(noise * count, 5) for n, count in counts.items()}) in ("n", None)
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("sizes", [(4, 8, 16), (3, 7, 15, 31), SIZES])
+def test_random_counts_have_no_formula(sizes):
+    rng = random.Random(1)
+    for _ in range(100):
+        counts = sorted(rng.randrange(1000) for _ in sizes)
+        assert find_formula(dict(zip(sizes, counts, strict=True))) is None
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize(("text", "order"), [("5n", "n"), ("2n lg n + 2n", "n log n"), ("n² + n", "n²")])
+def test_noisy_counts_have_no_formula_and_no_wrong_class(text, order):
+    rng = random.Random(1)
+    classes = []
+    for _ in range(50):
+        counts = {n: round(count * rng.uniform(0.9, 1.1)) for n, count in counts_of(text).items()}
+        assert find_formula(counts) is None
+        classes.append(find_class(counts))
+    assert set(classes) <= {order, None}
+    assert classes.count(order) > 25

@@ -15,12 +15,8 @@ from bench.runs.settings import make_settings
 from bench.trial.execution_record import Execution, Monitor
 from bench.trial.faults.parser import parse_joined
 from bench.trial.network.topology import Distances, complete
-from bench.trial.row import Trial, compute_outcome, make_row
-from bench.trial.scenario import Scenario
-
-
-def scenario(name: str, ids: tuple[int, ...], **plan: object) -> Scenario:
-    return Scenario(algorithm=name, ids=ids, **{"seed": 1, "delta": 0.001, "horizon": 60, **plan})  # type: ignore[arg-type]
+from bench.trial.row import compute_outcome, make_row
+from tests.helpers.complete_graphs import kinds_of, scenario
 
 
 @pytest.mark.parametrize("n", [2, 3, 4, 5, 8, 16, 64])
@@ -31,11 +27,6 @@ def test_a_single_initiator_captures_everybody(n: int) -> None:
         counts = {kind.kind: kind.count for kind in kinds}
         assert counts == {"Capture": n - 1, "Ask": 0, "Yield": 0, "Accept": n - 1, "Leader": n - 1}
         assert (row.causal_depth, row.leader) == (2 * n - 1, start + 1)
-
-
-def kinds_of(plan: Scenario) -> tuple[dict[str, int], Trial]:
-    row, kinds = make_row(Simulate().run(plan), plan, "", 0, 0, "")
-    return {kind.kind: kind.count for kind in kinds}, row
 
 
 @pytest.mark.parametrize("n", [2, 3, 5, 8, 16])
@@ -55,21 +46,6 @@ def test_one_merge_of_all(n: int) -> None:
     assert row.leader == n
     asked = {"AreYouCoordinator": n * (n - 1), "Answer": n * (n - 1)}
     assert counts == {**asked, "Invitation": n - 1, "Accept": n - 1, "Ready": n - 1}
-
-
-@pytest.mark.parametrize("fault", ["false-suspicion"])
-def test_groups_part_and_merge_again(fault: str) -> None:
-    """Each side has its own leader, no group has two, and in the end there is one group."""
-    overlap = 0.0
-    for seed in range(10):
-        ids = tuple(Random(seed).sample(range(1, 7), 6))
-        plan = scenario(
-            "invitation", ids, seed=seed, faults=parse_joined(fault), detector="heartbeat:period=1ms,timeout=5ms"
-        )
-        row, _ = make_row(Simulate().run(plan), plan, "", 0, 0, "")
-        assert (row.verdict, row.violations, row.unaccounted) == ("elected", 0, 0)
-        overlap += row.overlap_s
-    assert overlap > 0
 
 
 def test_a_member_is_invited_through_its_coordinator() -> None:

@@ -2,18 +2,21 @@
 
 from itertools import combinations
 from random import Random
+from statistics import fmean
 
 import pytest
 
 from algorithms.graph.echo_extinction import EchoExtinction
 from algorithms.model import Arrangement
 from bench import BadInputError
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
+from bench.regress.oracle.theorem_check import check_trial
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import make_settings
 from bench.trial.network.graph import Graph
 from bench.trial.network.graph_families import GRAPHS, build_graph
-from bench.trial.network.topology import get_graph
+from bench.trial.network.topology import get_graph, graphs_of
 from bench.trial.row import make_row
 from bench.trial.scenario import Scenario
 
@@ -121,3 +124,37 @@ def test_the_only_one_that_starts_is_not_always_the_root_of_a_tree() -> None:
     of_graphs, of_others = starters[::2], starters[1::2]
     assert {place for (place,) in of_graphs} == set(range(1, 7))
     assert set(of_others) == {(1,)}, "there all places are alike"
+
+
+@pytest.mark.parametrize("name", ["flood_max", "echo_extinction"])
+def test_costs_in_every_graph_and_schedule(name: str) -> None:
+    for n in (2, 3, 5, 8, 9, 16):
+        for topology in graphs_of(n):
+            for seed in range(12):
+                starts = ("all", "one", "random:3")[seed % 3]
+                latency = ("", "lognormal:2ms:2", "1ms")[seed // 3 % 3]
+                dead = (seed % n,) if seed % 2 and n > 2 else ()
+                starts = "all" if starts == "one" and dead == (0,) else starts
+                plan = scenario(name, topology, n, seed=seed, initiators=starts, latency=latency, dead=dead)
+                assert plan.is_disconnected(dead) or check_trial(Simulate(), plan).wrong == [], plan
+
+
+def test_real_processes_have_the_same_random_graph(engine: LauncherClient) -> None:
+    for seed in range(5):
+        plan = scenario("flood_max", "random regular", 13, seed=seed, delta=0.05, dead=(seed,))
+        real, simulated = (sum(one.run(plan).sent.values()) for one in (engine, Simulate()))
+        graph = get_graph("random regular", 13, seed).without((seed,))
+        assert real == simulated == 2 * graph.edges * graph.diameter
+
+
+@pytest.mark.nightly
+def test_waves_cost_no_more_than_harmonic_on_average() -> None:
+    harmonic = sum(1 / k for k in range(1, 65))
+    for topology in graphs_of(64):
+        rates = []
+        for seed in range(40):
+            ids = tuple(Random(seed).sample(range(1, 65), 64))
+            plan = scenario("echo_extinction", topology, 64, seed=seed, ids=ids)
+            edges = get_graph(topology, 64, seed).edges
+            rates.append(sum(Simulate().run(plan).sent.values()) / (2 * edges * (harmonic + 1)))
+        assert 0.3 < fmean(rates) < 1

@@ -1,7 +1,5 @@
 """Algorithms with heartbeats: what counts as a violation, when they have settled, and how their messages are counted."""
 
-from typing import Any
-
 import msgspec
 import pytest
 
@@ -14,9 +12,8 @@ from bench.engines.processes.ipc import log_records as records
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.execution_record import Monitor
-from bench.trial.faults.parser import parse_joined
 from bench.trial.row import make_row
-from bench.trial.scenario import Scenario
+from tests.helpers.pulse_trials import WITH_PULSE, scene
 
 
 @pytest.mark.parametrize(("safety", "at_once", "in_turn"), [("instant", 1, 0), ("ever", 1, 1), ("eventual", 0, 0)])
@@ -32,20 +29,7 @@ def test_which_leaders_are_too_many(safety: str, at_once: int, in_turn: int) -> 
     assert (together.violations, after.violations) == (at_once, in_turn)
 
 
-WITH_PULSE = tuple(name for name, node_class in ALGORITHMS.items() if node_class.model.pulse is not None)
 FAULTS = ("none", "leader-crash", "crash-recover:after=40ms", "pause:leader,for=200ms", "loss:0.05")
-
-
-def scene(algorithm: str, n: int, fault: str, delta: float, **fields: Any) -> Scenario:
-    return Scenario(
-        algorithm=algorithm,
-        ids=tuple(range(1, n + 1)),
-        seed=n,
-        delta=delta,
-        horizon=20,
-        faults=parse_joined(fault),
-        **fields,
-    )
 
 
 @pytest.mark.parametrize("algorithm", WITH_PULSE)

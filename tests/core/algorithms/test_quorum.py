@@ -23,6 +23,7 @@ from bench.regress.oracle.theorem_check import Runner, check_trial
 from bench.trial.faults.parser import parse_joined
 from bench.trial.row import Trial, make_row
 from bench.trial.scenario import Scenario, find_algorithm
+from tests.helpers.nightly import parametrize
 from tests.tools.mutants.catalogue import plant
 
 BY_QUORUM = ("zookeeper_fle", "paxos", "viewstamped")
@@ -79,7 +80,7 @@ def mean_notifications(n: int, trials: int) -> tuple[float, float]:
     return fmean(counts), stdev(counts) / math.sqrt(trials)
 
 
-@pytest.mark.parametrize(("n", "mean"), [(3, 11)])
+@parametrize(("n", "mean"), [(3, 11)], nightly=[(5, 45.67), (8, 152.2), (16, 811.37)])
 def test_the_mean_of_zookeeper_is_that_of_chang_roberts_in_disguise(n: int, mean: float) -> None:
     measured, error = mean_notifications(n, 200)
     assert abs(measured - mean) <= 4 * error + 0.005

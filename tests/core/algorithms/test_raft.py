@@ -1,8 +1,10 @@
 """Raft's election step by step, in situations that no engine can force, and compared with published measurements."""
 
 import importlib
+import math
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from statistics import median
 
 import msgspec
 import pytest
@@ -17,7 +19,7 @@ from bench.trial.execution_record import Execution
 from bench.trial.row import Trial, make_row
 from tests.helpers.raft_steps import grants, hear, server, take
 from tests.tools.mutants.catalogue import plant
-from tests.tools.studies.raft_paper import split_probability
+from tests.tools.studies.raft_paper import PUBLISHED, split_probability
 
 
 def votes_once_through_a_crash(node_class: type[Node]) -> bool:
@@ -186,3 +188,20 @@ def test_who_is_behind_never_leads_in_figure_16(engine: LauncherClient) -> None:
             assert {reign.position for reign in execution.monitor.intervals} <= {2, 3, 4}
             # Half a timeout without heartbeats, and a disk. On a busy machine the last heartbeat may have come late
             assert row.leaderless_s > 0.025 + 0.010 or name == "processes"
+
+
+def test_the_medians_of_figure_16_are_near_the_published() -> None:
+    for lowest, highest in ((150, 155), (150, 300), (50, 100)):
+        param = ["raft.behind=2", f"raft.timeout={lowest}", f"raft.spread={highest - lowest}"]
+        times = [1e3 * row.leaderless_s for _, row in crashes(100, param=param)]
+        assert median(times) == pytest.approx(PUBLISHED[lowest, highest][2], rel=0.2)
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize(("n", "survivors", "share"), [(5, 3, 0.2), (5, 4, 0.1), (9, 5, 0.2)])
+def test_votes_split_as_often_as_ongaro_says(n: int, survivors: int, share: float) -> None:
+    chance, trials = split_probability(n, survivors, share), 500
+    param, faults = ["raft.timeout=100", "raft.spread=100"], f"leader-crash+delay:{100 * share:g}ms"
+    rows = crashes(trials, nodes=[n], dead=list(range(n - survivors - 1)), param=param, faults=faults, latency="0")
+    split = sum(row.epochs > 1 for _, row in rows)
+    assert abs(split / trials - chance) <= 4 * math.sqrt(chance * (1 - chance) / trials)

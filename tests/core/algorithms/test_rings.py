@@ -1,8 +1,11 @@
 """Rings: golden vectors, exact bounds and means, and nodes without ids."""
 
+from collections.abc import Iterator
 from fractions import Fraction
-from itertools import permutations
-from statistics import fmean
+from itertools import combinations, permutations
+from math import log2, sqrt
+from random import Random
+from statistics import fmean, stdev
 
 import pytest
 
@@ -11,12 +14,15 @@ from algorithms.model import NEXT, PREVIOUS, Arrangement, Node, View
 from algorithms.reelection import Reelection
 from algorithms.ring.itai_rodeh import ItaiRodeh, Leader
 from bench.engines.base.node_factory import node_maker
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.regress.oracle.checked_simulation import CheckedSimulator, NonconformingError
+from bench.regress.oracle.theorem_check import check_trial, variants
 from bench.trial.network.topology import bidirectional_ring
 from bench.trial.row import make_row
 from bench.trial.scenario import Scenario
 from bench.verify.conformance.main import checks
+from tests.helpers.exactness import Tally, differences
 
 ADDED = (
     *("lelann", "hirschberg_sinclair", "franklin", "dolev_klawe_rodeh", "peterson", "higham_przytycka", "itai_rodeh"),
@@ -135,3 +141,74 @@ def test_an_anonymous_node_tells_the_hops_to_the_leader() -> None:
     node.deliver(0, PREVIOUS, (1, ()), Leader(2))
     assert node.leader == 2
     assert [getattr(effect, "msg", None) for effect in node.effects] == [None, Leader(3)]
+
+
+def arrangements(largest: int, largest_of_subsets: int) -> Iterator[tuple[tuple[int, ...], tuple[int, ...]]]:
+    """All orders of ids with all sets of initiators; with more than `largest_of_subsets` nodes, all nodes start."""
+    for n in range(2, largest + 1):
+        sizes = range(1, n + 1) if n <= largest_of_subsets else (n,)
+        starts = [chosen for k in sizes for chosen in combinations(range(n), k)]
+        yield from ((ids, chosen) for ids in permutations(range(1, n + 1)) for chosen in starts)
+
+
+def check_every_arrangement(name: str, largest: int, largest_of_subsets: int) -> None:
+    """Counts, leader and depth in simulation are as claimed, with random hops and in lockstep."""
+    for seed, (ids, starts) in enumerate(arrangements(largest, largest_of_subsets)):
+        for parameters in variants(ALGORITHMS[name]):
+            for latency in ("", "1ms"):
+                initiators = ",".join(map(str, starts))
+                plan = scenario(name, ids, seed=seed, initiators=initiators, parameters=parameters, latency=latency)
+                assert check_trial(Simulate(), plan).wrong == [], (ids, starts, parameters, latency)
+
+
+@pytest.mark.parametrize("name", ADDED)
+def test_every_small_arrangement(name: str) -> None:
+    check_every_arrangement(name, 4, 3)
+
+
+def test_draws_of_the_anonymous_are_told_apart_from_those_they_pass_on(engine: LauncherClient) -> None:
+    for seed in range(40):
+        plan = scenario("itai_rodeh", (3, 1, 2), seed=seed, delta=0.05, parameters={"range": "2"}, initiators="one")
+        real, simulated = engine.run(plan), Simulate().run(plan)
+        assert real.draws == simulated.draws
+        assert differences(engine, plan, Tally()) == []
+        assert all(len(drawn) <= real.depth // 3 for drawn in real.draws.values())
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("name", ADDED)
+def test_every_arrangement_of_six_and_every_subset_of_five(name: str) -> None:
+    check_every_arrangement(name, 6, 5)
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("n", [64, 256, 1024])
+def test_higham_przytycka_stays_below_its_bound(n: int) -> None:
+    rates = []
+    for seed in range(30):
+        ids = tuple(Random(seed).sample(range(1, n + 1), n))
+        rates.append(ALGORITHMS["higham_przytycka"].claims.messages(everybody(ids))["Envelope"] / (n * log2(n)))
+    assert max(rates) < 1.271
+    assert 0.94 < fmean(rates) < 1.06
+
+
+def close(sample: list[float], mean: float, known_to: float) -> bool:
+    """Whether the mean of a sample is within four standard errors of `mean`, which is rounded to `known_to`."""
+    return abs(fmean(sample) - mean) <= 4 * stdev(sample) / sqrt(len(sample)) + known_to
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize(("name", "turns", "n", "mean"), [
+    ("franklin", 2, 16, 3.68), ("franklin", 2, 64, 4.92), ("peterson", 1, 16, 4.52), ("peterson", 1, 64, 6.25),
+])  # fmt: skip
+def test_mean_rounds_of_random_arrangements(name: str, turns: int, n: int, mean: float) -> None:
+    claims, orders = ALGORITHMS[name].claims, [Random(seed).sample(range(1, n + 1), n) for seed in range(1000)]
+    rounds = [claims.messages(everybody(tuple(ids)))["Token"] / (turns * n) for ids in orders]
+    assert close(rounds, mean, 0.02)  # the expected means are sampled, too
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize(("values", "n", "mean"), [("2", 4, 29.05), ("2", 8, 97.44), ("n", 5, 23.31), ("n", 8, 40.2)])
+def test_means_over_draws(values: str, n: int, mean: float) -> None:
+    plans = [scenario("itai_rodeh", tuple(range(1, n + 1)), seed=s, parameters={"range": values}) for s in range(600)]
+    assert close([sum(Simulate().run(plan).sent.values()) for plan in plans], mean, 0.005)

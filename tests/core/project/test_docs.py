@@ -10,6 +10,7 @@ import pytest
 
 from algorithms import model
 from algorithms.model import Claims, Model, Node, Pulse
+from bench import api
 from bench.cli import cli
 from bench.errors import __version__
 from bench.report.data.load import load_results
@@ -21,10 +22,9 @@ from bench.trial.row import COLUMNS, KindCount
 from tests import ROOT
 from tests.conftest import list_examples
 from tests.helpers.fake_runs import make_trial, write_run
+from tests.helpers.manual import CATALOGUES
 from tests.tools.docs.formatting import LINK, heading_anchor
 from tests.tools.docs.pages import DOCS, PAGES, carry_out_page
-
-CATALOGUES = [DOCS / f"{name}.md" for name in ("adapters", "algorithms", "faults")]
 
 
 @pytest.mark.parametrize("page", CATALOGUES, ids=lambda page: page.stem)
@@ -132,7 +132,7 @@ def test_all_files_name_the_same_version() -> None:
     assert tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["version"] == __version__
     assert f"\nversion: {__version__}\n" in (ROOT / "CITATION.cff").read_text()
     assert f"\n## {__version__}\n" in (ROOT / "CHANGELOG.md").read_text()
-    assert f"version = {{{__version__}}}" in (DOCS / "paper.md").read_text()
+    assert f"version = {{{__version__}}}" in (DOCS / "axes.md").read_text()
 
 
 def test_what_a_page_links_within_pages_exists() -> None:
@@ -154,3 +154,10 @@ def test_a_fault_is_written_as_the_reference_says(name: str) -> None:
         assert fault.name == name
     named = {word for word in FAULTS[name].parameters if word and word != "when"}
     assert named == set(re.findall(r"(\w+)=", FAULTS[name].syntax))
+
+
+def test_the_example_of_the_columns_pools_no_cells(tmp_path: Path, monkeypatch, capsys) -> None:
+    monkeypatch.chdir(tmp_path)
+    api.run(engine="simulate", algorithms="ring", nodes=7, faults="none", initiators="one,all", trials=2)
+    exec(re.findall(r"```python\n(.*?)```", (DOCS / "columns.md").read_text(), re.DOTALL)[0], {})
+    assert sorted(re.findall(r"(\d+)\.0", capsys.readouterr().out)) == ["14", "98"]

@@ -9,6 +9,7 @@ from bench.regress import gate
 from bench.regress.baseline import read_baseline
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.mean_comparison import UNFINISHED, count_messages, make_sample
+from bench.regress.sampled.new_samples import OUTSIDE_MODEL, LeftOut, sample_new_case
 from tests.helpers.gate import BASELINE, SmallGate
 
 ANNOUNCE = "self.send(NEXT, Leader(self.id))"
@@ -63,3 +64,22 @@ def test_a_mean_has_changed_beyond_five_standard_errors(rise, status):
     """Each sample has 100 counts with a standard deviation of 10, so their difference has a standard error of 1.4."""
     before, now = (make_sample([{"Ask": mean - 10}, {"Ask": mean + 10}] * 50) for mean in (100, 100 + rise))
     assert gate.compare_sampled_case("ring", SampledCase("ring", 6, "none"), before, now, 5).status == status
+
+
+def test_an_update_does_not_drop_a_case_in_silence(regress, monkeypatch):
+    regress(update=True)
+    before = BASELINE.read_text()
+    # The comparison alone finds nothing worse in this edit
+    monkeypatch.setattr(gate, "sample_new_case", lambda *_: LeftOut("no election ends with one leader"))
+    code, said = regress(BID, f"{BID} if self.id > 1 else None", update=True)
+    assert (code, BASELINE.read_text()) == (1, before)
+    assert f"WORSE {CASE}: it can no longer be measured: no election ends with one leader" in said
+    code, said = regress(BID, f"{BID} if self.id > 1 else None", update=True, because="so")
+    assert (code, "1 dropped" in said) == (0, True)
+
+
+def test_outside_the_model_a_case_is_gated_if_it_rarely_fails_or_was_gated():
+    rare, frequent = (SampledCase("lelann", 3, fault) for fault in ("loss:0.02", "loss:0.1"))
+    assert 0 < sample_new_case(rare).failed < 0.1
+    assert sample_new_case(frequent) == LeftOut(OUTSIDE_MODEL)
+    assert sample_new_case(frequent, is_gated=True).failed > 0.1

@@ -83,9 +83,6 @@ def test_a_few_failed_elections_are_worse_within_the_model(fault, status):
     assert compare_sampled_case("ring", SampledCase("ring", 6, fault), before, now, 5).status == status
 
 
-# -- what a model declares -----------------------------------------------------------------------
-
-
 def test_a_tree_gets_only_trees_and_keeps_connected(tmp_path):
     cases = list_cases(write_edited(tmp_path, "saturation"))
     assert {case.scenario(0).graph_without(()).edges - case.n for case in cases} == {-1}
@@ -116,3 +113,16 @@ def test_a_run_keeps_to_the_range_of_ids(tmp_path, options, says):
 def test_a_range_of_ids_is_a_number_or_n(max_id):
     with pytest.raises(ValueError, match="max_id cannot be"):
         Model("complete", "synchronous", "reliable", "none", max_id=max_id)
+
+
+def test_identical_trials_are_not_repeated_and_varying_ones_are():
+    assert sample_new_case(SampledCase("lelann", 5, "leader-crash")).trials == INITIAL_TRIALS
+    assert sample_new_case(SampledCase("chang_roberts", 5, "leader-crash")).trials > INITIAL_TRIALS
+
+
+def test_a_run_gives_a_tree_its_own_graph(tmp_path):
+    name = write_edited(tmp_path, "saturation")
+    trials = run(algorithms=name, nodes=9, engine="simulate", faults="none", trials=1).trials
+    assert (trials["topology"].item(), trials["messages"].item()) == ("tree", 4 * 9 - 4)
+    trials = run(algorithms=name, nodes=9, engine="simulate", faults="none", trials=1, topology="torus").trials
+    assert (trials["overlay"].item(), trials["messages"].item()) == ("tree", 4 * 9 - 4)

@@ -247,7 +247,7 @@ def test_growth_is_that_of_the_closed_form() -> None:
     assert growths[" worst"].r_squared == pytest.approx(1)
 
 
-@pytest.mark.parametrize("name", ["simulate"])
+@pytest.mark.parametrize("name", ["simulate", "processes"])
 def test_a_flood_is_stopped_and_the_next_trial_goes_on(name: str, engine: LauncherClient) -> None:
     one: Runner = engine if name == "processes" else CheckedSimulator()
     flood = msgspec.structs.replace(make_case_scenario("tests.helpers.nodes:Multiplies", 16), delta=0.05)

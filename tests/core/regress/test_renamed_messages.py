@@ -50,3 +50,19 @@ def test_types_with_equal_counts_are_told_by_their_causes():
     for old, new in permutations(orders, 2):
         pairing = TypeMatcher(old, [name.lower() for name in new], *traffic).find_nearest({})
         assert pairing == dict(zip(before, now, strict=True))
+
+
+@pytest.mark.parametrize(
+    ("source", "names"),
+    [
+        (REORDERED, {}),
+        (LCR, {"Token": "Bid", "Leader": "Won"}),
+        (REORDERED, {"Token": "Bid", "Leader": "Won"}),
+        (LCR, {"Token": "Leader", "Leader": "Token"}),
+        (REORDERED, {"Token": "Leader", "Leader": "Won"}),
+    ],
+    ids=["reordered", "renamed", "both", "exchanged", "passed on"],
+)
+def test_the_same_messages_pass(regress, source, names):
+    code, said = regress(source=rename(source, **names))
+    assert (code, said.splitlines()[-1]) == (0, "PASS: 3 cases: 3 unchanged")

@@ -3,10 +3,13 @@
 from collections.abc import Mapping
 from itertools import permutations
 from math import inf
+from random import Random
+from statistics import fmean
 
 import pytest
 
 from algorithms import ALGORITHMS
+from algorithms.formula import Formula
 from algorithms.model import Arrangement
 from bench.trial.resolve import parse_parameters
 
@@ -185,3 +188,14 @@ def test_bully_bounds_with_the_strongest_down() -> None:
         assert values == pytest.approx([min(one), sum(one) / len(one), max(one)])
         assert claims.all.worst.value is not None
         assert claims.all.worst.value(n, n - 1) == n * (n - 1)
+
+
+@pytest.mark.parametrize(
+    "name", [name for name, node_class in ALGORITHMS.items() if node_class.claims.all.mean.text[0] == "≈"]
+)
+def test_a_mean_that_is_said_to_be_about_right_is_within_a_tenth(name: str) -> None:
+    claimed = Formula(ALGORITHMS[name].claims.all.mean.text.removeprefix("≈ ")).value
+    assert claimed is not None
+    for n, trials in ((8, 300), (16, 200), (64, 100), (256, 30)):
+        orders = [Random(f"{n}/{seed}").sample(range(1, n + 1), n) for seed in range(trials)]
+        assert claimed(n, n) == pytest.approx(fmean(total(name, tuple(ids)) for ids in orders), rel=0.1)

@@ -1,4 +1,7 @@
-"""The gate's cases for a user's algorithm: what they vary, where they run, and which lines they miss."""
+"""The gate on a user's algorithm: what its cases vary and miss, and that it fails an extra send."""
+
+import ast
+from shutil import copytree
 
 import pytest
 
@@ -6,9 +9,12 @@ from bench.regress import gate
 from bench.regress.sampled.cases import SampledCase, parse_case_name
 from bench.regress.sampled.grid import list_cases
 from bench.regress.sampled.unreached_lines import list_unreached
-from tests.helpers.user_algorithms import USER_ALGORITHMS
+from tests.helpers.commands import run_command
+from tests.helpers.user_algorithms import DIRECTORY, USER_ALGORITHMS
 
 ECHO = f"{USER_ALGORITHMS['echo']}:Echo"
+
+SENDS = ("self.send(", "self.broadcast(", "super().on_election(")
 
 
 def test_no_schedule_of_real_processes_decides_a_verdict(monkeypatch):
@@ -35,3 +41,31 @@ def test_lines_that_no_case_reaches_are_named(tmp_path, monkeypatch):
     (tmp_path / "rare.py").write_text(source + rare + "\n\ndef unrelated():\n    return 1\n")
     name = f"{tmp_path}/rare.py:Echo"
     assert list_unreached(name, [SampledCase(name, 5, "none")]) == [f"rare.py:{len(source.splitlines()) + 2}"]
+
+
+def double_a_send(file):
+    """Repeat the last statement of a file that sends."""
+    lines = file.read_text().splitlines(keepends=True)
+    statements = [node for node in ast.walk(ast.parse("".join(lines))) if isinstance(node, ast.Expr)]
+    sends = [node for node in statements if ast.unparse(node).startswith(SENDS)]
+    last = max(sends, key=lambda node: node.lineno)
+    lines[last.lineno - 1 : last.end_lineno] *= 2
+    file.write_text("".join(lines))
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("name", USER_ALGORITHMS)
+def test_only_an_extra_send_fails(name, tmp_path):
+    file = copytree(DIRECTORY, tmp_path / "project") / USER_ALGORITHMS[name].relative_to(DIRECTORY)
+
+    def regress(*words):
+        return run_command("election-bench", "regress", "-a", str(file), "--baseline", "b.json", *words, cwd=tmp_path)
+
+    assert regress("--update").returncode == 0
+    unchanged = regress()
+    assert unchanged.returncode == 0
+    assert "out of date" not in unchanged.stdout
+    # The sends may be in a mixin beside it
+    files = [file, *sorted(file.parent.glob("*.py"))]
+    double_a_send(next(path for path in files if any(send in path.read_text() for send in SENDS)))
+    assert regress("--exitfirst").returncode == 1

@@ -11,13 +11,7 @@ from algorithms.model import Arrangement, Bounds, Claims, Formula
 from bench.errors import BadInputError
 from bench.regress import gate, main
 from bench.regress.baseline import read_baseline
-from bench.regress.complexity_limits import (
-    Series,
-    check_budget,
-    grows_faster,
-    list_unchecked_classes,
-    parse_budget,
-)
+from bench.regress.complexity_limits import check_budget, grows_faster, list_unchecked_classes, parse_budget
 from bench.regress.exact_cases import make_case_scenario
 from bench.regress.exact_checks import check_bounds
 from bench.regress.oracle.checked_simulation import CheckedSimulator
@@ -26,21 +20,7 @@ from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.grid import other_values
 from bench.runs.parse_options import read_algorithms
 from bench.trial.external.declaration import make_claims, make_kinds, read_declaration
-from tests import ROOT
-
-ROLL_CALL = (ROOT / "bench/docs/programs/rollcall.py").read_text()
-WAKE = "        self.on_start()\n"
-CALL_AGAIN = "        len(self.heard) == 1 and self.broadcast(Call(self.id))\n"
-ALL_RANDOM = Series("all", "random")
-
-
-def write_roll_call(path: Path, claims: str | None, wake: str = WAKE) -> str:
-    """Write the example with other claims, or without any, and return its name."""
-    head, _, rest = ROLL_CALL.partition("    claims = Claims(")
-    _, _, body = rest.partition("\n    )\n")
-    declared = "" if claims is None else f"    claims = Claims({claims})\n"
-    path.write_text(head + declared + body.replace(WAKE, wake))
-    return f"{path}:RollCall"
+from tests.helpers.gated_algorithms import ALL_RANDOM, CALL_AGAIN, ROLL_CALL, WAKE, write_flood_max, write_roll_call
 
 
 def test_a_baseline_alone_is_a_gate(
@@ -169,13 +149,6 @@ def test_which_classes_can_be_told_apart(count: str, declared: str, is_faster: b
     order = Formula(declared).order
     assert order is not None
     assert grows_faster({n: [round(limits[n])] * 5 for n in (32, 64, 128, 256)}, order) == is_faster
-
-
-def write_flood_max(path: Path, bound: str) -> str:
-    """Write FloodMax, which sends 2mD messages, with another bound; return its name."""
-    source = (ROOT / "algorithms/graph/flood_max.py").read_text()
-    path.write_text(source.replace('Bounds("2mD")', f'Bounds("{bound}")'))
-    return f"{path}:FloodMax"
 
 
 @pytest.mark.parametrize(("bound", "fails"), [("2mD", False), ("≤ mD", True), ("3mD", True)])

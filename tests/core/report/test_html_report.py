@@ -4,11 +4,12 @@ from pathlib import Path
 
 import pytest
 
-from bench._compat.retired.report_views import list_views
 from bench.report.data.classification import Outcome
+from bench.report.data.measures import LATENCY
 from bench.report.html_report import build_report
 from bench.report.systems.failover_matrix import list_matrices
 from bench.report.systems.text_table import list_systems
+from bench.report.table.sheets import default_sheet, list_sheets
 from bench.trial.format_names_and_units import format_time
 from tests.helpers.fake_runs import row_of
 from tests.helpers.fake_system_runs import results_of, systems, timed
@@ -23,20 +24,12 @@ def test_a_time_has_the_unit_that_people_read(seconds: float, text: str) -> None
     assert format_time(seconds) == text
 
 
-def test_an_algorithm_that_failed_once_does_not_win(tmp_path: Path) -> None:
-    ring = timed("ring", (1.0, 1, 1, 1))
-    ring[-1].verdict = "no_leader"
-    (cell,) = list_views(results_of(tmp_path / "r", timed("bully", (5.0, 6, 7)), ring).textbook)
-    assert cell.at == ("one machine", 8, "first")
-    assert {row.place: row.flaw for row in cell.rows} == {0: "", 1: "no leader in 1 of 4"}
-    assert cell.rows[0].time.near == [], "it is the only one that can be best"
-
-
 def test_several_settings_of_an_algorithm_are_never_pooled(tmp_path: Path) -> None:
     fast, slow = timed("bully", (1.0, 1, 1)), timed("bully", (9.0, 9, 9), parameters="coordinator=lower")
     book = results_of(tmp_path / "r", fast, slow).textbook
     assert [book.variant(it).label for it in book.algorithms] == ["Bully", "Bully [coordinator=lower]"]
-    assert [row.time.text for row in list_views(book)[0].rows] == ["1.00 ms", "9.00 ms"]
+    cells = default_sheet(list_sheets(book)).sections[0].columns[LATENCY]
+    assert [format_time(cell.value) for cell in cells.values()] == ["1.00 ms", "9.00 ms"]
 
 
 def test_what_never_elected_is_never_averaged_on_the_page_or_on_the_terminal(tmp_path: Path) -> None:

@@ -6,12 +6,11 @@ from typing import Any
 
 import pytest
 
-from bench._compat.retired.report_outcomes import outages_by_fault, outcomes_by_fault
 from bench.report.data.figure_subsets import count_messages_by_kind
 from bench.report.data.theory_bounds import predict
 from bench.report.html_report import build_report
 from bench.report.table.warnings import describe_violations
-from tests.helpers.fake_runs import PAUSE, make_trial, noticed, read, row_of
+from tests.helpers.fake_runs import ENDS, PAUSE, make_trial, read, row_of
 
 
 def test_rows_come_back_as_they_were_written(tmp_path: Path) -> None:
@@ -120,42 +119,11 @@ def test_the_largest_n_is_one_that_all_reached(tmp_path: Path) -> None:
     assert read(tmp_path / "r", rows).largest_n("none") == 8
 
 
-ENDS: list[dict[str, Any]] = [
-    {},
-    {"verdict": "no_leader", "leader": None, "within_model": False},
-    {"verdict": "split", "within_model": False, "faults_planned": 2},
-    {"verdict": "unknown", "stop": "horizon", "within_model": False, "leaderless_s": 99.0},
-    {"violations": 2, "overlap_s": 0.1, "within_model": False},
-    {"overlap_s": 0.2},
-    {"verdict": "split"},
-    {"violations": 2},
-    {"lost": 1},
-    {"in_flight": 1, "sent": 65},
-    {"stop": "error", "verdict": "unknown", "error": "boom"},
-    {"faults_fired": 0, "verdict": "split", "violations": 2, "leaderless_s": 99.0, "messages": 10**6},
-    {"faults_fired": 0},
-]
-
-
 def test_a_broken_promise_is_what_a_trial_says_it_is(tmp_path: Path) -> None:
     rows = [make_trial(number, fault=PAUSE, **end) for number, end in enumerate(ENDS)]
     broken = read(tmp_path / "r", rows).trials["broken"].tolist()
     assert broken == [row.is_broken for row in rows]
     assert [number for number, one in enumerate(broken) if one] == [6, 7, 8, 9, 10, 11]
-
-
-def test_the_verdicts_count_each_end(tmp_path: Path) -> None:
-    rows = [noticed(number, fault=PAUSE, **end) for number, end in enumerate(ENDS)]
-    rows.append(noticed(13, "ring", fault=PAUSE, faults_fired=0, leaderless_s=99.0))
-    results = read(tmp_path / "r", rows).disturbed
-    cell = outcomes_by_fault(results).loc[[(f"{PAUSE} · heartbeats", "bully")]].iloc[0]
-    counted = ("trials", "invalid", "valid", "elected", "split", "two_led", "promised", "broken")
-    assert [cell[column] for column in counted] == [13, 1, 12, 6, 3, 3, 8, 6]
-    assert cell["share"] == pytest.approx(0.5)
-    cost = outages_by_fault(results)
-    assert cost.index.tolist() == [(f"{PAUSE} · heartbeats", "bully")]
-    assert cost["leaderless"].item() == pytest.approx(2e-3)
-    assert results.finished["traffic"].median() == pytest.approx(1.0)
 
 
 @pytest.mark.parametrize(

@@ -2,28 +2,17 @@
 
 from dataclasses import replace
 
-import election_bench as eb
+import numpy as np
 import pytest
 
 from bench.report.data.measures import MESSAGES
+from bench.report.plots.drawing.graph_layout import lay_out
 from bench.report.table.findings import list_findings
 from bench.report.table.sheets import list_sheets
 from bench.report.table.winner_sentences import describe_winners
-from bench.report.text_blocks import list_blocks
-
-SIMULATED = {"engine": "simulate", "faults": "none", "algorithms": "flood_max,bully,raft"}
-
-
-@pytest.fixture(scope="module")
-def star(tmp_path_factory):
-    """Return a run in which the highest id is the centre of a star, and has the lowest battery."""
-    options = {"nodes": 4, "ids": "descending", "properties": "battery=10/50/60/70", "trials": 12}
-    out = tmp_path_factory.mktemp("star")
-    return eb.run(topology="star", latency="6ms", out=out, **options, **SIMULATED)
-
-
-def read_texts(results):
-    return " ".join(getattr(block, "text", "") for block in list_blocks(results, is_brief=True))
+from bench.trial.network.topology import get_graph
+from tests.helpers.graph_runs import read_texts
+from tests.helpers.graph_runs import star as star
 
 
 def test_the_scorecard_has_the_winners_measures_beside_the_messages(star):
@@ -51,3 +40,11 @@ def test_the_first_finding_names_the_winner_and_the_yardsticks(star):
 def test_an_invalid_trial_has_no_winner(star):
     invalid = replace(star, trials=star.trials.assign(invalid=True))
     assert describe_winners(invalid.textbook) == []
+
+
+@pytest.mark.parametrize(("name", "n"), [("line", 2), ("ring", 8), ("grid", 9), ("star", 6)])
+def test_a_layout_draws_links_of_about_one_length(name, n):
+    graph = get_graph(name, n, 0)
+    points = lay_out(graph, None)
+    lengths = [np.linalg.norm(points[a] - points[b]) for a, peers in enumerate(graph.neighbours) for b in peers]
+    assert lengths == pytest.approx([1] * len(lengths), abs=0.2)

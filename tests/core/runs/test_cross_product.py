@@ -1,7 +1,5 @@
 """The cross product of algorithms and failure patterns: what runs, what is left out, and why."""
 
-from pathlib import Path
-
 import pytest
 
 from algorithms import ALGORITHMS
@@ -9,8 +7,6 @@ from bench.commands.pytest_benchmark_helper import run_cell
 from bench.errors import BadInputError
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import apply_profile, choose_settings
-from bench.runs.storage.reader import read_rows
-from tests.helpers.in_process import succeed
 
 SIMULATED = {"engine": "simulate", "delta": "50ms", "trials": "1"}
 
@@ -54,17 +50,6 @@ def test_a_run_of_which_no_cell_applies_is_refused() -> None:
         choose_settings(options | {"within_model": "true"}, "")
 
 
-@pytest.mark.parametrize("engine", ["simulate"])
-def test_a_trial_without_a_quorum_ends_long_before_its_horizon(engine: str, tmp_path: Path) -> None:
-    grid = ("-a", "raft", "-n", "4,5", "-f", "cascade:2", "-t", "1", "--delta", "50ms")
-    done = succeed("run", *grid, "-e", engine, "--no-report", "-o", str(tmp_path / "run"))
-    four, five = read_rows(tmp_path / "run")
-    assert (four.no_quorum, four.leader, four.faults_fired) == (True, None, 2)
-    assert four.timeouts < 50, "two survivors time out 72 times until the horizon"
-    assert (five.no_quorum, five.verdict) == (False, "elected")
-    assert "n=4, cascade:2: no quorum" in done.stderr
-
-
 def test_a_given_horizon_holds_without_a_quorum() -> None:
     options = {"algorithms": "raft", "nodes": "4", "faults": "cascade:2", "horizon": "22s"}
     (row,) = run_cell(SIMULATED | options)
@@ -72,7 +57,7 @@ def test_a_given_horizon_holds_without_a_quorum() -> None:
     assert row.timeouts > 50
 
 
-@pytest.mark.parametrize("engine", ["simulate"])
+@pytest.mark.parametrize("engine", ["simulate", "processes"])
 def test_a_crash_at_any_message_hits_a_node_during_the_election(engine: str) -> None:
     options = {"algorithms": "lamport", "faults": "crash-at:any,nth=2", "engine": engine}
     (row,) = run_cell(SIMULATED | options)

@@ -5,21 +5,12 @@ from collections import defaultdict
 import pytest
 from msgspec.structs import replace
 
-from bench import api
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import choose_settings
 from bench.trial.faults.spec import read_fault
 from bench.trial.network.latency import read_matrix
-
-SIX = ["bully", "ring", "lamport", "chang_roberts", "randomized", "raft"]
-SIM = {"engine": "simulate", "delta": "50ms", "latency": "uniform:0.1ms:1ms", "detector": "heartbeat", "trials": 5}
-
-
-@pytest.fixture
-def run(tmp_path):
-    """Return a function that simulates with heartbeats, and returns the rows."""
-    folders = (tmp_path / str(number) for number in range(100))
-    return lambda **options: api.run(**SIM | options, out=next(folders)).trials
+from tests.helpers.contests import SIM, SIX
+from tests.helpers.contests import run as run
 
 
 def test_the_default_profile_gives_all_six_the_same_cells_and_heartbeats():

@@ -11,18 +11,10 @@ from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import choose_settings
 from bench.runs.single_trial import rerun_trial, run_one
 from bench.trial.network.latency import forget_measurements
+from tests.helpers.graph_runs import ONE_TRIAL
+from tests.helpers.graph_runs import line as line
 from tests.helpers.in_process import refusal
 from tests.tools.docs.pages import DOCS
-
-LINE = "source,target,delay_ms\nOslo,Paris,10\nParis,Rome,30\nRome,Tunis,5\n"
-ONE_TRIAL = {"engine": "simulate", "faults": "none", "trials": 1}
-
-
-@pytest.fixture
-def line(tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    (tmp_path / "line.csv").write_text(LINE)
-    return tmp_path / "line.csv"
 
 
 def plan(profile="", **options):

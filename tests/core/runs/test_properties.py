@@ -1,6 +1,5 @@
 """Nodes have properties, which belong to the trial, and each winner is scored by them."""
 
-import election_bench as eb
 import pytest
 
 from algorithms.model import Node, Replica, View, number, per_node
@@ -16,23 +15,7 @@ from bench.trial.network.measurements import GivenGraph, Matrix
 from bench.trial.properties import TAKEN_COLUMNS, choose_values
 from bench.trial.scenario import Scenario
 from tests.helpers import fittest
-
-FITTEST, INFORMED, SURVIVOR, EMPTIER, CHANGING, ON_RING = (
-    f"tests.helpers.fittest:{name}" for name in ("Fittest", "Informed", "Survivor", "Emptier", "Changing", "OnRing")
-)
-BASE = {
-    "algorithms": f"{FITTEST},bully",
-    "nodes": "3",
-    "faults": "none",
-    "trials": "1",
-    "engine": "simulate",
-    "ids": "ascending",
-    "properties": "battery=20/90/50",
-}
-
-
-def run(folder, **options):
-    return eb.run(**BASE | options, out=folder)
+from tests.helpers.property_runs import BASE, CHANGING, EMPTIER, FITTEST, INFORMED, ON_RING, SURVIVOR, run
 
 
 def list_scenarios(**options):

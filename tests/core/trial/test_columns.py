@@ -16,9 +16,8 @@ from algorithms.reelection import Newer
 from bench.engines.base.interface import Settings
 from bench.engines.hosts.clock_offsets import Offset, bound_error
 from bench.engines.processes.collect.build_execution import make_execution
-from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.ipc.launcher_protocol import NodeState, Observation
-from bench.engines.processes.ipc.log_records import ELECT, RECORD, SEND, Record
+from bench.engines.processes.ipc.log_records import ELECT, SEND, Record
 from bench.engines.processes.node_memory import measure_uss_kb
 from bench.engines.simulate.message_delays import count_message_delays
 from bench.engines.simulate.run_trial import Simulate
@@ -36,6 +35,7 @@ from bench.trial.row import COLUMNS, make_row
 from bench.trial.scenario import CpuCosts, CpuModel, Scenario
 from tests.helpers.fake_runs import make_trial
 from tests.helpers.histories import MS, History, make_scenario
+from tests.helpers.node_states import node_state
 
 Columns = dict[str, Any]
 Written = Callable[[], tuple[Columns, Columns]]
@@ -225,16 +225,6 @@ def nobody_wins_an_implicit_election() -> tuple[Columns, Columns]:
 
 
 # -- what only an engine measures ------------------------------------------------------------------------------------
-
-
-def node_state(*log: Record, alive: bool = True, incarnations: int = 0, **counters: tuple[int, int]) -> NodeState:
-    """A node's shared memory. Each counter has its values at the start and at the end of the trial."""
-    before, after = [0] * shm.BLOCK_WORDS, [0] * shm.BLOCK_WORDS
-    for name, values in counters.items():
-        word = getattr(shm, name)
-        before[word], after[word] = values
-    records = b"".join(RECORD.pack(*record) for record in log)
-    return NodeState(alive, incarnations, tuple(before), tuple(after), memoryview(records))
 
 
 def row_of_processes(scenario: Scenario, *nodes: NodeState) -> Columns:

@@ -1,15 +1,25 @@
 """The steps of `try` take the arguments that they took in version 0.2.0."""
 
 import inspect
+import os
+import sys
+from functools import partial
 from importlib import import_module
+from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from msgspec.structs import replace
 
 from bench.errors import BadInputError
-from bench.services.probe.failover_measurements import Evidence
+from bench.services.probe.failover_measurements import Evidence, Finding
 from bench.services.probe.fault_names import PAUSE
 from bench.services.probe.judge_findings import Judgement, judge
+from bench.services.workload.program_replicas import Replicas
+from bench.services.workload.program_spec import Program
+from bench.trial.faults.plan import Leader
+from tests.helpers.needs import need_system
+from tests.helpers.try_commands import PROGRAMS
 from tests.helpers.try_results import LIMITS, SOUND
 
 steps = import_module("bench.services.probe.probe")
@@ -50,3 +60,40 @@ def test_old_findings_are_judged() -> None:
     paused = replace(SOUND, fault=PAUSE)
     assert tryout.find_hindrance(trial, [(paused, Judgement())]) is None
     assert tryout.find_hindrance(trial, [(replace(paused, failover=None), Judgement("No leader."))])
+
+
+def make_program(folder: Path) -> Program:
+    (folder / "leases").mkdir()
+    environment = os.environ | {"LEASES": str(folder / "leases")}
+    return Program(command=[sys.executable, str(PROGRAMS / "leases.py"), ""], leads="became", environment=environment)
+
+
+@pytest.mark.nightly
+def test_the_old_steps_inject_faults(tmp_path: Path) -> None:
+    replicas = Replicas(make_program(tmp_path), 2, {}, tmp_path)
+    sent: list[Finding] = []
+    try:
+        sent.append(steps.strike(replicas, "crash", 20, 0))
+        sent.append(steps.strike_one(replicas, "crash", Leader(), 20, 1))
+        steps.probe_copies(replicas, False, 20, SimpleNamespace(send=sent.append), ["crash", "cut off"])
+        assert steps.explain_calm(replicas, 20, replicas.began, "crash").after == "crash"
+        assert steps.ProbeStage(replicas, 20, 1, False, Leader()).copies is replicas
+    finally:
+        replicas.close()
+    *findings, evidence = sent
+    assert [(it.fault, it.reached, it.failover > 0) for it in findings] == [("crash", True, True)] * 3
+    assert [it.fault for it in evidence.skipped] == ["cut off"]
+
+
+@pytest.mark.nightly
+def test_the_old_steps_test_a_program_from_start_to_end() -> None:
+    need_system("redis-lock")
+    command = (sys.executable, str(PROGRAMS / "habits.py"), "renews")
+    at = "the leader is paused before EVALSHA GET PEXPIRE"
+    trial = tryout.plan(command, 2, "REDIS_URL=redis", "", "", "", "9s", None, at=at, operation="operation")
+    work = partial(steps.probe, trial.program, trial.n, trial.through, 9, chosen=["crash"])
+    judged, evidence = tryout.watch(work, trial.program, trial.limits)
+    assert [(finding.fault, verdict) for finding, verdict in judged] == [("crash", Judgement())]
+    assert all(evidence.connections["REDIS_URL"])
+    [result], reason = tryout.strike_moments(trial, judged)
+    assert (reason, bool(result.judged)) == (None, True)

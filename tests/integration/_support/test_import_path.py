@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from tests import ROOT
+from tests.helpers.nightly import parametrize
 
 ROLL_CALL = ROOT / "bench" / "docs" / "programs" / "rollcall.py"
 COMMAND = Path(sys.executable).with_name("election-bench")  # as it is installed
@@ -29,9 +30,16 @@ def start(folder: Path, *words: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run([COMMAND, *words], capture_output=True, text=True, cwd=folder, timeout=120, check=False)
 
 
-@pytest.mark.parametrize(
+@parametrize(
     "words",
     [("run", *SMALL, "-f", "none", "-t", "1", "--no-report", "-o", "real")],
+    nightly=[
+        ("run", *SMALL, "-f", "none", "-t", "1", "-e", "simulate", "-o", "simulated"),
+        ("trace", *SMALL, "-e", "simulate", "-o", "trace.svg"),
+        ("verify", *SMALL, "--crashes", "0"),
+        ("verify", "--conformance", "t*ken.py:RollCall"),
+        ("regress", "-a", "token.py:RollCall"),
+    ],
     ids=lambda words: " ".join(words[:2]),
 )
 def test_a_file_with_the_name_of_a_module_harms_no_command(folder: Path, words: tuple[str, ...]) -> None:

@@ -3,13 +3,12 @@
 import logging
 import sys
 
-import pytest
-
 from bench._support.host.limited_prints import SHOWN_LINES, limit_prints
 from bench._support.host.worker_pool import map_in_order
 from bench._support.text_tables import print_rows
 from tests.helpers.commands import run_command
 from tests.helpers.gate import LCR
+from tests.helpers.nightly import parametrize
 
 LOUD = LCR.replace("        self.on_start()\n", "        self.on_start()\n        print('token', msg.id)\n")
 
@@ -37,7 +36,11 @@ def test_a_few_lines_need_no_count(capfd):
     assert capfd.readouterr() == ("", "no newline\n")
 
 
-@pytest.mark.parametrize("words", ["verify -a loud.py --crashes 0"])
+@parametrize(
+    "words",
+    ["verify -a loud.py --crashes 0"],
+    nightly=["regress -a loud.py --max-messages 0 -x", "verify --conformance loud.py -e processes"],
+)
 def test_a_check_ends_with_the_count_and_its_verdict(words, tmp_path):
     (tmp_path / "loud.py").write_text(LOUD.replace('failures="none",', 'failures="none", max_id=16,'))
     done = run_command("election-bench", *words.split(), cwd=tmp_path, together=True, environment={"CI": ""})

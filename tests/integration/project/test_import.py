@@ -9,6 +9,7 @@ import pytest
 
 from bench._compat import finder
 from tests import ROOT
+from tests.helpers.nightly import parametrize
 
 RUN = """
 import bench, election_bench as eb
@@ -39,7 +40,7 @@ def crowded(tmp_path: Path) -> Path:
     return tmp_path
 
 
-@pytest.mark.parametrize("engine", ["processes"])
+@parametrize("engine", ["processes"], nightly=["simulate"])
 def test_other_packages_of_our_names_are_not_in_the_way(crowded: Path, engine: str) -> None:
     assert run_python(RUN.format(engine=engine), crowded) == ["1 elected elected elected elected"]
 
@@ -51,7 +52,7 @@ def test_ones_own_package_is_still_there_if_it_was_imported_first(crowded: Path)
     assert run_python(code, crowded) == ["1 ['a', 'b'] algorithms.node"]
 
 
-@pytest.mark.parametrize("imports", ["algorithms, election_bench"])
+@parametrize("imports", ["algorithms, election_bench"], nightly=["election_bench, algorithms"])
 def test_both_packages_named_algorithms_work(crowded: Path, imports: str) -> None:
     for name in ("sorting", "model", "graph"):  # we have the last two, too
         (crowded / "algorithms" / f"{name}.py").write_text("mine = True\n")
@@ -84,3 +85,21 @@ assert all(hasattr(election_bench, name) for name in dir(election_bench))
 print("same")
 """
     assert run_python(code, tmp_path) == ["same"]
+
+
+@pytest.mark.nightly
+def test_it_leaves_the_random_numbers_of_a_script_alone(tmp_path: Path) -> None:
+    (tmp_path / "dicey.py").write_text(
+        ROLLCALL.replace("from", "import random, numpy as np\nfrom", 1).replace(
+            "self.called = True", "self.called = random.random() + np.random.rand() > 0"
+        )
+    )
+    code = """
+import random, numpy as np
+random.seed(1), np.random.seed(1)
+before = random.getstate(), str(np.random.get_state())
+import election_bench as eb
+eb.run(algorithms="dicey.py:RollCall", nodes=4, faults="none", trials=2, engine="simulate", out="out")
+print((random.getstate(), str(np.random.get_state())) == before)
+"""
+    assert run_python(code, tmp_path) == ["True"]

@@ -1,18 +1,18 @@
-"""The generated parts of each page are current, and the tool that runs pages notices a stale one.
+"""Each page shows what its commands print and draw, and the tool that runs pages notices a stale one."""
 
-`tests/nightly/manual` runs the commands of the pages.
-"""
-
+import re
 from pathlib import Path
 
 import pytest
 
-from tests.core.project.test_docs import CATALOGUES
-from tests.helpers.needs import need_linux
+from tests.helpers.manual import CATALOGUES
+from tests.helpers.needs import need, need_linux
 from tests.tools.docs.pages import DOCS, PAGES, SHELL_BLOCK, Failed, carry_out_page, drawn_files
 
 # `tests/core` has the catalogues. The figure of choose.md takes seconds, and the nightly run of that page draws it
 ELSEWHERE = [*CATALOGUES, DOCS / "choose.md"]
+
+WITH_COMMANDS = [page for page in PAGES if SHELL_BLOCK.search(page.read_text())]
 
 
 def check_page(page: Path, home: Path, only_generated: bool) -> None:
@@ -46,3 +46,13 @@ def test_a_page_runs_where_its_readers_are(tmp_path: Path) -> None:
     with pytest.raises(Failed, match="No such file"):
         carry_out_page(f"```sh\ncat $({find})\n```", tmp_path / "b")
     carry_out_page(f'```sh\ncat "$({find})"\n```', tmp_path / "c")
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("page", WITH_COMMANDS, ids=lambda page: page.stem)
+def test_a_page_shows_what_its_commands_do(page: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    words = re.findall(r"[\w./-]+", " ".join(SHELL_BLOCK.findall(page.read_text())))
+    need(*(tool for tool in ("gcc", "node") if tool in words))
+    check_page(page, tmp_path, only_generated=False)
+    if skipped := capsys.readouterr().out.strip():
+        pytest.skip(skipped)  # a server that a command needs is not installed

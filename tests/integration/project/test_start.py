@@ -5,9 +5,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-import pytest
-
 from tests import ROOT
+from tests.helpers.nightly import parametrize
 
 
 def test_an_interrupt_before_there_is_a_command_shows_no_traceback() -> None:
@@ -16,7 +15,7 @@ def test_an_interrupt_before_there_is_a_command_shows_no_traceback() -> None:
     assert (ended.returncode, ended.stderr) == (130, "election-bench: interrupted\n")
 
 
-@pytest.mark.parametrize("module", ["cli"])
+@parametrize("module", ["cli"], nightly=["commands/catalogue"])
 def test_a_module_that_a_full_disk_cut_off_is_no_interrupt(module: str, tmp_path: Path) -> None:
     environment = {**os.environ, "PYTHONPYCACHEPREFIX": str(tmp_path), "PYTHONDONTWRITEBYTECODE": ""}
     command = [sys.executable, "-m", "bench", "list", "faults"]

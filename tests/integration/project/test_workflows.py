@@ -5,17 +5,19 @@ import shlex
 import subprocess
 from importlib.util import find_spec
 from pathlib import Path
+from typing import NamedTuple
 
 import pytest
 
-from tests import ROOT
+from tests import BIN, ROOT
 from tests.conftest import has_timing_mark
 from tests.helpers.needs import need
+from tests.helpers.nightly import find_area
 
 CI = ROOT / ".ci" / "run"
 WORKFLOWS = sorted((ROOT / ".github" / "workflows").glob("*.yml"))
 NIGHTLY = ROOT / ".github" / "workflows" / "nightly.yml"
-DIRECTORIES = sorted({path.parent.relative_to(ROOT) for path in (ROOT / "tests").rglob("test_*.py")})
+FILES = sorted((ROOT / "tests").rglob("test_*.py"))
 OLD_STUDY_TARGETS = [
     *("historic-bugs", "rankings", "ttl", "families", "scale", "raft-paper"),
     *("raft-libraries", "papers", "libraries", "endurance", "survivors", "perf"),
@@ -49,16 +51,29 @@ def pytest_calls(script: Path) -> list[Call]:
     return [shlex.split(words) for words in re.findall(r"^\.venv/bin/pytest ([^|\n]*)", output, re.MULTILINE)]
 
 
-def selects(call: Call, directory: Path, is_timing: bool) -> bool:
-    """Return whether a pytest command runs a test in `directory`, with or without the mark `timing`."""
-    if not any(directory.is_relative_to(word) for word in call if word.startswith("tests/")):
+class Kind(NamedTuple):
+    """The tests that every pytest command treats alike."""
+
+    tier: str  # such as tests/core
+    area: str | None  # the job of a nightly test
+    is_timing: bool
+
+
+def list_kinds(file: Path) -> list[Kind]:
+    """Return the kinds of tests that a file can hold."""
+    tier = "/".join(file.relative_to(ROOT).parts[:2])
+    areas = [] if tier == "tests/nightly" else [None]
+    if tier == "tests/nightly" or re.search(r"mark\.nightly|nightly=", file.read_text()):
+        areas.append(find_area(file))
+    return [Kind(tier, area, is_timing) for area in areas for is_timing in (False, True)]
+
+
+def selects(call: Call, kind: Kind) -> bool:
+    """Return whether a pytest command runs a kind of test."""
+    area = next((word.removeprefix("--area=") for word in call if word.startswith("--area=")), None)
+    if kind.tier not in call or kind.area != area:
         return False
-    return "-m" not in call or (call[call.index("-m") + 1] == "timing") == is_timing
-
-
-def run_counts(calls: list[Call]) -> set[int]:
-    """Return how often a test runs, for each directory, with and without the mark `timing`."""
-    return {sum(selects(call, directory, it) for call in calls) for directory in DIRECTORIES for it in (False, True)}
+    return "-m" not in call or (call[call.index("-m") + 1] == "timing") == kind.is_timing
 
 
 @pytest.fixture(scope="module")
@@ -67,18 +82,31 @@ def calls() -> list[Call]:
 
 
 def test_every_test_runs_exactly_once_in_ci_or_nightly(calls: list[Call]) -> None:
-    assert run_counts(calls) == {1}
+    kinds = {kind for file in FILES for kind in list_kinds(file)}
+    for kind in kinds:
+        assert sum(selects(call, kind) for call in calls) == 1, kind
     for call in calls:
-        assert 0 in run_counts([other for other in calls if other is not call]), "none of them can be left out"
+        assert any(selects(call, kind) for kind in kinds), call
 
 
 def test_timing_tests_never_run_in_parallel(calls: list[Call]) -> None:
-    files = (path.relative_to(ROOT) for path in (ROOT / "tests").rglob("test_*.py") if has_timing_mark(path))
-    directories = {path.parent for path in files}
-    assert directories
+    kinds = {kind for file in FILES if has_timing_mark(file) for kind in list_kinds(file) if kind.is_timing}
+    assert kinds
     for call in calls:
         if "-n" in call:
-            assert not [directory for directory in directories if selects(call, directory, is_timing=True)], call
+            assert not [kind for kind in kinds if selects(call, kind)], call
+
+
+def test_nightly_adds_cases_and_their_job_runs_only_those() -> None:
+    def collect(*options: str) -> set[str]:
+        command = [BIN / "pytest", "--collect-only", "--quiet", "tests/core/algorithms", *options]
+        output = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False).stdout
+        return set(re.findall(r"::test_the_mean_of_zookeeper\w+\[(\d+)", output))
+
+    assert collect() == {"3"}
+    assert collect("--nightly") == {"3", "5", "8", "16"}
+    assert collect("--area=engines") == {"5", "8", "16"}
+    assert collect("--area=report") == set()
 
 
 @pytest.mark.parametrize(("old", "new"), OLD_TEST_TARGETS.items())

@@ -11,7 +11,11 @@ from bench.trial.loader.checksums import hash_sources
 from tests import ROOT
 
 BULLY_EDITED = 6  # the first schema whose stored run has today's bully.py
-RUNS = [*sorted((ROOT / "tests").rglob("schema-[0-9]")), ROOT / "results/reference", ROOT / "results/studies/classics"]
+RUNS = [
+    *sorted((ROOT / "tests").rglob("schema-[0-9]")),
+    ROOT / "results/reference",
+    ROOT / "tests/stored_runs/classics",
+]
 
 
 @pytest.mark.parametrize("run", RUNS, ids=lambda run: run.name)

@@ -1,6 +1,7 @@
 """Counts on real processes equal the theorem: every kind, every trial, and the causal depth on rings."""
 
 import msgspec
+import pytest
 
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.trial.scenario import Scenario
@@ -23,3 +24,9 @@ def test_counts_equal_the_theorem(engine: LauncherClient) -> None:
 def test_one_message_too_many_is_seen(engine: LauncherClient) -> None:
     scenario = Scenario(algorithm="tests.helpers.nodes:Doubled", ids=(3, 1, 2), seed=1, delta=0.05, horizon=10)
     assert any(line.startswith("Election: ") for line in differences(engine, scenario, Tally()))
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("seed", [2, 3, 4, 5])
+def test_thousands_of_counts_equal_the_theorem(engine: LauncherClient, seed: int) -> None:
+    assert check_all(engine, 2_500, seed).trials >= 2_500

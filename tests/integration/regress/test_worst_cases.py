@@ -75,3 +75,12 @@ def test_a_regression_is_told_as_two_formulas(tmp_path):
     (row,) = list_rows(name, [compare_case(result, name, "lcr", {}) for result in check(name, before)])
     assert (row.election, row.nodes, row.before, row.now) == ("worst first election found", "11", "77", "154")
     assert (row.formula_before, row.formula_now) == ("(n² + 3n)/2", "n² + 3n")
+
+
+@pytest.mark.nightly
+def test_another_search_or_another_schedule_changes_nothing():
+    before = check("echo_extinction")
+    again = check("echo_extinction", before, search=True)
+    assert [result.worst for result in again] == [result.worst for result in before]
+    reordered = check("tests.tools.mutants.orders:Reversed_echo_extinction", before)
+    assert {result.status for result in again + reordered} == {"unchanged"}

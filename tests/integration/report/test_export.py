@@ -1,13 +1,17 @@
 """`report --export` writes one plot or table, and names its failed trials."""
 
 import re
+import subprocess
 
 import pandas as pd
 import pytest
 
+from bench import api
 from bench.report.export import parse_where
+from bench.report.plots.paper import write_paper
 from tests.helpers.commands import bench
 from tests.helpers.fake_runs import lossy, write_run
+from tests.helpers.needs import need
 
 FAILED = "Ring 10 of 20"
 
@@ -47,3 +51,27 @@ def test_bad_input_gets_one_line_and_writes_nothing(folder, words):
 def test_a_selection_keeps_the_parameters_of_a_fault_together():
     found = parse_where("n=4,8,fault=pause:leader,for=1s,crash:rank=1,loss=5%")
     assert found == {"n": ["4", "8"], "fault": ["pause:leader,for=1s", "crash:rank=1"], "loss": ["5%"]}
+
+
+@pytest.mark.nightly
+def test_a_paper_opens_with_the_sweep_and_blames_those_that_failed(folder):
+    floats = (write_paper(api.read(folder / "run")) / "floats.tex").read_text()
+    captions = dict(pair[::-1] for pair in re.findall(r"\\caption\{(.*)\}\\label\{(.*)\}", floats))
+    assert next(iter(captions)) == "fig:elected-by-loss"
+    assert FAILED in captions["fig:messages-by-loss"]
+
+
+@pytest.mark.nightly
+def test_the_exports_compile_and_fit_a_column(folder):
+    need("pdflatex")
+    paper = write_paper(api.read(folder / "run"))
+    bench("report", "run", "--export", str(paper / "one.tex"), "--measure", "messages", cwd=folder)
+    lines = [
+        r"\documentclass[twocolumn]{article}\usepackage[margin=0.75in,columnsep=0.33in]{geometry}",
+        r"\usepackage{graphicx,booktabs}\begin{document}\input{floats}\input{one}\end{document}",
+    ]
+    (paper / "paper.tex").write_text("\n".join(lines))
+    command = ["pdflatex", "-interaction=nonstopmode", "-halt-on-error", "paper.tex"]
+    done = subprocess.run(command, cwd=paper, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout[-2000:]
+    assert "Overfull" not in done.stdout

@@ -27,6 +27,7 @@ from bench.runs.engine_registry import get_engine
 from bench.trial.faults.parser import parse_joined
 from bench.trial.scenario import Scenario
 from tests.helpers.fake_runs import row_of
+from tests.helpers.nightly import parametrize
 
 ELECT, CALL = "self.elect(max(self.heard))", "self.broadcast(Call(self.id))"
 FAILURES = {
@@ -137,7 +138,7 @@ ALARMS |= {
 
 
 @pytest.mark.parametrize("place", PLACES, ids=lambda place: str(place.__name__))
-@pytest.mark.parametrize("lie", SAMPLE)
+@parametrize("lie", SAMPLE, nightly=FAILURES)
 def test_every_place_sees_every_failure(town: Results, lie: str, place: Callable[[Results, str], str]) -> None:
     assert re.search(ALARMS[place], place(town, lie))
 
@@ -151,3 +152,10 @@ def test_no_place_accuses_the_honest(town: Results, place: Callable[[Results, st
 def test_regress_fails() -> None:
     code, said = run("regress", "-a", name("SendsTwice"), "-x", "-q")
     assert (code, "4 sent, 2 by" in said) == (1, True)
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("place", [summary, headline, table, compare, notebook], ids=lambda place: str(place.__name__))
+@pytest.mark.parametrize("lie", COSTS)
+def test_every_place_shows_what_it_costs(town: Results, lie: str, place: Callable[[Results, str], str]) -> None:
+    assert place(town, lie).replace(lie, "Honest").split() != place(town, "Honest").split()

@@ -1,17 +1,22 @@
 """Test that a run is read in chunks, compactly if it is large, and refused if it cannot fit into memory."""
 
+import re
 from pathlib import Path
 
 import pandas as pd
 import pytest
 
+from bench import api
 from bench.errors import BadInputError
+from bench.report.all_cells import list_everything
 from bench.report.data import frames
 from bench.report.data.load import load_results
 from bench.report.html_report import build_report
+from bench.report.plots.render import list_figures
 from bench.runs.storage.reader import read_kinds, read_rows
 from tests.helpers.fake_runs import grid, make_trial, write_run
 from tests.helpers.fake_system_runs import recipe
+from tests.helpers.projected_run import projected_run
 
 
 def test_chunks_give_the_same_frames_as_whole_tables(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -52,3 +57,28 @@ def test_a_run_that_cannot_fit_is_refused_before_it_is_read(tmp_path: Path, monk
     with pytest.raises(BadInputError, match=r"3\.0 GB of rows need .* 8\.0 GB are available"):
         build_report(folder)
     assert not (folder / "report.html").exists()
+
+
+def read_scorecards(results) -> str:
+    cards = build_report(results).read_text().partition('<section id="growth"')[0]
+    return re.sub(r' style="[^"]*"', "", cards)  # the last digit of a bar's width may differ
+
+
+@pytest.mark.nightly
+@pytest.mark.usefixtures("no_figures")
+def test_compact_frames_are_smaller_and_say_the_same(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    folder = projected_run(tmp_path / "run")
+    monkeypatch.setattr(frames, "MIN_COMPACT_BYTES", 0)
+    full, compact = load_results(folder), load_results(folder, compact=True)
+    assert compact.trials.memory_usage().sum() < 0.65 * full.trials.memory_usage().sum()
+    assert list_everything(compact) == list_everything(full)
+    assert read_scorecards(compact) == read_scorecards(full)
+
+
+@pytest.mark.nightly
+def test_every_figure_can_be_drawn_from_compact_frames(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    folder = projected_run(tmp_path / "run")
+    monkeypatch.setattr(frames, "MIN_COMPACT_BYTES", 0)
+    compact = load_results(folder, compact=True)
+    assert api.figures(compact) == api.figures(load_results(folder))
+    assert all(spec.plot(part).axes for spec, part in list_figures(compact))

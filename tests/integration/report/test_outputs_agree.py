@@ -20,7 +20,11 @@ from bench import api
 from bench._support.escaping import escape_latex
 from bench.report.all_cells import list_everything
 from bench.report.data.load import load_results
-from bench.report.data.measures import DOWNTIME, FAILOVER, MESSAGES
+from bench.report.data.measures import DOWNTIME, FAILOVER, LEADERLESS, MESSAGES
+from bench.report.diff.compare import compare_results
+from bench.report.diff.comparison import COMPARED
+from bench.report.diff.output import describe_changes
+from bench.report.diff.paired_cells import overlay_runs
 from bench.report.html_report import build_report
 from bench.report.markdown_summary import list_markdown_parts
 from bench.report.plots.latex import describe_run, list_algorithm_tables, list_axis_tables
@@ -31,9 +35,12 @@ from bench.report.table.findings import Finding
 from bench.report.table.outcomes import Outcome
 from bench.report.table.questions import count_successes, list_size_tables, list_sweep_tables
 from bench.report.table.sheets import default_sheet, list_sheets
+from bench.report.table.system_cells import list_system_cells
 from bench.report.terminal_summary import summary_table
 from bench.report.text_blocks import list_blocks
+from tests.helpers.nightly import parametrize
 from tests.helpers.written_runs import run_of, system_trials, trials
+from tests.tools.docs import system_cells as manual
 from tests.tools.fuzz_claims.chosen import choose_classes, choose_history
 from tests.tools.fuzz_claims.made import Run, write
 
@@ -52,6 +59,7 @@ FAULTS = [
     "partition:minority,for=8ms",
     "partition:leader-alone,for=40ms",
 ]
+LIES = {"outcome": ("stale leader", "split brain"), "bold": (BOLD, ""), "time": (r"(\d) ms$", r"\g<1>7 ms")}
 
 
 def write_random_run(folder, seed):
@@ -347,15 +355,13 @@ def count_latex_bold(rows):
 CHECKS = (check_terminal, check_notebook, check_latex, check_page)
 
 
-@pytest.mark.parametrize("seed", [0, 1])
+@parametrize("seed", [0, 1], nightly=range(2, 60))
 def test_all_outputs_say_the_same(tmp_path, seed):
     results = write_random_run(tmp_path / "run", seed)
     said = Markdown(results)
     for check in CHECKS:
         check(results, said)
 
-
-# -- comparisons and real systems ------------------------------------------------------------------------------------
 
 # Of twelve trials of an isolated leader, how many have two leaders; the first of each pair has a quorum
 AFFECTED = [0, 2, 12]
@@ -396,3 +402,54 @@ def test_every_output_gives_a_real_system_the_outcome_of_an_algorithm(tmp_path, 
         assert printed == [f"3.00{share} (stale leader)", f"3.00{share}"]
     else:
         assert (shown, printed) == (set(), ["0.00", "0.00"])
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("lie", LIES)
+def test_each_check_finds_a_planted_contradiction(tmp_path, lie):
+    faults = "none,partition:leader-alone,for=40ms"
+    results = api.run(
+        algorithms="ring,bully,raft", nodes="4,5", trials=5, faults=faults, engine="simulate", out=tmp_path / "r"
+    )
+    said = Markdown(results)
+    wrong = Markdown(results)
+    wrong.tables = [table.replace(*LIES[lie]) for table in said.tables]
+    for check in CHECKS:
+        check(results, said)
+        with pytest.raises(AssertionError):
+            check(results, wrong)
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("subjects", SUBJECTS)
+@pytest.mark.parametrize("affected", AFFECTED[1:])
+def test_a_comparison_says_what_the_two_reports_say(tmp_path, subjects, affected):
+    before = write_partitions(tmp_path / "old", subjects, 0, failover_s=1.0)
+    after = write_partitions(tmp_path / "new", subjects, affected, failover_s=3.0)
+    old, new, both = map(read_all_cells, (before, after, overlay_runs(after, before)))
+    comparison = compare_results(before, after)
+    slower = [change for change in comparison.changes if change.verdict == "slower"]
+    assert Counter(COMPARED[change.what] for change in slower) == {FAILOVER: 2, LEADERLESS: 2}
+    for change in slower:
+        name, measure = change.cell.algorithm, COMPARED[change.what]
+        assert measure.format(change.before) == old[name][measure.head] == both[name][f"{measure.name}, before"]
+        assert measure.format(change.after) == new[name][measure.head]
+    for name, line in new.items():
+        assert both[name]["Outcome, before"] == old[name]["Outcome"] == "one leader"
+        assert f": {line['Outcome']} for 3.00 s, was one leader" in " ".join(describe_changes(comparison))
+    assert comparison.fails == (affected == 12)
+
+
+@pytest.mark.nightly
+def test_the_manual_says_of_each_stored_cell_what_its_report_says():
+    stored = manual.load_trials().query("run == 'systems'").groupby(["algorithm", "parameters", "n", "fault"])
+    for cell in list_system_cells(load_results(manual.STORED / "systems")):
+        rows = stored.get_group(cell.key[:4])
+        overlaps = manual.format_overlaps(rows)
+        if cell.ending.duration:
+            assert overlaps.startswith(f"{cell.ending.affected} of {cell.ending.trials},"), cell.key
+        else:
+            assert overlaps.startswith(("0 of", "not tested", manual.NOT_TRIED)), cell.key
+        failover = cell.estimates[FAILOVER]
+        medians = re.findall(r"^([\d.,]+)(?: \(|;|$)", manual.format_cell(rows, "failover"))
+        assert medians == ([manual.format_number(failover.value)] if failover.trials else []), cell.key

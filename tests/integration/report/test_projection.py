@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 from bench.report.data.load import load_results
+from bench.report.html_report import build_report, summary_table
 from bench.report.narrative.cluster_projection import describe_projections, format_projected, list_projection_tables
 from bench.report.plots.headline import plot_projected_latency_by_n
 from tests.helpers.fake_runs import make_trial, read
@@ -55,3 +56,15 @@ def test_no_claim_about_a_projected_run_is_wrong(tmp_path: Path) -> None:
     folder = projected_run(tmp_path / "r")
     rows = [row | {"planned": "0"} for row in stored_rows.read(folder)]
     assert [(said, reason) for said, claim in list_claims(folder) for reason in doubt(claim, rows)] == []
+
+
+@pytest.mark.nightly
+@pytest.mark.usefixtures("few_figures")
+@pytest.mark.usefixtures("no_figures")
+def test_a_report_says_when_its_machine_was_busy(tmp_path: Path) -> None:
+    idle, busy = (projected_run(tmp_path / str(load), other_load=load) for load in (0.05, 1.5))
+    assert "was busy" not in build_report(idle).read_text()
+    assert "used 1.5 cores" in build_report(busy).read_text()
+    assert "used 1.5 cores" in str(summary_table(busy).caption)
+    older = read(tmp_path / "older", [make_trial(0)], machine={"cores": 2, "load": [6.3, 8.5, 9.7]})
+    assert "load average 6.3" in str(summary_table(older).caption)

@@ -1,13 +1,20 @@
-"""A profile arranges its report with the keys `section` and `brief`."""
+"""A profile arranges its report with the keys `section` and `brief`, which are refused where they do not fit."""
 
 import pytest
 
 from bench import api
+from bench.errors import BadInputError
 from bench.report.html_report import build_report
 from bench.runs.settings import choose_settings
 from bench.runs.storage.manifest import Manifest
 from bench.runs.stored_settings import check_resumed, without_layout
-from tests.core.runs.test_sections import write_profile
+
+TOP = 'algorithms = ["bully", "ring"]\nnodes = [3, 4]\nfaults = "leader-crash"\ntrials = 2\ndelta = "20ms"\n'
+
+
+def write_profile(tmp_path, text: str) -> str:
+    (tmp_path / "mine.toml").write_text(TOP + text)
+    return str(tmp_path / "mine.toml")
 
 
 @pytest.mark.usefixtures("few_figures")
@@ -31,3 +38,17 @@ def test_a_run_from_before_these_keys_is_still_brief_and_resumes():
     settings = Manifest.parse(stored).settings
     assert settings.brief
     check_resumed(settings, {}, "default")
+
+
+@pytest.mark.parametrize(
+    ("text", "words"),
+    [
+        ('section = "appendix"', "choose main, sizes"),
+        ("[[also]]\nbrief = true", "move it above the first"),
+        ('section = "simulation"', 'is for a grid with engine = "simulate"'),
+        ('section = "bare-pipes"\nlatency = "5ms"', "is for a grid with processes and no latency"),
+    ],
+)
+def test_a_section_that_does_not_exist_or_fit_is_refused(tmp_path, text, words):
+    with pytest.raises(BadInputError, match=words):
+        choose_settings({}, write_profile(tmp_path, text))

@@ -1,13 +1,16 @@
-"""Two faults that the programs to copy once had."""
+"""The programs to copy: two faults that they once had, and Redis with sentinels in a real partition."""
 
 import runpy
+from contextlib import closing
 from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
 
+from bench.services.harness.options_and_rows import SystemWorker, make_system_scenario
 from tests import ROOT
-from tests.helpers.needs import need_system
+from tests.helpers.needs import need_networks, need_system
+from tests.tools.studies.libraries import SENTINEL
 
 
 @pytest.mark.parametrize(("duration", "waited"), [(137, 138), (3, 4), (None, 16)])
@@ -31,3 +34,15 @@ def test_with_sentinels_a_new_leader_waits_a_ttl_before_it_works(variable, steps
     main.__globals__.update(time=SimpleNamespace(sleep=done.append), work=lambda _: done.append("work"))
     main()
     assert done == steps
+
+
+@pytest.mark.nightly
+def test_a_leader_that_is_isolated_with_the_primary_exits_before_sentinel_replaces_it() -> None:
+    need_system("redis-sentinel-lock")
+    need_networks()
+    scenario = make_system_scenario(SENTINEL, {}, 3, "service-split:for=16s", seed=1, horizon=0)
+    with closing(SystemWorker(scenario)) as worker:
+        worker.begin(scenario)
+        measures = worker.finish().measures
+    assert measures.failover_s < 16
+    assert measures.overlap_s == 0

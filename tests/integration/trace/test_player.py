@@ -19,9 +19,9 @@ def count(play: Playback) -> int:
     return sum(flight.counts for flight in play.flights)
 
 
-@pytest.mark.parametrize("run", ["reference", "studies/classics"])
+@pytest.mark.parametrize("run", ["results/reference", "tests/stored_runs/classics"])
 def test_it_shows_as_many_messages_as_the_row_says(run: str) -> None:
-    folder = ROOT / "results" / run
+    folder = ROOT / run
     trials = stored_events(folder)
     shown = {trial: count(make_playback(read_events(folder, trial))) for trial in trials}
     assert shown == {

@@ -13,6 +13,18 @@ from bench.runs.storage.rerun_commands import format_resume
 from tests.helpers.commands import bench
 from tests.helpers.in_process import refusal
 
+OWN = """
+from algorithms.model import *
+from algorithms.omega.omega import Omega
+from algorithms.quorum.raft import Raft
+
+class Mine(Raft): ...
+
+class Fixed(Omega):
+    model = replace(Omega.model, pulse=Pulse(period=lambda it: 1, timeout=lambda it: 4))
+Fixed.parameters = {}
+"""
+
 
 @pytest.fixture
 def tune(tmp_path, monkeypatch, capfd):
@@ -99,3 +111,91 @@ def test_bad_input_names_its_option_and_writes_nothing(tmp_path, words):
     option = {"-a": "--algorithms", "-n": "--nodes"}.get(words[:2], words.split()[0])
     assert refusal("tune", *words.split(), cwd=tmp_path).startswith(f"{option}: ")
     assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.nightly
+def test_a_target_waits_out_a_pause_and_says_what_that_costs(tune):
+    result = tune("-a", "etcd", "--pauses", "2.7s/6h", "--timeouts", "3s,5s", "--observe", "1s", "--target", "1/day")
+    default, _, long = result["candidates"]
+    assert default["causes"]["pauses"]["per_hour"] == pytest.approx(1 / 6)
+    assert long["spurious_per_hour"] == 0
+    flags, gain, limit, trade, lease, members, deadline = result["answer"]
+    assert flags == "Recommended: --heartbeat-interval=500 --election-timeout=5000 --pre-vote=true"
+    assert "defaults" in gain
+    assert "4/day" in gain
+    assert "pauses of 2.7 s" in limit
+    assert "2.7 s in the longest pause" in trade
+    assert "at least 8 s" in lease
+    assert "all members" in members
+    assert "Patroni" in deadline
+    assert long["leaderless_s_per_day"]["pauses"] == pytest.approx(4 * 2.7)
+    assert default["leaderless_s_per_day"]["pauses"] == pytest.approx(4 * default["failover_mean_s"], rel=0.3)
+    assert long["leaderless_s_per_day"]["crashes"] == pytest.approx(long["failover_mean_s"] / 7)
+
+
+@pytest.mark.nightly
+def test_an_outage_that_is_longer_than_a_failover_is_not_waited_out(tune, tmp_path):
+    (tmp_path / "ping.txt").write_text("2\n" * 1000 + "lost\n" * 8 + "2\n" * 2592)
+    words = ("--latency", "ping.txt", "--interval", "1s", "--pauses", "10ms/1min,300ms/day")
+    result = tune("-a", "etcd", *words, "--timeouts", "20s", "--observe", "1s")
+    assert result["recommended"]["timeout_s"] == 1
+    lost = result["candidates"][1]["leaderless_s_per_day"]
+    assert (lost["outages"], lost["pauses"]) == pytest.approx((24 * 9, 1440 * 0.01 + 0.3))
+
+
+@pytest.mark.nightly
+def test_an_outage_of_a_file_counts_once_in_the_time_that_the_file_covers(tune, tmp_path):
+    (tmp_path / "ping.txt").write_text("2\n" * 1000 + "lost\n" * 40 + "2\n" * 760)
+    words = ("--latency", "ping.txt", "--timeouts", "1s", "--observe", "1s", "--target", "1/day")
+    with pytest.raises(BadInputError, match="--interval"):
+        tune(*words)
+    # Without Pre-Vote, each of the three nodes deposes the leader when it comes back
+    for algorithm, nodes in (("etcd", 1), ("raft", 3)):
+        result = tune("-a", algorithm, *words, "--interval", "1s", "-o", algorithm)
+        assert 2 * nodes <= result["candidates"][0]["causes"]["outages"]["per_hour"] < 2 * nodes * 1.9
+        assert result["recommended"] is None
+        assert "outages of 40 s" in result["answer"][1]
+
+
+@pytest.mark.nightly
+def test_confirm_simulates_until_the_bound_meets_the_target(tune):
+    result = tune("--timeouts", "1s", "--observe", "100s", "--target", "20/hour", "--confirm")
+    assert result["recommended"]["confirmed"]
+    assert 540 <= result["recommended"]["observed_s"] < 800
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("algorithm", ["raft", "omega", "bully", "paxos", "own.py:Mine", "own.py:Fixed"])
+def test_failover_time_follows_the_timeout_of_any_algorithm(tune, tmp_path, algorithm):
+    (tmp_path / "own.py").write_text(OWN)
+    result = tune("-a", algorithm, "--latency", "1ms", "--timeouts", "100ms,1s", "--observe", "1s", "--pauses", "none")
+    for candidate in result["candidates"]:
+        assert 0.5 < candidate["failover_p50_s"] / candidate["timeout_s"] < 2
+    assert result["recommended"]["etcd_flags"] is None, "only the model of etcd has them"
+
+
+@pytest.mark.nightly
+def test_longer_timeouts_are_added_if_none_meets_the_target(tune, monkeypatch):
+    monkeypatch.setattr("bench.tune.experiment.choose_timeouts", lambda options: [0.1])
+    result = tune("--pauses", "300ms/2s", "--observe", "10s", "--target", "400/hour")
+    assert result["candidates"][0]["timeout_s"] == 0.1
+    assert result["recommended"]["timeout_s"] > 0.1
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize(("pauses", "is_named"), [("1.2s/10min", True), ("1.2s/week", False)])
+def test_frequent_elections_point_to_a_timeout_without_them(tune, pauses, is_named):
+    found = tune("-a", "etcd", "--latency", "lan", "--pauses", pauses, "--timeouts", "2s", "--observe", "1s")
+    assert found["recommended"]["timeout_s"] == 1
+    assert any("2 s had no spurious elections" in line for line in found["answer"]) == is_named
+
+
+@pytest.mark.nightly
+def test_the_text_gives_bounds_flags_assumptions_and_a_plot(tmp_path):
+    words = ("-a", "etcd", "-t", "5", "--timeouts", "200ms", "--observe", "1s", "-o", "run")
+    text = bench("tune", *words, cwd=tmp_path).stdout
+    assert text.startswith("Keep etcd's default")
+    for words in ("none seen", "no margin", "leaderless", "Not confirmed", "3 days", "assumed to stall"):
+        assert words in text
+    assert (tmp_path / "run/figures/timeout_tradeoff.png").exists()
+    assert "by_parameter" in (tmp_path / "run/report.html").read_text()

@@ -67,3 +67,20 @@ def test_the_command_of_a_failure_runs_the_same_scenario(tmp_path: Path) -> None
     assert (row["seed"], row["ids"]) == (scenario.seed, ",".join(map(str, scenario.ids)))
     assert (row["dead"], row["fault"]) == (",".join(map(str, scenario.dead)), scenario.fault)
     assert row["parameters"] == ",".join(f"{name}={value}" for name, value in scenario.parameters.items())
+
+
+@pytest.mark.nightly
+def test_what_the_broken_are_made_from_is_right() -> None:
+    assert failing("tests.faulty_algorithms.broken:Flood") == set()
+    idle = [
+        check.name for check in checks("tests.faulty_algorithms.broken:Flood", CheckedSimulator()) if check.run is None
+    ]
+    assert idle == ["minority", "adversity"]  # one live node is enough for it, and it does not send again what was lost
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("broken", BROKEN, ids=name)
+def test_no_other_check_catches_a_broken_node(
+    broken: str | Change, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    assert failing(load(broken, tmp_path, monkeypatch)) == BROKEN[broken]

@@ -19,8 +19,11 @@ from bench.verify.conformance.invariants import run_and_check
 from bench.verify.conformance.main import Check, check_claims, check_imports, check_parity, checks, run_conformance
 from bench.verify.conformance.schedule_checks import ID_CHANGES
 from bench.verify.purity import fingerprint
+from bench.verify.rerun import CANNOT_RERUN
 from tests import ROOT
 from tests.helpers.commands import bench
+from tests.helpers.manual import read_table
+from tests.helpers.nightly import parametrize
 
 ALL = [
     *("declaration", "imports", "purity", "pickling", "determinism", "lone", "agreement"),
@@ -75,7 +78,7 @@ def small_checks(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.usefixtures("small_checks")
-@pytest.mark.parametrize("algorithm", SAMPLE)
+@parametrize("algorithm", SAMPLE, nightly=ALGORITHMS)
 def test_the_catalogue_passes(algorithm: str) -> None:
     for check in applying(algorithm):
         if check.name not in TOGETHER:
@@ -83,7 +86,7 @@ def test_the_catalogue_passes(algorithm: str) -> None:
             check.run()
 
 
-@pytest.mark.parametrize("algorithm", SAMPLE)
+@parametrize("algorithm", SAMPLE, nightly=ALGORITHMS)
 def test_the_catalogue_only_compares_ids(algorithm: str) -> None:
     def measure(scenario: Scenario) -> object:
         row, kinds, _ = run_and_check(CheckedSimulator(), scenario)
@@ -143,3 +146,28 @@ def test_the_command_says_what_failed(monkeypatch: pytest.MonkeyPatch, capsys: p
     assert "FAILED  claims: " in capsys.readouterr().out
     unknown = bench("verify", "--conformance", "bulli", code=2)
     assert unknown.stderr.startswith("election-bench: --conformance: no algorithm 'bulli'")
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("algorithm", ALGORITHMS)
+def test_all_of_the_catalogue_passes_on_real_processes(
+    algorithm: str, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    # The test of the table of verdicts makes the same search, unless its cell lowers the limit
+    if "--limit" not in read_table()[algorithm]["-n 3"]:
+        monkeypatch.setattr("bench.verify.conformance.model_checks.verify_by_default", lambda _: None)
+    assert run_conformance(algorithm, "processes") == 0
+    assert CANNOT_RERUN not in capsys.readouterr().out
+
+
+@pytest.mark.nightly
+def test_parity_sees_an_engine_that_forgets_the_class_of_a_long_message(monkeypatch: pytest.MonkeyPatch) -> None:
+    def hasten(*given: Any) -> Iterator[Scenario]:
+        return (msgspec.structs.replace(scenario, horizon=4) for scenario in draw_scenarios(*given))
+
+    monkeypatch.setattr("bench.verify.conformance.schedule_checks.draw_scenarios", hasten)
+    with pytest.raises(
+        NonconformingError,
+        match=r"message_padding:tests%2Ehelpers%2Eforgetful%3AOmega",
+    ):
+        check_parity("tests.helpers.forgetful:Omega", CheckedSimulator())

@@ -51,9 +51,6 @@ def verify(words: str, out: Path, code: int) -> dict[str, Any]:
     return dict(system)
 
 
-# -- walks ---------------------------------------------------------------------------------------
-
-
 def test_a_vote_of_an_earlier_term_fails_and_replays(tmp_path: Path) -> None:
     found = verify(f"-a {OLD_GRANTS}", tmp_path, code=1)
     assert "is already elected" in found["reason"]
@@ -93,9 +90,6 @@ def test_a_small_system_or_limit_gets_few_steps(
     assert 0 < sum(len(it.steps) for it in walks) <= 200
 
 
-# -- the last line -------------------------------------------------------------------------------
-
-
 def test_a_pass_without_a_bound_names_no_term(tmp_path: Path) -> None:
     found = examine("chang_roberts", 2, tmp_path)
     assert (found.outcome, found.last_term) == (Decision.PASS, None)
@@ -106,9 +100,6 @@ def test_a_pass_of_several_systems_names_their_last_terms() -> None:
     terms = {"raft n=2": 2, "raft n=3": 1, "ring n=3": None}
     findings = {name: SizeResult(Decision.PASS, "", last_term=term) for name, term in terms.items()}
     assert summarize(findings).reason.endswith("; exhaustive up to term 1: raft n=3; exhaustive up to term 2: raft n=2")
-
-
-# -- shortening, and progress --------------------------------------------------------------------
 
 
 def read_progress() -> str:
@@ -159,9 +150,6 @@ def test_progress_counts_the_states_of_a_short_search_and_of_walks() -> None:
     assert re.search(r"ids 1,2: random walk 2 of 2, [1-9]\d* states so far$", read_progress())
 
 
-# -- executions in which no node starts ----------------------------------------------------------
-
-
 @pytest.mark.parametrize("initiators", ["any", "one"])
 def test_some_node_starts_in_every_execution(initiators: str) -> None:
     found = search.explore(make(SLEEPS, initiators=initiators), 10_000)
@@ -177,3 +165,47 @@ def test_an_execution_without_a_start_replays_without_a_violation(schedule: str,
 
 def test_a_handler_that_one_initiator_rarely_reaches_is_still_reached(tmp_path: Path) -> None:
     assert examine("afek_gafni", 2, tmp_path, initiators="one").outcome == Decision.PASS
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("seed", [1, 2, 3])
+def test_the_counterexample_of_a_walk_is_short_and_can_be_played(seed: int) -> None:
+    violation = walk(OLD_GRANTS, seed=seed)
+    assert isinstance(violation, Violation)
+    assert len(violation.walk.steps) <= 11
+    assert violation.variation.words == "timers at any time in 3 elections"
+    Game(make_system(violation.variation.options, OLD_GRANTS, (1, 2, 3))).follow(violation.walk.schedule.split())
+
+
+@pytest.mark.nightly
+def test_walks_keep_to_the_terms_that_the_user_gave(tmp_path: Path) -> None:
+    found = verify(f"-a {OLD_GRANTS} --crashes 0 --epochs 1", tmp_path, code=0)
+    assert found["reason"].endswith("; exhaustive up to term 1")
+
+
+@pytest.mark.nightly
+def test_a_pass_says_where_it_has_not_checked_liveness(tmp_path: Path) -> None:
+    assert "liveness only without early timers" in examine("raft", 2, tmp_path).reason
+    assert "liveness was not checked" in examine("raft", 2, tmp_path, late=True, epochs=1).reason
+    assert "liveness only where a walk returned" in examine("raft", 2, tmp_path, walks=1).reason
+    assert "liveness" not in examine("bully", 2, tmp_path).reason
+
+
+@pytest.mark.nightly
+def test_walks_go_beyond_the_default_of_late_timers(tmp_path: Path) -> None:
+    assert "--epochs 3" in verify(f"-a {OLD_GRANTS} --late-timers", tmp_path, code=1)["replay"]
+
+
+@pytest.mark.nightly
+def test_walks_mix_early_timers_with_heartbeats() -> None:
+    violation = walk(f"{BUGS}:HeartbeatFreesVote")
+    assert isinstance(violation, Violation)
+    assert violation.variation.words == "early timers"
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize(("n", "term"), [(2, 2), (3, 1)])
+def test_a_pass_names_its_last_term(n: int, term: int, tmp_path: Path) -> None:
+    found = verify(f"-a {BUGS}:Claims -n {n}", tmp_path, code=0)
+    assert f"; exhaustive up to term {term}, random walks up to term 3" in found["reason"]
+    assert found["last_term"] == term

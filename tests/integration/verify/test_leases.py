@@ -174,3 +174,23 @@ def test_a_restart_of_a_follower_does_not_make_a_cut_too_short(tmp_path: Path) -
     fault = "cut:leader-f1,for=60ms+crash:f2,at=20ms,for=1ms"
     run = eb.run(algorithms=LEASE, engine="simulate", nodes=3, trials=4, faults=fault, out=tmp_path / "run")
     assert "not tested" not in set(run.trials["outcome"])
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("hold", [None, 10])
+def test_the_example_is_safe_up_to_its_lease(hold: int | None, tmp_path: Path) -> None:
+    found, said = examine(LEASE, tmp_path, hold, crashes=1)
+    assert found.outcome == Decision.PASS
+    assert "an isolated node with the shortest random delays" in said
+    assert "isolated" not in found.reason  # so none of that was only sampled
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("seed", range(1, 6))
+def test_no_seed_hides_a_holder_that_stays_too_long(seed: int, tmp_path: Path) -> None:
+    assert examine(LEASE, tmp_path, 10.01, crashes=1, seed=seed)[0].reason.startswith(TWO_LEADERS)
+
+
+@pytest.mark.nightly
+def test_the_example_conforms() -> None:
+    bench("verify", "--conformance", LEASE)

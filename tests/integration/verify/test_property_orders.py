@@ -118,3 +118,17 @@ def test_other_labels_of_the_ports_keep_values_and_delays():
     for scenario in draw_scenarios(f"{HOME}:Unnamed", 10, 1, "simulate", faults=("none",), alive=2):
         relabelled = compute_outcome(relabel_ports(scenario).run(), scenario.ids)
         assert relabelled.leader == compute_outcome(CheckedSimulator().run(scenario), scenario.ids).leader
+
+
+@pytest.mark.nightly
+def test_a_bug_in_one_order_is_found_also_if_the_user_gives_the_values(tmp_path):
+    assert "--ids 1,2,3 --crashes 0 --property battery=100/67/100" in verify("WrongInOneOrder", tmp_path).replay
+    # Only with the middle id at the last position, which no symmetry may leave out
+    assert ",2 --crashes" in verify("WrongInOneOrder", tmp_path, properties="battery=9/9/1").replay
+
+
+@pytest.mark.nightly
+def test_a_pass_says_which_values_it_covers(tmp_path):
+    assert verify("Fittest", tmp_path).reason.endswith("with every order of battery, with ties and without")
+    fixed = verify("WrongOnTies", tmp_path, properties="battery=1/2/3")
+    assert (fixed.replay, fixed.reason.endswith("only the given values of battery")) == (None, True)

@@ -1,13 +1,12 @@
-"""The table in `bench/docs/verdicts.md` is complete, and a cell of each kind is the verdict that `verify` gives."""
+"""The table of verdicts in `bench/docs/verify.md` is complete, and each cell is what `verify` says."""
 
 from pathlib import Path
 
-import pytest
-
 from algorithms import ALGORITHMS
 from bench.verify.rerun import CANNOT_RERUN
-from tests import ROOT
 from tests.helpers.commands import run_command
+from tests.helpers.manual import read_table
+from tests.helpers.nightly import parametrize
 
 VERDICTS = {0: "pass", 1: "violation", 2: "n/a", 3: "open"}  # by exit code
 SAMPLE = (
@@ -18,20 +17,15 @@ SAMPLE = (
 )
 
 
-def read_table() -> dict[str, dict[str, str]]:
-    """Return the verdicts by algorithm and options."""
-    page = (ROOT / "bench/docs/verdicts.md").read_text()
-    table, _, _ = page[page.index("| algorithm |") :].partition("\n\n")
-    header, _, *rows = ([cell.strip(" `") for cell in line.split("|")[1:-1]] for line in table.splitlines())
-    return {name: dict(zip(header[1:], cells, strict=True)) for name, *cells in rows}
-
-
 def test_the_table_has_every_algorithm() -> None:
     assert list(read_table()) == list(ALGORITHMS)
     assert all(all(row.values()) for row in read_table().values())
 
 
-@pytest.mark.parametrize(("algorithm", "options"), SAMPLE)
+CELLS = [(algorithm, options) for algorithm, row in read_table().items() for options in row]
+
+
+@parametrize(("algorithm", "options"), SAMPLE, nightly=CELLS)
 def test_the_verdict_is_that_of_the_table(algorithm: str, options: str, tmp_path: Path) -> None:
     expected, _, own_options = read_table()[algorithm][options].partition(" with `")
     words = f"{options} {own_options}".split()

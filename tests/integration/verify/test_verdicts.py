@@ -3,12 +3,11 @@
 from pathlib import Path
 from types import ModuleType
 
-import pytest
-
 from algorithms.model import Node
 from bench.verify.main import run_verify
 from bench.verify.options import VerifyOptions
 from tests.faulty_algorithms import homework, verdicts
+from tests.helpers.nightly import parametrize
 
 
 def list_nodes(module: ModuleType) -> dict[str, type[Node]]:
@@ -46,7 +45,7 @@ CRASHES = (
 SAMPLE = [name for name in list(NODES)[::8] if name not in ("Forgetful", "TalksForever", "Steady")]  # these take long
 
 
-@pytest.mark.parametrize("name", SAMPLE)
+@parametrize("name", SAMPLE, nightly=NODES)
 def test_the_verdict_is_the_right_one(name: str, tmp_path: Path) -> None:
     said: list[str] = []
     question = VerifyOptions(

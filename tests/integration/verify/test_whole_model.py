@@ -14,9 +14,12 @@ from bench.verify.main import describe_truncation, examine_size
 from bench.verify.model_variations import list_variations
 from bench.verify.options import VerifyOptions, make_system
 from bench.verify.small_graphs import list_graphs
+from tests.helpers.commands import bench
 from tests.helpers.literature import write_edited
 
 UNDECLARED = (', max_id="n"', "")
+
+EXPONENTIAL = ("(self.id - 1) * self.n", "2**self.id * self.n - 2 * self.n")
 
 
 def examine(name, folder, n=3, **options):
@@ -76,3 +79,30 @@ def test_no_lasting_crash_of_conformance_disconnects_the_graph(tmp_path, monkeyp
     crashes = [scenario for scenario in scenarios if scenario.fault.startswith("leader-crash")]
     assert crashes
     assert not any(scenario.is_disconnected([victim]) for scenario in crashes for victim in scenario.live)
+
+
+@pytest.mark.nightly
+def test_an_algorithm_for_trees_fails_on_the_triangle_unless_it_declares_them(tmp_path):
+    declared = examine(write_edited(tmp_path, "saturation"), tmp_path, crashes=0)
+    assert (declared.outcome, declared.reason.endswith("on every tree")) == ("PASS", True)
+    fixed = examine(write_edited(tmp_path, "saturation"), tmp_path, crashes=0, ids="ascending")
+    assert fixed.reason.endswith("with only the ids 1,2,3")
+    name = write_edited(tmp_path / "any", "saturation", 'Model("tree"', 'Model("any"')
+    assert examine(name, tmp_path, crashes=0, topology="grid").reason.endswith("on one graph")
+    assert examine(name, tmp_path, crashes=0, walks=3).outcome == "FAIL"
+    failed = examine(name, tmp_path, crashes=0)
+    assert failed.outcome == "FAIL"
+    options, _, schedule = failed.replay.partition(" verify ")[2].partition(" --replay ")
+    assert "--topology 0-1/0-2/1-2" in options
+    bench("verify", *options.split(), "--replay", schedule.strip("'"), cwd=tmp_path, code=1)
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize(
+    ("declaration", "outcome", "says"),
+    [("", "INCONCLUSIVE", "declare max_id"), (", max_id=8", "PASS", "only sampled: other ids")],
+)
+def test_ids_keep_to_the_declared_range(tmp_path, declaration, outcome, says):
+    name = write_edited(tmp_path, "time_slice", ', max_id="n"', declaration, *EXPONENTIAL)
+    found = examine(name, tmp_path, crashes=0)
+    assert (found.outcome, says in found.reason) == (outcome, True)

@@ -1,1 +1,0 @@
-"""The nightly job of the algorithms, trials, engines and utilities."""

@@ -1,1 +1,0 @@
-"""The nightly job `report`: figures, random runs, and LaTeX."""

@@ -6,12 +6,12 @@ from itertools import product
 import election_bench as eb
 import pytest
 
-from bench._compat.retired.report_parts import plot_leaders_by_time
 from bench.report.html_report import build_report
 from bench.report.plots import render
 from bench.report.plots.drawing.panel import MAX_DOTS
 from bench.report.plots.drawing.style import FIGURES, FOLDED
 from bench.report.plots.failover import select_timelines
+from bench.report.plots.timeline import Strip, plot_timelines
 from bench.runs.storage.reader import read_events
 from tests.helpers.fake_runs import PAUSE, grid, make_trial, noticed, read
 
@@ -86,7 +86,7 @@ def test_a_timeline_ends_where_its_log_was_cut_short(results):
     log = read_events(results.folder, select_timelines(results.textbook).trials["trial"].iloc[0])
     log.events = [event for event in log.events if event.time <= log.began]
     log.left_out = 1
-    (axes,) = plot_leaders_by_time([log]).axes
+    (axes,) = plot_timelines({"crash": [Strip("Bully", log, False)]}, "").axes
     assert max(bar.get_bbox().x1 for bar in axes.patches) < 0.001 < axes.get_xlim()[1]
 
 

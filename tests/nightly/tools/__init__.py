@@ -1,1 +1,0 @@
-"""The maintainers' tools (mutants, fuzzers and studies), and `tune`."""

@@ -2,13 +2,18 @@
 
 import pytest
 
+from algorithms.model import Model, Node
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.faults.catalogue import FAULTS, FaultContext, FaultEffects, fault
 from bench.trial.faults.plan import Cut, Heal, Leader, Nobody, SameNode
+from bench.trial.row import make_row
+from bench.trial.scenario import Scenario
+from bench.verify.explorer.search import explore
 from bench.verify.replay_walk_shrink import follow_schedule
+from tests.helpers.nightly import parametrize
 from tests.helpers.process_trials import scene, trial
-from tests.helpers.state_spaces import make
+from tests.helpers.state_spaces import LIMIT, make
 
 QUIET = "tests.helpers.nodes:KeepsQuiet"
 HEARTBEAT = "heartbeat:period=20ms,timeout=200ms"
@@ -72,3 +77,31 @@ def test_faults_that_leave_the_leader_where_it_is_strike_together() -> None:
         Simulate().run(scene("raft", "partition:halves,for=300ms+leader-crash", detector=HEARTBEAT)).fired[:2]
     )
     assert (partition.what, crash.what, crash.role, crash.time) == ("cut", "crash", "leader", partition.time)
+
+
+class ElectsTheDead(Node):
+    """Follows node 3, whether that is alive or not."""
+
+    model = Model("complete", "asynchronous", "reliable", "none")
+
+    def on_start(self) -> None:
+        self.elect(3)
+
+
+def test_nobody_is_reminded_of_a_leader_that_never_lived_if_nothing_fails() -> None:
+    algorithm = f"{__name__}:{ElectsTheDead.__name__}"
+    scenario = Scenario(algorithm=algorithm, ids=(1, 2, 3), seed=1, delta=0.05, horizon=10, initiators="0,1", dead=(2,))
+    with LauncherClient((algorithm,)) as processes:
+        for one in (Simulate(), processes):
+            row, _ = make_row(one.run(scenario), scenario, "", 0, 0, one.name)
+            assert row.verdict == "no_leader"
+
+
+@parametrize(
+    ("algorithm", "recoveries"),
+    [("bully", 0)],
+    nightly=[("lamport", 0), ("invitation", 0), ("chang_roberts", 1), ("afek_gafni", 1)],
+)
+def test_all_survivors_agree_if_only_one_acts_on_a_crash_at_first(algorithm: str, recoveries: int) -> None:
+    found = explore(make(algorithm, (1, 2, 3), 2, "one", recoveries), LIMIT)
+    assert (found.violation, found.exhausted) == (None, True)

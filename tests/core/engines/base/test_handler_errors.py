@@ -1,7 +1,5 @@
 """Algorithms that raise exceptions: every engine reports them in the same way, and the next trial runs."""
 
-import inspect
-
 import pytest
 
 from bench.engines.processes.launcher_client import LauncherClient
@@ -10,22 +8,7 @@ from bench.engines.simulate.run_trial import Simulate
 from bench.errors import HarnessError
 from bench.trial.row import make_row
 from bench.trial.scenario import Scenario
-from tests.helpers import nodes
-
-
-def line_of(node_class: type, words: str) -> int:
-    lines, first = inspect.getsourcelines(node_class)
-    return first + next(i for i, line in enumerate(lines) if words in line)
-
-
-PLANTED = [
-    (nodes.Raises, "raised RuntimeError: planted at Ping from node", 'RuntimeError("planted")'),
-    (nodes.RaisesAtBirth, "raised RuntimeError: stillborn at its birth", 'RuntimeError("stillborn")'),
-    (nodes.RaisesLate, "raised RuntimeError: planted at the timer 'alarm'", 'RuntimeError("planted")'),
-    (nodes.SendsBeyond, "sent over port 7, which it does not have, at on_start", ""),
-    (nodes.SendsBack, "sent over port 1, which it does not have, at Ping from node", ""),
-    (nodes.SendsUndeclared, "sent Beat, which is none of its messages, at on_start", ""),
-]
+from tests.helpers.handler_errors import PLANTED, line_of
 
 
 @pytest.mark.parametrize(("node_class", "says", "where"), PLANTED, ids=[it.__name__ for it, _, _ in PLANTED])

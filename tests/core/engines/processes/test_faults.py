@@ -19,6 +19,7 @@ from bench.trial.network.latency import seconds
 from bench.trial.row import make_row
 from bench.trial.scenario import find_algorithm
 from tests.helpers.cuts import cut_links
+from tests.helpers.nightly import parametrize
 from tests.helpers.process_trials import scene, trial
 
 
@@ -155,7 +156,7 @@ def test_a_crash_is_detected_when_the_heartbeats_time_out(engine: LauncherClient
     assert row.detector_messages > 0
 
 
-@pytest.mark.parametrize(("n", "period"), [(8, "20ms")])
+@parametrize(("n", "period"), [(8, "20ms")], nightly=[(256, "2s")])
 def test_heartbeat_traffic_is_2n_minus_1_a_period(engine: LauncherClient, n: int, period: str) -> None:
     """According to the nodes' logs, in each period the leader sends n heartbeats and each other node one."""
     fault, detector = f"none:for={8 * seconds(period):g}s", f"heartbeat:period={period}"

@@ -13,7 +13,7 @@ from bench.engines.processes import measure_hop_bound
 from bench.engines.processes.collect.message_accounting import records_of
 from bench.engines.processes.ipc import log_records as records
 from bench.engines.processes.launcher_client import LauncherClient
-from bench.engines.processes.measure_hop_bound import BURST, measure_delta, measure_hop
+from bench.engines.processes.measure_hop_bound import BURST, measure_delta, measure_hop, round_up
 from bench.trial.scenario import Scenario
 
 
@@ -21,9 +21,6 @@ from bench.trial.scenario import Scenario
 def burster() -> Iterator[LauncherClient]:
     with LauncherClient(("chang_roberts", BURST)) as engine:
         yield engine
-
-
-# -- delta
 
 
 def test_delta_of_many_nodes_follows_from_a_burst_of_fewer(
@@ -59,9 +56,6 @@ def test_a_burst_that_is_none_is_an_error(burster: LauncherClient, monkeypatch: 
         measure_delta(burster, (2,))
 
 
-# -- hops and peers
-
-
 def test_a_hop_is_a_share_of_the_announcement(burster: LauncherClient) -> None:
     began = time.monotonic()
     hops = measure_hop(burster, n=16, repetitions=4)
@@ -83,9 +77,6 @@ def test_hops_are_refused_where_they_cannot_be_counted(burster: LauncherClient) 
     observation.nodes[0].log = memoryview(b"")
     with pytest.raises(HarnessError, match=r"nodes elected \[0, 1\] times"):
         measure_hop_bound.time_announcement(observation)
-
-
-# -- the machine and its limits
 
 
 def test_the_machine_is_plain_json() -> None:
@@ -148,3 +139,16 @@ def test_positions_have_16_bits() -> None:
 
 def test_the_memory_of_logs_is_reckoned_by_the_size_of_a_record() -> None:
     assert records.RECORD.size == RECORD_BYTES
+
+
+def test_delta_is_at_least_twice_the_burst_and_50_ms_in_few_steps(burster: LauncherClient) -> None:
+    measured = measure_delta(burster, (1, 2, 4, 64), budget_s=1.0)
+    assert list(measured) == [1, 2, 4, 64]
+    for calibration in measured.values():
+        assert calibration.burst_s > 0
+        assert calibration.delta_s == round_up(2 * calibration.burst_s)
+    steps = {0: 50, 50: 50, 51: 75, 75: 75, 76: 100, 101: 150, 151: 200, 201: 300, 700: 800}
+    assert {ms: round(round_up(ms / 1e3) * 1e3) for ms in steps} == steps
+    # A calibration takes its slowest burst, which one stall decides
+    fastest = min(measure_hop_bound.time_burst(burster, 4) for _ in range(30))
+    assert measured[64].burst_s > 2 * fastest  # 256 times as many messages

@@ -23,13 +23,7 @@ from bench.engines.processes.ipc.log_records import (
 from bench.engines.processes.ipc.shared_memory import SharedMemory
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.processes.node.worker import Worker
-from bench.trial.row import Trial, make_row
-from bench.trial.scenario import Scenario
-
-
-def run(engine: LauncherClient, algorithm: str, n: int, horizon: float = 20, delta: float = 0.05) -> Trial:
-    scenario = Scenario(algorithm=algorithm, ids=tuple(range(1, n + 1)), seed=1, delta=delta, horizon=horizon)
-    return make_row(engine.run(scenario), scenario, "test", 0, 0, engine.name)[0]
+from tests.helpers.process_trials import run_election
 
 
 @pytest.mark.parametrize(
@@ -43,30 +37,30 @@ def run(engine: LauncherClient, algorithm: str, n: int, horizon: float = 20, del
 def test_a_node_that_fails_ends_its_trial_and_the_next_goes_on(
     engine: LauncherClient, algorithm: str, says: str
 ) -> None:
-    row = run(engine, f"tests.helpers.nodes:{algorithm}", 3)
+    row = run_election(engine, f"tests.helpers.nodes:{algorithm}", 3)
     assert (row.stop, row.verdict) == ("error", "unknown")
     assert says in row.error
     assert "node " in row.error
     assert row.is_broken
-    assert run(engine, "ring", 3).verdict == "elected"
+    assert run_election(engine, "ring", 3).verdict == "elected"
 
 
 @pytest.mark.parametrize("algorithm", ["Hangs", "Chatters"])
 def test_a_trial_that_does_not_end_is_cut_off_at_the_horizon(engine: LauncherClient, algorithm: str) -> None:
-    row = run(engine, f"tests.helpers.nodes:{algorithm}", 3, horizon=0.5)
+    row = run_election(engine, f"tests.helpers.nodes:{algorithm}", 3, horizon=0.5)
     assert (row.stop, row.verdict) == ("horizon", "unknown")
     assert row.unaccounted == 0
-    assert run(engine, "bully", 3).verdict == "elected"
+    assert run_election(engine, "bully", 3).verdict == "elected"
 
 
 def test_two_leaders_of_one_key_are_a_violation(engine: LauncherClient) -> None:
-    row = run(engine, "tests.helpers.nodes:TwoLeaders", 3)
+    row = run_election(engine, "tests.helpers.nodes:TwoLeaders", 3)
     assert (row.verdict, row.violations) == ("split", 2)
     assert row.is_broken
 
 
 def test_messages_of_many_frames_arrive_whole_from_all_at_once(engine: LauncherClient) -> None:
-    row = run(engine, "tests.helpers.nodes:Bulky", 8)
+    row = run_election(engine, "tests.helpers.nodes:Bulky", 8)
     assert (row.verdict, row.messages, row.received) == ("elected", 56, 56)
     assert row.bytes > 56 * 10_000
 

@@ -1,5 +1,6 @@
 """What times depend on: the bound on a hop, the time-out of heartbeats, and other trials."""
 
+from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import patch
 
@@ -8,6 +9,7 @@ import pytest
 
 from bench.engines.processes.collect import build_execution
 from bench.engines.processes.ipc.log_records import CAUGHT_UP, ELECT, EPOCH, RECEIVE, RECORD, TIMER, Record
+from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.processes.scheduler import mostly_waits, waits_for_links
 from bench.engines.simulate.run_trial import Simulate
 from bench.runs.plan.trial_numbering import Schedule
@@ -17,6 +19,24 @@ from bench.trial.failure_detector import parse_detector
 from bench.trial.row import make_row, measure_wait
 from bench.trial.scenario import Scenario
 from tests.helpers.process_trials import LEASE
+
+SLOW_PROGRAM = """\
+#!/usr/bin/env python3
+import json, sys, time
+model = {"topology": "unidirectional ring", "timing": "asynchronous", "channels": "reliable", "failures": "none"}
+print(json.dumps({"protocol": 1, "model": model, "messages": {"Election": ["id"]}}), flush=True)
+for line in sys.stdin:
+    event = json.loads(line)
+    time.sleep(0.01)
+    own, effects = event.get("id") or event["state"], []
+    if event["event"] == "start":
+        effects = [["send", 0, ["Election", own]]]
+    elif event["event"] == "message":
+        (_, known), effects = event["message"], []
+        if known != own:
+            effects = [["elect", max(known, own)], ["send", 0, ["Election", known]]]
+    print(json.dumps({"effects": effects, "state": own}), flush=True)
+"""
 
 
 def plan(**options: str) -> Scenario:
@@ -110,3 +130,15 @@ def test_a_lease_ends_when_its_timer_was_due_although_the_node_woke_late(algorit
     observation = observe(won, Record(TIMER, value=30, time=fired), stepped_down)
     scenario = Scenario(algorithm=algorithm, ids=(1,), seed=1, delta=0.05, horizon=20)
     assert [it.end for it in build_execution.build_monitor(observation, scenario).intervals] == [end]
+
+
+def test_a_program_works_in_each_trial_anew(tmp_path: Path) -> None:
+    program = tmp_path / "slow.py"
+    program.write_text(SLOW_PROGRAM)
+    program.chmod(0o755)
+    scenario = Scenario(algorithm=str(program), ids=(1, 2), seed=1, delta=0.05, horizon=20)
+    with LauncherClient((str(program),)) as engine:
+        for _ in range(3):
+            row = make_row(engine.run(scenario), scenario, "", 0, 0, "processes")[0]
+            assert row.verdict == "elected", row.error
+            assert row.leaderless_s > 0.02, "to start, and to answer a message"

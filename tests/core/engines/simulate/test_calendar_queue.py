@@ -17,7 +17,7 @@ def draw_wait(rng: random.Random, hop: int) -> int:
     return rng.choice([0, hop, 3 * hop, 10**30])
 
 
-@pytest.mark.parametrize("seed", range(15))
+@pytest.mark.parametrize("seed", range(60))
 def test_events_come_in_the_order_of_a_heap(seed: int) -> None:
     rng = random.Random(seed)
     hop = rng.choice([1, 50, 1000, 10**6])

@@ -1,7 +1,6 @@
 """Faults in simulation: what each does to the leader, to the times and to the balance of messages."""
 
 import cProfile
-import random
 from collections.abc import Hashable
 
 import msgspec
@@ -10,38 +9,9 @@ import pytest
 from algorithms import ALGORITHMS
 from bench.engines.simulate.run_trial import Simulate
 from bench.engines.simulate.simulation import Simulation
-from bench.trial.execution_record import Execution
-from bench.trial.faults.parser import parse_joined
-from bench.trial.row import Trial, make_row
-from bench.trial.scenario import Scenario
-
-ALGORITHMS_TRIED = ("bully", "ring", "lamport", "chang_roberts", "randomized", "franklin", "itai_rodeh")
-HEARTBEAT = "heartbeat:period=1ms,timeout=6ms"
-
-
-def make_scenario(algorithm: str, n: int, fault: str, seed: int, detector: str = "perfect", **more: str) -> Scenario:
-    ids = tuple(random.Random(f"{seed}/{n}").sample(range(1, 100), n))
-    return Scenario(
-        algorithm=algorithm,
-        ids=ids,
-        seed=seed,
-        delta=0.001,
-        horizon=5,
-        faults=parse_joined(fault),
-        detector=detector,
-        **more,  # type: ignore[arg-type]
-    )
-
-
-def run(scenario: Scenario) -> tuple[Execution, Trial]:
-    """One trial, with the checks that apply to every trial."""
-    execution = Simulate().run(scenario)
-    row, _ = make_row(execution, scenario, "", 0, 0, "simulate")
-    where = f"{row.fault_log} in {msgspec.json.encode(scenario).decode()}"
-    assert row.unaccounted == 0, where
-    assert row.in_flight == 0 or row.stop == "horizon", where
-    assert not row.is_broken, f"{row.verdict}, {row.stop}, {row.violations} violations: {where}"
-    return execution, row
+from bench.trial.row import make_row
+from tests.helpers.nightly import parametrize
+from tests.helpers.simulated_trials import ALGORITHMS_TRIED, HEARTBEAT, make_scenario, run
 
 
 @pytest.mark.parametrize("moment", ["before", "after"])
@@ -76,7 +46,7 @@ def test_a_crash_before_a_send_leaves_that_message_unsent() -> None:
         assert [fired.position for fired in execution.fired] == [0]
 
 
-@pytest.mark.parametrize("fault", ["rolling:every=10ms", "pause:leader,for=20ms"])
+@parametrize("fault", ["rolling:every=10ms", "pause:leader,for=20ms"], nightly=["churn:rate=20", "duplicate:0.3"])
 def test_the_same_scenario_gives_the_same_row(fault: str) -> None:
     for algorithm in ALGORITHMS_TRIED:
         scenario = make_scenario(algorithm, 5, fault, 7, HEARTBEAT)

@@ -1,76 +1,34 @@
 """The simulator: exact counts like those of real processes, and the same bytes from the same seed."""
 
 import random
-from collections.abc import Sequence
 from functools import partial
-from hashlib import blake2b
 
 import msgspec
 import pytest
 
-from algorithms.model import Message
 from bench.engines.base.interface import Job, Planned
-from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.engine import SimulateEngine
 from bench.engines.simulate.fast_loop import FastSimulation
 from bench.engines.simulate.run_trial import Simulate, make_simulation
 from bench.engines.simulate.simulation import Simulation
 from bench.regress.oracle.random_scenarios import draw_scenarios as draw_any
-from bench.regress.oracle.theorem_check import schedule_dependent_kinds
-from bench.trial.faults.parser import Fault, parse_fault, parse_joined
+from bench.trial.faults.parser import Fault, parse_fault
 from bench.trial.network.latency import choose_delta, make_sampler
-from bench.trial.row import Trial, make_row, may_fail, was_disconnected
+from bench.trial.row import make_row, may_fail, was_disconnected
 from bench.trial.scenario import Scenario, find_algorithm
 from tests.conftest import SILENT
 from tests.helpers.exactness import Tally, differences, draw_scenarios
+from tests.helpers.nightly import parametrize
+from tests.helpers.simulated_trials import digest, digests
 
 
-@pytest.mark.parametrize("trials", [150])
+@parametrize("trials", [150], nightly=[1000])
 def test_counts_equal_the_theorem(trials: int) -> None:
     tally = Tally()
     for scenario in draw_scenarios(trials, seed=5):
         wrong = differences(Simulate(), scenario, tally)
         assert not wrong, f"{'; '.join(wrong)} in {msgspec.json.encode(scenario).decode()}"
     assert (tally.trials >= trials, tally.outside) == (True, 0)
-
-
-@pytest.mark.parametrize("trials", [10])
-def test_processes_and_simulation_agree_where_the_schedule_decides_nothing(engine: LauncherClient, trials: int) -> None:
-    for scenario in draw_scenarios(trials, seed=6, sizes=(2, 3, 5, 8)):
-        execution = engine.run(scenario)
-        if schedule_dependent_kinds(execution, scenario) != set():
-            continue
-        real, kinds = make_row(execution, scenario, "", 0, 0, "")
-        simulated, same_kinds = make_row(Simulate().run(scenario), scenario, "", 0, 0, "")
-        columns = ["verdict", "leader", "term", "initiators", "messages", "bytes", "sent", "received", "lost", "epochs"]
-        columns += ["causal_depth"] if find_algorithm(scenario.algorithm).claims.depth is not None else []
-        where = msgspec.json.encode(scenario).decode()
-        assert [getattr(real, c) for c in columns] == [getattr(simulated, c) for c in columns], where
-        assert kinds == same_kinds, where
-
-
-def digest(algorithm: str, fault: str, columns: Sequence[str] = Trial.__struct_fields__) -> str:
-    """Digest of everything that is delivered in one simulated trial, and of these columns of its row."""
-    trace = blake2b(digest_size=8)
-
-    def observe(time: int, source: int, target: int, msg: Message, depth: int) -> None:
-        trace.update(
-            f"{time} {source} {target} {type(msg).__name__} {msgspec.json.encode(msg).decode()} {depth}\n".encode()
-        )
-
-    ids = random.Random(9).sample(range(1, 1000), 12)
-    scenario = Scenario(
-        algorithm=algorithm, ids=tuple(ids), seed=42, delta=0.001, horizon=10, faults=parse_joined(fault)
-    )
-    row, kinds = make_row(Simulate().run(scenario, observe), scenario, "", 0, 0, "simulate")
-    trace.update(msgspec.json.encode(([getattr(row, column) for column in columns], kinds)))
-    return trace.hexdigest()
-
-
-def digests() -> dict[str, str]:
-    """All digests, by algorithm and fault."""
-    faults = ("none", "leader-crash", "crash:random=2")
-    return {f"{algorithm} {fault}": digest(algorithm, fault) for algorithm in SILENT for fault in faults}
 
 
 @pytest.mark.parametrize(
@@ -91,7 +49,7 @@ def _note(seen: list[object], *delivery: object) -> None:
 
 
 @pytest.mark.parametrize("algorithm", [*SILENT, "tests.faulty_algorithms.search_only_faults:Idles"])
-@pytest.mark.parametrize("trials", [12])
+@parametrize("trials", [12], nightly=[40])
 def test_a_calm_election_comes_out_the_same_whether_anybody_watches_or_not(algorithm: str, trials: int) -> None:
     calm = 0
     for scenario in draw_any(algorithm, trials, 11, "simulate", faults=("none",)):
@@ -133,7 +91,7 @@ def test_another_seed_gives_another_trace() -> None:
     assert len(set(found.values())) == len(found)
 
 
-@pytest.mark.parametrize("trials", [200])
+@parametrize("trials", [200], nightly=[1000])
 def test_every_message_is_accounted_for_whatever_dies(trials: int) -> None:
     rng, losing = random.Random(7), 0
     for trial in range(trials):

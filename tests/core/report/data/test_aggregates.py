@@ -3,7 +3,6 @@
 The tests compare whole rows of each table, so a new column fails until it has a value here.
 """
 
-from bench._compat.retired.report_outcomes import count_crashes, outages_by_fault, outcomes_by_fault
 from bench.report.data.figure_subsets import count_messages_by_kind
 from tests.helpers.fake_runs import HEARTBEAT
 from tests.helpers.written_runs import FAILED, KILLED, plain, run_of, system_trials, trials
@@ -158,44 +157,15 @@ def test_the_summary_of_a_real_system(tmp_path) -> None:
     assert run.textbook.system_summary.empty
 
 
-def test_the_outcomes_of_a_fault_over_all_sizes(tmp_path) -> None:
-    run = run_of(
-        tmp_path / "run",
-        trials("ring", n=[4, 8, 8, 8], verdict=["elected", "elected", "elected", "split"], violations=[1, 0, 0, 0]),
-        trials("ring", stop="killed", verdict="split", violations=1),
-        trials("bully", within_model=[True, False, False, False], verdict=["elected"] + ["no_leader"] * 3),
-        trials("raft", within_model=False),
-        trials("omega", **KILLED),
-    )
-    outcomes = outcomes_by_fault(run)
-    assert [*outcomes.index] == [("none", name) for name in ("ring", "bully", "raft", "omega")]
-    assert plain(outcomes) == {
-        "trials": [5, 4, 1, 1],
-        "invalid": [1, 0, 0, 1],
-        "valid": [4, 4, 1, 0],
-        "elected": [3, 1, 1, 0],
-        "finished": [3, 0, 1, 0],
-        "broken": [3, 0, 0, 0],
-        "split": [1, 0, 0, 0],
-        "two_led": [1, 0, 0, 0],
-        "promised": [4, 1, 0, 0],
-        "share": [0.75, 0.25, 1, None],
-        "safe": [False, True, True, True],
-        "promise": ["guaranteed", "guaranteed: 1 of 4", "not guaranteed", ""],
-    }
-
-
 def test_what_is_taken_at_the_largest_size(tmp_path) -> None:
     """In a written run, trial k sends 10 + k messages of each kind of the election, and n announcements."""
     run = run_of(
         tmp_path / "run",
-        trials("chang_roberts", leaderless_s=[1.0, 2.0, 6.0], overlap_s=[0.0, 0.5, 4.0]),
-        trials("bully", n=[8, 4], leaderless_s=[3.0, 99.0]),
+        trials("chang_roberts"),
+        trials("bully", n=[8, 4]),
         trials("chang_roberts", n=4),
-        trials("bully", **FAILED, leaderless_s=99.0),
-        trials(
-            "bully", n=4, fault="churn", leaderless_s=7.0, fault_log="churn: crash 1; churn: recover 1; churn: crash 2"
-        ),
+        trials("bully", **FAILED),
+        trials("bully", n=4, fault="churn"),
     )
     assert plain(count_messages_by_kind(run, "none")) == {
         "algorithm": ["chang_roberts", "bully", "bully", "chang_roberts", "bully"],
@@ -204,14 +174,6 @@ def test_what_is_taken_at_the_largest_size(tmp_path) -> None:
         "count": [10 + 11 + 12, 13, 13, 3 * 8, 8],
         "messages": [11, 13, 13, 8, 8],
     }
-    assert plain(outages_by_fault(run).reset_index()) == {
-        "fault": ["none", "none", "churn"],
-        "algorithm": ["chang_roberts", "bully", "bully"],
-        "leaderless": [2, 3, 7],
-        "overlap": [2.25, 0, 0],  # of the two trials that had split brain
-        "n": [8, 8, 4],
-    }
-    assert plain(count_crashes(run.trials)) == [0] * 7 + [2]
 
 
 def test_the_largest_size_is_the_one_that_most_algorithms_have(tmp_path) -> None:

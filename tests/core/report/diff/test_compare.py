@@ -2,29 +2,12 @@
 
 from dataclasses import replace
 
-import pandas as pd
-
 from bench.report.diff.compare import compare_results
 from bench.report.diff.exact_counts import compare_counts
 from bench.report.diff.failures import compare_safety
 from bench.report.diff.output import judge_comparison
-from bench.report.diff.samples import compare_measure
+from tests.helpers.compared_runs import judge_latencies, times, two_runs, with_kinds
 from tests.helpers.written_runs import FAILED, KILLED, SIMULATED, run_of, trials
-
-# Eight values with the median 1, and so close together that any factor separates two samples
-NEAR_1 = [1 + step / 1e7 for step in (-4, -3, -2, -1, 1, 2, 3, 4)]
-
-
-def times(factor: float) -> list[float]:
-    return [factor * time for time in NEAR_1]
-
-
-def two_runs(folder, cells, **manifest):
-    """`cells` has the columns before and after, by algorithm."""
-    return [
-        run_of(folder / name, *(trials(cell, **both[side]) for cell, both in cells.items()), **manifest)
-        for side, name in enumerate(["old", "new"])
-    ]
 
 
 def test_a_few_slow_rounds_are_not_many_slow_trials(tmp_path) -> None:
@@ -34,23 +17,6 @@ def test_a_few_slow_rounds_are_not_many_slow_trials(tmp_path) -> None:
     steady = in_rounds(1, 1, 1, 1, 1, 1)
     cells = {"four rounds": (steady, in_rounds(2, 2, 2, 2, 1, 1)), "all": (steady, in_rounds(2, 2, 2, 2, 2, 2))}
     assert judge_latencies(*two_runs(tmp_path, cells)) == {"four rounds": "same", "all": "slower"}
-
-
-def judge_latencies(before, after) -> dict[str, str]:
-    return {it.cell.algorithm: it.verdict for it in compare_measure(before, after, "latency_s", set(), 1)}
-
-
-# -- counts, pair by pair --------------------------------------------------------------------------------------------
-
-
-def with_kinds(run, **counts: list[int]):
-    """Each kind has a count for every trial. `Beat` belongs to the detector."""
-    rows = [
-        (trial, kind, "detector" if kind == "Beat" else "election", count)
-        for kind, sent in counts.items()
-        for trial, count in enumerate(sent)
-    ]
-    return replace(run, kinds=pd.DataFrame(rows, columns=["trial", "kind", "class", "count"]).assign(bytes=0))
 
 
 def test_any_growth_of_a_count_that_a_theorem_fixes_is_worse(tmp_path) -> None:

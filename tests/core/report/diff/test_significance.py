@@ -1,13 +1,15 @@
 """The tests and intervals of a comparison, on samples that are small enough to count."""
 
 import math
+import tracemalloc
 from itertools import combinations, product
 
 import numpy as np
 import pytest
-import scipy  # whose modules are loaded when a test needs them
+import scipy
 
 from bench.report.diff.significance import (
+    find_ratio,
     fisher_test,
     hodges_lehmann,
     holm_correction,
@@ -114,3 +116,26 @@ def test_the_interval_of_a_ratio_holds_the_truth_in_95_percent_of_all_rankings(m
     found = [hodges_lehmann(values[list(it)], np.delete(values, it)) for it in combinations(range(m + n), m)]
     assert np.mean([it.low <= 1 <= it.high for it in found]) >= 0.95
     assert {it.has_interval for it in found} == {len(found) >= 40}, "else even the extremes cover too little"
+
+
+def test_the_interval_covers_the_truth_as_often_as_it_says() -> None:
+    rng = np.random.default_rng(1)
+    inside = 0
+    for _ in range(400):
+        ratio, low, high = hodges_lehmann(rng.lognormal(size=20), 2 * rng.lognormal(size=20))
+        assert low <= ratio <= high
+        inside += low <= 2 <= high
+    assert scipy.stats.binomtest(inside, 400, 0.95).pvalue > 0.001
+    assert hodges_lehmann(np.ones(5), 3 * np.ones(5)) == (3, 3, 3)
+
+
+def test_a_ratio_is_found_without_a_list_of_all() -> None:
+    rng = np.random.default_rng(2)
+    before, after = np.sort(rng.lognormal(size=30)), np.sort(rng.integers(1, 9, 40).astype(float))
+    ratios = np.sort((after[:, None] / before).ravel())
+    assert [find_ratio(before, after, rank) for rank in range(0, 1200, 7)] == pytest.approx(list(ratios[::7]))
+    tracemalloc.start()
+    hodges_lehmann(rng.lognormal(size=20_000), rng.lognormal(size=20_000))
+    most = tracemalloc.get_traced_memory()[1]
+    tracemalloc.stop()
+    assert most < 200 * 20_000, "not all 400 million ratios, of 8 bytes each"

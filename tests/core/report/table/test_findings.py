@@ -2,17 +2,8 @@
 
 import pytest
 
-from bench.report.table.findings import list_findings
-from tests.helpers.written_runs import run_of, served, trials
-
-CRASH = {"fault": "leader-crash", "failover_s": 0.1, **served(0.2)}
-ISOLATED = CRASH | {"fault": "partition:leader-alone,for=1s"}
-SPLIT = ISOLATED | {"overlap_s": 0.5}
-TEXTBOOK = ["bully", "ring", "lamport"]
-
-
-def say(folder, *groups, **manifest):
-    return dict(list_findings(run_of(folder / "run", *groups, **manifest).textbook))
+from tests.helpers.written_reports import CRASH, ISOLATED, SPLIT, TEXTBOOK, say
+from tests.helpers.written_runs import trials
 
 
 @pytest.mark.parametrize(

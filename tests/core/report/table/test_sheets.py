@@ -7,19 +7,10 @@ import pytest
 from algorithms import ALGORITHMS
 from bench.report.data.measures import MESSAGES
 from bench.report.table.ideas import IDEAS
-from bench.report.table.sheets import default_sheet, list_sheets
 from bench.report.table.warnings import list_warnings
+from tests import ROOT
+from tests.helpers.written_reports import HIGH, LOW, NEAR, best, sheet_of
 from tests.helpers.written_runs import FAILED, run_of, trials
-
-LOW, NEAR, HIGH = [5, 6, 7, 8, 9], [8, 9, 10, 11, 12], [50, 51, 52, 53, 54]
-
-
-def sheet_of(folder, *groups, **manifest):
-    return default_sheet(list_sheets(run_of(folder / "run", *groups, **manifest).textbook))
-
-
-def best(section, measure):
-    return [name for name, cell in section.columns[measure].items() if cell.is_best]
 
 
 @pytest.mark.parametrize(
@@ -58,3 +49,7 @@ def test_the_only_cell_that_succeeded_is_not_bold(tmp_path):
 
 def test_every_algorithm_says_how_it_works():
     assert IDEAS.keys() == ALGORITHMS.keys()
+
+
+def test_the_page_of_make_bench_can_be_mailed():
+    assert (ROOT / "results" / "reference" / "report.html").stat().st_size <= 1_500_000

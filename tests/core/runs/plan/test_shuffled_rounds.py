@@ -2,12 +2,15 @@
 
 from collections import Counter
 from itertools import groupby, pairwise
+from pathlib import Path
 
 import pytest
 
 from bench.runs.plan.shuffled_rounds import ROUNDS, round_of, shuffle
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import make_settings
+from bench.runs.storage.reader import read_manifest, read_rows
+from tests.helpers.commands import bench
 
 
 def plan(trials: int) -> Schedule:
@@ -43,3 +46,10 @@ def test_no_algorithm_always_follows_the_same_one_and_a_round_forks_each_size_on
     assert len(set(pairwise(names))) == 9
     visits = groupby(schedule, lambda it: (round_of(schedule, it.trial), it.scenario.n))
     assert len(list(visits)) == 3 * ROUNDS
+
+
+def test_a_run_stores_its_rounds_and_the_seed_of_its_order(tmp_path: Path) -> None:
+    grid = ("-a", "ring", "-n", "3", "-f", "none", "-t", "12", "-s", "7", "--delta", "50ms")
+    bench("run", *grid, "--no-report", "-o", str(tmp_path / "run"))
+    assert [row.round for row in read_rows(tmp_path / "run")] == sorted([*range(6)] * 2)
+    assert read_manifest(tmp_path / "run")["order"] == {"seed": 7, "rounds": 6}

@@ -1,7 +1,5 @@
 """Runs that earlier versions wrote open whole: one of each schema is kept here."""
 
-import shutil
-
 import pytest
 
 import bench
@@ -10,45 +8,40 @@ from bench.runs.storage.reader import read_events, read_kinds, read_manifest, re
 from bench.trial.row import SCHEMA
 from tests import ROOT
 from tests.helpers.in_process import succeed
+from tests.helpers.stored_runs import STORED
+from tests.helpers.stored_runs import old_run as old_run
 
 SUMMARY = """trials finished elected messages_min messages messages_max latency latency_low latency_high latency_p95
 latency_p99 latency_max leaderless overlap detect elect agree quiet timeouts horizon error invalid no_leader split
 violations outside_model"""  # what version 0.1 said of a cell
-STORED = [ROOT / "tests" / "stored_runs" / f"schema-{schema}" for schema in range(1, SCHEMA + 1)]
 
 
-@pytest.fixture(params=STORED, ids=lambda folder: folder.name)
-def run(request, tmp_path):
-    """A copy of such a run."""
-    return shutil.copytree(request.param, tmp_path / request.param.name)
-
-
-def test_a_run_of_an_earlier_version_opens_whole(run):
-    assert read_manifest(run)["schema"] == int(run.name[-1])
-    rows = read_rows(run)
+def test_a_run_of_an_earlier_version_opens_whole(old_run):
+    assert read_manifest(old_run)["schema"] == int(old_run.name[-1])
+    rows = read_rows(old_run)
     assert [(row.trial, row.verdict, row.ids.count(",")) for row in rows] == [
         (trial, "elected", 2) for trial in range(8)
     ]
-    assert {kind.trial for kind in read_kinds(run)} == {*range(8)}
-    assert all(read_events(run, trial).events for trial in stored_events(run))
-    assert "(stored:" not in succeed("replay", str(run), "3").stdout.replace("(stored: )", "")
+    assert {kind.trial for kind in read_kinds(old_run)} == {*range(8)}
+    assert all(read_events(old_run, trial).events for trial in stored_events(old_run))
+    assert "(stored:" not in succeed("replay", str(old_run), "3").stdout.replace("(stored: )", "")
 
 
 @pytest.mark.parametrize("missing", [0, 3])
-def test_a_run_of_an_earlier_version_is_finished_without_a_row_less(run, missing):
+def test_a_run_of_an_earlier_version_is_finished_without_a_row_less(old_run, missing):
     """It is written again as today's version does. The code of the algorithms may have changed since."""
-    rows, kinds = read_rows(run), read_kinds(run)
-    former = (run / "trials.csv").read_bytes()
+    rows, kinds = read_rows(old_run), read_kinds(old_run)
+    former = (old_run / "trials.csv").read_bytes()
     lines = former.splitlines(keepends=True)
-    (run / "trials.csv").write_bytes(b"".join(lines[: len(lines) - missing]))
-    succeed("run", "--resume", "--mixed", "--no-report", "-o", str(run))
-    now = read_rows(run)
+    (old_run / "trials.csv").write_bytes(b"".join(lines[: len(lines) - missing]))
+    succeed("run", "--resume", "--mixed", "--no-report", "-o", str(old_run))
+    now = read_rows(old_run)
     assert now[: 8 - missing] == rows[: 8 - missing]
     assert [(row.trial, row.seed, row.messages, row.leader) for row in now] == [
         (row.trial, row.seed, row.messages, row.leader) for row in rows
     ]
-    assert read_kinds(run) == kinds
-    assert read_manifest(run)["schema"] == SCHEMA
+    assert read_kinds(old_run) == kinds
+    assert read_manifest(old_run)["schema"] == SCHEMA
 
 
 def test_a_stored_timeline_replays():

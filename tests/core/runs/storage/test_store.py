@@ -1,6 +1,8 @@
 """The store: what is read from a run's folder, whatever wrote it, and what is refused."""
 
-import shutil
+import os
+import signal
+import warnings
 from pathlib import Path
 
 import msgspec
@@ -13,12 +15,15 @@ from bench.trial.row import SCHEMA, KindCount
 from tests import ROOT
 from tests.helpers.fake_runs import make_trial
 from tests.helpers.in_process import invoke, succeed
+from tests.helpers.stored_runs import cut_off
+from tests.helpers.stored_runs import run as run
+from tests.helpers.stored_runs import whole as whole
 
 
 def test_the_runs_in_the_repository_are_whole() -> None:
     """A new column without a default would make all of their rows unreadable."""
-    for name in ("reference", "studies/classics"):
-        folder = ROOT / "results" / name
+    for name in ("results/reference", "tests/stored_runs/classics"):
+        folder = ROOT / name
         assert len(read_rows(folder)) == len((folder / "trials.csv").read_bytes().splitlines()) - 1
 
 
@@ -29,30 +34,6 @@ def test_a_row_is_read_back_as_it_was_written(tmp_path: Path) -> None:
     run.close()
     assert read_rows(run.folder) == [msgspec.structs.replace(row, error='raised "it, \0 and ?";  the rest')]
     assert read_kinds(run.folder) == [KindCount(3, "Election", "election", 2, 9)]
-
-
-SMALL = ("run", "-a", "ring,bully", "-n", "3,5", "-t", "10", "-f", "none", "-e", "simulate", "--no-report", "-o")
-
-
-@pytest.fixture(scope="module")
-def whole(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A finished run of 40 trials; not to be changed."""
-    folder = tmp_path_factory.mktemp("whole") / "run"
-    succeed(*SMALL, str(folder))
-    return folder
-
-
-@pytest.fixture
-def run(whole: Path, tmp_path: Path) -> Path:
-    """The same, to be changed."""
-    return shutil.copytree(whole, tmp_path / "run")
-
-
-def cut_off(folder: Path, lines: int) -> int:
-    """Leave only so many lines of `trials.csv`, as a kill does in the middle of the next; returns the size of the file."""
-    kept = (folder / "trials.csv").read_bytes().splitlines(keepends=True)[: lines + 1]
-    (folder / "trials.csv").write_bytes(b"".join(kept)[:-5])
-    return (folder / "trials.csv").stat().st_size
 
 
 def test_a_resumed_run_counts_the_messages_of_a_lost_row_once(run: Path, whole: Path) -> None:
@@ -79,3 +60,23 @@ def test_settings_that_cannot_be_are_refused(run: Path, good: str, bad: str) -> 
         refused = invoke(*words).exception
         assert isinstance(refused, BadInputError)
         assert str(refused).startswith("the run's manifest.json contains impossible settings: ")
+
+
+def test_a_child_that_outlives_its_command_does_not_hold_the_run(tmp_path: Path) -> None:
+    run = Run.create(tmp_path / "run", {})
+    reader, writer = os.pipe()
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore", DeprecationWarning)  # of other threads: this child only waits
+        child = os.fork()
+    if not child:
+        os.write(writer, b"started")
+        signal.pause()
+    try:
+        os.read(reader, 7)
+        with pytest.raises(BadInputError, match="is in use"):
+            Run(run.folder)
+        run.close()
+        Run(run.folder).close()
+    finally:
+        os.kill(child, signal.SIGKILL)
+        os.waitpid(child, 0)

@@ -4,20 +4,13 @@ from pathlib import Path
 
 import pytest
 
-import bench
 from bench.errors import BadInputError
 from bench.trial.faults.parser import parse_fault
-from tests.helpers.cuts import cut_links
+from tests.helpers.cuts import cut_links, run_cuts
 
 
 def both_ways(*links: tuple[int, int]) -> set[tuple[int, int]]:
     return {*links, *((target, source) for source, target in links)}
-
-
-def run(folder: Path, fault: str, n: int = 3, **options):
-    options = {"engine": "simulate", "delta": "1ms"} | options
-    results = bench.run(algorithms="raft", nodes=n, faults=fault, trials=1, out=folder / "run", **options)
-    return results.trials.iloc[0]
 
 
 @pytest.mark.parametrize(
@@ -52,5 +45,5 @@ def test_a_text_that_names_no_links_is_refused(text: str) -> None:
 )
 def test_a_cut_that_does_not_fit_is_refused(fault: str, n: int, reason: str, tmp_path: Path) -> None:
     with pytest.raises(BadInputError, match=reason):
-        run(tmp_path, fault, n)
+        run_cuts(tmp_path, fault, n)
     assert not list(tmp_path.iterdir())

@@ -7,6 +7,7 @@ import pytest
 from bench.runs.settings import make_settings
 from bench.trial.network.latency import choose_delta, make_link_sampler, read_file
 from tests.helpers.in_process import refusal
+from tests.helpers.latency_files import save
 
 PROBES = [None if k in (3, 8, 9) else 18.0 + k * 7 % 5 for k in range(20)]
 LINUX = "64 bytes from 192.0.2.7: icmp_seq={k} ttl=64 time={t} ms"
@@ -17,12 +18,6 @@ TAIL = "20 packets transmitted, 17 received, 15% packet loss, time 3800ms\n"
 def lines(reply, lost="", first=1):
     forms = [(lost if trip is None else reply, trip or 0) for trip in PROBES]
     return "".join(form.format(k=k % 65536, t=f"{t:g}") + "\n" for k, (form, t) in enumerate(forms, first) if form)
-
-
-def save(tmp_path, text):
-    path = tmp_path / "ping.txt"
-    path.write_bytes(text.encode("cp850"))
-    return str(path)
 
 
 def read_measurement(path):

@@ -110,13 +110,13 @@ def test_it_claims_nothing_about_a_node_that_did_something_else() -> None:
 
 
 def test_nodes_that_cannot_be_made_have_no_states() -> None:
-    log = read_events(ROOT / "results" / "studies" / "classics", 3)
+    log = read_events(ROOT / "tests" / "stored_runs" / "classics", 3)
     log.scenario = msgspec.structs.replace(log.scenario, parameters={"unknown": "1"})
     assert replay_states(log) is None
 
 
 def test_states_are_stored_with_the_events() -> None:
-    log = read_events(ROOT / "results" / "studies" / "classics", 3)
+    log = read_events(ROOT / "tests" / "stored_runs" / "classics", 3)
     log.states = replay_states(log)
     assert decode_events(encode_events(log)) == log
 

@@ -109,3 +109,13 @@ def test_large_rings_are_sparse_until_something_fails(monkeypatch: pytest.Monkey
         crash,
     ):
         assert not launcher_client.stays_on_ring(scenario)
+
+
+@pytest.mark.nightly
+def test_a_ring_of_2000_elects_and_counts_exactly() -> None:
+    n = 2000
+    scenario = Scenario(algorithm="chang_roberts", ids=tuple(range(1, n + 1)), seed=1, delta=60, horizon=600)
+    with LauncherClient(("chang_roberts",)) as engine:
+        row, _ = make_row(engine.run(scenario), scenario, "", 0, 0, engine.name)
+        assert engine.ring
+    assert (row.verdict, row.messages, row.unaccounted) == ("elected", 3 * n - 1, 0)

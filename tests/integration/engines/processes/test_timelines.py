@@ -9,8 +9,8 @@ from bench.engines.processes.ipc.launcher_protocol import Observation
 from bench.engines.processes.ipc.log_records import CAUGHT_UP, PARTITIONED, Record, select_records
 from bench.engines.processes.node.worker import Worker
 from bench.trial.execution_record import FOREVER, FiredFault, StopReason
-from tests.core.trial.test_columns import node_state
 from tests.helpers.histories import make_scenario
+from tests.helpers.node_states import node_state
 from tests.helpers.timelines import MISSED_CHANGES, check_links, draw_timeline, observe_timeline, plan_timeline
 
 

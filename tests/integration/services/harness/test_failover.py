@@ -37,3 +37,11 @@ def test_an_isolated_leader_does_not_count_as_its_own_successor() -> None:
     seen = run_trial("keepalived", "partition:leader-alone,for=3s", advert="0.2")
     assert seen.measures.failover_s > seen.measures.leaderless_s
     assert seen.measures.overlap_s > 0
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize(("kills", "leaders"), [("parent", 1), ("child", 1), ("both", 2)])
+def test_keepalived_keeps_its_address_only_if_both_processes_die_at_once(kills: str, leaders: int) -> None:
+    seen = run_trial("keepalived", "leader-crash", horizon=20, advert="0.2", kills=kills)
+    assert [fired.role for fired in seen.fired] == ["leader"]
+    assert len(seen.leaders) == leaders

@@ -71,3 +71,15 @@ except SetupError as error: print(error)
     told = subprocess.run([sys.executable, "-c", code, str(tmp_path)], capture_output=True, text=True, cwd=ROOT)
     ends = ("refuses-0: no such option", "refuses-1: no such option")  # one may be noticed before the other has begun
     assert told.stdout.strip() in {f"Refuses does not run. {end}" for end in (*ends, "; ".join(ends))}, told.stderr
+
+
+@pytest.mark.nightly
+def test_a_contender_that_ends_its_process_comes_back(tmp_path: Path) -> None:
+    assert play("EndsItself", tmp_path, "crash")[::3] == ["settled", ""]
+
+
+@pytest.mark.nightly
+def test_a_clock_that_jumps_is_seen_by_the_leader_alone(tmp_path: Path) -> None:
+    stop, leaderless, elections, _ = play("ByTheClock", tmp_path, "clock")
+    assert (stop, elections) == ("settled", 1)
+    assert leaderless < 1

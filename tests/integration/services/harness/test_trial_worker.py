@@ -6,12 +6,14 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator
+from itertools import product
 from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
 
+from bench.services.catalogue import RECIPES
 from bench.services.harness.options_and_rows import read_parameters
 from bench.services.harness.trial_worker import Fixture, TrialRequest, TrialResult, TrialWorker
 from bench.services.infra.process_groups import wait_until
@@ -19,23 +21,24 @@ from bench.services.infra.supervisor import Supervisor
 from bench.trial.faults.plan import Action, Crash, Cut, Injection, Leader, Leave, Pause, Plan, Recover, SameNode, end_of
 from tests import ROOT
 from tests.helpers.needs import need_networks, need_system
+from tests.helpers.nightly import list_cases, parametrize
 from tests.helpers.system_trials import list_leaked_memory, remains
 
 SERVICE = (Crash(Leader()), Recover(SameNode()))
 
 
-def open_lane(name: str) -> Iterator[TrialWorker]:
+# kube-scheduler rejects so short a TTL with its other defaults; `test_kubernetes.py` has it
+@pytest.fixture(
+    scope="module", params=list_cases(["redis-lock"], nightly=[name for name in RECIPES if name != "kube-scheduler"])
+)
+def lane(request: pytest.FixtureRequest) -> Iterator[TrialWorker]:
     """Yield a lane of a recipe, after which nothing remains."""
+    name = request.param
     need_system(name)
     worker = TrialWorker(name, read_parameters(name, {"ttl": "2"}))
     yield worker
     worker.close()
     assert remains(worker.process.pid or 0, worker.folder) == []
-
-
-@pytest.fixture(scope="module")
-def lane() -> Iterator[TrialWorker]:
-    yield from open_lane("redis-lock")
 
 
 def test_memory_that_nobody_has_is_noticed() -> None:
@@ -109,7 +112,7 @@ VICTIMS = ("harness", "group", "lane")
 KILLS = [("redis-lock", "harness"), ("postgres-lock", "group"), ("redis-lock", "lane")]
 
 
-@pytest.mark.parametrize(("name", "victim"), KILLS)
+@parametrize(("name", "victim"), KILLS, nightly=product(STARTED, VICTIMS))
 def test_nothing_remains_after_a_kill_in_the_middle_of_a_trial(name: str, victim: str, tmp_path: Path) -> None:
     need_system(name)
     code = """
@@ -206,3 +209,63 @@ def test_a_stall_at_any_moment_of_a_trial_disturbs_it(monkeypatch, lost_s, error
         return Mock(error="")
 
     assert Fixture.run(Mock(attempt=attempt), None).error == error
+
+
+@pytest.mark.nightly
+def test_a_follower_in_etcd_notices_a_leader_that_goes_before_it_watches(tmp_path: Path) -> None:
+    need_system("etcd-lease")
+    code = """
+import pathlib, sys, threading
+from etcd3gw import Etcd3Client, Lease
+from bench.services.adapters.servers.etcd import Etcd
+from bench.services.adapters.recipes.etcd_lease import EtcdLease
+from bench.services.infra.process_groups import Servers
+servers = Servers(Etcd({}), 1, pathlib.Path(sys.argv[1]))
+try:
+    servers.wait_for_leader()
+    port, give_up = servers.all[0].ports[0], Lease.revoke
+    leader, follower = Etcd3Client("127.0.0.1", port).lock("key", ttl=60), EtcdLease(0, [port], "key", {"ttl": 60.0})
+    leader.acquire()
+    Lease.revoke = lambda lease: give_up(lease) and leader.release()  # between the follower's attempt and its watch
+    threading.Thread(target=follower.contend, daemon=True).start()
+    print(follower.leading.wait(30))
+finally:
+    servers.close()
+"""
+    command = [sys.executable, "-c", code, str(tmp_path)]
+    assert subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, cwd=ROOT).stdout == "True\n"
+
+
+@pytest.mark.nightly
+def test_a_contender_in_zookeeper_does_not_lead_with_the_node_of_a_lost_session(tmp_path: Path) -> None:
+    need_system("zookeeper-election")
+    code = """
+import pathlib, sys, threading
+from kazoo.client import KazooClient
+from bench.services.infra.process_groups import Servers, wait_until
+from bench.services.adapters.servers.zookeeper import ZooKeeper
+from bench.services.adapters.recipes.zookeeper_election import ZooKeeperElection
+servers, clients, start = Servers(ZooKeeper({}), 3, pathlib.Path(sys.argv[1])), [], KazooClient.start
+KazooClient.start = lambda client: (clients.append(client), start(client))
+try:
+    servers.wait_for_leader()
+    port = servers.all[0].ports[0]
+    other = KazooClient(f"127.0.0.1:{port}")
+    other.start()
+    lock = other.Lock("/key")
+    lock.acquire()
+    contender = ZooKeeperElection(0, [port], "key", {"ttl": 20.0})
+    threading.Thread(target=contender.contend, daemon=True).start()
+    wait_until(lambda: len(other.get_children("/key")) == 2, 30)
+    client, session = clients[-1], clients[-1].client_id[0]
+    client._session_id = 1  # the server does not know it, and says that it has expired; the node stays for 20 s
+    client._connection._socket.shutdown(2)
+    wait_until(lambda: client.connected and client.client_id[0] not in (1, session), 30)
+    lock.release()
+    contender.leading.wait(30)
+    print([other.exists(f"/key/{node}").owner_session_id for node in other.get_children("/key")] == [client.client_id[0]])
+finally:
+    servers.close()
+"""
+    command = [sys.executable, "-c", code, str(tmp_path)]
+    assert subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, cwd=ROOT).stdout == "True\n"

@@ -1,5 +1,7 @@
 """A fault is watched until the replicas that it leaves waiting have shown what they do next."""
 
+import json
+import sys
 import time
 from types import SimpleNamespace
 from typing import Any
@@ -16,6 +18,9 @@ from bench.services.workload.program_replicas import Exit
 from bench.services.workload.program_spec import Program
 from bench.trial.execution_record import FOREVER
 from bench.trial.faults.plan import Leader
+from tests.helpers.commands import bench
+from tests.helpers.needs import need_system
+from tests.helpers.try_commands import PROGRAMS
 
 SECOND = 1_000_000_000
 
@@ -87,3 +92,24 @@ def test_a_new_job_does_not_end_the_wait(fault: str, workers: str, leaders: set,
     control.fault_active = fault == CUT
     control.since, control.failover_ns = began + SECOND, SECOND
     assert control.is_settled(began) == is_over
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize(
+    ("habit", "faults", "verdict"),
+    [
+        ("fails-open", "partition,follower-partition,backend-outage", "FAIL"),
+        ("deletes-any", "partition", "FAIL"),  # its release arrives only after a brief partition
+        ("stops-waiting", "crash", "FAIL"),
+        ("stops-retrying", "backend-restart", "FAIL"),  # its retries outlast a brief restart
+        ("fails-closed", "crash,partition,backend-restart,follower-partition,backend-outage", "PASS"),
+    ],
+)
+def test_a_job_must_not_run_without_its_lock(habit: str, faults: str, verdict: str) -> None:
+    need_system("redis-lock")
+    signs = ("--through", "REDIS_URL=redis", "--operation", "operation", "--stops", "done", "--timeout", "15s")
+    program = (sys.executable, str(PROGRAMS / "habits.py"), habit)
+    done = bench("try", "--json", *signs, "-f", faults, "--", *program, code=int(verdict == "FAIL"))
+    found = {it["fault"]: it["verdict"] for it in json.loads(done.stdout)["faults"]}
+    added = {"partition": "PASS"} if faults == "backend-restart" else {}  # to measure the TTL
+    assert found == added | dict.fromkeys(faults.split(","), verdict)

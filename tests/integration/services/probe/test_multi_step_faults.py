@@ -1,5 +1,7 @@
 """Each fault with several steps passes a correct program, and finds the bug that it is for."""
 
+import csv
+import json
 import sys
 from contextlib import closing
 from itertools import dropwhile, groupby
@@ -29,6 +31,10 @@ from bench.services.probe.options import plan_probe
 from bench.services.workload.leader_observer import Pace
 from bench.services.workload.program_replicas import Exit, Replicas
 from bench.services.workload.program_spec import Program
+from bench.services.workload.replica_setup import find_libfaketime
+from tests import ROOT
+from tests.helpers.commands import bench
+from tests.helpers.needs import need, need_networks
 from tests.helpers.try_commands import PROGRAMS
 from tests.helpers.try_results import LIMITS, SOUND
 
@@ -95,3 +101,48 @@ def test_the_steps_of_a_long_pause_find_a_leader_that_revives_its_lease(tmp_path
     # The victim's last operation before the pause may be read after the fault began
     successor, revived, *_ = dropwhile(lambda who: who == finding.victim, leaders)
     assert successor != revived == finding.victim
+
+
+def try_lease(bug: str, faults: str, code: int, *options: str) -> dict:
+    program = (sys.executable, "-S", str(PROGRAMS / "lease_file.py"), "{shared}", bug)
+    signs = ("--operation", r"wrote (?P<token>\d+)", "--replicas", "2", "--timeout", "8s", "--json")
+    done = bench("try", *signs, "-f", faults, *options, "--", *program, code=code)
+    found = json.loads(done.stdout)
+    assert done.stderr.splitlines()[-1] == f"{found['verdict']}: {found['reason']}"
+    return found
+
+
+@pytest.mark.nightly
+def test_a_long_pause_finds_a_leader_that_revives_its_lease(tmp_path: Path) -> None:
+    found = try_lease("revives", "long-pause", 1, "-o", str(tmp_path / "timeline.csv"))
+    assert found["verdict"] == "FAIL"
+    assert [it["fault"] for it in found["faults"]] == ["pause", "long-pause"]
+    with (tmp_path / "timeline.csv").open() as file:
+        rows = [row for row in csv.DictReader(file) if row["fault"] == "long-pause"]
+    old, successor, again, *_ = (who for who, _ in groupby(row["replica"] for row in rows if row["event"] == "lead"))
+    assert old == again != successor
+
+
+@pytest.mark.nightly
+def test_a_correct_lease_passes() -> None:
+    found = try_lease("none", "crash,long-pause,follower-crash,follower-pause,staggered-start", 0)
+    assert [it["verdict"] for it in found["faults"]] == ["PASS"] * 6
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize(("bug", "verdict"), [("none", "PASS"), ("wall-clock", "FAIL")])
+def test_a_clock_jump_finds_a_lease_on_the_wall_clock(bug: str, verdict: str) -> None:
+    need("cc")
+    if find_libfaketime() is None:
+        pytest.skip("apt install libfaketime")
+    found = try_lease(bug, "clock-back", int(verdict == "FAIL"))
+    assert [it["verdict"] for it in found["faults"]] == ["PASS", verdict]
+
+
+@pytest.mark.nightly
+def test_healthy_etcd_passes() -> None:
+    need("etcd")
+    need_networks()
+    faults = "pause,partition,follower-partition,majority-loss"
+    found = json.loads(bench("try", "--json", "-f", faults, str(ROOT / "bench/docs/services/etcd.toml")).stdout)
+    assert [it["split_brain_s"] for it in found["faults"]] == [0] * 4

@@ -2,12 +2,16 @@
 
 import io
 import json
+from inspect import signature
 from pathlib import Path
 from xml.etree import ElementTree
 
 import pytest
 from msgspec.structs import replace
 
+from bench import api
+from bench.cli import cli
+from bench.errors import BadInputError
 from bench.services.probe import main
 from bench.services.probe.at_requests.parallel_runner import OUT_OF_TIME, PointResult, ProbeSettings
 from bench.services.probe.failover_measurements import FaultFinding, SkippedFault, SplitBrain
@@ -116,3 +120,25 @@ def test_a_pass_does_not_deny_an_overlap_that_its_table_shows() -> None:
     report = make_report([replace(SLEEPS, overlap=0.3, max_stall=0.2)])
     assert report.verdict.format_line().startswith("PASS: no overlap above 0.4 s")
     assert make_report([replace(SOUND, max_stall=0.2)]).verdict.reason.startswith("no split brain in")
+
+
+def test_each_long_option_of_try_is_a_keyword() -> None:
+    flags = {flag for it in cli.commands["try"].params for flag in it.opts if flag.startswith("--")}
+    keywords = {"--" + name.rstrip("_").replace("_", "-") for name in signature(api.try_service).parameters}
+    assert flags - keywords == {"--json"}
+
+
+def test_try_service_takes_second_names_and_writes_files(tmp_path: Path, monkeypatch) -> None:
+    planned = []
+    monkeypatch.setattr(main, "run_probe", lambda it: planned.append(it) or make_report([SOUND]))
+    files = {name: tmp_path / name for name in ("out", "junit", "markdown")}
+    api.try_service("true", leads="x", nodes=4, patience="7s", at_most="2s")
+    assert api.try_service("true", leads="x", replicas=4, timeout="7s", max_failover="2s", **files).sound
+    first, second = planned
+    assert (second.n, second.limits) == (4, first.limits)
+    assert all(file.read_text() for file in files.values())
+
+
+def test_try_service_refuses_both_names_of_an_option() -> None:
+    with pytest.raises(BadInputError, match="timeout is another name for patience"):
+        api.try_service("true", leads="x", patience="1s", timeout="2s")

@@ -6,19 +6,16 @@ from types import SimpleNamespace
 
 import pytest
 
+from bench.services.catalogue import SYSTEMS
 from bench.services.harness.options_and_rows import lease_duration, read_parameters
 from bench.services.harness.trial_worker import TrialRequest, TrialResult, TrialWorker
 from bench.services.infra.netns import VirtualNetwork
 from bench.services.model import View
 from bench.services.workload.leader_operations import Operation, measure
-from bench.services.workload.server_observer import (
-    MAX_SILENCE_NS,
-    Ensemble,
-    StatusSample,
-    infer_operations,
-)
-from bench.trial.faults.plan import Action, Crash, Injection, Leader, Plan, end_of
-from tests.helpers.needs import need_system
+from bench.services.workload.server_observer import MAX_SILENCE_NS, Ensemble, StatusSample, infer_operations
+from bench.trial.faults.plan import Action, Crash, Cut, Injection, Leader, Leave, Pause, Plan, SameNode, end_of
+from tests.helpers.needs import need_networks, need_system
+from tests.helpers.nightly import list_cases
 from tests.helpers.system_trials import remains
 
 HASTE = {  # settings with which a silent leader is replaced soon
@@ -31,18 +28,15 @@ APPLICATIONS = ("redis-failover", "redis-cluster", "patroni", "keepalived")
 RANKED = ("ceph-mon", "keepalived")  # the old leader takes over again when it is back
 
 
-def open_lane(name: str) -> Iterator[TrialWorker]:
+@pytest.fixture(scope="module", params=list_cases(["etcd"], nightly=SYSTEMS))
+def lane(request: pytest.FixtureRequest) -> Iterator[TrialWorker]:
     """Yield a lane of a system with a network of its own, after which nothing remains."""
+    name = request.param
     need_system(name)
     worker = TrialWorker(name, read_parameters(name, HASTE.get(name, {})), 3 if VirtualNetwork.is_allowed() else 0)
     yield worker
     worker.close()
     assert remains(worker.process.pid or 0, worker.folder) == []
-
-
-@pytest.fixture(scope="module")
-def lane() -> Iterator[TrialWorker]:
-    yield from open_lane("etcd")
 
 
 def strike(lane: TrialWorker, action: Action, ends: bool = False) -> TrialResult:
@@ -129,3 +123,50 @@ def test_who_led_last_may_be_gone_with_what_was_written() -> None:
 def test_a_new_leader_that_nobody_was_seen_to_follow_has_no_time_of_agreement() -> None:
     observer = SimpleNamespace(samples=[StatusSample(who=1, time=5, view=View(True, False))])
     assert Ensemble.measure_phases(observer, 0) == (None, 5e-9, None)
+
+
+@pytest.mark.nightly
+def test_two_machines_have_a_virtual_address_after_both_processes_of_keepalived_were_killed() -> None:
+    need_system("keepalived")
+    need_networks()
+    lane = TrialWorker("keepalived", {"advert": 0.2, "kills": "both"}, 2)
+    try:
+        for _ in range(2):  # the first trial leaves no address behind
+            lane.submit(TrialRequest(n=2, plan=Plan((Injection("crash", Crash(Leader())),)), settle_time=4, horizon=25))
+            seen = lane.finish()
+            assert (seen.stop, seen.leaders) == ("horizon", {0, 1}), seen.error
+            assert seen.measures.leaderless_s < 1 < seen.measures.overlap_s
+            assert (seen.measures.outage_s or 9) < 3, "the client always reaches one of them"
+    finally:
+        lane.close()
+    assert remains(lane.process.pid or 0, lane.folder) == []
+
+
+@pytest.mark.nightly
+def test_a_leader_that_hangs_is_replaced_and_may_lose_writes(lane: TrialWorker) -> None:
+    measures = strike(lane, Pause(Leader()), ends=True).measures
+    assert (measures.overlap_s if lane.name == "keepalived" else measures.leaderless_s) > 0
+    if lane.name == "redis-failover":  # the old primary acknowledges writes until a sentinel makes it a replica
+        assert measures.overlap_s > 0
+        assert (measures.acked_lost or 0) > 0
+
+
+@pytest.mark.nightly
+def test_a_leader_that_is_cut_off_is_replaced_while_it_lives(lane: TrialWorker) -> None:
+    need_networks()
+    assert strike(lane, Cut(Leader(), "leader-alone"), ends=True).measures.overlap_s >= 0
+
+
+@pytest.mark.nightly
+def test_a_leader_that_leaves_is_replaced(lane: TrialWorker) -> None:
+    strike(lane, Leave(Leader()))
+
+
+@pytest.mark.nightly
+def test_the_network_is_whole_again_after_a_machine_lost_power(lane: TrialWorker) -> None:
+    need_networks()
+    lost = (Injection("it", Cut(Leader(), "leader-alone")), Injection("it", Crash(SameNode(), power_loss=True)))
+    for plan in (Plan(lost), Plan()):
+        lane.submit(TrialRequest(n=3, plan=plan, settle_time=2, horizon=150))
+        seen = lane.finish()
+        assert (seen.stop, seen.error) == ("settled", "")

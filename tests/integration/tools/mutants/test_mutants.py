@@ -8,6 +8,7 @@ import pytest
 from bench.regress.oracle.checked_simulation import CheckedSimulator, NonconformingError
 from bench.verify.conformance.invariants import RerunError
 from bench.verify.conformance.main import checks
+from tests.helpers.nightly import parametrize
 from tests.tools.mutants.catalogue import MUTANTS, Mutant, plant
 
 HOW_IT_IS_WRITTEN = {"imports", "knowledge"}  # an error in what an algorithm does is none in that
@@ -40,7 +41,7 @@ def name(mutant: Mutant) -> str:
     return f"{mutant.algorithm.split('.')[1]}-{mutant.error.replace(' ', '-')}"
 
 
-@pytest.mark.parametrize("mutant", SAMPLE, ids=name)
+@parametrize("mutant", SAMPLE, nightly=MUTANTS, ids=name)
 def test_a_mutant_is_caught(mutant: Mutant, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.syspath_prepend(tmp_path)
     planted = plant(tmp_path, mutant.algorithm, mutant.old, mutant.new)

@@ -1,8 +1,7 @@
 """Planted changes: the gate reports regressions and nothing else. `make mutants` tries all of them."""
 
-import pytest
-
 from bench.regress.baseline import read_baseline
+from tests.helpers.nightly import parametrize
 from tests.tools.mutants.plants import BASELINE, BY_HAND, Plant, find_plants, try_plant
 
 PLANTS = list(find_plants())
@@ -20,6 +19,6 @@ def test_there_are_enough() -> None:
     assert len(SUBTLE) == len(MISSED) + 1
 
 
-@pytest.mark.parametrize("plant", SAMPLE, ids=str)
+@parametrize("plant", SAMPLE, nightly=CHOSEN, ids=str)
 def test_a_planted_change_is_judged(plant: Plant) -> None:
-    assert plant.harmful in (None, bool(try_plant(plant)))
+    assert bool(try_plant(plant)) is plant.harmful

@@ -1,4 +1,6 @@
-"""The published results that `make study NAME=papers` repeats, on fewer seeds."""
+"""The published results that `make study NAME=papers` repeats, and the page that it writes."""
+
+from statistics import mean
 
 import pytest
 
@@ -39,3 +41,22 @@ def test_each_rule_of_the_libraries_ends_the_livelock_but_the_empty_entry_takes_
     assert min(textbook) > max(entry)
     assert min(entry) >= 2
     assert others == [{1}, {1}]
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("down", papers.WAN_PUBLISHED)
+def test_the_mean_election_time_in_a_wide_area_network_is_within_a_tenth(down: int) -> None:
+    published, _ = papers.WAN_PUBLISHED[down]
+    assert mean(papers.wan_times(down, 600)) == pytest.approx(published, rel=0.1)
+
+
+@pytest.mark.nightly
+def test_paxos_keeps_a_stale_leader_in_a_chain() -> None:
+    rows = papers.run_case(Case(PAXOS, "chained", 3, False), 6)
+    assert {row.cut_outcome for row in rows} == {"stale leader"}
+
+
+@pytest.mark.nightly
+def test_the_page_is_up_to_date() -> None:
+    page = papers.PAGE.read_text()
+    assert papers.fill_page(page) == page, "run: make study NAME=papers"

@@ -1,5 +1,7 @@
 """The table of speed: peers run and do the same work as the suite, rows are judged correctly, missing peers are named."""
 
+import os
+import signal
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -8,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from bench.commands.calibrate import measure_overhead as speed
 from bench.commands.calibrate import reference_programs as peers
 from bench.commands.calibrate.measure_overhead import Measurement, SpeedRow, measure_row
 from bench.commands.calibrate.reference_programs import ReferenceUnavailableError
@@ -101,3 +104,33 @@ def test_an_unknown_name_is_refused_in_a_line() -> None:
     assert told.returncode == 2
     assert told.stderr.startswith("tests.tools.studies.perf: no measurement 'hops'; choose from hop, cold hop, naive,")
     assert told.stderr.count("\n") == 1
+
+
+@pytest.mark.nightly
+def test_bare_forks_and_a_naive_ring_run() -> None:
+    assert 0 < peers.measure_python("fork_bare", 8)[0] < 5
+    assert 0 < peers.measure_python("circulate_naively", 8, 20)[0] < 0.1
+    assert 0 < peers.measure_python("circulate_bytes", 8, 20)[0] < 0.1
+
+
+@pytest.mark.nightly
+def test_quick_rows_are_measured_on_real_processes(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(speed, "RING_SIZE", 8)
+    monkeypatch.setattr(perf, "RING_SIZE", 8)
+    for name in ("naive", "logging", "trials"):
+        line = measure_row(ROWS[name]._replace(repetitions=1))
+        assert line["ours"]
+        assert line["met"]
+
+
+@pytest.mark.nightly
+def test_memory_is_measured_on_the_nodes_that_replaced_killed_ones(monkeypatch):
+    with LauncherClient((BURST,)) as engine:
+        time_burst = speed.time_burst
+
+        def kill_a_node_first(*arguments):
+            os.kill(engine.opened.pids[0], signal.SIGKILL)
+            return time_burst(*arguments)
+
+        monkeypatch.setattr(speed, "time_burst", kill_a_node_first)
+        assert float(speed.measure_memory(engine)["ours"].removesuffix(" MB")) > 0

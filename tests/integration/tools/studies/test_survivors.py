@@ -1,12 +1,15 @@
 """The survivors: after any storm they agree on one leader, and it shows if an algorithm follows the dead or forgets."""
 
+import subprocess
+import sys
 from statistics import median
 
 import pytest
 
 from algorithms.model import Message, Replica
 from algorithms.reelection import Newer, Reelection
-from tests.tools.studies.survivors import survive
+from tests import ROOT
+from tests.tools.studies.survivors import TRIALS, survive
 
 
 def check(algorithm: str, trials: int) -> None:
@@ -43,3 +46,19 @@ def test_a_storm_reveals_a_node_that_follows_a_leader_it_suspects(monkeypatch: p
 def test_a_storm_reveals_a_server_that_forgets_its_vote(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Replica, "on_recover", forget)
     assert [seed for seed in range(240, 260) if survive("raft", seed).wrong] == [255]
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("algorithm", TRIALS)
+def test_survivors_of_many_storms_agree_on_one_leader(algorithm: str) -> None:
+    check(algorithm, TRIALS[algorithm] // 10)
+
+
+@pytest.mark.nightly
+def test_the_study_runs_on_all_cores_as_a_program() -> None:
+    code = "import runpy, tests.tools.studies.survivors as it; it.TRIALS['bully'] = 20; "
+    code += "runpy.run_module('tests.tools.studies.survivors', run_name='__main__')"
+    told = subprocess.run(
+        [sys.executable, "-W", "ignore", "-c", code, "bully"], capture_output=True, text=True, cwd=ROOT
+    )
+    assert (told.returncode, told.stdout.split(" | ")[:3]) == (0, ["bully", "0 to 19", "0"]), told.stderr

@@ -2,9 +2,10 @@
 
 import os
 import random
+import re
 import subprocess
 import sys
-from itertools import cycle
+from itertools import cycle, product
 from pathlib import Path
 
 import psutil
@@ -22,6 +23,7 @@ from tests import ROOT
 from tests.helpers.commands import run_command
 from tests.helpers.external_programs import make_program
 from tests.helpers.needs import need_linux
+from tests.helpers.nightly import parametrize
 from tests.helpers.waiting import wait_until
 
 
@@ -45,7 +47,7 @@ def choose_scenario(algorithm: str, seed: int, most: int = 12) -> Scenario:
     return Scenario(algorithm=algorithm, ids=ids, initiators=starts, seed=seed, delta=0.001, horizon=20.0)
 
 
-@pytest.mark.parametrize("seeds", [12])
+@parametrize("seeds", [12], nightly=[60])
 @pytest.mark.parametrize("name", ["elector.c", "elector.js"])
 def test_the_same_algorithm_has_the_same_elections_in_every_language(name: str, seeds: int, tmp_path: Path) -> None:
     path = make_program(tmp_path, name)
@@ -87,7 +89,7 @@ EVENTS = {"init": "its birth", "start": "on_start", "message": "Election from no
 EACH_WAY_ONCE = list(zip(SAYS, cycle(EVENTS)))
 
 
-@pytest.mark.parametrize(("way", "event"), EACH_WAY_ONCE)
+@parametrize(("way", "event"), EACH_WAY_ONCE, nightly=product(SAYS, EVENTS))
 def test_a_misbehaving_program_is_named_and_ended(
     event: str, way: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -224,3 +226,35 @@ def test_a_trace_says_what_a_program_did_wrong(tmp_path: Path) -> None:
     assert done.returncode == 1
     assert done.stderr.startswith(f"election-bench: {path}: node ")
     assert len(done.stderr.splitlines()) == 1
+
+
+@pytest.mark.nightly
+def test_a_program_may_take_long_to_start(tmp_path: Path) -> None:
+    """Longer than a node may take for anything else, and than the trial."""
+    elector, path = make_program(tmp_path, "none-ever"), tmp_path / "late"
+    path.write_text(f"#!/bin/sh\nsleep 12\nexec '{elector}'\n")
+    path.chmod(0o755)
+    scenario = Scenario(algorithm=str(path), ids=(2, 3, 1), seed=1, delta=0.05, horizon=5.0)
+    with LauncherClient((str(path),)) as engine:
+        row, _ = make_row(engine.run(scenario), scenario, "", 0, 0, "processes")
+    assert (row.verdict, row.error) == ("elected", "")
+
+
+@pytest.mark.nightly
+def test_a_program_without_formulas_is_compared_with_a_baseline(tmp_path: Path) -> None:
+    path, baseline = make_program(tmp_path, "none-ever"), str(tmp_path / "baseline.json")
+    words = ("election-bench", "regress", "-a", path, "--baseline", baseline, "--quiet")
+    assert run_command(*words, "--update").returncode == 0
+    counts = Path(baseline).read_text()
+    assert f'"./{Path(path).name} under ' in counts
+    assert run_command(*words).returncode == 0
+    Path(baseline).write_text(re.sub(r"\[[1-9][\d.]*,(?=\d+\.\d+\])", "[1,", counts).replace('"same":', '"same":1'))
+    done = run_command(*words)
+    assert done.returncode == 1
+    assert "WORSE" in done.stdout
+
+
+@pytest.mark.nightly
+def test_the_example_in_c_conforms(tmp_path: Path) -> None:
+    done = run_command("election-bench", "verify", "--conformance", make_program(tmp_path, "elector.c"))
+    assert done.returncode == 0, done.stdout

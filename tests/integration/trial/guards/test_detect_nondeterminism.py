@@ -1,6 +1,9 @@
 """Chance: the same seed gives the same election, or a warning says why not."""
 
+import json
+import os
 import random
+import subprocess
 import warnings
 from pathlib import Path
 
@@ -9,6 +12,8 @@ import pytest
 from bench import UnrepeatableWarning
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.scenario import Scenario, find_algorithm
+from tests import ROOT
+from tests.helpers.commands import COMMAND
 
 CHANCY = """import datetime, os, random, time
 from random import choice
@@ -82,3 +87,17 @@ def test_a_clock_is_warned_of(tmp_path: Path, line: str, says: str) -> None:
         find_algorithm(f"{tmp_path}/chancy.py:Chancy")
     said = [str(one.message) for one in caught if one.category is UnrepeatableWarning]
     assert [one.startswith(f"chancy.py, line 25: {says}") for one in said] == [True] * bool(says)
+
+
+@pytest.mark.nightly
+def test_a_seed_means_one_result_in_every_process(tmp_path: Path) -> None:
+    (tmp_path / "chancy.py").write_text(CHANCY.format("random.Random(self.id)"))
+    shown = []
+    for seed, words in enumerate(
+        ("run -e simulate -n 5 -f none -t 1 --no-report --json -o run", "replay run 0 --json")
+    ):
+        command = [*COMMAND, *words.split(), "-a", "chancy.py:Chancy"]
+        environment = os.environ | {"PYTHONHASHSEED": str(seed + 1), "PYTHONPATH": str(ROOT)}
+        done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=True)
+        shown.append(json.loads(done.stdout))
+    assert shown[0]["messages"] == shown[1]["messages"] > 0

@@ -2,6 +2,7 @@
 
 import importlib
 import os
+import subprocess
 import sys
 from collections.abc import Iterator
 from pathlib import Path
@@ -18,6 +19,7 @@ from bench.trial.loader.name_classes import name_class
 from bench.trial.loader.origin import adopt, origins
 from bench.trial.loader.user_classes import load_class
 from bench.trial.resolve import find_algorithm, list_origins, refresh
+from tests import ROOT
 from tests.helpers.projects import CALLER, count_calls, make_scenario, write_files
 
 LAZY = "def copies():\n    from proj.common import copies\n    return copies()"
@@ -176,3 +178,14 @@ def test_an_executable_file_may_hold_a_class(tmp_path: Path, text: str, added: s
     file.write_text(text)
     file.chmod(0o755)
     assert add_class_name(str(file)) == f"{file}{added}"
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize(("guard", "says"), [('__name__ == "__main__"', "6 messages"), ("True", "cannot see a class")])
+def test_a_script_can_measure_its_own_class_under_a_guard(tmp_path: Path, guard: str, says: str) -> None:
+    imports = "from bench.api import name_class\nfrom tests.helpers.projects import count_calls\ncopies = lambda: 3"
+    script = tmp_path / "study.py"
+    script.write_text(f"{CALLER.format(imports)}\nif {guard}:\n    print(count_calls(name_class(Caller)), 'messages')")
+    environment = os.environ | {"PYTHONPATH": str(ROOT)}
+    done = subprocess.run([sys.executable, script], capture_output=True, text=True, env=environment, check=False)
+    assert says in done.stdout + done.stderr

@@ -17,12 +17,14 @@ from bench.trial.events import Event
 from bench.trial.scenario import find_algorithm
 from bench.verify.counterexample import make_counterexample_log
 from bench.verify.explorer.enumerate_moves import StateSpace
+from bench.verify.explorer.model.canonical_form import freeze
 from bench.verify.explorer.model.states import MAX_ON_LINK, MAX_STEPS, Change, Move, SystemState
 from bench.verify.explorer.search import NONTERMINATION, UNDECIDED, SearchResult, explore, search
 from bench.verify.main import run_verify
 from bench.verify.options import VerifyOptions, choose_arrangements, make_system
 from bench.verify.replay_walk_shrink import find_by_random_walks, follow_schedule, random_walk
 from tests.helpers.commands import bench
+from tests.helpers.nightly import parametrize
 from tests.helpers.state_spaces import LIMIT, make
 
 # algorithm, n, crashes, ids
@@ -57,6 +59,60 @@ REDUCED = (
     ("viewstamped", (1, 2, 3), 0, {"losses": 1}),
 )
 
+# algorithm, n, crashes, ids
+EXHAUSTED_AT_NIGHT = (
+    ("bully", 3, 2, "all"),
+    ("bully", 4, 0, "all"),  # with a crash it takes more than 15 minutes and 3 GB
+    ("randomized", 3, 2, "all"),
+    ("invitation", 3, 1, "all"),
+    ("ring", 3, 1, "all"),
+    ("ring", 3, 2, "all"),
+    ("chang_roberts", 4, 1, "descending"),
+    ("lelann", 4, 1, "ascending"),
+    ("peterson", 4, 1, "all"),
+)
+# algorithm, n, crashes, recoveries
+RECOVERED_AT_NIGHT = (
+    ("invitation", 2, 1, 1),
+    ("bully", 3, 1, 1),
+    ("bully", 3, 2, 1),
+    ("randomized", 3, 1, 1),
+)
+# algorithm, n, crashes, recoveries, losses, last election if timers are late
+LOST_AT_NIGHT = (
+    ("raft", 3, 1, 1, 1, 0),
+    ("raft", 3, 1, 0, 1, 1),
+    ("viewstamped", 3, 0, 0, 2, 0),
+    ("viewstamped", 3, 0, 0, 3, 0),
+    ("viewstamped", 3, 1, 0, 1, 0),
+    ("viewstamped", 3, 0, 0, 0, 1),
+    ("paxos", 3, 0, 0, 1, 0),
+    ("zookeeper_fle", 3, 0, 0, 1, 0),
+)
+# algorithm, ids, crashes, parameters
+REDUCED_AT_NIGHT = (
+    ("ring", (2, 3, 1), 2, {}),
+    ("ring", (3, 1, 4, 2), 0, {}),
+    ("ring", (1, 2), 2, {"recoveries": 1}),
+    ("lamport", (1, 2, 3), 1, {}),
+    ("lamport", (1, 2, 3), 2, {}),
+    ("lamport", (1, 2, 3), 1, {"mode": "collect"}),
+    ("lamport", (1, 2, 3), 1, {"clock": "random:2"}),
+    ("lelann", (2, 3, 1), 2, {}),
+    ("peterson", (3, 1, 4, 2), 1, {}),
+    ("chang_roberts", (3, 1, 2), 2, {}),
+    ("chang_roberts", (3, 1, 2), 2, {"variant": "relay"}),
+    ("chang_roberts", (3, 1, 4, 2), 1, {}),
+    ("chang_roberts", (3, 1, 4, 2), 1, {"variant": "relay"}),
+    ("viewstamped", (1, 2, 3), 1, {}),
+    ("zookeeper_fle", (1, 2, 3), 1, {}),
+    ("zookeeper_fle", (1, 2, 3), 0, {"losses": 1}),
+    ("randomized", (1, 2, 3), 1, {}),
+    ("randomized", (1, 2, 3), 2, {}),
+    ("randomized", (1, 2, 3), 1, {"range": "2"}),
+    ("randomized", (1, 2, 3), 2, {"redraw": "all"}),
+)
+
 
 def exhaust(
     algorithm: str, n: int, crashes: int, ids: str = "all", recoveries: int = 0, epochs: int = 0, losses: int = 0
@@ -77,19 +133,23 @@ def exhaust(
     assert all(it.steps > n and (it.ends or find_algorithm(algorithm).model.pulse) for it in found)
 
 
-@pytest.mark.parametrize(("algorithm", "n", "crashes", "ids"), EXHAUSTED)
+@parametrize(("algorithm", "n", "crashes", "ids"), EXHAUSTED, nightly=EXHAUSTED_AT_NIGHT)
 def test_every_interleaving_elects_one_leader(algorithm: str, n: int, crashes: int, ids: str) -> None:
     exhaust(algorithm, n, crashes, ids)
 
 
-@pytest.mark.parametrize(("algorithm", "n", "crashes", "recoveries", "epochs"), RECOVERED)
+@parametrize(
+    ("algorithm", "n", "crashes", "recoveries", "epochs"),
+    RECOVERED,
+    nightly=[(*case, 0) for case in RECOVERED_AT_NIGHT],
+)
 def test_a_node_that_comes_back_disturbs_no_election(
     algorithm: str, n: int, crashes: int, recoveries: int, epochs: int
 ) -> None:
     exhaust(algorithm, n, crashes, "all", recoveries, epochs)
 
 
-@pytest.mark.parametrize(("algorithm", "n", "crashes", "recoveries", "losses", "epochs"), LOST)
+@parametrize(("algorithm", "n", "crashes", "recoveries", "losses", "epochs"), LOST, nightly=LOST_AT_NIGHT)
 def test_lost_messages_are_made_up_for(
     algorithm: str, n: int, crashes: int, recoveries: int, losses: int, epochs: int
 ) -> None:
@@ -134,8 +194,16 @@ def watch(system: StateSpace) -> tuple[SearchResult, set[object], set[object]]:
     return found, nodes, {tuple(forms[max(it, 0)] for it in find_locals(system, end)) for end in ends}
 
 
-@pytest.mark.parametrize("initiators", ["all", "one"])
-@pytest.mark.parametrize(("algorithm", "ids", "crashes", "parameters"), REDUCED)
+@parametrize(
+    ("algorithm", "ids", "crashes", "parameters", "initiators"),
+    [(*system, initiators) for system in REDUCED for initiators in ("all", "one")],
+    nightly=[
+        *((*system, initiators) for system in REDUCED + REDUCED_AT_NIGHT for initiators in ("all", "one", "0,1")),
+        ("lamport", (1, 2, 3, 4), 1, {}, "one"),
+        ("chang_roberts", (1, 2, 3, 4, 5), 1, {}, "all"),
+        ("ring", (1, 2, 3, 4), 1, {}, "all"),
+    ],
+)
 def test_the_reduction_misses_nothing(
     algorithm: str, ids: tuple[int, ...], crashes: int, parameters: dict[str, Any], initiators: str
 ) -> None:
@@ -154,7 +222,7 @@ def test_the_reduction_saves_most_of_a_ring() -> None:
     assert found.states == found.longest + 1
 
 
-@pytest.mark.parametrize(
+@parametrize(
     ("algorithm", "says", "steps"),
     [
         ("Blurts", "nothing more happens, and not all have the same live leader", 9),
@@ -164,6 +232,7 @@ def test_the_reduction_saves_most_of_a_ring() -> None:
         ("Strays", "port 99", 4),
         ("TwoLeaders", "elects ", 2),
     ],
+    nightly=[("Chatters", NONTERMINATION, 0)],
 )
 def test_a_planted_fault_is_caught_by_a_shortest_execution(algorithm: str, says: str, steps: int) -> None:
     system = make(f"tests.helpers.nodes:{algorithm}", (1, 2, 3))
@@ -219,7 +288,11 @@ def forget_epoch(self: Bully, record: Message | None) -> None:
     self.begin()
 
 
-@pytest.mark.parametrize(
+def forget_vote(self: Raft, record: Message | None) -> None:
+    self.wait()
+
+
+@parametrize(
     ("node_class", "forget", "epochs", "says", "schedule"),
     [
         (
@@ -229,6 +302,15 @@ def forget_epoch(self: Bully, record: Message | None) -> None:
             "two leaders in one election: node 1 has 2, node 2 elects 3",
             "0! 1! 2x 0?2 1<0 0<1 1?2 1@answer 2+",
         ),
+    ],
+    nightly=[
+        (
+            Raft,
+            forget_vote,
+            1,
+            "node 2 elects 3, but 1 is already elected",
+            "0! 1! 2! 0@election 1<0 0<1/0 0+ 2@election 0<2 2<0:2",
+        )
     ],
 )
 def test_who_forgets_what_it_saved_is_caught(
@@ -426,3 +508,56 @@ def test_a_hunt_finds_nothing_in_the_catalogue(algorithm: str) -> None:
 def test_bad_initiators_are_refused() -> None:
     with pytest.raises(BadInputError, match="initiators"):
         run_verify(VerifyOptions(algorithms=("ring",), nodes=(3,), initiators="7"))
+
+
+def count_pairs(system: StateSpace) -> int:
+    """How many pairs of a state and an event were met."""
+    return sum(len(it.outcomes) for it in system.nodes.locals[1:]) + sum(map(len, system.nodes.returns.values()))
+
+
+def name_of(system: StateSpace, move: Move) -> tuple[object, ...]:
+    """A step, named by its meaning in any system."""
+    return move.position, None if move.event < 0 else system.nodes.events.by_number[move.event], move.link, move.kept
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize(
+    ("algorithm", "ids", "crashes", "initiators"),
+    [
+        ("lamport", (1, 2, 3), 1, "all"),
+        ("lamport", (1, 2, 3), 2, "all"),
+        ("randomized", (1, 2, 3), 1, "all"),
+        ("randomized", (1, 2, 3), 2, "all"),
+        ("chang_roberts", (3, 1, 4, 2), 1, "all"),
+        ("chang_roberts", (3, 1, 4, 2), 2, "one"),
+        ("ring", (2, 3, 1, 4), 2, "one"),
+        ("lamport", (1, 2, 3, 4), 1, "one"),
+    ],
+)
+def test_normal_forms_do_all_that_the_states_do(
+    algorithm: str, ids: tuple[int, ...], crashes: int, initiators: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Step by step, a normal form allows the same as its state: impossible events change nothing."""
+    small, whole = make(algorithm, ids, crashes, initiators), make(algorithm, ids, crashes, initiators)
+    monkeypatch.setattr(small, "find_persistent", lambda state, live: [])
+    found, whole.transitions.reduce = search(small, LIMIT), False
+    pairs = count_pairs(small)
+
+    def places(system: StateSpace, state: SystemState) -> list[object]:
+        return [freeze(system.nodes.locals[number].node) if number else None for number in find_locals(system, state)]
+
+    todo = [(whole.initial, small.initial)]
+    related = set(todo)
+    while todo:
+        state, form = todo.pop()
+        offered = {name_of(small, move): move for move in small.moves(form)}
+        for move in whole.moves(state):
+            same = offered.get(name_of(whole, move))
+            assert same or (move.event >= 0 and move.kept < 0)
+            after = whole.transitions.step(state, move), small.transitions.step(form, same) if same else form
+            if after not in related:
+                assert places(whole, after[0]) == places(small, after[1])
+                related.add(after)
+                todo.append(after)
+    assert count_pairs(small) == pairs
+    assert len({form for _, form in related}) == found.states

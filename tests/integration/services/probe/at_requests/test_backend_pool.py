@@ -46,8 +46,10 @@ import pathlib, psutil, sys
 from bench.services.infra import process_groups
 process_groups.command_succeeds = lambda *command: False
 from bench.services.infra.process_groups import kill_children, wait_until
-from tests.integration.services.probe.at_requests.test_backend_pool import find_port, make_home
-find_port(make_home("postgres", pathlib.Path(sys.argv[1])))
+from bench.services.probe.at_requests.backend_pool import ServerPool
+from bench.services.workload.program_spec import Program
+home = ServerPool(Program(command=["true"]), {"URL": "postgres"}, pathlib.Path(sys.argv[1], "home"))
+home.acquire()
 ours = {str(it.pid) for it in psutil.Process().children(recursive=True)}
 def find_ours():
     segments = [line.split() for line in open("/proc/sysvipc/shm")]

@@ -1,0 +1,42 @@
+"""Provide copies of stored runs: a new one, and one of each schema."""
+
+import shutil
+from pathlib import Path
+
+import pytest
+
+from bench.trial.row import SCHEMA
+from tests import ROOT
+from tests.helpers.in_process import succeed
+
+STORED = [ROOT / "tests" / "stored_runs" / f"schema-{schema}" for schema in range(1, SCHEMA + 1)]
+
+
+@pytest.fixture(params=STORED, ids=lambda folder: folder.name)
+def old_run(request, tmp_path):
+    """A copy of such a run."""
+    return shutil.copytree(request.param, tmp_path / request.param.name)
+
+
+SMALL = ("run", "-a", "ring,bully", "-n", "3,5", "-t", "10", "-f", "none", "-e", "simulate", "--no-report", "-o")
+
+
+@pytest.fixture(scope="module")
+def whole(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A finished run of 40 trials; not to be changed."""
+    folder = tmp_path_factory.mktemp("whole") / "run"
+    succeed(*SMALL, str(folder))
+    return folder
+
+
+@pytest.fixture
+def run(whole: Path, tmp_path: Path) -> Path:
+    """The same, to be changed."""
+    return shutil.copytree(whole, tmp_path / "run")
+
+
+def cut_off(folder: Path, lines: int) -> int:
+    """Leave only so many lines of `trials.csv`, as a kill does in the middle of the next; returns the size of the file."""
+    kept = (folder / "trials.csv").read_bytes().splitlines(keepends=True)[: lines + 1]
+    (folder / "trials.csv").write_bytes(b"".join(kept)[:-5])
+    return (folder / "trials.csv").stat().st_size

@@ -1,0 +1,60 @@
+"""`--ids best` and `worst` where a search finds them, and in the report of a run."""
+
+from itertools import product
+from pathlib import Path
+
+import pytest
+
+from algorithms import ALGORITHMS
+from bench import api
+from bench.regress.oracle.theorem_check import variants
+from bench.report.table.warnings import describe_searches
+from bench.report.text_blocks import Grid, list_blocks
+from tests.helpers.extreme_ids import DECLARING, count, list_wrong, plan
+
+
+@pytest.mark.parametrize(
+    ("algorithm", "fault", "options"),
+    [
+        ("bully", "leader-crash", {"detector": "heartbeat"}),
+        ("bully", "none", {"dead": "0"}),
+        ("lamport", "leader-crash", {"param": "lamport.clock=random:9"}),
+        ("raft", "leader-crash", {}),
+        ("afek_gafni", "none", {"initiators": "all"}),
+    ],
+)
+def test_an_undeclared_case_is_searched(algorithm: str, fault: str, options: dict[str, str]) -> None:
+    best, usual, worst = (count(plan(algorithm, 4, ids, fault, **options)) for ids in ("best", "random", "worst"))
+    assert best <= usual <= worst
+
+
+def test_a_run_says_whose_worst_case_was_searched(tmp_path: Path) -> None:
+    options = {"nodes": 4, "faults": "none", "ids": "worst", "engine": "simulate", "trials": 3}
+    results = api.run(algorithms="chang_roberts,hirschberg_sinclair,raft", out=tmp_path / "run", **options)
+    (note,) = describe_searches(results)
+    assert note.startswith("Hirschberg–Sinclair, Raft: the worst found")
+    by_algorithm = results.trials.groupby("algorithm")
+    assert set(by_algorithm["messages"].nunique()) == {1}
+    assert dict(by_algorithm["seed"].nunique()) == {"chang_roberts": 3, "hirschberg_sinclair": 3, "raft": 1}
+
+
+def test_a_run_of_both_cases_tabulates_each_by_size(tmp_path: Path) -> None:
+    results = api.run(
+        algorithms="bully",
+        nodes=[5, 10],
+        faults="leader-crash",
+        initiators="one",
+        ids=["best", "worst"],
+        engine="simulate",
+        trials=1,
+        out=tmp_path / "run",
+    )
+    grids = [it for it in list_blocks(results) if isinstance(it, Grid) and it.title.startswith("Mean messages")]
+    assert [[column.entries[0].text for column in it.columns] for it in grids] == [["5", "10", "n"], ["20", "90", "n²"]]
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("algorithm", DECLARING)
+def test_no_arrangement_of_up_to_six_nodes_beats_a_case_in_any_variant(algorithm: str) -> None:
+    cases = product(range(3, 7), variants(ALGORITHMS[algorithm]))
+    assert [wrong for n, parameters in cases for wrong in list_wrong(algorithm, n, parameters)] == []

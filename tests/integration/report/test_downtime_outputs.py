@@ -1,0 +1,142 @@
+"""Downtime in comparisons, in older runs, and without a majority."""
+
+import math
+from statistics import median_low
+
+import election_bench as eb
+import numpy as np
+import pytest
+from matplotlib.figure import Figure
+
+from bench.report.data.measures import DOWNTIME, FAILOVER
+from bench.report.diff.compare import compare_results
+from bench.report.diff.output import describe_changes, judge_comparison, make_json
+from bench.report.plots.drawing.distribution import Distribution, draw_distributions
+from bench.report.plots.drawing.style import distinct_styles
+from bench.report.plots.failover import select_timelines
+from bench.report.table.sections import list_sections
+from tests.helpers.crash_trials import CRASH, LEADERLESS, crashes
+from tests.helpers.written_runs import SIMULATED, run_of, trials
+
+PROFILE = {"profile": "default", "engine": "simulate", "nodes": 5}
+
+
+@pytest.mark.parametrize(
+    ("log", "lacks_majority"),
+    [
+        ("c: crash 0", False),
+        ("c: crash 0; c: crash 1", True),
+        ("c: crash 0; c: recover 0; c: crash 1", False),
+        ("c: crash 0; c: crash 1; c: recover 0", True),
+    ],
+)
+def test_nothing_is_bold_where_no_majority_is_alive(tmp_path, log, lacks_majority):
+    fast = crashes("ring", [0.1] * 5, n=4, fault_log=log, messages=3)
+    (section,) = list_sections(run_of(tmp_path / "run", fast, crashes("raft", [0.5] * 5, n=4, fault_log=log)).textbook)
+    assert section.title.endswith("no majority alive") == lacks_majority
+    assert any(cell.is_best for column in section.columns.values() for cell in column.values()) != lacks_majority
+
+
+@pytest.mark.parametrize("newer", [0, 1], ids=["stored", "resumed"])
+def test_a_run_with_older_rows_shows_the_failover_time(tmp_path, newer):
+    run = run_of(tmp_path / "run", trials(**CRASH, observed_s=0.3, availability=0.1), crashes()[:newer])
+    (section,) = list_sections(run.textbook)
+    assert (section.time, DOWNTIME in section.scored) == (FAILOVER, False)
+
+
+FAST, SLOW = np.linspace(0.2, 0.21, 9).tolist(), np.linspace(0.7, 0.71, 9).tolist()
+
+
+@pytest.mark.parametrize("has_downtime", [True, False])
+def test_compare_shows_the_time_that_both_runs_have(tmp_path, has_downtime):
+    old = crashes(downtimes=FAST) if has_downtime else trials(count=9, **CRASH)
+    comparison = compare_results(run_of(tmp_path / "a", old), run_of(tmp_path / "b", crashes(downtimes=SLOW)))
+    lines = "\n".join(describe_changes(comparison))
+    assert ("downtime, ms: 1 compared, 1 slower" in lines, "failover" in lines) == (has_downtime, not has_downtime)
+    assert "failover" in {value["measure"] for value in make_json(comparison)["values"]}
+    assert comparison.untimed == 0
+
+
+def test_compare_finds_a_run_without_leaders_slower(tmp_path):
+    before, after = (
+        run_of(tmp_path / "a", crashes(downtimes=FAST)),
+        run_of(tmp_path / "b", trials(count=9, **LEADERLESS)),
+    )
+    (change,) = (it for it in compare_results(before, after).changes if it.what == DOWNTIME.column)
+    assert (change.verdict, change.after) == ("slower", math.inf)
+
+
+def test_compare_misses_no_time_if_only_one_run_has_a_failover(tmp_path):
+    stays = crashes(downtimes=[0.0] * 9, fault="partition:majority", failover_s=None)
+    deposed = crashes(downtimes=SLOW, fault="partition:majority")
+    assert compare_results(run_of(tmp_path / "a", stays), run_of(tmp_path / "b", deposed)).untimed == 0
+
+
+def test_compare_names_an_algorithm_whose_parameters_differ(tmp_path):
+    runs = [
+        run_of(tmp_path / name, crashes(downtimes=FAST), crashes("raft", FAST, parameters=parameters))
+        for name, parameters in (("a", ""), ("b", "pre_vote=on"))
+    ]
+    comparison = compare_results(*runs)
+    assert judge_comparison(comparison).reason.endswith("the parameters differ: Raft")
+    assert "Raft is left out, with other parameters: the defaults before, and pre_vote=on after" in describe_changes(
+        comparison
+    )
+
+
+def test_downtime_includes_the_election_that_an_old_leader_forces(tmp_path):
+    options = {"algorithms": "raft", "faults": "partition:leader-alone,for=1s", "param": "raft.pre_vote=off,on"}
+    run = eb.run(**PROFILE | options, trials=9, out=tmp_path / "run")
+    without, with_pre_vote = eb.table(run, "downtime")["value"]
+    assert without > 1.5 * with_pre_vote
+    assert "timeout 250 to 500 ms, quorum window 125 ms" in eb.table(run, "downtime").attrs["caption"]
+
+
+@pytest.mark.parametrize(("options", "delta_s"), [({}, 0.15), ({"delta": "40ms"}, 0.04), ({"latency": "30ms"}, 0.05)])
+def test_the_delta_of_a_profile_follows_slow_links(tmp_path, options, delta_s):
+    usual = PROFILE | {"algorithms": "bully", "faults": "none", "trials": 1, "latency": "100ms"}
+    (row,) = eb.run(**usual | options, out=tmp_path / "run").trials.itertuples()
+    assert (row.delta_s, row.overlap_s > 0) == (delta_s, "delta" in options)
+
+
+@pytest.mark.nightly
+def test_equal_curves_are_all_visible_and_a_leaderless_trial_keeps_one_below_the_top():
+    samples = {"bully": [1, 2, 3, 4], "ring": [1, 2, 3, 4], "lamport": [1, 2, 3, 4], "raft": [5, 6, 7, math.inf]}
+    axes = Figure().subplots()
+    curves = [Distribution(name, name, np.array(values, dtype=float)) for name, values in samples.items()]
+    draw_distributions(axes, curves, distinct_styles(samples), (0, 10))
+    bully, ring, lamport, raft = axes.lines
+    assert bully.get_linewidth() > ring.get_linewidth() > lamport.get_linewidth() == raft.get_linewidth()
+    assert raft.get_xydata()[-1].tolist() == [10, 0.75]
+
+
+@pytest.mark.nightly
+def test_the_curve_is_simulated_and_the_dots_are_measured_under_the_same_conditions(tmp_path):
+    simulated = crashes(downtimes=[0.1, 0.2, 0.3, 0.4], **SIMULATED)
+    other_delta = crashes(downtimes=[9.0] * 9, detector="heartbeat:period=1s,timeout=5s", **SIMULATED)
+    run = run_of(tmp_path / "run", crashes(downtimes=[0.25, 0.35]), simulated, other_delta)
+    curve, dots = eb.draw(run, "downtime_by_share").axes[0].lines
+    assert (curve.get_xdata()[1:].tolist(), dots.get_xdata().tolist()) == ([100, 200, 300, 400], [250, 350])
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("engine", ["simulate", "processes"])
+def test_the_timeline_shows_the_trials_with_the_median_downtime_at_one_size(tmp_path, engine):
+    options = {"algorithms": "raft", "faults": "leader-crash,partition:leader-alone,for=700ms", "trials": 7}
+    run = eb.run(**PROFILE | options | {"engine": engine, "nodes": [3, 4]}, out=tmp_path / "run")
+    shown = select_timelines(run.textbook).trials
+    medians = run.trials[run.trials["n"] == 3].groupby("fault")["downtime_s"].agg(median_low)
+    assert shown.set_index("fault")["downtime_s"].to_dict() == medians.to_dict()
+    assert len(list((run.folder / "events").iterdir())) <= 4
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("fault", ["leader-crash", "pause:leader,for=700ms", "partition:leader-alone,for=1s"])
+def test_watching_for_longer_changes_no_downtime(tmp_path, fault):
+    options = PROFILE | {"algorithms": "bully,ring,raft", "param": "raft.pre_vote=off", "trials": 2}
+    short, long = (
+        eb.run(**options, faults=text, out=tmp_path / name).trials
+        for name, text in (("short", fault), ("long", f"{fault}+observe:for=4s"))
+    )
+    assert (long["observed_s"] > short["observed_s"]).all()
+    assert long["downtime_s"].tolist() == short["downtime_s"].tolist()

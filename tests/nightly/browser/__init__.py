@@ -1,1 +1,0 @@
-"""The nightly job `browser`: every screen, level and algorithm."""

@@ -1,1 +1,0 @@
-"""The nightly job `compare`: its error rates, over many runs."""

@@ -1,1 +1,0 @@
-"""Exhaustive tests of `bench.report.diff`."""

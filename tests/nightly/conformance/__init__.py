@@ -1,1 +1,0 @@
-"""The conformance suite at full size: on the catalogue, on users' algorithms and on broken ones."""

@@ -1,1 +1,0 @@
-"""The commands of the manual and of the README."""

@@ -1,1 +1,0 @@
-"""The nightly job that builds Raft libraries; it needs Debian 12 and Go."""
