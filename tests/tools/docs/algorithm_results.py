@@ -136,7 +136,8 @@ def format_headline() -> str:
         f"Noticing the crash takes {100 * min(detection):.0f} to {math.floor(100 * max(detection))}% of it.\n"
         f"- **Few messages can cost time.** If all {sheet().n} nodes start, Chang–Roberts sends "
         f"{messages['chang_roberts'].quantity} and Bully {messages['bully'].text}. But on links of 20 ms, "
-        f"Chang–Roberts needs {time['chang_roberts'].quantity} and Bully {time['bully'].quantity}."
+        f"Chang–Roberts needs {time['chang_roberts'].quantity} until a majority follows its leader, "
+        f"and Bully {time['bully'].quantity}."
     )
 
 

@@ -11,6 +11,7 @@ import sys
 from pathlib import Path
 
 from bench.report.data.load import load_results
+from bench.report.html_report import build_report
 from bench.report.plots.failover import select_timelines
 from bench.runs.storage.reader import stored_events
 from tests import ROOT
@@ -25,18 +26,20 @@ def list_shown_trials(run: Path) -> set[int]:
     results = load_results(run)
     logged = results.trials[results.trials["trial"].isin(stored_events(run))]
     played = logged.groupby(["fault", "algorithm"])["trial"].min()
-    return {*played, *select_timelines(results.textbook).trials["trial"]}
+    return {*played, *select_timelines(results.textbook.plotted).trials["trial"]}
 
 
 def store(run: Path, target: Path) -> None:
     """Replace `target` with the report of `run`, its rows, and the events that the report shows."""
     logs = [f"events/{trial}.jsonl.gz" for trial in list_shown_trials(run)]
     files = {name: (run / name).read_bytes() for name in ("manifest.json", "trials.csv", "kinds.csv", *logs)}
-    files["report.html"] = FIGURE_LINKS.sub("", (run / "report.html").read_text()).encode()
     shutil.rmtree(target, ignore_errors=True)
     (target / "events").mkdir(parents=True)
     for name, content in files.items():
         (target / name).write_bytes(content)
+    page = build_report(target)  # so that its commands name this directory
+    page.write_text(FIGURE_LINKS.sub("", page.read_text()))
+    shutil.rmtree(target / "figures")
 
 
 if __name__ == "__main__":

@@ -61,7 +61,7 @@ def list_rows(results: Results, section: Section, alone: Engine) -> Iterator[lis
     for label, engine in (("alone", alone), ("simulated", Simulate().run)):
         times = repeat(results, section, engine)
         errors = list_errors(section, times)
-        yield [label, *(f"{format_ms(times[name])} ({error:+.0%})" for name, error in errors.items())]
+        yield [label, *(f"{format_ms(times[name])} ({error:+z.0%})" for name, error in errors.items())]
 
 
 def describe_sizes(results: Results) -> Iterator[str]:

@@ -64,7 +64,7 @@ LINE_HEIGHT = 0.19
 ROW_HEIGHT = 0.3  # of a dot plot
 MAX_LINES = 8  # of a panel; more are split by topology
 MAX_PANELS = 24
-CAPTION = "Thin bars show the uncertainty of each value (95% interval)."
+CAPTION = "Thin bars show each value's uncertainty (95% interval)."
 MARKS = {
     HOLLOW: "Hollow marker: some trials had two leaders, or no agreed one.",
     **{cross: f"×: {cross}." for cross in (CROSS, LEADERLESS)},

@@ -38,6 +38,7 @@ def test_a_row_of_make_bench_follows_from_its_trials(reference, name, label):
     first = measured.query("fault_spec == 'none' and starts == 'all'")
     crash = measured.query("fault_spec == 'leader-crash'")
     split = measured[measured["fault_spec"].str.startswith("partition")]
+    minority = measured.query("fault_spec == 'crash:leader/f1/f2'")
     lossy = own.query("fault_spec == 'leader-crash+loss:0.05'")
     failed = (lossy["verdict"] != "elected") | (lossy["overlap_s"] > 0)
     assert read_row(make_overview(reference.textbook).grid, label) == {
@@ -45,6 +46,7 @@ def test_a_row_of_make_bench_follows_from_its_trials(reference, name, label):
         "First election: time": f"{1e3 * first['downtime_s'].median():.0f} ms",
         "Leader crash: downtime": f"{1e3 * crash['downtime_s'].median():.0f} ms",
         "Partition: two leaders": f"{(split['overlap_s'] > 0).sum()} of {len(split)}",
+        "Majority lost: no leader": f"{(minority['verdict'] != 'elected').sum()} of {len(minority)}",
         "Crash, 5% loss: failed (simulated)": f"{failed.sum()} of 100",
     }
 

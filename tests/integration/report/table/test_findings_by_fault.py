@@ -126,5 +126,5 @@ def test_the_story_of_the_reference_run():
     said = dict(list_findings(load_results(ROOT / "results" / "reference").textbook))
     assert said["Uniqueness"] == "In a network partition, all but Raft had two leaders."
     assert said["Fault tolerance"].startswith("All six algorithms replaced a crashed leader in ")
-    assert said["Fault tolerance"].endswith(" ms (median, 5 nodes).")
+    assert " ms (median, 5 nodes); with no majority alive, Raft had no leader" in said["Fault tolerance"]
     assert re.match(r"With \d+% message loss, ", said["Termination"])

@@ -165,7 +165,9 @@ def test_a_wrong_claim_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.nightly
 @pytest.mark.parametrize(
-    "folder", sorted(rows.parent for rows in (ROOT / "results").rglob("trials.csv")), ids=lambda it: it.name
+    "folder",
+    [*sorted(rows.parent for rows in (ROOT / "results").rglob("trials.csv")), ROOT / "tests/stored_runs/classics"],
+    ids=lambda it: it.name,
 )
 def test_no_claim_about_a_stored_run_is_wrong(folder: Path) -> None:
     rows = read(folder)
