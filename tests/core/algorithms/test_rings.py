@@ -23,6 +23,7 @@ from bench.trial.row import make_row
 from bench.trial.scenario import Scenario
 from bench.verify.conformance.main import checks
 from tests.helpers.exactness import Tally, differences
+from tests.helpers.nightly import parametrize
 
 ADDED = (
     *("lelann", "hirschberg_sinclair", "franklin", "dolev_klawe_rodeh", "peterson", "higham_przytycka", "itai_rodeh"),
@@ -151,7 +152,9 @@ def arrangements(largest: int, largest_of_subsets: int) -> Iterator[tuple[tuple[
         yield from ((ids, chosen) for ids in permutations(range(1, n + 1)) for chosen in starts)
 
 
-def check_every_arrangement(name: str, largest: int, largest_of_subsets: int) -> None:
+@parametrize(("largest", "largest_of_subsets"), [(4, 3)], nightly=[(6, 5)])
+@pytest.mark.parametrize("name", ADDED)
+def test_every_small_arrangement(name: str, largest: int, largest_of_subsets: int) -> None:
     """Counts, leader and depth in simulation are as claimed, with random hops and in lockstep."""
     for seed, (ids, starts) in enumerate(arrangements(largest, largest_of_subsets)):
         for parameters in variants(ALGORITHMS[name]):
@@ -161,11 +164,6 @@ def check_every_arrangement(name: str, largest: int, largest_of_subsets: int) ->
                 assert check_trial(Simulate(), plan).wrong == [], (ids, starts, parameters, latency)
 
 
-@pytest.mark.parametrize("name", ADDED)
-def test_every_small_arrangement(name: str) -> None:
-    check_every_arrangement(name, 4, 3)
-
-
 def test_draws_of_the_anonymous_are_told_apart_from_those_they_pass_on(engine: LauncherClient) -> None:
     for seed in range(40):
         plan = scenario("itai_rodeh", (3, 1, 2), seed=seed, delta=0.05, parameters={"range": "2"}, initiators="one")
@@ -173,12 +171,6 @@ def test_draws_of_the_anonymous_are_told_apart_from_those_they_pass_on(engine: L
         assert real.draws == simulated.draws
         assert differences(engine, plan, Tally()) == []
         assert all(len(drawn) <= real.depth // 3 for drawn in real.draws.values())
-
-
-@pytest.mark.nightly
-@pytest.mark.parametrize("name", ADDED)
-def test_every_arrangement_of_six_and_every_subset_of_five(name: str) -> None:
-    check_every_arrangement(name, 6, 5)
 
 
 @pytest.mark.nightly

@@ -19,6 +19,7 @@ from bench.trial.faults.parser import parse_joined
 from bench.trial.row import make_row
 from bench.trial.scenario import Scenario, find_algorithm
 from tests.conftest import SILENT
+from tests.helpers.nightly import parametrize
 
 CRASHES = (
     *(
@@ -142,12 +143,14 @@ def endure(engine: Runner, count: int, heartbeats: int, seed: int) -> str:
     return f"{count} on {engine.name}, {heartbeats} with heartbeats, {outside} outside, {missed} missed, {taken:.0f} s"
 
 
-def test_random_elections_in_virtual_time() -> None:
-    print(endure(Simulate(), 160, 48, 1))
+@parametrize(("count", "heartbeats", "seed"), [(160, 48, 1)], nightly=[(4_000 * SCALE, 1_200 * SCALE, 2)])
+def test_random_elections_in_virtual_time(count, heartbeats, seed) -> None:
+    print(endure(Simulate(), count, heartbeats, seed))
 
 
-def test_never_two_leaders_of_one_term_in_virtual_time() -> None:
-    print(endure_hostility(Simulate(), 120, 1))
+@parametrize(("count", "seed"), [(120, 1)], nightly=[(3_500, 100 + piece) for piece in range(SCALE)])
+def test_never_two_leaders_of_one_term_in_virtual_time(count, seed) -> None:
+    print(endure_hostility(Simulate(), count, seed))
 
 
 # Algorithms with terms and majorities: under any timing, loss, partition and recovery
@@ -221,8 +224,9 @@ def endure_storms(engine: Runner, count: int, seed: int, delta: float) -> str:
     return f"{count} storms on {engine.name}, {terms} terms, {outside} outside, {taken:.0f} s"
 
 
-def test_hundreds_of_storms_in_virtual_time() -> None:
-    print(endure_storms(Simulate(), 200, 3, 0.001))
+@parametrize(("count", "seed"), [(200, 3)], nightly=[(1_500 * SCALE, 4)])
+def test_hundreds_of_storms_in_virtual_time(count, seed) -> None:
+    print(endure_storms(Simulate(), count, seed, 0.001))
 
 
 @pytest.mark.nightly
@@ -232,26 +236,10 @@ def test_many_elections_on_real_processes() -> None:
 
 
 @pytest.mark.nightly
-def test_many_elections_in_virtual_time() -> None:
-    print(endure(Simulate(), 4_000 * SCALE, 1_200 * SCALE, 2))
-
-
-@pytest.mark.nightly
-@pytest.mark.parametrize("piece", range(SCALE))
-def test_never_two_leaders_of_one_term_in_many_simulations(piece: int) -> None:
-    print(endure_hostility(Simulate(), 3_500, 100 + piece))
-
-
-@pytest.mark.nightly
 @pytest.mark.parametrize("piece", range(SCALE))
 def test_never_two_leaders_of_one_term_on_real_processes(piece: int) -> None:
     with LauncherClient(QUORUM) as engine:
         print(endure_hostility(engine, 176, 100 + piece))
-
-
-@pytest.mark.nightly
-def test_many_storms_in_virtual_time() -> None:
-    print(endure_storms(Simulate(), 1_500 * SCALE, 4, 0.001))
 
 
 @pytest.mark.nightly

@@ -10,7 +10,6 @@ from math import sqrt
 from pathlib import Path
 
 import msgspec
-import pytest
 
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
@@ -97,7 +96,8 @@ def test_bad_latency_gets_one_line(tmp_path: Path) -> None:
     assert not (tmp_path / "run").exists()
 
 
-def check_chang_roberts_mean(n: int, trials: int) -> None:
+@parametrize(("n", "trials"), [(100, 400)], nightly=[(1000, 500)])
+def test_chang_roberts_over_random_arrangements(n: int, trials: int) -> None:
     """Chang-Roberts over random arrangements has mean nH + n and the expected variance, within four sigma."""
     totals = []
     for trial in range(trials):
@@ -113,12 +113,3 @@ def check_chang_roberts_mean(n: int, trials: int) -> None:
     error = sqrt(sum((deviation - measured) ** 2 for deviation in deviations) / trials / trials)
     assert abs(mean - n * harmonic - n) <= 4 * sqrt(variance / trials)
     assert abs(measured - variance) <= 4 * error
-
-
-def test_chang_roberts_over_random_arrangements() -> None:
-    check_chang_roberts_mean(100, 400)
-
-
-@pytest.mark.nightly
-def test_chang_roberts_over_500_arrangements_of_1000() -> None:
-    check_chang_roberts_mean(1000, 500)

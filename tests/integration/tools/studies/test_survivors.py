@@ -9,18 +9,19 @@ import pytest
 from algorithms.model import Message, Replica
 from algorithms.reelection import Newer, Reelection
 from tests import ROOT
+from tests.helpers.nightly import parametrize
 from tests.tools.studies.survivors import TRIALS, survive
 
 
-def check(algorithm: str, trials: int) -> None:
+@parametrize(
+    ("algorithm", "trials"),
+    [("bully", 100), ("chang_roberts", 100), ("raft", 100)],
+    nightly=[(name, trials // 10) for name, trials in TRIALS.items()],
+)
+def test_survivors_agree_on_one_leader(algorithm: str, trials: int) -> None:
     outcomes = [survive(algorithm, seed) for seed in range(trials)]
     assert [outcome for outcome in outcomes if outcome.wrong] == []
     assert median(outcome.strikes for outcome in outcomes) >= 3
-
-
-@pytest.mark.parametrize("algorithm", ["bully", "chang_roberts", "raft"])
-def test_survivors_agree_on_one_leader(algorithm: str) -> None:
-    check(algorithm, 100)
 
 
 @pytest.mark.parametrize(("algorithm", "seed"), [("invitation", 469), ("invitation", 489), ("zookeeper_fle", 3809)])
@@ -46,12 +47,6 @@ def test_a_storm_reveals_a_node_that_follows_a_leader_it_suspects(monkeypatch: p
 def test_a_storm_reveals_a_server_that_forgets_its_vote(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Replica, "on_recover", forget)
     assert [seed for seed in range(240, 260) if survive("raft", seed).wrong] == [255]
-
-
-@pytest.mark.nightly
-@pytest.mark.parametrize("algorithm", TRIALS)
-def test_survivors_of_many_storms_agree_on_one_leader(algorithm: str) -> None:
-    check(algorithm, TRIALS[algorithm] // 10)
 
 
 @pytest.mark.nightly
