@@ -161,7 +161,6 @@ def test_a_random_grid_has_all_its_axes_and_no_other(tmp_path, seed):
         check_values(results, name)
 
 
-@pytest.mark.nightly
 def test_a_planted_error_in_the_plot_is_found(results, monkeypatch):
     check_values(results, "loss")
     monkeypatch.setattr(panel, "_scale", lambda point: (point.cell.high,) * 3)
@@ -169,7 +168,6 @@ def test_a_planted_error_in_the_plot_is_found(results, monkeypatch):
         check_values(results, "loss")
 
 
-@pytest.mark.nightly
 def test_a_plot_takes_the_axes_and_the_style_of_its_caller_and_marks_failures(results):
     with mpl.rc_context({"axes.prop_cycle": mpl.cycler(color=["red", "green"]), "lines.linewidth": 4}):
         axes = Figure().subplots()
@@ -181,7 +179,6 @@ def test_a_plot_takes_the_axes_and_the_style_of_its_caller_and_marks_failures(re
     assert axes.get_legend_handles_labels()[1][2:] == ["some trials failed", "most trials failed"]
 
 
-@pytest.mark.nightly
 def test_a_figure_of_the_report_takes_another_size_and_colours(results):
     with mpl.rc_context({"axes.prop_cycle": mpl.cycler(color=["red", "green"])}):
         figure = api.draw(results, "messages_by_loss", figsize=(3.3, 4))
@@ -192,7 +189,6 @@ def test_a_figure_of_the_report_takes_another_size_and_colours(results):
         assert 0 <= box.x0 < box.x1 <= figure.bbox.x1
 
 
-@pytest.mark.nightly
 def test_timeouts_in_delta_and_in_ms_share_an_axis_and_a_follower_starts_no_curve(tmp_path):
     settings = [("raft", "spread=1,timeout=50ms"), ("raft", "spread=2,timeout=0.1s")]
     settings += [("omega", "timeout=5"), ("omega", "timeout=10"), ("bully", "")]
@@ -201,7 +197,6 @@ def test_timeouts_in_delta_and_in_ms_share_an_axis_and_a_follower_starts_no_curv
     assert [list(line.get_xdata()) for line in labelled(axes)] == [[50, 100]] * 3
 
 
-@pytest.mark.nightly
 def test_each_case_of_the_ids_has_its_theorem(tmp_path):
     options = {"algorithms": "chang_roberts", "nodes": "4,8", "faults": "none", "engine": "simulate"}
     run = api.run(**options, ids="worst,random,best", trials=5, out=tmp_path / "run")
@@ -213,7 +208,6 @@ def test_each_case_of_the_ids_has_its_theorem(tmp_path):
         assert {23, 44} <= {line.get_ydata()[-1] for line in axes.lines if len(line.get_xdata()) > 2}
 
 
-@pytest.mark.nightly
 def test_a_sweep_with_split_brain_opens_with_its_fraction(tmp_path):
     faults = ["pause:leader,for=1s", "pause:leader,for=2s"]
     rows = [noticed(k, fault=faults[k // 4], overlap_s=0.3 * (k > 4)) for k in range(8)]
@@ -224,7 +218,6 @@ def test_a_sweep_with_split_brain_opens_with_its_fraction(tmp_path):
     ]
 
 
-@pytest.mark.nightly
 def test_a_setting_of_real_systems_is_an_axis_in_its_own_unit():
     frame = api.table(
         api.read(ROOT / "results" / "studies" / "ttl"), "failover", "ttl", fault="leader-crash", algorithm="etcd-lease"
@@ -234,7 +227,6 @@ def test_a_setting_of_real_systems_is_an_axis_in_its_own_unit():
     assert "perfect detector" not in frame.attrs["caption"]
 
 
-@pytest.mark.nightly
 def test_ticks_do_not_run_together(tmp_path):
     rows = [make_trial(k, fault=f"loss:{k}%") for k in range(1, 31)]
     (axes,) = api.draw(read(tmp_path / "run", rows), "messages_by_loss").axes

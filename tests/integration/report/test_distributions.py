@@ -96,7 +96,6 @@ def test_a_curve_stays_below_one_by_the_trials_that_failed(run, measure, last):
     assert raft.get_xdata()[-2] == pytest.approx(last)
 
 
-@pytest.mark.nightly
 def test_a_cell_in_which_most_trials_failed_has_a_curve_and_its_split_brain_counts(tmp_path):
     failed = {"overlap_s": 0.004, "serves_at_end": False, **FAILED}
     run = run_of(tmp_path / "run", trials(count=3, **served(0.1)), trials(count=7, **served(0.1) | failed))
@@ -107,26 +106,22 @@ def test_a_cell_in_which_most_trials_failed_has_a_curve_and_its_split_brain_coun
     assert api.table(run, "overlap_s")["value"].item() == 4
 
 
-@pytest.mark.nightly
 def test_a_percentile_may_be_missing_for_the_algorithm_that_a_caveat_refers_to(tmp_path):
     options = {"algorithms": "raft,bully", "nodes": 3, "faults": "leader-crash", "trials": 5, "engine": "simulate"}
     run = api.run(**options, out=tmp_path / "run")
     assert api.table(run, "downtime", statistic="p99")["value"].isna().all()
 
 
-@pytest.mark.nightly
 def test_a_percentile_beside_the_median_has_a_label_of_its_own(tmp_path):
     run = run_of(tmp_path / "run", trials(count=20, n=4), trials(count=20, n=8))
     axes = api.plot(run, "latency", statistic="p90", ax=api.plot(run, "latency", ax=new_axes()))
     assert axes.get_legend_handles_labels()[1] == ["Bully", "Bully, p90"]
 
 
-@pytest.mark.nightly
 def test_without_a_measure_a_sweep_of_the_loss_takes_one_that_has_a_distribution(tmp_path):
     assert api.plot(read(tmp_path / "run", lossy()), kind="cdf", ax=new_axes()).get_xlabel() == "latency (ms)"
 
 
-@pytest.mark.nightly
 def test_the_axes_of_a_user_keep_their_scale_and_labels(run):
     axes = new_axes()
     axes.set(xscale="log", xlim=(0.5, 5000), ylabel="P(T ≤ t)")
@@ -149,7 +144,6 @@ def test_the_curves_of_a_sweep_differ_and_their_labels_stay_inside_the_figure(tm
         assert all(figure.bbox.contains(*corner) for corner in text.get_window_extent().corners()), text
 
 
-@pytest.mark.nightly
 def test_a_figure_without_a_layout_gets_room_for_long_labels(tmp_path):
     run = run_of(tmp_path / "run", trials(["dolev_klawe_rodeh", "hirschberg_sinclair"]))
     axes = api.plot(run, "messages", ax=Figure().subplots())

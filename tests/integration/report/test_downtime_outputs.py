@@ -99,7 +99,6 @@ def test_the_delta_of_a_profile_follows_slow_links(tmp_path, options, delta_s):
     assert (row.delta_s, row.overlap_s > 0) == (delta_s, "delta" in options)
 
 
-@pytest.mark.nightly
 def test_equal_curves_are_all_visible_and_a_leaderless_trial_keeps_one_below_the_top():
     samples = {"bully": [1, 2, 3, 4], "ring": [1, 2, 3, 4], "lamport": [1, 2, 3, 4], "raft": [5, 6, 7, math.inf]}
     axes = Figure().subplots()
@@ -110,7 +109,6 @@ def test_equal_curves_are_all_visible_and_a_leaderless_trial_keeps_one_below_the
     assert raft.get_xydata()[-1].tolist() == [10, 0.75]
 
 
-@pytest.mark.nightly
 def test_the_curve_is_simulated_and_the_dots_are_measured_under_the_same_conditions(tmp_path):
     simulated = crashes(downtimes=[0.1, 0.2, 0.3, 0.4], **SIMULATED)
     other_delta = crashes(downtimes=[9.0] * 9, detector="heartbeat:period=1s,timeout=5s", **SIMULATED)

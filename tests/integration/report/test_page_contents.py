@@ -109,7 +109,6 @@ def test_of_many_services_the_page_says_how_many_fail_and_shows_these_first(tmp_
     assert page.index("5 of 8 had") < page.index("Too few trials to rank")
 
 
-@pytest.mark.nightly
 def test_a_system_that_never_elects_is_told_at_every_setting(tmp_path: Path) -> None:
     own = recipe("redis-lock", 60.0, 60.0, parameters="defaults=yes")
     for row in own[:3]:
@@ -137,7 +136,6 @@ def test_many_that_are_as_fast_are_named_at_a_glance(tmp_path: Path) -> None:
     )
 
 
-@pytest.mark.nightly
 def test_an_older_run_of_systems_lies_under_a_newer_one(tmp_path: Path) -> None:
     """Neither has an election of an algorithm."""
     old, new = (results_of(tmp_path / str(crash), recipe("etcd-lease", crash, 2.6)) for crash in (3.5, 2.5))
@@ -145,7 +143,6 @@ def test_an_older_run_of_systems_lies_under_a_newer_one(tmp_path: Path) -> None:
     assert (row["Leaderless, ms"], row["Leaderless, before"]) == ("2,501", "3,501")
 
 
-@pytest.mark.nightly
 def test_an_engine_that_nobody_listed_has_a_page(tmp_path: Path) -> None:
     results = read(tmp_path / "r", [make_trial(number, engine="steam", wall_s=None) for number in range(3)])
     assert ENGINE_LABELS["steam"] == "on steam"

@@ -89,7 +89,7 @@ def test_everything_fits_a_column_of_a_paper(tmp_path: Path, run: str) -> None:
     need("pdflatex")
     folder = write_paper(load_results(Path(shutil.copytree(ROOT / "results" / run, tmp_path / run))))
     # The tables of the failover time are written only for documents that already include them
-    files = {*folder.iterdir()} - {*folder.glob("table-*-failover.tex")}
+    files = {*folder.iterdir()} - {*folder.glob("table-*-failover*.tex")}
     assert (folder / "floats.tex").read_text().count(r"\caption") == len(files) - 1 > 3
     floats = rf"\newcommand{{\benchdir}}{{{run}/paper}}\input{{\benchdir/floats}}"
     (tmp_path / "paper.tex").write_text("\n".join([PAPER, floats, r"\end{document}"]))
@@ -99,14 +99,12 @@ def test_everything_fits_a_column_of_a_paper(tmp_path: Path, run: str) -> None:
     assert re.findall("(?:Overfull|Float too large).*", done.stdout) == []
 
 
-@pytest.mark.nightly
 def test_a_table_keeps_the_length_of_a_split_brain(tmp_path: Path) -> None:
     rows = [make_trial(0, fault="partition:minority,for=3s", failover_s=0.3, overlap_s=2.1)]
     folder = write_paper(load_results(write_run(tmp_path / "run", rows)))
     assert "split brain, 2.10 s" in (folder / "table-8-nodes-failover.tex").read_text()
 
 
-@pytest.mark.nightly
 def test_equal_series_stand_side_by_side(tmp_path: Path) -> None:
     rows = [make_trial(k, ("bully", "ring")[k % 2], n=(4, 8)[k // 2]) for k in range(4)]
     (axis,) = plot_column(load_results(write_run(tmp_path / "run", rows)).textbook, "none", "messages").axes
@@ -116,14 +114,12 @@ def test_equal_series_stand_side_by_side(tmp_path: Path) -> None:
     assert all(right > left + 2), "pixels"
 
 
-@pytest.mark.nightly
 def test_a_legend_shows_a_name_that_begins_with_an_underscore(tmp_path: Path) -> None:
     rows = [make_trial(k, algorithm="my.py:_Mine", n=4 + k) for k in range(4)]
     figure = plot_column(load_results(write_run(tmp_path / "run", rows)).textbook, "none", "messages")
     assert [text.get_text() for text in figure.legends[0].get_texts()] == ["_Mine"]
 
 
-@pytest.mark.nightly
 def test_the_axis_shows_each_error_bar_to_its_end(tmp_path: Path) -> None:
     rows = [make_trial(k, elect_s=0.2 if k == 5 else 0.1, agree_s=0.0) for k in range(6)]
     (axis,) = plot_column(load_results(write_run(tmp_path / "run", rows)).textbook, "none", "latency").axes

@@ -285,7 +285,6 @@ def test_figures_say_what_is_seen_and_in_which_units(small: Path) -> None:
     assert f"{2 * mean + 8:g}" in shown
 
 
-@pytest.mark.nightly
 def test_theory_is_drawn_where_the_numbers_are(small: Path) -> None:
     panel = plot_bounds_by_n(load_results(small)).axes[0]
     lines = [np.asarray(line.get_ydata(), dtype=float) for line in panel.lines]
@@ -323,7 +322,6 @@ def test_small_and_odd_runs_have_a_report(tmp_path: Path, rows: list[Trial]) -> 
     assert set(STEMS) <= {file.stem for file in (folder / "figures").glob("*.svg")}
 
 
-@pytest.mark.nightly
 @pytest.mark.usefixtures("no_figures")
 def test_the_manifest_is_told(tmp_path: Path) -> None:
     manifest = {"command": "election-bench run -a bully <&>", "hop_s": 2.5e-5, "policy": "SCHED_BATCH"}
@@ -337,7 +335,6 @@ def test_the_manifest_is_told(tmp_path: Path) -> None:
     assert text.index("<td>8</td><td>50.0</td><td>—</td>") < text.index("<td>16</td><td>60.0</td><td>2.00</td>")
 
 
-@pytest.mark.nightly
 def test_a_figure_is_saved_without_a_date(small: Path) -> None:
     for name in ("one.svg", "one.v2.png"):
         save_figure(plot_messages_by_n(load_results(small)), small / name)
@@ -345,7 +342,6 @@ def test_a_figure_is_saved_without_a_date(small: Path) -> None:
     assert (small / "one.v2.png").read_bytes().startswith(b"\x89PNG")
 
 
-@pytest.mark.nightly
 def test_of_many_faults_the_plain_ones_are_shown_over_n(tmp_path: Path) -> None:
     many = [noticed(rank, fault=f"crash:rank={rank}") for rank in range(1, 8)]
     results = read(tmp_path / "r", [*many, noticed(8)])
@@ -355,7 +351,6 @@ def test_of_many_faults_the_plain_ones_are_shown_over_n(tmp_path: Path) -> None:
     assert len(read(tmp_path / "t", many).headline.faults) == 7
 
 
-@pytest.mark.nightly
 def test_the_figures_of_faults_show_every_trial(tmp_path: Path) -> None:
     results = read(tmp_path / "r", with_faults(20)).disturbed
     figure = plot_leaderless_by_fault(results)
@@ -404,7 +399,6 @@ def test_no_label_covers_another_or_is_cut(tmp_path: Path) -> None:
         assert [(a, b) for (a, one), (b, other) in combinations(drawn, 2) if one.padded(-0.5).overlaps(other)] == []
 
 
-@pytest.mark.nightly
 def test_who_sends_nothing_has_an_empty_bar(tmp_path: Path) -> None:
     folder = write_run(tmp_path / "r", [make_trial(0), make_trial(1, "omega", messages=0)])
     rows = (folder / "kinds.csv").read_text().splitlines(keepends=True)
@@ -427,7 +421,6 @@ def test_the_same_rows_give_the_same_bytes(small: Path) -> None:
     assert build() == once
 
 
-@pytest.mark.nightly
 def test_a_run_with_faults_has_more_figures(tmp_path: Path) -> None:
     results = read(tmp_path / "r", with_faults())
     stems = {*STEMS, *FAULT_STEMS, "failover_by_trial"} - {"downtime_by_pattern"}  # which these rows lack
@@ -445,7 +438,6 @@ def test_a_run_with_faults_says_more(tmp_path: Path) -> None:
     assert not addresses(text)
 
 
-@pytest.mark.nightly
 def test_a_new_figure_is_one_function(small: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     figures = list[FigureSpec]()
     for module in ("plots.drawing.style", "plots.render"):
@@ -476,7 +468,6 @@ def test_a_hundred_thousand_rows_of_the_whole_catalogue_have_a_page_that_can_be_
     assert build_report(write_run(tmp_path / "r", rows)).stat().st_size < 3_000_000
 
 
-@pytest.mark.nightly
 def test_the_leader_timeline_comes_from_the_events(tmp_path: Path) -> None:
     scenario = Scenario(
         algorithm="bully", ids=(1, 2, 3), seed=1, delta=0.05, horizon=20.0, faults=parse_joined("leader-crash")
@@ -499,7 +490,6 @@ def test_the_leader_timeline_comes_from_the_events(tmp_path: Path) -> None:
     ]
 
 
-@pytest.mark.nightly
 def test_a_fault_after_which_nobody_sends_is_shown(tmp_path: Path) -> None:
     rows = [make_trial(0, messages=64), make_trial(1, messages=6400), make_trial(2, fault="crash:rank=2", messages=0)]
     (axis,) = plot_messages_by_n(read(tmp_path / "r", rows)).axes

@@ -100,12 +100,11 @@ def test_the_short_summary_keeps_a_livelock():
     assert "Livelock: " in str(summary_table(run, width=100).caption)
 
 
-@pytest.mark.nightly
 def test_the_summary_of_make_bench_has_the_main_columns_and_three_sentences():
     table = summary_table(load_results(ROOT / "results" / "reference"), width=100)
     rows = [*map(str, table.columns[0].cells)]
     assert rows[0].startswith("Six algorithms on real processes · links of 20 ms · timeouts from 250 ms · medians of")
-    assert [row[:17].strip() for row in rows[1:6]] == ["", "Uniqueness", "Fault tolerance", "Termination", ""]
-    assert rows[7].split()[:5] == ["5", "nodes", "messages", "time", "downtime"]
-    assert sum(row.startswith("Raft") for row in rows) == 1
+    assert [row[:17].strip() for row in rows[1:7]] == ["", "Uniqueness", "Fault tolerance", "", "Termination", ""]
+    assert rows[8].split()[:5] == ["5", "nodes", "messages", "time", "downtime"]
+    assert sum(row.startswith("Raft  ") for row in rows) == 1
     assert {"Time", "Downtime"} <= {line.partition(": ")[0] for line in str(table.caption).splitlines()}

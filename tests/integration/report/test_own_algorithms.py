@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+import pytest
 from matplotlib.colors import to_hex
 
 from bench import api
@@ -24,6 +25,7 @@ class Copied(RollCall):
 """
 
 
+@pytest.mark.nightly
 def test_a_label_is_stored_and_shown_also_in_joined_runs(tmp_path: Path) -> None:
     for run, names in (("one", "a.py:Heir,a.py:Copied"), ("two", "a.py:Labelled,b.py:Labelled")):
         for file in ("a.py", "b.py"):
@@ -59,6 +61,7 @@ def test_a_trace_shows_the_label_without_the_code(tmp_path: Path) -> None:
     assert format_trace(log).startswith("Quorum Call, ")
 
 
+@pytest.mark.nightly
 def test_nine_algorithms_have_nine_looks_in_a_figure_and_in_the_page(tmp_path: Path) -> None:
     names = [f"own.py:Mine{number}" for number in range(9)]
     rows = [make_trial(k, names[k % 9], n=(4, 8)[k % 2], messages=12) for k in range(18)]

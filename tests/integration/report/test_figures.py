@@ -82,6 +82,7 @@ def test_latency_stands_beside_its_projection(results: Results) -> None:
     assert here.get_ylim() == there.get_ylim()
 
 
+@pytest.mark.nightly
 def test_memory_is_the_uss_and_is_left_out_where_it_was_not_measured(results: Results, tmp_path: Path) -> None:
     memory = plot_cost_by_n(results.textbook.headline).axes[1]
     assert memory.get_ylabel() == "memory (MiB)"

@@ -39,6 +39,7 @@ def is_in_view(axes):
     return all(left < x < right and bottom < y < top for line in labelled(axes).values() for x, y in line.get_xydata())
 
 
+@pytest.mark.nightly
 def test_shared_rows_keep_their_algorithms(run):
     left, right = Figure().subplots(1, 2, sharey=True)
     api.plot(run, "messages", "algorithm", n=4, algorithm="bully,ring", ax=left)
@@ -50,6 +51,7 @@ def test_shared_rows_keep_their_algorithms(run):
     assert len(labelled(right)) == 4
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("is_shared", [False, True])
 def test_the_limits_cover_what_is_drawn_before_and_after(run, is_shared):
     first, other = Figure().subplots(1, 2, sharex=True, sharey=True)
@@ -62,6 +64,7 @@ def test_the_limits_cover_what_is_drawn_before_and_after(run, is_shared):
     assert is_in_view(second)
 
 
+@pytest.mark.nightly
 def test_what_the_caller_has_set_stays(run):
     axes = Figure().subplots()
     axes.plot([0, 300], [-5, 5], label="mine")
@@ -72,6 +75,7 @@ def test_what_the_caller_has_set_stays(run):
     assert axes.get_legend().get_texts()[0].get_text() == "mine"
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("options", "colours"),
     [
@@ -87,6 +91,7 @@ def test_a_palette_follows_the_names_of_the_caller(run, options, colours):
     assert len({(line.get_color(), line.get_marker()) for line in lines}) == len(colours)
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("palette", [{"buly": "r", "ring": "b"}, {"paxos": "r"}])
 def test_a_palette_is_not_ignored_in_silence(run, palette):
     with pytest.warns(ElectionBenchWarning, match=f"palette: this plot has no '{next(iter(palette))}';"):
@@ -123,6 +128,7 @@ def test_every_name_of_an_algorithm_selects_it(word, meant):
     assert select_algorithms(word, STORED) == meant
 
 
+@pytest.mark.nightly
 def test_rows_that_pandas_has_labelled_keep_their_algorithms(run):
     axes = Figure().subplots()
     pd.Series({"Ring": 1, "Mine": 2, "Bully": 3}).plot.barh(ax=axes)
@@ -134,6 +140,7 @@ def test_rows_that_pandas_has_labelled_keep_their_algorithms(run):
     assert is_in_view(axes)
 
 
+@pytest.mark.nightly
 def test_a_legend_keeps_its_entries_and_hidden_lines_give_a_warning(run):
     axes = Figure().subplots()
     pd.Series({4: 10, 8: 50}).plot.bar(ax=axes)

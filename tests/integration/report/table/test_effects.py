@@ -19,6 +19,7 @@ def simulate(folder, **options):
     return api.run(**usual | options, engine="simulate", seed=1, out=folder / "run")
 
 
+@pytest.mark.nightly
 def test_time_leads_if_the_cores_do_not_change_the_messages(tmp_path):
     results = simulate(tmp_path, cores="1,each", costs=str(ROOT / "results" / "reference"))
     assert [spec.stem for spec, _ in list_figures(results)[:2]] == ["latency_by_n", "messages_by_n"]
@@ -37,12 +38,14 @@ def test_an_exported_caption_explains_a_timeout(tmp_path):
     assert caption.endswith("Spent in its own timeout: Lamport (clock) 10.0 ms.")
 
 
+@pytest.mark.nightly
 def test_a_sweep_does_not_count_a_fault_that_was_too_short(tmp_path):
     options = {"algorithms": "bully", "nodes": 3, "detector": "heartbeat", "faults": "pause:leader,for=2ms,200ms"}
     sweep = summarise_sweep(simulate(tmp_path, **options), is_brief=True)
     assert [column.entries[0].text for column in sweep.grids[0].columns] == ["not tested", "100"]
 
 
+@pytest.mark.nightly
 def test_a_sweep_prints_the_one_table_that_answers_it(tmp_path):
     results = simulate(tmp_path, faults="loss:0.01,0.3")
     (grid,) = summarise_sweep(results, is_brief=True).grids
@@ -50,6 +53,7 @@ def test_a_sweep_prints_the_one_table_that_answers_it(tmp_path):
     assert len(summarise_sweep(results).grids) > 1
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("algorithm", ["raft", "mine.py:Mine"])
 def test_a_default_value_is_a_point_on_its_axis(tmp_path, monkeypatch, algorithm):
     monkeypatch.chdir(tmp_path)
@@ -64,6 +68,7 @@ def test_a_default_value_is_a_point_on_its_axis(tmp_path, monkeypatch, algorithm
     assert len(api.table(merged, "messages", timeout="default")) == 1
 
 
+@pytest.mark.nightly
 def test_runs_with_other_latencies_are_refused_with_advice(tmp_path):
     runs = [simulate(tmp_path / latency, latency=latency) for latency in ("1ms", "5ms")]
     for combine in (compare_results, overlay_runs):
