@@ -40,6 +40,7 @@ SMALL = 0.8  # the width of a letter of a note, in digits of a value
 # Suffixes of the keys of a line
 INTERVAL = ", interval"
 BEST = ", best"
+IN_WORDS = ", in words"
 BELOW = "below"  # the key of a note in a row of its own
 FAULT_TIMES = {FAILOVER, DOWNTIME}
 SUBJECTS = {MESSAGES: "Messages per election", LATENCY: "Election latency"}
@@ -220,6 +221,8 @@ def _make_line(sheet: Sheet, section: Section, name: str, measures: Sequence[Mea
         line[measure.name + INTERVAL] = cell.interval
         if cell.is_best:
             line[measure.head + BEST] = "yes"
+        if cell.is_leaderless:
+            line[measure.head + IN_WORDS] = "yes"
     return line
 
 
@@ -319,12 +322,17 @@ def _format_tabular(lines: Iterable[TableLine], columns: Sequence[Column]) -> st
     sections: dict[str, list[str]] = {}
     for line in lines:
         sections.setdefault(line["Election"], []).append(_format_line(line, columns))
-    width = 2 + sum(2 if column.interval else 1 for column in columns)
+    width = _count_columns(columns)
     body = []
     for election, rows in sections.items():
         title = rf"\multicolumn{{{width}}}{{@{{}}l}}{{\emph{{{escape_latex(election)}}}}}"
         body += [r"\addlinespace", _format_row([title]), *rows]
     return _enclose_rows([_format_row(headers), r"\midrule", *body], alignment)
+
+
+def _count_columns(columns: Sequence[Column]) -> int:
+    """Count the columns that LaTeX sees: the algorithm, Elected, and each value and interval."""
+    return 2 + sum(2 if column.interval else 1 for column in columns)
 
 
 def _enclose_rows(rows: Iterable[str], alignment: str) -> str:
@@ -345,13 +353,16 @@ def _format_line(line: TableLine, columns: Sequence[Column]) -> str:
     cells = [escape_latex(line["Algorithm"]), line["Elected"]]
     for column in columns:
         text = escape_latex(line.get(column.value, EMPTY_CELL))
+        if column.value + IN_WORDS in line:  # they need the room of the interval, too
+            cells.append(rf"\multicolumn{{2}}{{c}}{{\scriptsize {text}}}")
+            continue
         cells.append(rf"\textbf{{{text}}}" if column.value + BEST in line else text)
         if column.interval:
             span = line.get(column.interval) or EMPTY_CELL
             cells.append("" if span == EMPTY_CELL else rf"{{\scriptsize[{escape_latex(span)}]}}")
     if BELOW in line:
         below = escape_latex(line[BELOW])
-        note = rf"\multicolumn{{{len(cells) - 1}}}{{r@{{}}}}{{\scriptsize {below}}}"
+        note = rf"\multicolumn{{{_count_columns(columns) - 1}}}{{r@{{}}}}{{\scriptsize {below}}}"
         return "\n".join([_format_row(cells), _format_row(["", note])])
     return _format_row(cells)
 

@@ -107,4 +107,4 @@ def test_the_summary_of_make_bench_has_the_main_columns_and_three_sentences():
     assert [row[:17].strip() for row in rows[1:7]] == ["", "Uniqueness", "Fault tolerance", "", "Termination", ""]
     assert rows[8].split()[:5] == ["5", "nodes", "messages", "time", "downtime"]
     assert sum(row.startswith("Raft  ") for row in rows) == 1
-    assert {"Time", "Downtime"} <= {line.partition(": ")[0] for line in str(table.caption).splitlines()}
+    assert {"Time", "Downtime"} <= {row.partition(": ")[0] for row in rows}
