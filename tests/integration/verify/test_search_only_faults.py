@@ -12,6 +12,7 @@ from bench.verify.options import VerifyOptions
 SAFE = "safe, and every execution ends with one leader"
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("name", "n", "code", "says"),
     [
@@ -46,6 +47,7 @@ def test_the_verdict_is_right(name: str, n: int, code: int, says: str, tmp_path:
         assert says in again[0]
 
 
+@pytest.mark.nightly
 def test_a_timer_may_have_any_name() -> None:
     said: list[str] = []
     question = VerifyOptions(
