@@ -161,7 +161,7 @@ def test_what_is_taken_at_the_largest_size(tmp_path) -> None:
     """In a written run, trial k sends 10 + k messages of each kind of the election, and n announcements."""
     run = run_of(
         tmp_path / "run",
-        trials("chang_roberts"),
+        trials("chang_roberts", 3),
         trials("bully", n=[8, 4]),
         trials("chang_roberts", n=4),
         trials("bully", **FAILED),
