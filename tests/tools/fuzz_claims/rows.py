@@ -96,7 +96,8 @@ def name_all(rows: list[Row]) -> None:
     labels = label_files({row["algorithm"] for row in rows if row["algorithm"].endswith(".toml")})
     chosen = defaultdict[str, set[str]](set)
     for row in rows:
-        chosen[row["algorithm"]].add(row["parameters"])
+        if not row.get("cut_shape"):  # the variants of `cut:every` have a chart of their own
+            chosen[row["algorithm"]].add(row["parameters"])
     for row in rows:
         settings = row["parameters"]
         if not is_real(row):  # an algorithm without others has its bare name
