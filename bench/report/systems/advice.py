@@ -10,6 +10,8 @@ from bench.report.data.ranking import tied_for_best
 from bench.report.data.results import Results
 from bench.report.systems.claims import Advice, Claim, NotFaster, NotRecommended
 from bench.report.systems.recipe_rating import (
+    TOO_FEW_CRASHES,
+    TOO_FEW_PAUSES,
     choose_recipe,
     format_stored,
     load_stored,
@@ -20,9 +22,8 @@ SERVICE_QUESTION = "Which election should my service use?"
 
 
 # Commands that measure what an answer lacks
-SERVICE_RUN = (
-    f"{format_invocation()} run -a etcd-lease,redis-lock -n 3 -f leader-crash,pause:leader"
-)
+SERVICE_FAULTS = "leader-crash,pause:leader"
+SERVICE_RUN = f"{format_invocation()} run -a etcd-lease,redis-lock -n 3 -f {SERVICE_FAULTS}"
 
 
 class AnsweredQuestion(NamedTuple):
@@ -50,13 +51,12 @@ def answer_service(results: Results) -> AnsweredQuestion:
         recipes = rate_recipes(stored)
         source = f" (stored comparison {format_stored(stored)})"
 
-    refused: list[Claim] = []
+    refused: list[NotRecommended] = []
     for reason, rows in recipes[recipes["against"] != ""].groupby("against"):
         refused.append(NotRecommended(tuple(map(str, rows.index)), str(reason)))
     left = recipes[recipes["against"] == ""]
     if left.empty:
-        said = "; ".join(claim.words for claim in refused)
-        text = f"None of those measured{source}: {said}"
+        text = _format_no_recommendation(refused, source)
         return AnsweredQuestion(SERVICE_QUESTION, text, claims=tuple(refused))
 
     near = left.loc[tied_for_best(left)]
@@ -71,6 +71,15 @@ def join_claims(question: str, claims: Sequence[Claim], command: str = "") -> An
     """Build an answer that joins its claims in order."""
     text = "; ".join(claim.words for claim in claims)
     return AnsweredQuestion(question, text, command, tuple(claims))
+
+
+def _format_no_recommendation(refused: Sequence[NotRecommended], source: str) -> str:
+    """Say why no recipe qualifies, and which options measure the trials that are missing."""
+    sentences = [f"No recommendation{source}"]
+    sentences += [f"{claim.format_names('and')}: {claim.reason}" for claim in refused]
+    if any(claim.reason in (TOO_FEW_CRASHES, TOO_FEW_PAUSES) for claim in refused):
+        sentences.append(f"For the missing trials, run with -f {SERVICE_FAULTS} -t 3")
+    return ". ".join(sentences)
 
 
 def _advise(name: str, source: str, recipe: dict[Any, Any]) -> Advice:

@@ -86,10 +86,13 @@ class NotRecommended(Claim, frozen=True):
 
     @property
     def words(self) -> str:
-        who = join_names(self.names, "or")
+        return f"not {self.format_names('or')}: {self.reason}"
+
+    def format_names(self, conjunction: str) -> str:
+        """Join the names, or count them if they are many."""
         if len(self.names) > MAX_NAMED_REJECTED:
-            who = f"{len(self.names)} of them"
-        return f"not {who}: {self.reason}"
+            return f"{len(self.names)} locks {conjunction} leases"
+        return join_names(self.names, conjunction)
 
 
 class FastestFailover(Claim, frozen=True):

@@ -22,6 +22,9 @@ STORED_SYSTEMS = (INSTALLED_RESULTS if INSTALLED_RESULTS.exists() else ROOT / "r
 DEFAULT_TTL = 3.0  # seconds, if the run chose no other
 # Seconds of split brain that rule a recipe out; a busy machine delays a process by almost as much
 MAX_TOLERATED_S = 0.15
+# Objections that more trials can remove
+TOO_FEW_CRASHES = "fewer than three leader crashes were measured"
+TOO_FEW_PAUSES = "fewer than three pauses of the leader were measured"
 
 
 class ComparisonConditions(NamedTuple):
@@ -194,9 +197,9 @@ def _objection(
     if (is_unfenced & (mine["overlap_s"] >= MAX_TOLERATED_S)).any():
         return f"split brain lasted {MAX_TOLERATED_S:g} s or more"
     if len(crash) < 3:
-        return "fewer than three leader crashes were measured"
+        return TOO_FEW_CRASHES
     if len(hang) < 3:
-        return "fewer than three pauses of the leader were measured"
+        return TOO_FEW_PAUSES
     if mine.loc[hang.index, "kept"].mean() > 0.5:
         return "its paused leader was not replaced"
     if (mine["ttl"] != ttl).any():

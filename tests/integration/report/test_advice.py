@@ -113,6 +113,17 @@ def test_a_recipe_that_was_spared_a_fault_or_failed_is_not_recommended(tmp_path:
     failed = results_of(tmp_path / "c", etcd)
     assert claims(failed, Advice) == []
     assert "one leader" in rejected(failed)["etcd-lease"]
+    assert say(failed) == "No recommendation. etcd-lease: a crash or a pause did not always end with one leader"
+
+
+@pytest.mark.parametrize(("fault", "missing"), [("leader-crash", "pauses of the leader"), (HANG, "leader crashes")])
+def test_a_run_with_too_few_trials_names_the_options_that_add_them(tmp_path, fault, missing):
+    rows = [*recipe("etcd-lease", 2.5, 2.6), *recipe("redis-lock", 2.5, 2.6)]
+    results = results_of(tmp_path / "r", [row for row in rows if row.fault == fault])
+    assert say(results) == (
+        f"No recommendation. etcd-lease and redis-lock: fewer than three {missing} were measured. "
+        "For the missing trials, run with -f leader-crash,pause:leader -t 3"
+    )
 
 
 def test_a_run_of_the_textbook_names_the_newest_stored_comparison(
