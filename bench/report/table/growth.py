@@ -16,7 +16,7 @@ from bench.report.data.theory_bounds import predict
 LARGE_SIZES = (1024, 8192)
 ORDERS = {"n": 1.0, "n log n": 1.12, "n²": 2.0, "n² log n": 2.12}
 SLOPE_TOLERANCE = 0.04
-FOUND_NOTE = "“Found”: the formula gives every count for n live nodes, but is not proved."
+FOUND_NOTE = "“Found”: the formula gives every count that was measured, but is not proved."
 GROWTH_NOTE = (
     "The order in the theorem for the ids and initiators that ran, if the medians lie between its "
     f"best and its worst case. {FOUND_NOTE} “Near” marks the class nearest to the largest sizes, "
@@ -36,14 +36,27 @@ def describe_growth(variant: Variant, conditions: Conditions, trials: pd.DataFra
         return ""
     dead = trials["dead"].str.count(r"\d+")
     crashed = 0 if conditions.is_first else 1
-    messages = trials["messages"].groupby(trials["n"] - dead - crashed)
+    live = trials["n"] - dead - crashed
+    by_size = _describe_messages(trials, trials["n"])
+    if by_size.startswith(FOUND):
+        return by_size
+    # A class, and a formula with logarithms, may show only in the number of live nodes
+    by_live = _describe_messages(trials, live)
+    if by_live.startswith(FOUND):
+        formula = by_live.removeprefix(FOUND).replace("n", "m")
+        return f"{FOUND}{formula}, with m live nodes"
+    return by_live
+
+
+def _describe_messages(trials: pd.DataFrame, nodes: "pd.Series[int]") -> str:
+    messages = trials["messages"].groupby(nodes)
     # A median jumps where counts take few values, by more than their deviation shows
     sizes = messages.agg(["mean", "std", "size"]).fillna({"std": 0.0})
     counts = dict[int, float]()
     spreads = dict[int, Spread]()
-    for live, mean, deviation, size in sizes.itertuples():
-        counts[live] = mean
-        spreads[live] = Spread(deviation, size)
+    for n, mean, deviation, size in sizes.itertuples():
+        counts[n] = mean
+        spreads[n] = Spread(deviation, size)
     return describe_counts(counts, spreads)
 
 
