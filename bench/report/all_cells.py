@@ -10,7 +10,7 @@ from bench.report.data.grouping import CELL_COLUMNS, depends_on_delta, read_cell
 from bench.report.data.measures import LEADERLESS
 from bench.report.data.results import Results
 from bench.report.table.baseline import Baseline
-from bench.report.table.outcomes import Ending
+from bench.report.table.outcomes import TO_THE_END, Ending
 from bench.report.table.sections import Section, list_sections
 from bench.report.table.system_cells import SystemCell, list_system_cells
 from bench.trial.format_names_and_units import (
@@ -92,11 +92,11 @@ def _format_measures(section: Section, baseline: Baseline, name: str) -> TableLi
 
 
 def _format_two_leaders(ending: Ending) -> TableLine:
+    median = _format_optional(ending.overlap_s or None, ending.format_ms)
+    longest = _format_optional(ending.longest_overlap_s or None, ending.format_ms)
     return {
-        "Two leaders, ms": _format_optional(ending.overlap_s or None, ending.format_ms),
-        "Two leaders, longest": _format_optional(
-            ending.longest_overlap_s or None, ending.format_ms
-        ),
+        "Two leaders, ms": median and f"≥ {median}" if ending.lasting else median,
+        "Two leaders, longest": TO_THE_END if ending.lasting else longest,
     }
 
 

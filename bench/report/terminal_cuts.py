@@ -7,26 +7,21 @@ from rich.text import Text
 
 from bench.report.data.results import Results
 from bench.report.table.cut_chart import (
-    EXAMPLES,
     LOOKS,
     Bar,
     CutChart,
     list_cut_charts,
     list_cut_notes,
 )
-from bench.trial.format_names_and_units import capitalize
 
 MIN_BAR_WIDTH = 30  # characters; with less room beside its label, a bar has a line of its own
 
 
 def format_cut_charts(results: Results, width: int) -> Iterator[list[Text]]:
-    """Yield the paragraphs of all charts. A brief run leaves the examples to its page."""
-    settings = results.metadata.settings
-    is_brief = bool(settings and settings.brief)
+    """Yield the paragraphs of all charts."""
     for chart in list_cut_charts(results.cuts):
         yield [*_format_chart(chart, width), *(Text(note, "dim") for note in chart.notes)]
-        if not is_brief:
-            yield list(_format_examples(chart))
+        yield list(_format_examples(chart))
     if notes := list_cut_notes(results.cuts):
         yield [Text(note, "dim") for note in notes]
 
@@ -60,12 +55,8 @@ def _format_bar(bar: Bar, width: int) -> Text:
 
 
 def _format_examples(chart: CutChart) -> Iterator[Text]:
-    yield Text(f"{capitalize(EXAMPLES)}:")
     for bar in chart.bars:
-        example = bar.example
-        if example is None:
-            yield Text(f"{bar.label}: {bar.worst}")
-            continue
-        yield Text(f"{bar.label}: {example.outcome} under {example.fault}")
-        if example.command:
-            yield Text(f"  {example.command}", "dim")
+        if example := bar.example:
+            yield Text(f"An example of {example.outcome} for {bar.label}: {example.fault}")
+            if example.command:
+                yield Text(f"  {example.command}", "dim")

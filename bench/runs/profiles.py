@@ -165,6 +165,11 @@ def apply_flags(profile: Table, flags: Mapping[str, Any]) -> Table:
     for own in ({}, *further):
         table = top | own
         stored = _select_parameters(table, changes.get("algorithms"))
+        if "algorithms" in own and "algorithms" not in changes:
+            # A grid that runs only some of the algorithms needs no parameters of the others
+            omitted = set(split_words(top.get("algorithms", ())))
+            omitted -= set(read_algorithms(own["algorithms"]))
+            stored = [it for it in stored if it.owner not in omitted]
         typed = parse_assignments(flags.get("param", ()))
         table |= changes
         tables.append(table | {"param": _merge_parameters(stored, typed, table)})

@@ -6,13 +6,13 @@ from typing import NamedTuple
 
 from algorithms.model import Position
 from bench.trial.availability import ClusterState, elects_by_majority, group_changes
-from bench.trial.execution_record import EventKind, Execution, FiredFault, StoredWord
+from bench.trial.execution_record import FOREVER, EventKind, Execution, FiredFault, StoredWord
 from bench.trial.faults.cut_shapes import leaves_majority, read_links
 from bench.trial.scenario import Scenario
 
 STEP_DOWN_TIMEOUTS = 2  # within which an old leader may step down, as etcd's does
 MIN_CUT_TIMEOUTS = 4  # a shorter cut ends before a failover and that step could
-MIN_LOSSES = 4  # of leaders that keep changing; one stops serving and then steps down, which is two
+MIN_LOSSES = 4  # of repeated elections; a leader stops serving and then steps down, which is two
 
 
 class CutOutcome(StoredWord):
@@ -21,7 +21,7 @@ class CutOutcome(StoredWord):
     UNDISTURBED = "undisturbed"
     RECOVERS = "recovers"
     STALE_LEADER = "stale leader"
-    KEEPS_CHANGING = "leaders keep changing"
+    KEEPS_CHANGING = "leaders keep changing"  # reports say `REPEATED_ELECTIONS`
     NO_LEADER = "no leader"
     SPLIT_BRAIN = "split brain"
 
@@ -30,12 +30,13 @@ class CutOutcome(StoredWord):
         return self not in (CutOutcome.UNDISTURBED, CutOutcome.RECOVERS)
 
 
+REPEATED_ELECTIONS = "repeated elections"  # which the same node may win every time
 FAILURES = [outcome for outcome in CutOutcome if outcome.is_failure]
 ExampleRank = tuple[int, int, int]
 
 
 def rank_example(outcome: str, shape: str, n: int, trial: int) -> ExampleRank | None:
-    """Return a key that is least for the smallest cut of the worst outcome; None if all is well."""
+    """Return a key that is least for the worst outcome with fewest links; None if all is well."""
     if outcome not in FAILURES or not leaves_majority(shape, n):
         return None
     return -FAILURES.index(CutOutcome(outcome)), len(read_links(shape)), trial
@@ -56,7 +57,9 @@ def classify_cut(
 
     The `history` starts before the cut. `timeout` (s) is the longest that a node waits for its
     leader. If a leader `has_quorum`, it cannot commit alone, so a second one is only stale.
+    Otherwise any overlap is split brain, also while the links heal, as in the column `overlap_s`.
     """
+    history = list(history)
     states = _select_during(history, begin, end)
     if not states or end - begin < MIN_CUT_TIMEOUTS * timeout * 1e9:
         return None
@@ -67,9 +70,10 @@ def classify_cut(
     is_unsettled = len(losses) >= MIN_LOSSES and {1, 2} <= thirds
     was_served = all(it.serving == states[0].serving for it in states)
 
+    has_two = any(len(it.leaders) > 1 for it in _select_during(history, begin, FOREVER))
     # The first rule that holds decides
     rules = {
-        CutOutcome.SPLIT_BRAIN: not has_quorum and sum(overlaps) > tolerated,
+        CutOutcome.SPLIT_BRAIN: has_two and not has_quorum,
         CutOutcome.KEEPS_CHANGING: is_unsettled,
         CutOutcome.NO_LEADER: states[-1].serving is None,
         CutOutcome.STALE_LEADER: max(overlaps, default=0) > tolerated,

@@ -298,6 +298,11 @@ class Monitor:
             if pause.position == position and pause.end == FOREVER:
                 pause.end = time
 
+    def count_acting(self) -> int:
+        """Count the nodes that lead now, and are not paused."""
+        paused = {pause.position for pause in self.pauses if pause.end == FOREVER}
+        return len(self.open_intervals.keys() - paused)
+
     @property
     def violations(self) -> int:
         """Count the nodes that led a key that another node also led.

@@ -218,6 +218,7 @@ class Trial(Row, kw_only=True):
     leader_distance_s: float | None = None
     option_horizon: str = ""
     option_costs: str = ""
+    leaders: int | None = None  # how many led at the end; a paused node does not
     # Not one column, but one for each node property: the leader's values by `leader_column`
     leader_values: dict[str, float] = {}
 
@@ -611,6 +612,7 @@ def make_row(  # noqa: PLR0913
         epochs=len(monitor.epochs),
         timeouts=execution.timeouts,
         churn=monitor.churn,
+        leaders=None if execution.history_is_partial else monitor.count_acting(),
         unlucky=unlucky,
         no_quorum=0 < len(execution.live) < scenario.n - model.spares(scenario.n),
         **measure_availability(execution, scenario)._asdict(),

@@ -45,6 +45,7 @@ def classify_trials(trials: pd.DataFrame) -> "pd.Series[str]":
     is_real = trials["real"]
     # Nodes that disagree need not lead, but a real system's verdict counts its leaders
     ends_with_two = is_real & (trials["verdict"] == TrialVerdict.SPLIT)
+    ends_with_two |= trials["leaders"] > 1
     has_two = (trials["overlap_anywhere"] > 0) | ends_with_two
     # The violations of a real system are reused fencing tokens, also by one leader after another
     shares_term = ~is_real & mark_shared_terms(trials)
@@ -66,6 +67,16 @@ def classify_trials(trials: pd.DataFrame) -> "pd.Series[str]":
     codes = np.select(list(rules.values()), places, otherwise)
     outcomes = pd.Series(pd.Categorical.from_codes(codes, dtype=OUTCOME_TYPE), trials.index)
     return outcomes.mask(trials["invalid"])
+
+
+def correct_cut_outcomes(trials: pd.DataFrame) -> "pd.Series[str]":
+    """Return the column `cut_outcome`, with split brain wherever the trial's outcome has it.
+
+    Rows of 0.7.0 have it only if the overlap lasted over two timeouts.
+    """
+    is_judged = (trials["cut_outcome"] != "") | mark_every_cut(trials)
+    is_split = is_judged & mark_outcome(trials, Outcome.SPLIT_BRAIN)
+    return trials["cut_outcome"].mask(is_split, cut_outcome.CutOutcome.SPLIT_BRAIN.value)
 
 
 def mark_outcome(trials: pd.DataFrame, *outcomes: Outcome) -> "pd.Series[bool]":

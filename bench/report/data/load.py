@@ -8,6 +8,7 @@ import pandas as pd
 
 from bench.report.data.classification import (
     classify_trials,
+    correct_cut_outcomes,
     mark_no_majority,
     mark_quorums,
     mark_unreached,
@@ -73,6 +74,7 @@ def load_results(
     trials["has_quorum"] = mark_quorums(trials, manifest)
     trials["no_majority"] = mark_no_majority(trials)
     trials["outcome"] = classify_trials(trials)
+    trials["cut_outcome"] = correct_cut_outcomes(trials)
     add_swept_values(trials)
     trials["cpu_bound"] = _mark_cpu_bound(trials, manifest)
     add_conditions(trials, manifest)

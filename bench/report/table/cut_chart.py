@@ -3,7 +3,6 @@
 import math
 from collections import Counter
 from collections.abc import Iterator
-from itertools import combinations
 from typing import NamedTuple
 
 import pandas as pd
@@ -13,11 +12,19 @@ from bench._support.shell_commands import format_command
 from bench.report.data.results import Results, once
 from bench.report.narrative.run_metadata import shorten_run_path
 from bench.report.table.grids import Entry, Grid, GridColumn
-from bench.report.table.ideas import label_with_options
+from bench.report.table.ideas import explain_reruns, label_with_options, mark_rerun
+from bench.report.table.outcomes import (
+    MEANINGS,
+    TO_THE_END,
+    Outcome,
+    format_length,
+    mark_lasting,
+    mark_slow_links,
+)
 from bench.runs.single_trial import format_trace_command
 from bench.runs.storage.reader import stored_events
-from bench.trial.cut_outcome import MIN_CUT_TIMEOUTS, CutOutcome, rank_example
-from bench.trial.faults.cut_shapes import EVERY, leaves_majority, read_links
+from bench.trial.cut_outcome import MIN_CUT_TIMEOUTS, REPEATED_ELECTIONS, CutOutcome, rank_example
+from bench.trial.faults.cut_shapes import EVERY, leaves_majority
 from bench.trial.faults.spec import read_fault
 from bench.trial.faults.wording import describe_fault
 from bench.trial.format_names_and_units import (
@@ -28,9 +35,6 @@ from bench.trial.format_names_and_units import (
     format_trial_counts,
     join_names,
 )
-
-EXAMPLES = "worst outcome, smallest cut seen"
-Point = tuple[float, float]
 
 
 class Look(NamedTuple):
@@ -44,13 +48,16 @@ class Look(NamedTuple):
 
 DARK = "#1d2127"
 LIGHT = "#ffffff"
+# By the words of a report, which for one outcome are not the stored ones
 LOOKS: dict[str, Look] = {
     CutOutcome.UNDISTURBED: Look("#cfe8d5", DARK, ".", "the leader kept its majority"),
     CutOutcome.RECOVERS: Look("#8fc9a0", DARK, "=", "one stable leader after an election"),
-    CutOutcome.STALE_LEADER: Look("#ead7a4", DARK, "!", "one that cannot commit, beside a new one"),
-    CutOutcome.KEEPS_CHANGING: Look("#eda35c", DARK, "~", "elections went on late into the cut"),
+    CutOutcome.STALE_LEADER: Look(
+        "#ead7a4", DARK, "!", "it cannot commit, and here stayed for over two timeouts"
+    ),
+    REPEATED_ELECTIONS: Look("#eda35c", DARK, "~", "they went on late into the cut"),
     CutOutcome.NO_LEADER: Look("#6b7280", LIGHT, "_", "none that a majority follows"),
-    CutOutcome.SPLIT_BRAIN: Look("#b3261e", LIGHT, "#", "two that can act, for over two timeouts"),
+    CutOutcome.SPLIT_BRAIN: Look("#b3261e", LIGHT, "#", MEANINGS[Outcome.SPLIT_BRAIN]),
     NOT_TESTED: Look(
         "#e6e8eb",
         DARK,
@@ -61,30 +68,11 @@ LOOKS: dict[str, Look] = {
 
 
 class Example(NamedTuple):
-    """The smallest cut of an algorithm's worst outcome."""
+    """A cut that had an algorithm's worst outcome."""
 
     outcome: str
     fault: str  # of the trial
-    links: str  # of its cut
-    n: int
     command: str | None  # that shows it; a real system has no trace
-
-    @property
-    def text(self) -> str:
-        return f"{self.outcome} ({pluralize(len(read_links(self.links)), 'link')})"
-
-    @property
-    def points(self) -> list[Point]:
-        """Return the nodes on a unit circle: the leader at the top (y = -1), then clockwise."""
-        angles = [math.tau * role / self.n for role in range(self.n)]
-        return [(round(math.sin(angle), 3), round(-math.cos(angle), 3)) for angle in angles]
-
-    @property
-    def lines(self) -> list[tuple[Point, Point, bool]]:
-        """Return the ends of each link, and whether it is down."""
-        points = self.points
-        down = read_links(self.links)
-        return [(points[a], points[b], (a, b) in down) for a, b in combinations(range(self.n), 2)]
 
 
 class Bar(NamedTuple):
@@ -94,12 +82,7 @@ class Bar(NamedTuple):
     counts: dict[str, int]  # of the shapes in which some node reaches a majority
     apart: dict[str, int]  # of the others
     example: Example | None
-
-    @property
-    def worst(self) -> str:
-        if self.example:
-            return self.example.text
-        return NOT_TESTED if NOT_TESTED in self.counts or not self.counts else "no failure seen"
+    overlap: str | None  # for how long the split brain in its `counts` lasted
 
 
 class CutChart(NamedTuple):
@@ -119,7 +102,7 @@ class CutChart(NamedTuple):
     @property
     def glossary(self) -> str:
         """Explain those of its outcomes whose names do not say it all."""
-        plain = (CutOutcome.UNDISTURBED, CutOutcome.RECOVERS, CutOutcome.KEEPS_CHANGING)
+        plain = (CutOutcome.UNDISTURBED, CutOutcome.RECOVERS, REPEATED_ELECTIONS)
         looks = self.looks.items()
         return " ".join(
             f"{capitalize(it)}: {look.meaning}." for it, look in looks if it not in plain
@@ -127,7 +110,14 @@ class CutChart(NamedTuple):
 
     @property
     def notes(self) -> list[str]:
-        return list(filter(None, [self.glossary, *self.remarks]))
+        reruns = explain_reruns(bar.label for bar in self.bars)
+        return list(filter(None, [self.glossary, *self.overlaps, *self.remarks, *reruns]))
+
+    @property
+    def overlaps(self) -> list[str]:
+        """Say for how long each algorithm had split brain, if any had."""
+        lengths = [f"{bar.overlap} for {bar.label}" for bar in self.bars if bar.overlap]
+        return [f"Length of the split brain: {'; '.join(lengths)}."] if lengths else []
 
     @property
     def remarks(self) -> list[str]:
@@ -152,7 +142,6 @@ class CutChart(NamedTuple):
         for outcome in self.looks:
             counts = [Entry(f"{bar.counts.get(outcome, 0):,}") for bar in self.bars]
             columns.append(GridColumn("", outcome, counts))
-        columns.append(GridColumn("", EXAMPLES, [Entry(bar.worst) for bar in self.bars]))
         return Grid(self.title, [bar.label for bar in self.bars], columns)
 
 
@@ -218,7 +207,7 @@ def _group_by_bar(cuts: Results, trials: pd.DataFrame) -> Iterator[tuple[str, pd
         own = trials[trials["algorithm"] == name]
         words = {fault: list_words(fault) for fault in own["fault"].unique()}
         shared = set.intersection(*map(set, words.values()))
-        label = label_with_options(cuts.variant(name))
+        label = mark_rerun(label_with_options(cuts.variant(name)), cuts.is_one_shot(name))
         labels = {}
         for fault, its_words in words.items():
             labels[fault] = ", ".join([label, *(it for it in its_words if it not in shared)])
@@ -228,12 +217,33 @@ def _group_by_bar(cuts: Results, trials: pd.DataFrame) -> Iterator[tuple[str, pd
 
 def _make_bar(cuts: Results, label: str, trials: pd.DataFrame) -> Bar:
     def count(those: pd.DataFrame) -> dict[str, int]:
-        counts = Counter(it if it in LOOKS else NOT_TESTED for it in those["cut_outcome"])
+        counts = Counter(map(_name_outcome, those["cut_outcome"]))
         return {outcome: counts[outcome] for outcome in LOOKS if outcome in counts}
 
     has_majority = trials["has_majority"]
     example = _choose_example(cuts, trials)
-    return Bar(label, count(trials[has_majority]), count(trials[~has_majority]), example)
+    shown = trials[has_majority]
+    return Bar(label, count(shown), count(trials[~has_majority]), example, _describe_overlap(shown))
+
+
+def _name_outcome(stored: str) -> str:
+    if stored == CutOutcome.KEEPS_CHANGING:
+        return REPEATED_ELECTIONS
+    return stored if stored in LOOKS else NOT_TESTED
+
+
+def _describe_overlap(trials: pd.DataFrame) -> str | None:
+    """Give the median and the longest split brain of some trials, or None if they had none."""
+    split = trials[trials["cut_outcome"] == CutOutcome.SPLIT_BRAIN]
+    lengths = split["overlap_anywhere"].mask(mark_lasting(split), math.inf)
+    if not (lengths > 0).any():
+        return None
+    has_slow_links = bool(mark_slow_links(split).all())
+    median, longest = (
+        TO_THE_END if math.isinf(seconds) else format_length(seconds, has_slow_links)
+        for seconds in (lengths.median(), lengths.max())
+    )
+    return f"median {median}, longest {longest}"
 
 
 def _choose_example(cuts: Results, trials: pd.DataFrame) -> Example | None:
@@ -242,9 +252,8 @@ def _choose_example(cuts: Results, trials: pd.DataFrame) -> Example | None:
     if not ranks:
         return None
     row = trials.iloc[ranks[min(ranks)]]
-    links = [it.parameters[""] for it in read_fault(row["fault_spec"]).parts if it.name == "cut"]
     command = None if row["real"] else _format_command(cuts, int(row["trial"]))
-    return Example(row["cut_outcome"], row["fault_spec"], "/".join(links), int(row["n"]), command)
+    return Example(_name_outcome(row["cut_outcome"]), row["fault_spec"], command)
 
 
 def _format_command(cuts: Results, trial: int) -> str:

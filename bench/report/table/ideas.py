@@ -49,6 +49,20 @@ OPTION_MEANINGS = {
 }
 
 
+RERUN_MARK = "*"
+
+
+def mark_rerun(label: str, is_rerun: bool) -> str:
+    """Return the label of a row, with a mark if the suite reruns its algorithm after a fault."""
+    return label + RERUN_MARK if is_rerun else label
+
+
+def explain_reruns(labels: Iterable[str]) -> list[str]:
+    """Return the note on that mark, if one of some labels has it."""
+    note = "Handles no failure itself: the suite reruns it among the nodes that seem alive."
+    return [f"{RERUN_MARK} {note}"] if any(RERUN_MARK in label for label in labels) else []
+
+
 def describe_idea(variant: Variant) -> str | None:
     """Return the idea of a built-in algorithm, and the options that define it."""
     named = variant.named

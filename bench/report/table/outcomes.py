@@ -14,12 +14,13 @@ from bench.trial.format_names_and_units import format_ms, format_time, format_wh
 
 # From this link delay on, a fraction of a millisecond is only the jitter of the machine
 SLOW_LINK_S = 0.01
+TO_THE_END = "to the end"  # in place of a length that only the end of the trial has limited
 MEANINGS = {
-    Outcome.SPLIT_BRAIN: "two leaders at the same time, however briefly",
+    Outcome.SPLIT_BRAIN: "two leaders that can both act, however briefly",
     Outcome.NO_LEADER: "the trial ended without a stable leader that a majority follows",
     Outcome.DISAGREEMENT: "a leader was elected, but the trial ended before all settled on it",
-    Outcome.STALE_LEADER: "two nodes led; the algorithm declares that the old one, which has no "
-    "majority, cannot commit",
+    Outcome.STALE_LEADER: "an old leader beside a new one; the algorithm declares that it cannot "
+    "commit without a majority",
     Outcome.NOT_TESTED: "the fault was not injected or ended too soon, or the clocks cannot tell",
     Outcome.ONE_LEADER: "no two nodes led at the same time, and all agreed on one in the end",
 }
@@ -40,7 +41,7 @@ class Ending(NamedTuple):
     disagreements: int = 0
     stale: int = 0
     lacks_majority: bool = False  # whether half of the nodes or more were down in some trial
-    is_lasting: bool = False  # whether every trial with two leaders still had them when it ended
+    lasting: int = 0  # trials that still had two leaders when they ended
     has_slow_links: bool = False
 
     def format_ms(self, seconds: float) -> str:
@@ -78,8 +79,9 @@ class Ending(NamedTuple):
     def details(self) -> list[str]:
         """Return the `phrases`, of which the last says for how long two nodes led, if they did."""
         *others, last = self.phrases
-        if self.duration and self.is_lasting:
-            return [*others, f"{last} until the end"]
+        if self.lasting:
+            some = f", in {self.lasting:,}" if self.lasting < self.stale else ""
+            return [*others, f"{last}{some} {TO_THE_END}"]
         return [*others, f"{last} for {self.duration}" if self.duration else last]
 
     @property
@@ -132,13 +134,21 @@ def name_two_leaders(has_quorum: bool) -> Outcome:
 
 
 def mark_lasting(trials: pd.DataFrame) -> "pd.Series[bool]":
-    """Mark the trials whose parts kept their own leaders. Only the trial's end limits that time."""
-    return trials["disconnected"].isin([True]) & (trials["verdict"] == TrialVerdict.SPLIT)
+    """Mark the trials that ended with several leaders. Only the trial's end limits that time."""
+    # Of older rows, that is known only if each part of a graph kept its own leader
+    return (trials["leaders"] > 1) | (mark_uncounted(trials) & trials["disconnected"].isin([True]))
+
+
+def mark_uncounted(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the older rows that may have ended with several leaders, but did not count them."""
+    is_divided = (trials["verdict"] == TrialVerdict.SPLIT) & (trials["overlap_anywhere"] > 0)
+    return is_divided & trials["leaders"].isna()
 
 
 def mark_two_leaders(trials: pd.DataFrame) -> "pd.Series[bool]":
     """Mark the trials with split brain or a stale leader, whatever else went wrong in them."""
-    return mark_outcome(trials, Outcome.SPLIT_BRAIN) | (trials["overlap_anywhere"] > 0)
+    overlaps = (trials["overlap_anywhere"] > 0) | mark_lasting(trials)
+    return overlaps | mark_outcome(trials, Outcome.SPLIT_BRAIN)
 
 
 def mark_slow_links(trials: pd.DataFrame) -> "pd.Series[bool]":
@@ -168,9 +178,9 @@ def list_endings(results: Results, keys: list[str]) -> dict[object, Ending]:
         "leaderless": ~is_served & ~(valid["real"] & is_split),
         "livelocks": is_unstable,
         "disagreements": is_served & ~valid["elected"] & ~is_unstable,
-        "stale": is_timed & (valid["overlap_anywhere"] > 0),
+        "stale": is_timed & ((valid["overlap_anywhere"] > 0) | mark_lasting(valid)),
         "no_majority": valid["no_majority"],
-        "lasting": mark_lasting(valid) | ~(valid["overlap_anywhere"] > 0),
+        "lasting": mark_lasting(valid) & ~valid["real"],
         "slow_links": mark_slow_links(valid),
     }
     found = (
@@ -188,7 +198,7 @@ def list_endings(results: Results, keys: list[str]) -> dict[object, Ending]:
             disagreements=("disagreements", "sum"),
             stale=("stale", "sum"),
             lacks_majority=("no_majority", "any"),
-            is_lasting=("lasting", "all"),
+            lasting=("lasting", "sum"),
             has_slow_links=("slow_links", "all"),
         )
     )

@@ -1,6 +1,6 @@
-"""Choose the trials of `cut:every` whose events are stored: those that the report draws.
+"""Choose the trials of `cut:every` whose events are stored: those that the report names.
 
-That is the smallest cut of each algorithm's worst outcome. With the events of one trial for each
+That is an example of each algorithm's worst outcome. With the events of one trial for each
 shape, over half of a run's CPU time went into passing and storing them.
 """
 

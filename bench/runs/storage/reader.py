@@ -112,7 +112,7 @@ def _check_row(row: Trial | SystemTrial) -> None:
 
 ROW_KINDS = _list_kinds(SystemTrial, Trial)
 del ROW_KINDS[LEADER_VALUES]
-# Without their cells, every figure and sentence of a report is the same
+# A report does not need their cells, or treats a row without them as an older one
 OPTIONAL_COLUMNS = frozenset(
     ("quiet_s", "load", "churn", "leaders", "elections", "service_cpu", "service_writes_s")
 )
