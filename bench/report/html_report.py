@@ -38,7 +38,7 @@ from bench.report.table.entries import explain_outcomes
 from bench.report.table.findings import list_findings
 from bench.report.table.growth import GROWTH_NOTE
 from bench.report.table.overview import explain_graph, make_overview
-from bench.report.table.patterns import make_pattern_grid
+from bench.report.table.pattern_grids import list_pattern_grids
 from bench.report.table.warnings import list_warnings
 from bench.report.terminal_summary import summary_table
 from bench.trace.player import format_script_data
@@ -87,10 +87,10 @@ def _view_open_part(results: Results) -> dict[str, Any]:
     if overview:  # which has the same numbers; a fold has the sweep's tables
         sweep = AxisSummary()
     tables = [overview.grid] if overview and overview.groups else []
-    patterns = [grid] if overview and (grid := make_pattern_grid(overview)) else []
     findings = list_findings(book)
     notes = [*sweep.notes, *(overview.notes if overview else ())]
-    notes += [*explain_outcomes([*sweep.grids, *tables], findings), *explain_graph(book.main)]
+    notes += explain_outcomes([*sweep.grids, *tables], [finding.text for finding in findings])
+    notes += explain_graph(book.main)
     has_systems = not results.systems.trials.empty
     if not has_systems:
         notes += suggest_profile(results)
@@ -102,11 +102,11 @@ def _view_open_part(results: Results) -> dict[str, Any]:
         "sweep_tables": sweep.grids,
         "tables": tables,
         "notes": list(dict.fromkeys(notes)),
-        "patterns": patterns,
+        # Their figure has no room for the values of an older run
+        "compared_patterns": list_pattern_grids(overview) if overview and book.before else [],
         "cut_charts": list_cut_charts(results.cuts),
         "folds_cuts": bool(overview and overview.is_digest),  # only their commands
         "cut_notes": list_cut_notes(results.cuts),
-        "pattern_notes": [note for note in explain_outcomes(patterns) if note not in notes],
     }
 
 

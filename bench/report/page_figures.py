@@ -19,6 +19,7 @@ class Place(StrEnum):
     TOP = auto()  # above the table
     OPENING = auto()
     DOWNTIME = auto()
+    PATTERNS = auto()
     FAULTS = auto()
     GROWTH = auto()
     SIMULATION = auto()

@@ -15,7 +15,7 @@ from bench.report.table.details import make_detail_grid
 from bench.report.table.entries import explain_outcomes
 from bench.report.table.grids import Grid
 from bench.report.table.overview import Overview, make_overview
-from bench.report.table.patterns import make_pattern_grid
+from bench.report.table.pattern_grids import explain_pattern_grids, list_pattern_grids
 from bench.report.table.sections import Section
 from bench.report.table.sheets import Sheet, default_sheet, list_sheets
 from bench.report.table.warnings import describe_failures
@@ -54,9 +54,10 @@ def collect_folded_tables(results: Results) -> FoldedTables:
     simulated = []
     simulated_notes = []
     if simulation:
-        grids = [simulation.grid, make_pattern_grid(simulation)]
-        simulated = [grid for grid in grids if grid and grid.columns]
-        simulated_notes = [*simulation.notes, *explain_outcomes(simulated)]
+        patterns = list_pattern_grids(simulation)
+        simulated = [grid for grid in (simulation.grid, *patterns) if grid.columns]
+        notes = [*simulation.notes, *explain_pattern_grids(simulation.book, patterns)]
+        simulated_notes = [*dict.fromkeys(notes), *explain_outcomes(simulated)]
     return FoldedTables(
         faults=faults,
         fault_notes=explain_outcomes(faults),

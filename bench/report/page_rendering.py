@@ -6,7 +6,7 @@ from typing import Any
 
 import jinja2
 
-from bench.trial.format_names_and_units import capitalize, format_count
+from bench.trial.format_names_and_units import capitalize_title, format_count
 
 TEMPLATES = Path(__file__).parent / "templates"
 INDENTATION = re.compile(r"\n\s+")
@@ -16,7 +16,7 @@ BEFORE_UNIT = re.compile(r"(?<=\d) (?=m?s\b)")
 
 def _format_heading(text: str) -> str:
     """Capitalize a heading, and keep each number on the line of its unit."""
-    return BEFORE_UNIT.sub("\xa0", capitalize(text))
+    return BEFORE_UNIT.sub("\xa0", capitalize_title(text))
 
 
 def render_page(context: dict[str, Any]) -> str:

@@ -9,6 +9,7 @@ from bench.report.systems.failover_matrix import Matrix
 from bench.report.systems.matrix_cells import MatrixCell
 from bench.report.table.axis_summary import summarise_sweep
 from bench.report.table.grids import GridColumn
+from bench.report.table.ideas import RERUN_MARK
 
 MAX_LIGHT_HEAT = 69  # percent; a darker cell has white text
 MAX_PORTRAIT_FAULTS = 9
@@ -23,6 +24,7 @@ def list_colours(results: Results) -> dict[str, str]:
     book = results.textbook
     styles = distinct_styles(book.algorithms) | distinct_styles(book.main.algorithms)
     colours = {book.variant(name).label: style.colour for name, style in styles.items()}
+    colours |= {label + RERUN_MARK: colour for label, colour in colours.items()}
     # A curve along a parameter is none of the variants
     if sweep := summarise_sweep(results).table:
         swept = distinct_styles(sweep.names)

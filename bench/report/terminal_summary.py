@@ -14,6 +14,7 @@ from bench.report.data.results import Results
 from bench.report.narrative.cluster_projection import describe_projections, list_projection_tables
 from bench.report.table.findings import Finding
 from bench.report.table.grids import Entry, Grid, GridColumn, Tone
+from bench.report.table.overview import make_overview
 from bench.report.terminal_cuts import format_cut_charts
 from bench.report.text_blocks import list_blocks
 
@@ -42,7 +43,9 @@ def summary_table(run: Path | Results, width: int = 80) -> Table:
     for grid in (block for block in blocks if isinstance(block, Grid)):
         paragraphs += _format_grid(grid, width)
     remarks = [Text(it.text, STYLES.get(it.tone, "")) for it in texts if it.tone is not Tone.TITLE]
-    if cuts := list(format_cut_charts(results, width)):
+    overview = make_overview(results.textbook)
+    is_digest = overview is not None and overview.is_digest  # which leaves the cuts to its page
+    if not is_digest and (cuts := list(format_cut_charts(results, width))):
         # The notes stay below their table, and the warnings come last
         paragraphs += [[it for it in remarks if it.style == STYLES[Tone.NOTE]], *cuts]
         remarks = [it for it in remarks if it.style != STYLES[Tone.NOTE]]
@@ -63,7 +66,9 @@ def _format_findings(findings: list[Finding], width: int) -> Iterator[Text]:
     left = max((len(finding.topic) for finding in findings), default=0) + 2
     room = max(width - left, MIN_LABEL_WIDTH)
     for topic, text in findings:
-        lines = wrap(text, room, break_on_hyphens=False)
+        lines = []
+        for sentence in text.splitlines():
+            lines += wrap(sentence, room, break_on_hyphens=False)
         for first, line in zip_longest([topic], lines, fillvalue=""):
             yield Text(first.ljust(left) + line)
 

@@ -22,7 +22,7 @@ from bench.report.table.findings import Finding, list_findings
 from bench.report.table.grids import Entry, Grid, Tone
 from bench.report.table.growth import explain_growth
 from bench.report.table.overview import Overview, explain_graph, make_overview
-from bench.report.table.patterns import make_pattern_grid
+from bench.report.table.pattern_grids import explain_pattern_grids, list_pattern_grids
 from bench.report.table.warnings import list_warnings
 
 Block = Entry | Grid | Finding
@@ -45,7 +45,8 @@ def list_blocks(results: Results, is_brief: bool = False) -> list[Block]:
     blocks += _list_sweep_blocks(sweep, is_brief)
     if overview:
         blocks += _list_overview_blocks(overview, is_brief)
-    notes = explain_outcomes([block for block in blocks if isinstance(block, Grid)], findings)
+    grids = [block for block in blocks if isinstance(block, Grid)]
+    notes = explain_outcomes(grids, [finding.text for finding in findings])
     notes += [*explain_graph(book.main), *describe_network(results)]
     if not is_brief:  # the terminal draws bars instead
         for chart in list_cut_charts(results.cuts):
@@ -75,13 +76,14 @@ def _list_overview_blocks(overview: Overview, is_brief: bool) -> Iterator[Block]
     notes = list(overview.notes)
     if overview.grid.columns:
         yield overview.grid
-    if not (is_brief and overview.is_digest) and (patterns := make_pattern_grid(overview)):
-        yield patterns
-    # Text has no plots, so tables stand in for those by size
+    # Text has no plots, so tables stand in for them
     if not overview.is_digest:
+        patterns = list_pattern_grids(overview)
+        yield from patterns
+        notes += explain_pattern_grids(overview.book, patterns)
         by_size = list_size_grids(sheet)
         yield from (*by_size, *list_time_grids(sheet))
         notes += explain_growth(it.text for grid in by_size for it in grid.columns[-1].entries)
     if not is_brief:
         notes.append(sheet.conditions)
-    yield from (Entry(note, Tone.NOTE) for note in notes)
+    yield from (Entry(note, Tone.NOTE) for note in dict.fromkeys(notes))

@@ -207,7 +207,8 @@ DOWNTIME = Measure(
     name="Downtime",
     column="downtime_s",
     unit="ms",
-    note="All the time, since the fault or the start, without a leader that a quorum follows. A "
+    note="All the time, since the fault or the start, without a leader that a majority follows: "
+    "of all nodes if the algorithm needs a quorum, and otherwise of the live ones. A "
     "trial that ends without one counts as longer than all others.",
     stages=(Stage.FIRST_ELECTION, Stage.LEADER_CRASH),
     caveats=(Caveat.DETECTION, Caveat.CPU_BOUND),

@@ -10,9 +10,11 @@ The page, the terminal, Markdown, LaTeX, the notebook and the main plots only re
     sheets      all of that for one size
     entries     a cell as the text of a table
     overview    the table with which every output opens
-    patterns    the failure patterns that it lacks
+    pattern_cells   uniqueness, fault tolerance, termination and cost under one failure pattern
+    patterns        the patterns and sizes that their figure shows
+    pattern_grids   its values as text
     details     every measure of a section
-    findings    what was seen of uniqueness, fault tolerance and termination, at any size
+    findings    the three lines above the overview, from those cells alone
     winner_sentences    which node of a graph was elected
 
 The same cells along an axis of the run:

@@ -8,7 +8,7 @@ from bench.report.data.results import Results, once
 from bench.report.table.by_axis import AxisTable
 from bench.report.table.captions import describe_caveats, describe_omissions
 from bench.report.table.condition_phrases import format_headline
-from bench.report.table.entries import TERMS
+from bench.report.table.entries import define_terms
 from bench.report.table.grids import Entry, Grid, GridColumn, make_axis_grid
 from bench.report.table.ideas import describe_idea, explain_options
 from bench.report.table.questions import count_successes, list_size_tables, list_sweep_tables
@@ -55,7 +55,8 @@ def summarise_sweep(results: Results, is_brief: bool = False) -> AxisSummary:
     grids = [make_axis_grid(shown, panel, has_intervals=not is_brief) for panel in shown.panels]
     if is_complete:  # then there is no overview to introduce the algorithms and the measure
         grids[0] = grids[0]._replace(ideas=_list_ideas(shown))
-        terms = [TERMS.get(shown.panels[0].measure.key), explain_options(grids[0].ideas.values())]
+        terms = define_terms(shown.results, [shown.panels[0].measure.key])
+        terms.append(explain_options(grids[0].ideas.values()))
         notes = [*filter(None, terms), *notes]
     return AxisSummary(shown, grids, notes, is_complete)
 
@@ -82,7 +83,7 @@ def _lead_with_answer(tables: Sequence[AxisTable]) -> list[AxisTable]:
 def list_size_grids(sheet: Sheet) -> list[Grid]:
     """List the messages by size, with their growth where that can be told.
 
-    The overview and the table of patterns have the failed trials.
+    The failure patterns have the failed trials.
     """
     grids = []
     for table in list_size_tables(sheet.results):

@@ -63,7 +63,7 @@ def list_omissions(labelled: Iterable[tuple[str, Cell]]) -> Iterator[str]:
         who = name_some([*dict.fromkeys(labels)])
         verb = "waits" if len(set(labels)) == 1 else "wait"
         times = format_range([cell.omitted for cell in cells], cells[0].format_value)
-        yield f"Not counted: {who} first {verb} {times} ms for a timeout."
+        yield f"Not in the latency: {who} first {verb} {times} ms for a timeout."
 
 
 def name_those(columns: Iterable[Column], caveat: Caveat) -> str:

@@ -3,30 +3,44 @@
 from collections.abc import Iterable, Mapping, Sequence
 
 from bench.report.data.measures import MESSAGES, Measure
+from bench.report.data.results import Results
 from bench.report.table.baseline import Baseline
 from bench.report.table.cells import Cell
-from bench.report.table.findings import Finding
 from bench.report.table.grids import Entry, Grid, GridColumn, Tone
 from bench.report.table.outcomes import MEANINGS, Outcome
 from bench.report.table.sections import Section
-from bench.trial.format_names_and_units import format_trial_counts
+from bench.trial.format_names_and_units import format_trial_counts, name_some
 
 Entries = dict[str, Entry]  # a column, by algorithm
 NOT_RUN = Entry("not run", Tone.NOTE)
+LATENCY_TERM = "Election latency: from the start of an election until all nodes know the leader."
 # What the headings of columns mean
 TERMS = {
-    "time": "Time: from the start until a majority follows a leader, including any wait.",
-    "latency": "Latency: from the start of an election until all nodes know the leader.",
-    "downtime": "Downtime: the time without a leader that a majority follows.",
+    "latency": LATENCY_TERM,
+    "election latency": LATENCY_TERM,
+    "downtime": "Downtime: the time without a leader that a majority of {voters} follows{others}.",
     "failover": "Failover: from the fault until another node leads.",
     "detector messages": "Detector messages tell the nodes of the crash; heartbeats do not count.",
-    "two leaders": "Two leaders: the trials in which a split network had two at once.",
-    "no leader": "No leader: trials without one after most nodes crashed.",
-    "failed (simulated)": "Failed: trials with two leaders, or without agreement on a stable one.",
+    "two leaders": "Two leaders: the longest time with two in any trial. “–”: in no trial.",
+    "unfinished": "Unfinished: the trials without one stable leader that all live nodes follow.",
     "succeeded": "Succeeded: all nodes agreed on a stable leader, and there was no split brain.",
     "split_brain": f"Split brain: {MEANINGS[Outcome.SPLIT_BRAIN]}.",
     "spurious_elections": "Spurious elections: those that began while the leader was alive.",
 }
+
+
+def define_terms(results: Results, heads: Iterable[str]) -> list[str]:
+    """Define the headings that need it. Whose majority counts depends on the algorithm."""
+    trials = results.main.trials
+    names = trials.loc[trials["has_quorum"], "algorithm"].unique()
+    voters = "the live nodes"
+    others = ""
+    if trials["has_quorum"].all():
+        voters = "all nodes"
+    elif len(names):
+        others = f" ({name_some([results.variant(name).label for name in names])}: of all)"
+    known = [head for head in dict.fromkeys(heads) if head in TERMS]
+    return [TERMS[head].format(voters=voters, others=others) for head in known]
 
 
 def list_values(section: Section, measure: Measure, baseline: Baseline) -> Entries:
@@ -34,7 +48,8 @@ def list_values(section: Section, measure: Measure, baseline: Baseline) -> Entri
     entries = {}
     for name, cell in section.columns[measure].items():
         before = _format_before(baseline.compare(section, measure, name))
-        entries[name] = Entry(_format_value(cell), Tone.PLAIN, before, _format_tooltip(cell))
+        tone = Tone.FAILURE if cell.is_leaderless else Tone.PLAIN
+        entries[name] = Entry(_format_value(cell), tone, before, _format_tooltip(cell))
     return entries
 
 
@@ -49,22 +64,6 @@ def list_suspicions(section: Section) -> Entries:
     }
 
 
-def list_outcomes(section: Section, baseline: Baseline) -> Entries:
-    """Return what happened to each algorithm, and in how many trials."""
-    entries = {}
-    for name, ending in section.endings.items():
-        lines = [f"{it} in {count:,} of {ending.trials:,}" for it, count in ending.counts.items()]
-        if ending.is_uneventful or not ending.is_tested:
-            lines = [ending.outcome.value]
-        lines.append(_format_before(baseline.compare_outcome(section, name)))
-        first, *others = filter(None, lines)
-        tone = Tone.FAILURE if ending.outcome.is_failure else Tone.PLAIN
-        if ending.is_uneventful:
-            tone = Tone.NOTE
-        entries[name] = Entry(first, tone, "\n".join(others), ", ".join(ending.details))
-    return entries
-
-
 def fill_columns(
     group: str, columns: Mapping[str, Entries], names: Sequence[str]
 ) -> list[GridColumn]:
@@ -76,18 +75,18 @@ def fill_columns(
     ]
 
 
-def explain_outcomes(grids: Iterable[Grid], findings: Iterable[Finding] = ()) -> list[str]:
+def explain_outcomes(grids: Iterable[Grid], findings: Iterable[str] = ()) -> list[str]:
     """Say what each outcome in some tables means, and a stale leader also in a finding."""
     entries = [entry for grid in grids for column in grid.columns for entry in column.entries]
     text = " ".join(f"{entry.text} {entry.second}" for entry in entries)
-    if any(Outcome.STALE_LEADER.value in finding.text for finding in findings):
+    if any(Outcome.STALE_LEADER.value in finding for finding in findings):
         text += Outcome.STALE_LEADER.value
     seen = [it for it in Outcome if it.value in text and it is not Outcome.ONE_LEADER]
     return [f"{outcome.value.capitalize()}: {MEANINGS[outcome]}." for outcome in seen]
 
 
 def _format_value(cell: Cell) -> str:
-    if not cell.has_value:
+    if not cell.quantity:
         return "—"
     return cell.quantity if cell.measure.is_time else cell.text
 

@@ -1,110 +1,196 @@
-"""Tabulate the failure patterns that the overview lacks: the downtime, or else what failed."""
+"""Choose the columns of the figure of the failure patterns, and fill them with their cells.
 
-from collections.abc import Iterator
+The figure, its values as text, and the three lines above the overview read only the result.
+"""
+
+from collections import Counter
+from collections.abc import Hashable, Iterable, Iterator
 from typing import NamedTuple
 
 from bench._support.plural import pluralize
+from bench.report.data.conditions import Stage
 from bench.report.data.figure_subsets import select_simulated_loss
-from bench.report.data.results import Results
-from bench.report.table.baseline import Baseline
-from bench.report.table.entries import NOT_RUN, Entries, list_outcomes, list_values
-from bench.report.table.grids import Grid, GridColumn, Tone
-from bench.report.table.overview import Overview, count_failures
-from bench.report.table.sections import Section, list_sections
-from bench.report.table.sheets import list_sheets
-from bench.trial.failure_detector import Detector
-from bench.trial.format_names_and_units import capitalize_title
+from bench.report.data.measures import MESSAGES, Measure
+from bench.report.data.results import Results, once
+from bench.report.table.overview import Overview, make_overview
+from bench.report.table.pattern_cells import (
+    NO_FAULT,
+    NOT_RUN,
+    PatternCell,
+    Property,
+    Tally,
+    list_tallies,
+    measure_cost,
+    measure_fault_tolerance,
+    measure_termination,
+    measure_uniqueness,
+)
+from bench.report.table.sections import Section, list_sections, order_algorithms
+from bench.trial.faults.spec import FaultSpec, read_fault
+from bench.trial.format_names_and_units import capitalize_title, fault_title, spell_number
 
-MAX_PATTERN_COLUMNS = 5  # more become rows, if the algorithms are fewer
+Cells = dict[Property, dict[str, PatternCell]]  # and by algorithm
 
 
 class Pattern(NamedTuple):
-    """A failure pattern at one size."""
+    """A column: one failure pattern at one size."""
 
-    title: str
+    title: str  # with its size, if that is not the overview's
     section: Section
-    outcomes: Entries
+    cells: Cells
+
+    @property
+    def fault(self) -> FaultSpec:
+        return self.section.conditions.spec
+
+    @property
+    def has_fault(self) -> bool:
+        return _is_fault(self.fault)
+
+    def get(self, row: Property, name: str) -> PatternCell:
+        return self.cells[row].get(name, NOT_RUN)
+
+    def list_marks(self, rows: Iterable[Property] = Property) -> set[Hashable]:
+        """Return who has a mark in which row. One by design must not stand in for any other."""
+        marks = set[Hashable]()
+        for row in rows:
+            for name, cell in self.cells[row].items():
+                if cell.mark:
+                    marks.add((row, name, True))
+                    marks.add((row, name, cell.mark.is_by_design))
+        return marks
 
 
-def make_pattern_grid(overview: Overview) -> Grid | None:
-    """Return one table for such patterns at all sizes, or None if there are none."""
-    baseline = Baseline(overview.book.before)
-    shown = {section.key for section in overview.sections}
-    patterns = [it for it in _list_patterns(overview.book, baseline) if it.section.key not in shown]
-    if not patterns:
+class PatternChart(NamedTuple):
+    """All that the figure shows."""
+
+    n: int
+    time: Measure  # the downtime; older runs have only the failover time
+    labels: dict[str, str]  # of the algorithms, in the order of the overview
+    patterns: list[Pattern]
+    omits_cuts: bool  # whether the run also has `cut:every`, which has a chart of its own
+
+    @property
+    def is_drawn(self) -> bool:
+        return any(pattern.has_fault or pattern.list_marks() for pattern in self.patterns)
+
+
+@once
+def make_pattern_chart(book: Results) -> PatternChart | None:
+    """Return the chart of the overview's algorithms, or None if no algorithm ran."""
+    overview = make_overview(book)
+    if overview is None:
         return None
-    corner = overview.sheet.time.name
-    if len({pattern.section.n for pattern in patterns}) == 1:
-        corner = _add_size(corner, patterns[0])
-    else:
-        patterns = [it._replace(title=_add_size(it.title, it)) for it in patterns]
-    grid = _make_grid(overview, corner, patterns, baseline)
-    return _transpose(grid) if len(patterns) > max(len(grid.labels), MAX_PATTERN_COLUMNS) else grid
+    measured = list(_list_patterns(book.main, overview))
+    simulated = list(_list_patterns(book.simulation, overview, " (simulated)"))
+    everything = [*measured, *simulated, *_list_patterns(book.bare_pipes, overview)]
+    shown = _choose_sizes(
+        [*_drop_variations(measured, overview), *_drop_repetitions(simulated, book)],
+        overview.sheet.n,
+    )
+    # What only a fold has must not hide that an algorithm failed
+    seen = set[Hashable]().union(*(pattern.list_marks() for pattern in shown))
+    for pattern in everything:
+        if pattern.list_marks() - seen:
+            shown.append(pattern)
+            seen |= pattern.list_marks()
+
+    names = [*overview.names, *order_algorithms(book.main)]
+    settings = book.metadata.settings
+    faults = [fault for grid in settings.grids for fault in grid.faults] if settings else []
+    return PatternChart(
+        n=overview.sheet.n,
+        time=overview.sheet.time,
+        labels={name: book.variant(name).label for name in names},
+        patterns=shown,
+        omits_cuts=any(read_fault(fault).is_every_cut for fault in faults),
+    )
 
 
-def _add_size(title: str, pattern: Pattern) -> str:
-    return f"{title}, {pluralize(pattern.section.n, 'node')}"
+def measure_section(results: Results, section: Section, time: Measure) -> Cells:
+    """Return the cells of each algorithm of a section."""
+    cells: Cells = {row: {} for row in Property}
+    for key in section.keys:
+        name = key.algorithm
+        tally = list_tallies(results.whole).get(key, Tally())
+        messages = section.columns[MESSAGES][name]
+        downtime = NO_FAULT
+        if _is_fault(section.conditions.spec):
+            downtime = measure_fault_tolerance(section.columns[time][name], tally)
+        cells[Property.FAULT_TOLERANCE][name] = downtime
+        cells[Property.UNIQUENESS][name] = measure_uniqueness(messages.ending, tally)
+        cells[Property.TERMINATION][name] = measure_termination(messages.ending, tally)
+        cells[Property.COST][name] = measure_cost(messages)
+    return cells
 
 
-def _list_patterns(book: Results, baseline: Baseline) -> Iterator[Pattern]:
-    """Yield the patterns. A first election or a leader crash is one if a trial failed."""
-    elections = {section.key for sheet in list_sheets(book.main) for section in sheet.sections}
-    for section in list_sections(book.main):  # which has the sizes of each fault together
-        if section.key in elections and not (section.is_scored and section.is_uneventful):
-            yield Pattern(section.short_title, section, list_outcomes(section, baseline))
-    # The sentence on termination names the highest rate. It is counted as in the overview
-    for sheet in list_sheets(select_simulated_loss(book)):
-        section = max(sheet.sections, key=lambda it: it.conditions.spec.loss)
-        outcomes = list_outcomes(section, baseline)
-        for name, count in count_failures(sheet, section).items():
-            if count.tone is Tone.FAILURE:
-                outcomes[name] = count._replace(text=f"failed in {count.text}")
-        yield Pattern(f"{section.short_title} (simulated)", section, outcomes)
+def _is_fault(fault: FaultSpec) -> bool:
+    """Return whether anything fails. To watch a cluster, or to slow all links, is no fault."""
+    hits_nodes = set(fault.node_faults) - {"observe"}
+    return bool(hits_nodes) or any(part.name != "delay" for part in fault.link_faults)
 
 
-def _make_grid(
-    overview: Overview, corner: str, patterns: list[Pattern], baseline: Baseline
-) -> Grid:
-    book = overview.book
-    ran = [name for pattern in patterns for name in pattern.outcomes]
-    names = [name for name in dict.fromkeys([*overview.names, *ran]) if name in ran]
-    columns = []
+def _list_patterns(part: Results, overview: Overview, remark: str = "") -> Iterator[Pattern]:
+    """Yield each pattern of a part of the run at each size, for the overview's algorithms."""
+    sections = list_sections(part)
+    uses = Counter((_name_pattern(section), section.n) for section in sections)
+    for section in sections:
+        keys = [key for key in section.keys if key.algorithm in overview.book.main.algorithms]
+        if not keys:
+            continue
+        title = _name_pattern(section)
+        if uses[title, section.n] > 1:
+            title = section.title
+        if section.n != overview.sheet.n:
+            title += f", {pluralize(section.n, 'node')}"
+        cells = measure_section(part, section._replace(keys=keys), overview.sheet.time)
+        yield Pattern(capitalize_title(title) + remark, section, cells)
+
+
+def _name_pattern(section: Section) -> str:
+    """Return a heading that can also begin a sentence, as `leader crashes` does."""
+    fault = section.conditions.spec
+    title = section.short_title
+    if fault.is_leader_crash:
+        return title.replace(fault_title(fault.text), "leader crashes")
+    is_one_group = fault.is_final and len(fault.parts) == 1 and 1 < fault.largest_group < section.n
+    if is_one_group and fault.unseats_leader and section.lacks_majority:
+        words = f"{spell_number(int(fault.largest_group))} of {spell_number(section.n)} crash"
+        return ", ".join([words, *section.conditions.conditions])
+    return title
+
+
+# -- which columns are shown ---------------------------------------------------------------------
+
+
+def _drop_variations(patterns: list[Pattern], overview: Overview) -> Iterator[Pattern]:
+    """Keep one pattern without a fault. The plots by size have the other initiators and ids."""
+    leading = [section.conditions for section in overview.sheet.leading]
+    has_first = any(conditions.stage is Stage.FIRST_ELECTION for conditions in leading)
     for pattern in patterns:
-        entries = _list_entries(pattern, baseline)
-        for name in set(names) - set(entries):
-            reason = explain_gap(book, name, pattern.section.conditions.name)
-            entries[name] = NOT_RUN._replace(tooltip=reason)
-        columns.append(
-            GridColumn("", capitalize_title(pattern.title), [entries[it] for it in names])
-        )
-    return Grid(corner, [book.variant(name).label for name in names], columns)
+        if pattern.has_fault or not has_first or pattern.section.conditions in leading:
+            yield pattern
 
 
-def _list_entries(pattern: Pattern, baseline: Baseline) -> Entries:
-    """Return what failed, or else the time. A stale leader is no failure, but stands below it."""
-    section = pattern.section
-    entries = {}
-    for name, time in list_values(section, section.time, baseline).items():
-        outcome = pattern.outcomes[name]
-        remark = "" if section.endings[name].is_uneventful else outcome.text
-        below = "\n".join(filter(None, [time.second, remark, outcome.second]))
-        entries[name] = outcome if outcome.tone is Tone.FAILURE else time._replace(second=below)
-    return entries
+def _drop_repetitions(simulated: list[Pattern], book: Results) -> Iterator[Pattern]:
+    """Keep the faults that were not measured, too. Of a sweep of the loss, keep the highest."""
+    measured = {conditions.fault for conditions in book.main.list_conditions()}
+    swept = {it.spec for it in select_simulated_loss(book).list_conditions()}
+    highest = max((fault.loss for fault in swept), default=0.0)
+    for pattern in simulated:
+        is_lower_rate = pattern.fault in swept and 0 < pattern.fault.loss < highest
+        if pattern.has_fault and pattern.fault.text not in measured and not is_lower_rate:
+            yield pattern
 
 
-def _transpose(grid: Grid) -> Grid:
-    columns = [GridColumn("", label, list(entries)) for label, entries in grid.rows]
-    return Grid(grid.title, [column.head for column in grid.columns], columns)
-
-
-def explain_gap(results: Results, algorithm: str, fault: str) -> str:
-    """Say why a cell has no trials: its fault does not apply, or it was not run."""
-    conditions = results.conditions(fault)
-    stored = conditions.delayed_fault or conditions.fault
-    engines = results.trials.loc[results.trials["fault"] == fault, "engine"]
-    engine = next(iter(engines), results.engine)
-    cell = (engine, results.variant(algorithm).algorithm, stored, conditions.beats)
-    for it in results.metadata.not_applicable:
-        if (it.engine, it.algorithm, it.fault, it.detector != Detector.PERFECT) == cell:
-            return it.reason
-    return "not run"
+def _choose_sizes(patterns: list[Pattern], n: int) -> list[Pattern]:
+    """Keep each pattern at the size `n`, and at any other that adds a mark or an algorithm."""
+    shown = []
+    seen = set[Hashable]()
+    for pattern in sorted(patterns, key=lambda it: abs(it.section.n - n)):
+        facts = [*pattern.list_marks(), *pattern.cells[Property.COST]]
+        own = {(pattern.section.conditions.name, fact) for fact in facts}
+        if own - seen:
+            shown.append(pattern)
+            seen |= own
+    return shown

@@ -3,8 +3,6 @@
 from collections.abc import Sequence
 from typing import NamedTuple
 
-import pandas as pd
-
 from bench.report.data.conditions import Conditions, Stage
 from bench.report.data.measures import DOWNTIME, FAILOVER, MESSAGES, Measure
 from bench.report.data.results import Results, once
@@ -61,12 +59,6 @@ class Sheet(NamedTuple):
 
     def label(self, name: str) -> str:
         return self.results.variant(name).label
-
-    def select_trials(self, sections: Sequence[Section]) -> pd.DataFrame:
-        """Return the valid trials of some of its sections."""
-        trials = self.results.valid
-        faults = [section.conditions.name for section in sections]
-        return trials[trials["fault"].isin(faults) & (trials["n"] == self.n)]
 
     def list_needs(self, name: str) -> list[str]:
         """List what an algorithm assumes, as far as the run recorded it."""

@@ -108,6 +108,19 @@ class ReportFigure(Figure):
         under_title = 0.12 + 0.24 * place(self._title, 0.1, 9.8)
         return under_title + 0.19 * place(self._subtitle, under_title, 14)
 
+    def stack(self, heights: Mapping[Axes, float]) -> None:
+        """Put axes of so many inches below one another, each across the whole width."""
+        width = self.get_figwidth()
+        total = self.top + sum(heights.values())
+        super().set_size_inches(width, total)
+        top = self._place_heading()
+        grid = self.add_gridspec(len(heights), height_ratios=list(heights.values()))
+        for place, (axes, height) in enumerate(heights.items()):
+            axes.set_subplotspec(grid[place])  # for `rearrange`
+            axes.set_position((0, 1 - (top + height) / total, 1, height / total))
+            self.boxes[axes] = (0, POINTS * top, POINTS * width, POINTS * height)
+            top += height
+
     def set_size_inches(self, *size: Any, **options: Any) -> None:
         before = tuple(self.get_size_inches())
         super().set_size_inches(*size, **options)
@@ -238,7 +251,7 @@ def wrap_text(text: str, width: int) -> str:
 
     There is no break around an equals sign, or between a number and its unit.
     """
-    inseparable = r" = |(?<=\d) (?=ms)"
+    inseparable = r" = |(?<=\d) (?=m?s\b)"
     joined = re.sub(inseparable, lambda found: found[0].replace(" ", "\xa0"), text)
     lines = textwrap.wrap(joined, width, break_on_hyphens=False)
     return "\n".join(lines).replace("\xa0", " ")

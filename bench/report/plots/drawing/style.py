@@ -62,7 +62,7 @@ COLOURS = (
     "#DDCC77",
 )
 # Reserved for user-defined algorithms, which are what a reader looks for
-USER_COLOURS = ("#F0047F", "#7F3FFF", "#B4004E")
+USER_COLOURS = ("#F0047F", "#7F3FFF", "#7A9A01")
 MARKERS = ("o", "s", "^", "D", "v", "p", "<", ">", "d", "h", "*", "P")
 OTHER_MARKERS = ("X", "8", "H")  # of algorithms that are not in the catalogue
 # One for each lap round the colours
@@ -72,6 +72,7 @@ LINE_STYLES: tuple[Any, ...] = (
     (0, (5, 1.5, 1, 1.5)),
 )
 DASHED = (0, (4, 3))
+FAILURE_COLOUR = "#b3261e"  # of a text
 ON_OUTCOME = "#17191c"  # the colour of text
 OUTCOME_COLOURS = {
     Outcome.SPLIT_BRAIN: "#C3ACEE",

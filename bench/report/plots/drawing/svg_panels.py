@@ -10,6 +10,7 @@ from typing import NamedTuple
 from xml.etree import ElementTree
 
 from bench.report.plots.drawing.layout import ALGORITHM_GID_PREFIX, Box
+from bench.report.plots.drawing.style import FAILURE_COLOUR
 from bench.trace.figure_style_and_save import GREY
 
 SVG_NAMESPACE = "{http://www.w3.org/2000/svg}"
@@ -18,6 +19,7 @@ THEME_COLOURS = {  # colours that the page's theme replaces
     "#ffffff": "var(--page)",
     "#000000": "var(--ink)",
     GREY.lower(): "var(--soft)",
+    FAILURE_COLOUR: "var(--wrong)",
     "#e4e4e4": "var(--line)",
 }
 REFERENCE = re.compile(r"url\(#([^)]+)\)|^#(.+)$")

@@ -1,0 +1,114 @@
+"""Give the values of the figure of the failure patterns as tables, for outputs without figures."""
+
+from collections.abc import Iterator, Sequence
+
+from bench._support.plural import pluralize
+from bench.report.data.results import Results
+from bench.report.table.baseline import Baseline
+from bench.report.table.entries import define_terms
+from bench.report.table.grids import Entry, Grid, GridColumn, Tone
+from bench.report.table.ideas import explain_reruns
+from bench.report.table.overview import Overview
+from bench.report.table.pattern_cells import NOT_RUN, Mark, PatternCell, Property
+from bench.report.table.patterns import Pattern, make_pattern_chart, measure_section
+from bench.trial.cut_outcome import REPEATED_ELECTIONS
+from bench.trial.failure_detector import Detector
+
+TIMES = (Property.FAULT_TOLERANCE, Property.UNIQUENESS)
+REMARKS = {  # below a value
+    Mark.NO_LEADER: "no leader in {}",
+    Mark.TWO_LEADERS: "split brain in {}",
+    Mark.STALE_LEADER: "stale leader in {}",
+    Mark.UNSTABLE: REPEATED_ELECTIONS,
+    Mark.HORIZON: "reached the horizon",
+    Mark.NO_QUORUM: Mark.NO_QUORUM.value,
+}
+
+
+def list_pattern_grids(overview: Overview) -> list[Grid]:
+    """Return a table for each pattern of which the overview does not say everything."""
+    chart = make_pattern_chart(overview.book)
+    assert chart is not None
+    shown = {section.key for section in overview.scored}
+    heads = [chart.time.name.lower(), "two leaders", "unfinished", "messages"]
+    grids = []
+    for pattern in chart.patterns:
+        older = _find_older(overview, pattern)
+        has_marks = pattern.list_marks() or (older and older.list_marks())
+        if pattern.section.key in shown and not has_marks:
+            continue
+        columns = []
+        for row, head in zip(Property, heads, strict=True):
+            entries = [_make_entry(overview.book, pattern, older, row, it) for it in chart.labels]
+            columns.append(GridColumn("", head, entries))
+        size = f", {pluralize(chart.n, 'node')}" if pattern.section.n == chart.n else ""
+        grids.append(Grid(pattern.title + size, [*map(overview.label, chart.labels)], columns))
+    return [_join(grids)] if len(grids) > len(chart.labels) == 1 else grids
+
+
+def explain_pattern_grids(book: Results, grids: Sequence[Grid]) -> Iterator[str]:
+    """Yield what the headings and labels of these tables mean."""
+    for grid in grids[:1]:
+        yield from define_terms(book, [column.head for column in grid.columns])
+        yield from explain_reruns([grid.title, *grid.labels])
+
+
+def _join(grids: Sequence[Grid]) -> Grid:
+    """Join the tables of a single algorithm into one, with a row for each pattern."""
+    columns = []
+    for alike in zip(*(grid.columns for grid in grids), strict=True):
+        columns.append(alike[0]._replace(entries=[column.entries[0] for column in alike]))
+    return Grid(grids[0].labels[0], [grid.title for grid in grids], columns)
+
+
+def _find_older(overview: Overview, pattern: Pattern) -> Pattern | None:
+    """Return a pattern with the cells of the older run, if that has it."""
+    before = overview.book.before
+    section = Baseline(before).sections.get(pattern.section.key)
+    if before is None or section is None:
+        return None
+    return pattern._replace(cells=measure_section(before, section, overview.sheet.time))
+
+
+def _make_entry(
+    book: Results, pattern: Pattern, older: Pattern | None, row: Property, name: str
+) -> Entry:
+    cell = pattern.get(row, name)
+    if cell is NOT_RUN:
+        return Entry(
+            cell.text, Tone.NOTE, "", explain_gap(book, name, pattern.section.conditions.name)
+        )
+    entry = _format_cell(row, cell)
+    if older and name in older.cells[row]:
+        old = _format_cell(row, older.get(row, name))
+        if old != entry:
+            was = ", ".join(filter(None, [old.text, old.second]))
+            return entry._replace(second=f"{entry.second}\nwas {was}".strip())
+    return entry
+
+
+def _format_cell(row: Property, cell: PatternCell) -> Entry:
+    text = cell.text
+    if row in TIMES and cell.length is not None:
+        text += " ms"
+    if cell.pale:
+        text += f" + {cell.pale:,.0f} detector"
+    if cell.mark is None:
+        return Entry(text, Tone.NOTE if cell.length is None else Tone.PLAIN)
+    remark = REMARKS.get(cell.mark, "").format(f"{cell.marked:,} of {cell.trials:,}")
+    if remark.startswith(text):
+        return Entry(remark, Tone.FAILURE)
+    return Entry(text, Tone.PLAIN if cell.mark is Mark.STALE_LEADER else Tone.FAILURE, remark)
+
+
+def explain_gap(results: Results, algorithm: str, fault: str) -> str:
+    """Say why a cell has no trials: its fault does not apply, or it was not run."""
+    conditions = results.conditions(fault)
+    stored = conditions.delayed_fault or conditions.fault
+    engines = results.trials.loc[results.trials["fault"] == fault, "engine"]
+    engine = next(iter(engines), results.engine)
+    cell = (engine, results.variant(algorithm).algorithm, stored, conditions.beats)
+    for it in results.metadata.not_applicable:
+        if (it.engine, it.algorithm, it.fault, it.detector != Detector.PERFECT) == cell:
+            return it.reason
+    return "not run"
