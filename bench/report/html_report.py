@@ -22,10 +22,10 @@ from bench.report.narrative.run_metadata import (
     list_meanings,
     list_reasons,
 )
-from bench.report.page_figures import place_figures
 from bench.report.page_folds import collect_folded_tables
 from bench.report.page_rendering import render_page
 from bench.report.page_views import HELPERS, format_run_styles, list_colours
+from bench.report.plots.placement import group_by_place
 from bench.report.plots.render import draw_in_background, list_figures
 from bench.report.systems.advice import answer_service
 from bench.report.systems.failover_matrix import MAX_WATCHED, Matrix, list_matrices
@@ -178,7 +178,7 @@ def build_report(
     folder = results.folder
     with draw_in_background(results, every) as wait:
         context = _make_context(results, advice)
-        context["figures"] = place_figures(wait(), results.textbook)
+        context["figures"] = group_by_place(wait())
     if every:
         _write_race(folder, context["matrices"])
     drawn = (folder / "figures").glob("*.[ps][nv]g")

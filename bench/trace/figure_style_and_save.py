@@ -8,6 +8,7 @@ from typing import Any
 import matplotlib as mpl
 from matplotlib.figure import Figure
 from matplotlib.text import Text
+from matplotlib.transforms import Bbox
 
 from bench._support.atomic_write import replace_file
 from bench._support.text_files import escape_controls
@@ -53,8 +54,8 @@ def show_controls(figure: Figure) -> None:
         text.set_text(escape_controls(text.get_text()))
 
 
-def save_figure(figure: Figure, path: Path) -> None:
-    """Write a figure as SVG, PNG or PDF, depending on the suffix of `path`."""
+def save_figure(figure: Figure, path: Path, crop: Bbox | None = None) -> None:
+    """Write a figure as SVG, PNG or PDF, by the suffix. `crop` (inches) applies to the last two."""
     if path.suffix == ".svg":
         replace_file(path, format_svg(figure).encode())
         return
@@ -67,7 +68,7 @@ def save_figure(figure: Figure, path: Path) -> None:
     drawn = BytesIO()
     with mpl.rc_context(FIGURE_STYLE), collect_missing_glyphs() as missing:
         show_controls(figure)
-        figure.savefig(drawn, format=path.suffix[1:], **options)
+        figure.savefig(drawn, format=path.suffix[1:], bbox_inches=crop, **options)
     replace_file(path, drawn.getvalue())
     if missing:
         warn_of_boxes(frozenset(missing))

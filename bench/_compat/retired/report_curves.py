@@ -12,7 +12,15 @@ from bench._compat.retired.report_curve_panel import CurvePanel
 from bench._compat.retired.report_summary import list_sizes
 from bench.report.data.axes import Axis
 from bench.report.data.results import Results
-from bench.report.plots.drawing.layout import MARGINS, Margins, make_panel_figure, panel_size
+from bench.report.plots.drawing.layout import (
+    MARGINS,
+    PANEL,
+    Box,
+    Margins,
+    ReportFigure,
+    Size,
+    make_panel_figure,
+)
 from bench.report.plots.drawing.scales import set_option_scale
 
 
@@ -50,3 +58,14 @@ def make_growth_panels(
         axis.set_title(results.conditions(fault).title)
         panels.append(CurvePanel(axis, results, dodge_factors(results), fault, results.algorithms))
     return figure, panels
+
+
+def panel_box(axis: Axes) -> Box:
+    """Return the box of a panel of `make_panel_figure`, including its margins."""
+    assert isinstance(axis.figure, ReportFigure)
+    return axis.figure.boxes[axis]
+
+
+def panel_size(lines: int) -> Size:
+    """Return the size of a panel that has room for the labels of so many lines."""
+    return PANEL[0], max(PANEL[1], 1.5 + 0.16 * lines)

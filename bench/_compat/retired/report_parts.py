@@ -17,7 +17,8 @@ from bench.report.plots.latex import (
     make_systems_table,
 )
 from bench.report.plots.paper import SYSTEM_FAULTS
-from bench.report.plots.render import RenderedFigure, _list_jobs
+from bench.report.plots.placement import RenderedFigure
+from bench.report.plots.render import _list_jobs
 from bench.report.plots.timeline import Strip, plot_timelines
 from bench.trace.figure_style_and_save import FIGURE_STYLE
 from bench.trial.events import Log
@@ -64,7 +65,7 @@ def draw_figures(results: Results, every: bool) -> list[RenderedFigure]:
 
     With `every`, draw all others, too, among them a stored election of each algorithm.
     """
-    return [job() for job in _list_jobs(results, every)]
+    return [job()[0] for job in _list_jobs(results, every)]
 
 
 @mpl.rc_context(FIGURE_STYLE)

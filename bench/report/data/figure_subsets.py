@@ -95,7 +95,11 @@ def select_delayed(results: Results) -> Results:
 def select_projected(results: Results) -> Results:
     """Return the subset of the cells that have projections; it is empty without them."""
     faults = {cell.fault for cell in results.projections.cells} if results.projections else ()
-    return results.select(results.trials["fault"].isin(faults))
+
+    def is_projected(it: Conditions) -> bool:
+        return it.fault in faults and not (it.conditions or it.beats or it.delayed_fault)
+
+    return results.select(results.find_trials(is_projected))
 
 
 def select_idle(results: Results) -> Results:

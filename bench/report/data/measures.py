@@ -290,6 +290,7 @@ SPURIOUS = Rate(
 TIME = Measure("Time", "", "ms", "The latency of a first election, or else the failover time.")
 # What a report plots: the same, but after a fault the downtime, if the run has it
 SHOWN_TIME = replace(TIME, note="The latency of a first election, or else the downtime.")
+TWO_LEADERS = Measure("Two leaders", "overlap_s", "ms", "The time in which several nodes led.")
 BYTES = Measure("Bytes", "bytes", "bytes", "payload of an election")
 MESSAGE_SIZE = Measure("Message size", "bytes / messages", "bytes", "mean size of a message")
 IDLE_MESSAGES = Continuous("Idle messages", "idle_messages_s", "per second", "heartbeats when idle")

@@ -7,21 +7,14 @@ from matplotlib.figure import Figure
 from bench.report.data.axes import find_axes
 from bench.report.data.measures import TIME
 from bench.report.data.results import Results
-from bench.report.plots.drawing.page_figure import CAPTION, plot_table
-from bench.report.plots.drawing.style import (
-    FOLDED,
-    ON_REQUEST,
-    FigureSpec,
-    in_report_style,
-    report_figure,
-)
+from bench.report.plots.drawing.page_figure import plot_table
+from bench.report.plots.figure_spec import FigureSpec, Place
 from bench.report.table.by_axis import AxisTable
-from bench.report.table.questions import count_successes, tabulate_sweep
+from bench.report.table.questions import count_successes, select_sweep, tabulate_sweep
 
 MAX_OPENING_PANELS = 4  # unless the main measure alone has more
 
 
-@report_figure("swept", CAPTION, rank=0)
 def plot_by_parameter(results: Results) -> Figure:
     """Plot the main measures against the sweep with the most values."""
     tables = _choose_opening(count_successes(tabulate_sweep(results, find_axes(results).main)))
@@ -40,16 +33,14 @@ def list_sweep_figures(results: Results) -> Iterator[FigureSpec]:
     for number, x in enumerate(find_axes(results).sweeps):
         tables = tabulate_sweep(results, x)
         opening = 0 if number else len(_choose_opening(tables))
-        for place, table in enumerate(tables):
-            yield _make_spec(table, ON_REQUEST if place < opening else FOLDED)
+        for position, table in enumerate(tables):
+            yield _make_spec(table, Place.ON_REQUEST if position < opening else Place.GROWTH)
         # The failover time keeps its figure, although the page shows the downtime
         stems = {table.stem for table in tables}
         for table in tabulate_sweep(results, x, TIME) if results.has_downtime else ():
             if table.stem not in stems:
-                yield _make_spec(table, ON_REQUEST)
+                yield _make_spec(table, Place.ON_REQUEST)
 
 
-def _make_spec(table: AxisTable, rank: int) -> FigureSpec:
-    plot = in_report_style(lambda _results: plot_table(table))
-    plot.__name__ = f"plot_{table.stem}"
-    return FigureSpec(plot, "swept", CAPTION, "", rank)
+def _make_spec(table: AxisTable, place: Place) -> FigureSpec:
+    return FigureSpec(table.stem, select_sweep, kind=lambda _part: plot_table(table), place=place)

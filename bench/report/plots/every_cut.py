@@ -5,8 +5,7 @@ from matplotlib.figure import Figure
 from matplotlib.patches import Patch
 
 from bench.report.data.results import Results
-from bench.report.plots.drawing.layout import ReportFigure, make_figure
-from bench.report.plots.drawing.style import report_figure
+from bench.report.plots.drawing.layout import make_figure
 from bench.report.table.cut_chart import (
     LOOKS,
     Bar,
@@ -19,7 +18,6 @@ ROW_HEIGHT = 0.4
 DIGIT = 0.011  # the fraction of a bar that a digit needs
 
 
-@report_figure("cuts", "", rank=5)
 def plot_every_cut(cuts: Results) -> Figure:
     """Draw the chart of the largest size."""
     chart = list_cut_charts(cuts)[-1]
@@ -33,8 +31,6 @@ def plot_every_cut(cuts: Results) -> Figure:
     axes.set(xlim=(0, 1), ylim=(len(chart.bars) - 0.5, -0.5), xticks=[], frame_on=False)
     axes.tick_params(length=0)
     axes.grid(False)
-    assert isinstance(figure, ReportFigure)
-    figure.compares = False  # the page draws these bars itself, with commands that can be copied
     return figure
 
 

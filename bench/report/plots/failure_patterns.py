@@ -28,6 +28,7 @@ from bench.report.table.ideas import explain_reruns
 from bench.report.table.outcomes import MEANINGS, TO_THE_END, Outcome
 from bench.report.table.overview import make_overview
 from bench.report.table.pattern_cells import (
+    NO_FAULT,
     NOT_SEEN,
     SAME_TERM,
     UNTESTED,
@@ -47,7 +48,7 @@ LINE = 0.185
 BAR = 0.125
 GAP = 0.06
 CHARACTER = 0.073
-TITLE_CHARACTER = 0.079
+TITLE_CHARACTER = 0.083
 RULE_COLOUR = "#e4e4e4"
 KEYS = {  # to the words in cells
     NOT_SEEN.text: "in no trial",
@@ -173,6 +174,7 @@ def _draw_row(
     for line in wrap_text(_describe_row(layout.chart, row), room).splitlines():
         _write(axes, (layout.left, y), line, color=GREY)
         y += LINE
+    y += GAP
 
     labels = layout.labels
     if len(labels) > 2 and all(_is_uniform(pattern, row, labels) for pattern in band):
@@ -185,7 +187,9 @@ def _draw_row(
         _write(axes, (layout.left - GAP, y), label, ha="right")
         ink = {"color": layout.styles[name].colour, "gid": ALGORITHM_GID_PREFIX + name}
         for left, pattern in zip(lefts, band, strict=True):
-            _draw_cell(axes, (left, y), pattern.get(row, name), scale, ink)
+            cell = pattern.get(row, name)
+            if cell is not NO_FAULT or name == next(iter(labels)):  # it holds for all
+                _draw_cell(axes, (left, y), cell, scale, ink)
         y += LINE
     return y - LINE
 

@@ -91,6 +91,16 @@ def format_figure(stem: str, caption: str) -> str:
     return _format_float("figure", parts)
 
 
+def format_wide_figure(stem: str, caption: str) -> str:
+    """Return a float across both columns, in which a PDF file is scaled to fit the page."""
+    size = r"width=\textwidth,height=0.75\textheight,keepaspectratio"
+    parts = [
+        rf"\includegraphics[{size}]{{{DIRECTORY}/{stem}.pdf}}",
+        _format_caption(caption, f"fig:{stem}"),
+    ]
+    return _format_float("figure*", parts)
+
+
 def _format_float(kind: str, parts: Iterable[str]) -> str:
     return "\n".join([rf"\begin{{{kind}}}[tp]\centering", *parts, rf"\end{{{kind}}}", ""])
 
@@ -114,6 +124,8 @@ def caption_figure(table: AxisTable) -> str:
         format_caption(table),
         "Error bars show 95% confidence intervals.",
     ]
+    if panel.shows_trials:
+        sentences.append("Each dot is a trial.")
     if panel.has_lines and len(panel.curves) > 1:
         sentences.append("Series are shifted horizontally so that equal ones stay visible.")
     if panel.measure.is_time:

@@ -7,7 +7,7 @@ greyscale.
 
 import re
 from collections.abc import Iterable, Iterator
-from itertools import product
+from itertools import chain, product
 from pathlib import Path
 from typing import Any
 
@@ -30,10 +30,12 @@ from bench.report.plots.latex import (
     describe_run,
     describe_two_leaders,
     format_figure,
+    format_wide_figure,
     list_algorithm_tables,
     list_axis_tables,
     make_systems_table,
 )
+from bench.report.plots.paper_versions import Excerpt, list_paper_versions
 from bench.report.table.by_axis import AxisTable
 from bench.report.table.questions import list_size_tables, list_sweep_tables, tabulate_by_size
 from bench.report.table.system_cells import list_system_cells
@@ -69,11 +71,9 @@ def write_paper(results: Results) -> Path:
     sweeps = list_sweep_tables(results)
     floats = [PREAMBLE]
     drawn = dict(_list_figures(book, sweeps))
+    for stem, version in chain(drawn.items(), list_paper_versions(results, drawn.values())):
+        floats.append(_write_figure(folder, _file_stem(stem), version))
     with mpl.rc_context(COLUMN_STYLE), collect_missing_glyphs():
-        for stem, table in drawn.items():
-            figure = _plot_panel(table)
-            save_figure(figure, folder / f"{stem}.pdf")
-            floats.append(format_figure(stem, caption_figure(table) + _describe_scales(figure)))
         for fault, mine in systems.items():
             stem = f"systems-{_file_stem(fault)}"
             save_figure(plot_systems(mine), folder / f"{stem}.pdf")
@@ -96,6 +96,18 @@ def write_paper(results: Results) -> Path:
     return folder
 
 
+def _write_figure(folder: Path, stem: str, version: AxisTable | Excerpt) -> str:
+    """Write the PDF of a figure, and return its float."""
+    path = folder / f"{stem}.pdf"
+    if isinstance(version, Excerpt):
+        save_figure(version.figure, path, version.box)
+        return format_wide_figure(stem, version.caption)
+    with mpl.rc_context(COLUMN_STYLE), collect_missing_glyphs():
+        figure = _plot_panel(version)
+        save_figure(figure, path)
+    return format_figure(stem, caption_figure(version) + _describe_scales(figure))
+
+
 def _write_failovers(folder: Path, results: Results, written: set[str]) -> None:
     """Write the files of the failover time, which papers include by name, but no floats."""
     book = results.textbook.main
@@ -106,10 +118,9 @@ def _write_failovers(folder: Path, results: Results, written: set[str]) -> None:
     for part in tables:
         if part.stem not in written:
             replace_file(folder / f"{part.stem}.tex", part.tabular.encode())
-    with mpl.rc_context(COLUMN_STYLE), collect_missing_glyphs():
-        for stem, table in _list_figures(book, sweeps):
-            if stem not in written:
-                save_figure(_plot_panel(table), folder / f"{stem}.pdf")
+    for stem, table in _list_figures(book, sweeps):
+        if stem not in written:
+            _write_figure(folder, stem, table)
 
 
 def _list_figures(book: Results, sweeps: Iterable[AxisTable]) -> Iterator[tuple[str, AxisTable]]:

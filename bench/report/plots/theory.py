@@ -13,7 +13,7 @@ from bench.report.data.results import Results
 from bench.report.data.statistic import MEAN
 from bench.report.data.theory_bounds import lower_bounds, predict_messages
 from bench.report.plots.drawing.page_figure import THEOREM, Guide, plot_table
-from bench.report.plots.drawing.style import DASHED, FOLDED, report_figure
+from bench.report.plots.drawing.style import DASHED
 from bench.report.table.by_axis import Curve, Panel, tabulate
 from bench.trial.faults.spec import read_fault
 
@@ -22,12 +22,6 @@ EXTREME = {"linewidth": 0.7, "linestyle": DASHED, "alpha": 0.6}
 LOWER_BOUND = {"linewidth": 1.1, "linestyle": "dotted"}
 
 
-@report_figure(
-    "by_size",
-    "Markers: measured means. Pale: the theorem's mean. Dashed: its best and worst case. "
-    "Dotted: lower bounds.",
-    rank=FOLDED,
-)
 def plot_bounds_by_n(results: Results) -> Figure:
     """Plot messages against n with the theorems' curves and lower bounds, a panel per fault."""
     x = "n" if results.trials["n"].nunique() > 1 else "algorithm"

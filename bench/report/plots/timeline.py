@@ -1,14 +1,17 @@
 """Draw who leads over time: a strip for each stored trial, in the colours of the outcomes."""
 
+from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any, NamedTuple
 
 import matplotlib as mpl
+import pandas as pd
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.patches import Patch, Rectangle
 from matplotlib.transforms import offset_copy
 
+from bench.report.data.results import Results
 from bench.report.plots.drawing.layout import make_panel_figure
 from bench.report.plots.drawing.page_figure import (
     CHARACTER,
@@ -20,10 +23,11 @@ from bench.report.plots.drawing.page_figure import (
 )
 from bench.report.plots.drawing.style import ON_OUTCOME, OUTCOME_COLOURS
 from bench.report.table.outcomes import Outcome, name_two_leaders
+from bench.runs.storage.reader import read_events
 from bench.trace.figure_style_and_save import GREY
 from bench.trial.events import FAULT_EVENTS, Log
 from bench.trial.execution_record import StopReason
-from bench.trial.format_names_and_units import format_time, join_names
+from bench.trial.format_names_and_units import ENGINE_LABELS, format_time, join_names
 from bench.trial.leader_periods import Period, list_periods
 
 PADDING = 0.15  # before the fault and after the last change, as a fraction of the time between
@@ -190,3 +194,26 @@ def _add_legend(axes: Axes, shown: Collection[Outcome]) -> None:
     place: Any = {"loc": "upper right", "bbox_to_anchor": (1, 0), "bbox_transform": below}
     tight: Any = {"borderpad": 0, "borderaxespad": 0.2, "handlelength": 1.2, "columnspacing": 1}
     axes.legend(handles=handles, ncols=2, frameon=False, **place, **tight)
+
+
+def plot_median_trials(results: Results) -> Figure:
+    """Plot the leaders of one trial of each algorithm against the time (ms) since the fault."""
+    trials = results.trials
+    panels = defaultdict[str, list[Strip]](list)
+
+    def order(names: "pd.Series[str]") -> "pd.Series[int]":
+        return names.map(list(results.variants).index)
+
+    for conditions in results.list_conditions():
+        own = trials.loc[
+            trials["fault"] == conditions.name, ["trial", "algorithm", "n", "has_quorum"]
+        ]
+        for trial, name, n, has_quorum in own.sort_values("algorithm", key=order).itertuples(
+            index=False
+        ):
+            log = read_events(results.folder, trial)
+            strip = Strip(results.variant(name).label, log, has_quorum)
+            panels[f"{conditions.heading}, n = {n:,}"].append(strip)
+    time = "downtime" if results.has_downtime else "failover time"
+    engines = join_names(ENGINE_LABELS[engine] for engine in trials["engine"].unique())
+    return plot_timelines(panels, f"The stored trial nearest to the median {time}, {engines}")

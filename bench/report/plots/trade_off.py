@@ -20,7 +20,7 @@ from bench.report.plots.drawing.layout import (
     make_panel_figure,
     set_value_axis,
 )
-from bench.report.plots.drawing.style import FOLDED, algorithm_style, line_weight, report_figure
+from bench.report.plots.drawing.style import algorithm_style, line_weight
 from bench.report.table.cells import Cell, list_cells
 from bench.trial.format_names_and_units import format_count
 
@@ -30,12 +30,6 @@ CHARACTER = 0.019
 LINE = 0.065
 
 
-@report_figure(
-    "by_size",
-    "Hops: the message delays until all nodes agree, on equally fast links.",
-    needs="message_delays",
-    rank=FOLDED,
-)
 def plot_messages_by_delays(results: Results) -> Figure:
     """Plot the median messages against the median message delays, at the largest n with both."""
     rows = trials_at_largest_n(results).dropna(subset="message_delays")

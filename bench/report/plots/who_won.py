@@ -1,6 +1,6 @@
-"""Plot who won: a measure of the leader, and the graph with each node's fraction of wins."""
+"""Plot who won: the graph, with each node's fraction of wins."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 import numpy as np
@@ -10,23 +10,18 @@ from matplotlib.collections import LineCollection
 from matplotlib.figure import Figure
 from matplotlib.patheffects import withStroke
 
-from bench.report.data.measures import Measure
 from bench.report.data.results import Results
-from bench.report.data.winners import count_wins, get_one_graph, label_nodes, list_winner_measures
+from bench.report.data.winners import count_wins, get_one_graph, label_nodes
 from bench.report.plots.drawing.graph_layout import Points, lay_out
 from bench.report.plots.drawing.layout import (
     Margins,
     add_tooltips,
     make_panel_figure,
 )
-from bench.report.plots.drawing.page_figure import CAPTION, MAX_PANELS, plot_table
+from bench.report.plots.drawing.page_figure import MAX_PANELS
 from bench.report.plots.drawing.style import (
-    FigureSpec,
     algorithm_style,
-    in_report_style,
-    report_figure,
 )
-from bench.report.table.questions import tabulate_by_size
 from bench.report.table.sections import order_algorithms
 from bench.trace.figure_style_and_save import GREY
 from bench.trace.missing_glyphs import has_glyphs
@@ -42,24 +37,6 @@ MAX_LABELLED_WINNERS = 5
 MAX_LABEL_LENGTH = 18
 
 
-def list_winner_figures(results: Results) -> Iterator[FigureSpec]:
-    """Yield a figure for each measure of the winners, such as `leader_distance_by_n`."""
-    for measure in list_winner_measures(results):
-        if results.finished[measure.column].notna().any():
-            yield _make_spec(measure)
-
-
-def _make_spec(measure: Measure) -> FigureSpec:
-    def plot_measure(results: Results) -> Figure:
-        table = tabulate_by_size(results, [measure])
-        return plot_table(table)
-
-    plot = in_report_style(plot_measure)
-    plot.__name__ = f"plot_{measure.column.removesuffix('_s')}_by_n"
-    return FigureSpec(plot, "main", CAPTION, "", rank=1)
-
-
-@report_figure("one_graph", "The larger a disc, the more trials that node won.", rank=2)
 def plot_wins_by_node(results: Results) -> Figure:
     """Draw the graph once for each algorithm, with the fraction of trials that each node won."""
     first = results.trials.iloc[0]

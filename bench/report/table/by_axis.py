@@ -117,6 +117,10 @@ class Panel(NamedTuple):
         return any(point.cell.quantity for point in self.points)
 
     @property
+    def has_only_failures(self) -> bool:
+        return all(point.has_failures for point in self.points)
+
+    @property
     def omission(self) -> str:
         """Say what its values leave out, or return an empty string if that is nothing."""
         return self.measure.omission if any(it.cell.omitted for it in self.points) else ""

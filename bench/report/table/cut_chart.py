@@ -175,7 +175,7 @@ def _make_chart(cuts: Results, trials: pd.DataFrame) -> CutChart:
     where = " and ".join(ENGINE_LABELS[engine] for engine in trials["engine"].unique())
     shown = sum(shapes.values())
     facts = [
-        f"Trials by outcome during a cut of {format_range(lengths, '{:g}'.format)} s",
+        f"Trials by the outcome of a cut of {format_range(lengths, '{:g}'.format)} s",
         *(f"with {describe_fault(text) or text}" for text in sorted(everywhere)),
         f"the {shown} of {len(shapes)} shapes that leave some node linked to a majority",
         f"{format_trial_counts(repetitions)} each, {where}",

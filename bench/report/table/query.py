@@ -134,8 +134,7 @@ def _add_measure(results: Results, given: Any) -> tuple[Results, Measure | None]
 
 def _is_measured(panel: Panel) -> bool:
     """Return whether some trials of a panel have its measure, or lack it because they failed."""
-    points = panel.points
-    return any(it.cell.trials for it in points) or all(it.has_failures for it in points)
+    return any(it.cell.trials for it in panel.points) or panel.has_only_failures
 
 
 def _choose_axis(results: Results, kind: str) -> str:

@@ -24,6 +24,7 @@ from bench.report.data.aggregates import tally_trials
 from bench.report.data.grouping import CELL_COLUMNS
 from bench.report.data.results import Results
 from bench.report.plots.drawing.style import Style, algorithm_style, darken
+from bench.report.table.by_axis import AxisTable
 from bench.trace.figure_style_and_save import GREY
 from bench.trial.format_names_and_units import ENGINE_LABELS, capitalize, format_trial_counts
 
@@ -66,8 +67,7 @@ class PanelInfo(NamedTuple):
     title: str  # of a figure with only this panel
     omissions: list[str]  # what its values leave out
     notes: list[str]  # what else explains its values and marks
-    is_time: bool
-    has_lines: bool
+    table: AxisTable  # with only this panel
     compares: bool  # whether it has several values
     coincides: bool  # whether most of its curves are the same
 
@@ -81,11 +81,10 @@ class ReportFigure(Figure):
         if not heading.title:
             raise ValueError("a figure needs a title: what it shows")
         self.heading = heading
-        self.caption = ""  # on the page, in place of the one in its `FigureSpec`
+        self.caption = ""  # on the page, unless its `FigureSpec` has one
         self.notes = list[str]()  # on the page, besides those of its panels
         self.panel_infos = list[PanelInfo]()  # one for each box, if it shows a table by axis
         self.boxes = dict[Axes, Box]()  # empty if the figure is shown whole
-        self.compares = True  # whether it has several values; the page leaves out a single one
         self.end_labels = list[Artist]()
         self.handles = dict[str, Artist]()  # of the legend, or of the one for `end_labels`
         self._legend_font = FontProperties(size=mpl.rcParams["legend.fontsize"])
@@ -171,11 +170,6 @@ def describe_conditions(
     where = " and ".join(ENGINE_LABELS[engine] for engine in engines)
     trials = f"{format_trial_counts(counts[counts > 0])} each {where}".strip()
     return capitalize(" · ".join(filter(None, [*words, delta, trials])))
-
-
-def panel_size(lines: int) -> Size:
-    """Return the size of a panel that has room for the labels of so many lines."""
-    return PANEL[0], max(PANEL[1], 1.5 + 0.16 * lines)
 
 
 def make_figure(
@@ -270,12 +264,6 @@ def fit_legend(labels: Sequence[str], width: float, font_size: float | None = No
     return fitting
 
 
-def panel_box(axis: Axes) -> Box:
-    """Return the box of a panel of `make_panel_figure`, including its margins."""
-    assert isinstance(axis.figure, ReportFigure)
-    return axis.figure.boxes[axis]
-
-
 # -- labels --------------------------------------------------------------------------------------
 
 
@@ -299,13 +287,6 @@ def label_line_ends(axis: Axes, ends: Sequence[LineEnd], styles: Mapping[str, St
         heights.append(max(0.0, height))
     for end, y in zip(named, _keep_apart(heights, _label_spacing(axis)), strict=True):
         _label_line_end(axis, end, y, styles.get(end.algorithm))
-
-
-def label_in_order(axis: Axes, labels: Mapping[str, str]) -> None:
-    """List algorithms beside a panel from the top down, for lines that all end at one height."""
-    for place, (name, text) in enumerate(labels.items()):
-        y = 0.97 - place * _label_spacing(axis)
-        _label_line_end(axis, LineEnd(name, text, math.nan), y)
 
 
 def _label_spacing(axis: Axes) -> float:

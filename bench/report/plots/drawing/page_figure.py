@@ -12,8 +12,9 @@ from matplotlib.textpath import text_to_path
 
 from bench._support.text_files import escape_controls
 from bench.report.data.grouping import own_topologies
-from bench.report.data.measures import LATENCY
+from bench.report.data.measures import IDLE_MESSAGES, LATENCY
 from bench.report.data.statistic import MEAN
+from bench.report.narrative.run_metadata import format_heartbeats
 from bench.report.plots.drawing.layout import (
     ALGORITHM_GID_PREFIX,
     POINTS,
@@ -31,7 +32,10 @@ from bench.report.plots.drawing.panel import (
     CROSS,
     HOLLOW,
     LEADERLESS,
+    MANY_DOTS,
+    MAX_DOTS,
     Look,
+    compare_curves,
     draw_panel,
     is_crossed,
     list_extents,
@@ -69,7 +73,6 @@ MARKS = {
     HOLLOW: "Hollow marker: some trials had two leaders, or no agreed one.",
     **{cross: f"×: {cross}." for cross in (CROSS, LEADERLESS)},
 }
-SAME = 0.03  # the relative difference below which two curves look like one
 OLDER_RUN = {"alpha": 0.3, "linewidth": 5, "marker": "o", "markersize": 9, "markeredgewidth": 0}
 THEOREM = {"linestyle": "none", "marker": "_", "markersize": 16, "markeredgewidth": 1.2}
 
@@ -107,27 +110,31 @@ def label_with_value(panel: Panel, curve: Curve) -> str:
     return f"{curve.label} {cells[-1].text}{unit}{remark}"
 
 
-def plot_table(
+def plot_table(  # noqa: PLR0913 (all but the table have defaults)
     table: AxisTable,
     title: str = "",
     subtitle: str = "",
     label: Label = label_with_value,
     guides: ListGuides | None = None,
+    max_panels: int | None = MAX_PANELS,
 ) -> ReportFigure:
     """Draw the panels of a table, two in a row. Those of one measure share their scale."""
     panels = [part for panel in table.panels for part in _split_by_topology(table, panel)]
-    drawings = [_prepare(table, panel, label, guides) for panel in panels[:MAX_PANELS]]
+    drawings = [_prepare(table, panel, label, guides) for panel in panels[:max_panels]]
     notes = []
-    if len(panels) > MAX_PANELS:
-        notes.append(f"Shown: {MAX_PANELS} of {len(panels)} panels; report --where selects others.")
+    if len(panels) > len(drawings):
+        notes.append(f"Shown: {max_panels} of {len(panels)} panels; report --where selects others.")
+    if any(panel.measure is IDLE_MESSAGES for panel in panels) and format_heartbeats(table.results):
+        notes.append(f"{capitalize_title(format_heartbeats(table.results))}.")
     if guides is None and _has_theorems(drawings):
         notes.append("A short bar marks the theorem's value.")
     # A file has no caption, so its subtitle explains any unusual marks
-    keys = [key.removesuffix(".") for key in (*notes, *_explain_marks(panels[:MAX_PANELS]))]
+    keys = [key.removesuffix(".") for key in (*notes, *_explain_marks(panels[:max_panels]))]
     keys += {f"latency {it.omission}" for it in panels if it.measure is LATENCY and it.omission}
     subtitle = " · ".join([subtitle or format_subtitle(table), *keys])
     heading = Heading(title or format_title(table), subtitle)
     figure = _draw(heading, drawings, Look(distinct_styles(table.names), is_on_page=True))
+    figure.caption = CAPTION
     figure.notes = notes
     figure.panel_infos = [_describe_panel(table, drawing, title) for drawing in drawings]
     return figure
@@ -140,8 +147,7 @@ def _describe_panel(table: AxisTable, drawing: Drawing, title: str) -> PanelInfo
         title=title or format_title(alone),
         omissions=describe_omissions(alone),
         notes=[*_explain_marks([panel]), *describe_caveats(alone, has_advice=False)],
-        is_time=panel.measure.is_time,
-        has_lines=panel.has_lines,
+        table=alone,
         compares=_has_several_values(panel),
         coincides=_mostly_coincides(
             drawing, len({it.algorithm for it in table.results.variants.values()})
@@ -164,8 +170,12 @@ def _prepare(table: AxisTable, panel: Panel, label: Label, guides: ListGuides | 
 
 
 def _explain_marks(panels: Sequence[Panel]) -> list[str]:
-    """Say what the marks of failed trials mean."""
-    return [MARKS[str(mark.get_label())] for mark in list_failure_handles(panels)]
+    """Say what the marks of failed trials mean, and whether dots are left out."""
+    keys = [MARKS[str(mark.get_label())] for mark in list_failure_handles(panels)]
+    dotted = [panel for panel in panels if panel.shows_trials and not panel.is_distribution]
+    if any(point.cell.trials > MAX_DOTS for panel in dotted for point in panel.points):
+        keys.append(MANY_DOTS)
+    return keys
 
 
 def _has_theorems(drawings: Iterable[Drawing]) -> bool:
@@ -182,17 +192,10 @@ def _mostly_coincides(drawing: Drawing, algorithms: int) -> bool:
     That includes a single curve, if the run has several `algorithms`.
     """
     curves = drawing.panel.curves
-    if drawing.guides or algorithms < 2:
+    if drawing.guides or drawing.panel.shows_trials or algorithms < 2:
         return False
-    alike = max(sum(_coincide(curve, other) for other in curves) for curve in curves)
+    alike = max(sum(compare_curves(curve, other) == 1 for other in curves) for curve in curves)
     return 3 * alike > 2 * len(curves)
-
-
-def _coincide(curve: Curve, other: Curve) -> bool:
-    """Return whether two curves have the same value wherever both have one."""
-    values = {point.x: point.cell.value for point in other.points}
-    pairs = [(point.cell.value, values[point.x]) for point in curve.points if point.x in values]
-    return bool(pairs) and all(math.isclose(*pair, rel_tol=SAME) for pair in pairs)
 
 
 def _list_shared_extents(drawings: Iterable[Drawing]) -> dict[str, list[float]]:
@@ -252,6 +255,10 @@ def _split_by_topology(table: AxisTable, panel: Panel) -> list[Panel]:
 
 
 def _list_ends(panel: Panel, guides: Sequence[Guide], label: Label) -> list[LineEnd]:
+    if panel.is_distribution:
+        # All end at the top, so their labels stand in the order of the curves from the left
+        curves = [curve for _, curve, point in reversed(list_rows(panel)) if point.cell.sample]
+        return [LineEnd(curve.name, curve.label, 1.0) for curve in curves]
     if not panel.has_lines:
         return []
     ends = [LineEnd("", guide.label, guide.values[-1]) for guide in guides if guide.label]
@@ -266,7 +273,7 @@ def _measure(drawings: Sequence[Drawing]) -> tuple[Size, Margins, list[str]]:
     """Return the size and the margins that suit all panels, and their wrapped titles."""
     left, right, height = MARGINS.left, MARGINS.right, 2 * ROW_HEIGHT
     for panel, _, ends in drawings:
-        if panel.has_lines:
+        if panel.has_legend:
             right = max(right, measure_labels(end.text for end in ends))
             height = max(height, DATA_HEIGHT, LINE_HEIGHT * len(ends))
         else:
@@ -287,7 +294,7 @@ def measure_labels(labels: Iterable[str]) -> float:
     """Return the inches that labels need beside a panel."""
     font = FontProperties(size=FONT_SIZE)
     measure = text_to_path.get_text_width_height_descent
-    points = max(measure(escape_controls(label), font, ismath=False)[0] for label in labels)
+    points = max((measure(escape_controls(it), font, ismath=False)[0] for it in labels), default=0)
     return MARGINS.right + points / POINTS
 
 
@@ -308,7 +315,7 @@ def fit_panels(
 
 def _list_older(table: AxisTable, panel: Panel) -> Iterator[Guide]:
     """Yield the values of the baseline run, if there is one."""
-    if table.results.before is None or not panel.is_measured:
+    if table.results.before is None or not panel.is_measured or panel.is_distribution:
         return
     older = table.results.before.tabulate(panel.measure, table.statistic)["value"].to_dict()
     for curve in panel.curves:

@@ -39,6 +39,8 @@ LOG_BESIDE_LINEAR = 30
 MAX_DOTS = 200  # trials in a row; more would only make the file larger
 MANY_DOTS = f"Of more than {MAX_DOTS} trials, the dots are evenly spaced ranks."
 MIN_HOLLOW_SIZE = 5  # points; a smaller marker would look filled
+SAME = 0.03  # the relative difference below which two curves look like one
+STRIPE = 6  # points of each colour, where curves lie on one another
 GOLDEN_RATIO = (1 + 5**0.5) / 2
 HOLLOW = "some trials failed"
 CROSS = "most trials failed"
@@ -49,7 +51,9 @@ class Look(NamedTuple):
     """How the panels of one figure are drawn."""
 
     styles: Mapping[str, Style]  # by the name of a curve
-    is_on_page: bool = False  # then marks have tooltips, and all lines are solid
+    is_on_page: bool = (
+        False  # then marks have tooltips, and lines are solid unless they hide others
+    )
     is_shifted: bool = False  # whether curves stand side by side, so that equal ones stay visible
     is_guest: bool = False  # whether the axes are a user's, who may draw more into them
 
@@ -83,7 +87,9 @@ def draw_panel(axes: Axes, panel: Panel, look: Look, further: Sequence[float] = 
         if option in free:
             axes.set_ylim(places[1], places[0])
             axes.grid(axis="y", visible=False)
-        headroom = 0.3  # for the value beside the last dot
+        # For the value beside the last dot, and the count of trials without a leader
+        headroom = 0.9 if panel.shows_trials and math.inf in extents else 0.3
+
     if measure in free:
         _scale_measure(axes, panel, extents, headroom)
     if not measure.get_label_text():
@@ -179,7 +185,7 @@ def _draw_lines(axes: Axes, panel: Panel, look: Look) -> None:
     for place, curve in enumerate(panel.curves):
         style = look.styles[curve.name]
         if look.is_on_page:
-            style = style._replace(line="solid")
+            style = style._replace(line=_choose_stripes(panel.curves, place))
         # Only the picture shifts: the data of a line stay those of the table
         inches = step * (place - (count - 1) / 2)
         shift = ScaledTranslation(inches, 0, axes.figure.dpi_scale_trans)
@@ -195,6 +201,25 @@ def _draw_lines(axes: Axes, panel: Panel, look: Look) -> None:
             values = [_scale(point)[0] for point in curve.points]
             texts = [_describe(panel, curve, point) for point in curve.points]
             add_tooltips(axes, across, values, texts, curve.name)
+
+
+def compare_curves(curve: Curve, other: Curve) -> float:
+    """Return at which fraction of their common places two curves look like one."""
+    values = {point.x: point.cell.value for point in other.points}
+    pairs = [(point.cell.value, values[point.x]) for point in curve.points if point.x in values]
+    return sum(math.isclose(*pair, rel_tol=SAME) for pair in pairs) / max(1, len(pairs))
+
+
+def _choose_stripes(curves: Sequence[Curve], place: int) -> Any:
+    """Return a line style that leaves a stripe free for each curve that lies under this one."""
+    curve = curves[place]
+    are_alike = [compare_curves(curve, other) > 0.5 for other in curves]
+    below = sum(are_alike[:place])
+    if not below:
+        return "solid"
+    # Dashes are measured in line widths
+    stripe = STRIPE / (mpl.rcParams["lines.linewidth"] * line_weight(curve.name))
+    return 0, (stripe * (1 + sum(are_alike[place + 1 :])), stripe * below)
 
 
 def _draw_curve(axes: Axes, curve: Curve, style: Style, transform: Any) -> None:
@@ -260,6 +285,17 @@ def draw_trials(axes: Axes, values: Any, row: float, height: float, ink: Mapping
     axes.plot(np.sort(values)[ranks], row + height * offsets, ".", **dot, **ink)
 
 
+def _draw_strip(
+    axes: Axes, trials: Values, row: float, median: str, ink: Mapping[str, Any]
+) -> None:
+    """Draw the trials of a row. Clear of them, write their median, and how many have no dot."""
+    finite = trials[np.isfinite(trials)]
+    draw_trials(axes, finite, row, 0.7, ink)
+    if 0 < len(trials) - len(finite) < len(finite):
+        median += f"; no leader in {len(trials) - len(finite):,}"
+    axes.text(1, row, median, transform=axes.get_yaxis_transform(), ha="right", va="center")
+
+
 def _draw_dots(axes: Axes, panel: Panel, look: Look) -> list[float]:
     """Draw a dot plot, and return the positions of its rows."""
     rows = list_rows(panel)
@@ -268,6 +304,13 @@ def _draw_dots(axes: Axes, panel: Panel, look: Look) -> list[float]:
     for row, (label, curve, point) in zip(positions, rows, strict=True):
         style = look.styles[curve.name]
         cell = point.cell
+        ink = _ink(curve, style, axes.transData)
+        trials = list_trials(panel, point)
+        if len(trials):
+            _draw_strip(axes, trials, row, cell.text, ink)
+            ink["color"] = "black"  # so that the median stands out from the dots
+        if len(trials) and not cell.has_value:
+            continue
         if not cell.has_value:
             left = axes.get_yaxis_transform()
             text = f"{cell.text} {cell.shortfall}".strip()
@@ -277,16 +320,9 @@ def _draw_dots(axes: Axes, panel: Panel, look: Look) -> list[float]:
             axes.annotate(text, (0.03, row), xycoords=left, color=GREY, **beside)
             continue
         value, low, high = _scale(point)
-        ink = _ink(curve, style, axes.transData)
         face = axes.get_facecolor() if _is_hollow(point) else style.colour
         dot: Any = {"marker": style.marker, "markerfacecolor": face, "linestyle": "none"}
-        if panel.shows_trials:
-            draw_trials(axes, list_trials(panel, point), row, 0.7, ink)
-            # The median stands out from the dots, and its number clear of them
-            ink["color"] = "black"
-            edge = axes.get_yaxis_transform()
-            axes.text(1, row, cell.text, transform=edge, ha="right", va="center")
-        else:
+        if not panel.shows_trials:
             axes.annotate(cell.text, (np.fmax(value, high), row), **beside)
         axes.hlines(row, low, high, **ink)
         axes.plot([value], [row], label=label, clip_on=False, **dot, **ink)

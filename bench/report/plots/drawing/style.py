@@ -1,8 +1,7 @@
-"""Define the style of each algorithm, and the registry of the report's figures.
+"""Define the style of the report's figures, and of each algorithm in them.
 
-A figure is a function `plot_x_by_y(results) -> Figure` under `@report_figure`, which holds its
-caption. It is drawn only if some trial finished. Its title says what it shows, and every axis has a
-unit. Figures are drawn without pyplot, and the same rows give the same bytes.
+A figure's title says what it shows, and every axis has a unit. Figures are drawn without pyplot,
+and the same rows give the same bytes.
 
 An algorithm has the same colour, marker and line in every figure. The colours are from the palettes
 of Okabe and Ito and of Tol, so that colour-blind readers can tell any two apart.
@@ -18,13 +17,10 @@ from typing import Any, NamedTuple
 
 import matplotlib as mpl
 import numpy as np
-from matplotlib.artist import Artist
 from matplotlib.colors import to_hex, to_rgb
 from matplotlib.figure import Figure
-from matplotlib.lines import Line2D
 
 from algorithms import ALGORITHMS
-from bench.report.data.measures import Measure
 from bench.report.data.results import Results
 from bench.report.table.outcomes import Outcome
 from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY
@@ -81,12 +77,6 @@ OUTCOME_COLOURS = {
     Outcome.STALE_LEADER: "#FCEDBF",
     Outcome.NOT_TESTED: "#F3F4F6",
     Outcome.ONE_LEADER: "#DFF1E5",
-}
-PHASE_STYLES = {  # colour and hatch
-    "detect": ("#BBBBBB", None),
-    "elect": ("#444444", None),
-    "agree": ("#56B4E9", None),
-    "quiet": ("#FFFFFF", "////"),
 }
 
 
@@ -178,17 +168,6 @@ def line_weight(name: str) -> float:
     return 2 if is_users_code(name) else 1
 
 
-def algorithm_handles(results: Results) -> list[Artist]:
-    """Return the legend handles of the algorithms."""
-    handles: list[Artist] = []
-    for name in results.algorithms:
-        colour, marker, line = algorithm_style(name, results.variants)
-        handle = Line2D([], [], color=colour, marker=marker, linestyle=line, markersize=5.5)
-        handle.set_label(results.variant(name).label)
-        handles.append(handle)
-    return handles
-
-
 def darken(colour: str) -> str:
     """Darken a colour enough for a thin line, also in greyscale."""
     parts = np.array(to_rgb(colour))
@@ -205,34 +184,9 @@ def tint(colour: str, strength: float) -> tuple[float, float, float]:
     return red, green, blue
 
 
-# -- the registry of figures ---------------------------------------------------------------------
+# -- figures -------------------------------------------------------------------------------------
 
 Plot = Callable[[Results], Figure]
-
-
-class FigureSpec(NamedTuple):
-    """A figure of the report."""
-
-    plot: Plot
-    part: str  # the subset of `Results` that it is drawn from; `render.py` looks it up
-    caption: str  # how to read it
-    # A column; the figure is left out unless it is positive in some trial that would be shown
-    needs: str
-    rank: int  # its position on the page; figures with `ON_REQUEST` are not on the page
-    min_trials: int = 1  # of some cell, for the page to show it
-    # The time of a fault that it shows. The failover time is on the page only without a downtime
-    time: Measure | None = None
-
-    @property
-    def stem(self) -> str:
-        """Return the name of the figure's files, without the suffix."""
-        return self.plot.__name__.removeprefix("plot_")
-
-
-FIGURES: list[FigureSpec] = []
-FOLDED = 6  # from this rank on, a reader has to unfold a figure
-SIMULATION = 8  # the rank of figures of the simulated trials beside measured ones
-ON_REQUEST = 9  # the rank of figures that only `report --figures` draws
 
 
 @contextmanager
@@ -267,24 +221,3 @@ def in_report_style(plot: Plot) -> Plot:
             _drawn.reset(token)
 
     return draw
-
-
-def report_figure(  # noqa: PLR0913 (one for each attribute)
-    part: str,
-    caption: str,
-    needs: str = "",
-    rank: int = ON_REQUEST,
-    min_trials: int = 1,
-    time: Measure | None = None,
-) -> Callable[[Plot], Plot]:
-    """Register a figure; the parameters are the attributes of `FigureSpec`.
-
-    Without a `rank`, only `report --figures` draws it.
-    """
-
-    def register(plot: Plot) -> Plot:
-        draw = in_report_style(plot)
-        FIGURES.append(FigureSpec(draw, part, caption, needs, rank, min_trials, time))
-        return draw
-
-    return register

@@ -1,4 +1,4 @@
-"""Draw strip plots: a row for each fault, with a lane of trials for each algorithm."""
+"""The parts of the former strip plots, which had a lane of trials for each algorithm."""
 
 import math
 import re
@@ -19,13 +19,12 @@ from bench.report.data.measures import measure_column
 from bench.report.data.results import Results
 from bench.report.plots.drawing.layout import (
     add_tooltips,
-    describe_conditions,
-    make_figure,
     set_ticks,
 )
 from bench.report.plots.drawing.panel import draw_trials
-from bench.report.plots.drawing.style import algorithm_handles, algorithm_style
-from bench.trace.figure_style_and_save import GREY
+from bench.report.plots.drawing.style import algorithm_style
+from bench.report.plots.figure_spec import FigureSpec, Kind
+from bench.report.plots.filters import largest
 from bench.trial.format_names_and_units import format_value
 
 MIXED_DETECTION = "detected as labelled"
@@ -44,40 +43,15 @@ def plot_strips(
         columns: for each panel, a column of the trials (s) and its label.
         only: a column; faults in which it is never positive are left out.
     """
-    faults = _list_rows(results, only)
-    labels = list(faults)
-    count = len(results.algorithms)
-    is_alone = len(columns) == 1
-
-    lines = max(break_label(label).count("\n") + 1 for label in labels)
-    row_height = max(0.4, 0.088 * count, 0.06 + 0.15 * lines)  # inches
-    width = 9.2 if is_alone else 5.6
-    size = (width, 0.75 + len(faults) * row_height)
-    subtitle = describe_conditions(
-        results,
-        words,
-        describe_detection(results),
-        format_sizes(results),
-        "marker: median",
+    if only:
+        faults = trials_at_largest_n(results).query(f"`{only}` > 0")["fault"]
+        results = results.select(results.trials["fault"].isin(faults))
+    measures = [replace(measure_column(column), name=label) for column, label in columns.items()]
+    select = largest(lambda part: part)
+    spec = FigureSpec(
+        "", select, measures, "algorithm", kind=Kind.TRIALS, title=f"{title}: {words}"
     )
-    handles = [*algorithm_handles(results), *_lane_legend()]
-    figure, axes = make_figure(title, subtitle, handles, len(columns), size)
-    for axis, (column, meaning) in zip(axes, columns.items(), strict=True):
-        for row, trials in enumerate(faults.values()):
-            for place, name in enumerate(results.algorithms):
-                offset = (place + 0.5) / count - 0.5  # from the middle of the row
-                lane = StripLane(row + offset * 0.84, 0.84 / count)
-                sample = trials.loc[trials["algorithm"] == name, column]
-                draw_lane(axis, results, name, sample, lane)
-        shown = pd.concat(list(faults.values()))
-        set_strip_axis(axis, shown[column].dropna() * 1e3)
-        set_fault_axis(axis, labels)
-        labels = [""] * len(labels)  # the next panel has the same rows
-        if is_alone:
-            axis.set_xlabel(f"{meaning} (ms)")
-        else:
-            axis.set(title=meaning, xlabel="time (ms)")
-    return figure
+    return spec.plot(select(results))
 
 
 def describe_detection(results: Results) -> str:
@@ -99,30 +73,6 @@ def format_sizes(results: Results) -> str:
     """Format the largest common sizes, which the panels show."""
     sizes = sorted(trials_at_largest_n(results)["n"].unique())
     return "n = " + ", ".join(map(str, sizes))
-
-
-def _list_rows(results: Results, column: str | None) -> dict[str, pd.DataFrame]:
-    """Return the finished trials at the largest common n, by fault label.
-
-    If `column` is given, only faults with positive values in it are listed.
-    """
-    rows = trials_at_largest_n(results)
-    several_sizes = rows["n"].nunique() > 1
-    found = {}
-    for fault in results.ran:
-        trials = rows[rows["fault"] == fault]
-        if column is None or (trials[column] > 0).any():
-            label = label_fault(results, fault)
-            if several_sizes:
-                label += f", n = {trials['n'].iloc[0]}"
-            found[label] = trials
-    return found
-
-
-def _lane_legend() -> list[Artist]:
-    """Return the legend handles for dots and whiskers."""
-    point = Line2D([], [], marker=".", markersize=5, color=GREY, linestyle="none", label="a trial")
-    return [point, Line2D([], [], color="black", label="95% interval")]
 
 
 # -- lanes ---------------------------------------------------------------------------------------
@@ -217,3 +167,14 @@ def set_strip_axis(axis: Axes, values: "pd.Series[float]") -> None:
         axis.set_xlim(-0.02 * most, 1.05 * most)
         axis.locator_params(axis="x", nbins=5)
     axis.xaxis.set_major_formatter("{x:,g}")
+
+
+def algorithm_handles(results: Results) -> list[Artist]:
+    """Return the legend handles of the algorithms."""
+    handles: list[Artist] = []
+    for name in results.algorithms:
+        colour, marker, line = algorithm_style(name, results.variants)
+        handle = Line2D([], [], color=colour, marker=marker, linestyle=line, markersize=5.5)
+        handle.set_label(results.variant(name).label)
+        handles.append(handle)
+    return handles

@@ -1,10 +1,10 @@
-"""Plot the table's messages and times by size: the two main plots, with nothing but the data."""
+"""Plot the election latency that is projected onto a cluster."""
 
 import math
 
 from matplotlib.figure import Figure
 
-from bench.report.data.measures import LATENCY, MESSAGES, SHOWN_TIME
+from bench.report.data.measures import LATENCY
 from bench.report.data.projected_latency import list_clusters, projected_sizes
 from bench.report.data.results import Results
 from bench.report.narrative.cluster_projection import (
@@ -13,35 +13,13 @@ from bench.report.narrative.cluster_projection import (
     describe_projections,
     format_projected,
 )
-from bench.report.plots.drawing.page_figure import CAPTION, label_with_value, plot_table
-from bench.report.plots.drawing.style import SIMULATION, report_figure
+from bench.report.plots.drawing.page_figure import label_with_value, plot_table
 from bench.report.table.by_axis import AxisTable, Curve, Panel, Point
 from bench.report.table.captions import format_subtitle
 from bench.report.table.questions import tabulate_by_size
 from bench.runs.projection.deployments import Deployment
 
 
-@report_figure("main", CAPTION, rank=1)
-def plot_messages_by_n(results: Results) -> Figure:
-    """Plot the messages against n on log scales, with a panel for each fault."""
-    return plot_table(tabulate_by_size(results, [MESSAGES]))
-
-
-@report_figure("simulated_by_size", CAPTION, rank=SIMULATION)
-def plot_simulated_messages_by_n(results: Results) -> Figure:
-    """Plot the messages of the simulated trials of a run that also has measured ones."""
-    return plot_messages_by_n(results)
-
-
-@report_figure("main", CAPTION, rank=2)
-def plot_latency_by_n(results: Results) -> Figure:
-    """Plot the time (ms) of each fault against n; with projections, beside that on a cluster."""
-    if projected_sizes(results):
-        return _plot_beside_cluster(results)
-    return plot_table(tabulate_by_size(results, [SHOWN_TIME]))
-
-
-@report_figure("projected", "Simulated with a machine for each node.")
 def plot_projected_latency_by_n(results: Results) -> Figure:
     """Plot the projected latency (ms) against n, with a panel for each fault and cluster."""
     assert results.projections is not None
@@ -63,7 +41,7 @@ def _tabulate_projected(results: Results) -> AxisTable:
     return tabulate_by_size(results.select(is_projected), [LATENCY])
 
 
-def _plot_beside_cluster(results: Results) -> Figure:
+def plot_beside_cluster(results: Results) -> Figure:
     """Plot each measured election latency beside its projection onto a machine for each node."""
     assert results.projections is not None
     clusters = list_clusters(results)

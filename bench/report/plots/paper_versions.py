@@ -1,0 +1,65 @@
+"""Give each figure of the open page a version for a paper, unless the usual files have it."""
+
+from collections.abc import Hashable, Iterable, Iterator
+from itertools import groupby
+from typing import NamedTuple
+
+from matplotlib.figure import Figure
+from matplotlib.transforms import Bbox
+
+from bench.report.data.results import Results
+from bench.report.plots.drawing.layout import POINTS, ReportFigure
+from bench.report.plots.placement import list_places
+from bench.report.plots.render import list_figures
+from bench.report.table.by_axis import AxisTable
+
+
+class Excerpt(NamedTuple):
+    """A part of a figure that is no query. It spans both columns of a paper."""
+
+    figure: Figure
+    box: Bbox  # inches
+    caption: str
+
+
+def list_paper_versions(
+    results: Results, written: Iterable[AxisTable]
+) -> Iterator[tuple[str, AxisTable | Excerpt]]:
+    """Yield a name and each part of the open figures. Save each before asking for the next."""
+    known = set(map(_identify, written))
+    for spec, part in list_figures(results):
+        if not spec.place.is_open:
+            continue
+        figure = spec.plot(part)
+        assert isinstance(figure, ReportFigure)
+        places = zip(figure.panel_infos, list_places(spec, figure), strict=False)
+        shown = [info.table for info, place in places if place.is_open]
+        missing = [table for table in shown if _identify(table) not in known]
+        versions: Iterable[AxisTable | Excerpt] = (
+            missing if figure.panel_infos else _excerpt(figure)
+        )
+        for number, version in enumerate(versions, 1):
+            yield f"{spec.stem}-{number}" if number > 1 else spec.stem, version
+
+
+def _identify(table: AxisTable) -> Hashable:
+    (panel,) = table.panels
+    sections = frozenset(section.key for section in panel.sections)
+    return panel.measure, sections, panel.shows_trials, panel.is_measured
+
+
+def _excerpt(figure: ReportFigure) -> Iterator[Excerpt]:
+    """Yield each row of panels, since all together may be longer than a page."""
+    width, height = figure.get_size_inches()
+    caption = f"{figure.heading.title}. {figure.heading.subtitle.removesuffix('.')}."
+    for text in figure.texts:
+        text.set_visible(False)
+    if not figure.boxes:
+        yield Excerpt(figure, Bbox.from_bounds(0, 0, width, height - figure.top), caption)
+    for (top, down), row in groupby(figure.boxes, lambda axes: figure.boxes[axes][1::2]):
+        shown = list(row)
+        for axes in figure.boxes:
+            axes.set_visible(axes in shown)
+        bottom = height - (top + down) / POINTS
+        yield Excerpt(figure, Bbox.from_bounds(0, bottom, width, down / POINTS), caption)
+        caption = f"{figure.heading.title}, continued."

@@ -1,0 +1,76 @@
+"""Cut a drawn figure into the parts that stand in the places of the page."""
+
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
+
+from bench.report.plots.drawing.layout import ReportFigure
+from bench.report.plots.drawing.svg_panels import FigurePanel
+from bench.report.plots.figure_spec import FigureSpec, Place
+
+MAX_TOP_PANELS = 4  # more would push the table far down
+
+
+class RenderedFigure(NamedTuple):
+    """The panels of a figure that stand in one place."""
+
+    stem: str  # the name of its files; a further part of the figure adds its number
+    caption: str  # how to read it
+    panels: list[FigurePanel]
+    title: str
+    notes: list[str]  # what explains its values
+    place: Place
+    phone_panels: Sequence[FigurePanel] = ()  # that replace the others on a narrow screen
+
+    @property
+    def is_broad(self) -> bool:
+        """Return whether it takes the whole width, as a figure does that has no separate panels."""
+        return len(self.panels) > 1 or not self.panels[0].shows
+
+
+def list_places(spec: FigureSpec, figure: ReportFigure) -> list[Place]:
+    """Return the place of each panel of a figure."""
+    places = [spec.place] * max(1, len(figure.boxes))
+    if spec.place is Place.TOP:
+        places[MAX_TOP_PANELS:] = [spec.otherwise] * (len(places) - MAX_TOP_PANELS)
+    panels = [info.table.panels[0] for info in figure.panel_infos]
+    chosen = spec.panels(panels) if spec.panels else panels
+    for number, info in enumerate(figure.panel_infos):
+        if not any(panels[number] is panel for panel in chosen):
+            places[number] = spec.otherwise
+        # On the open page, that the algorithms do not differ is the answer
+        if not info.compares or (info.coincides and not places[number].is_open):
+            places[number] = Place.ON_REQUEST
+    return places
+
+
+def split_figure(
+    spec: FigureSpec, figure: ReportFigure, panels: Sequence[FigurePanel]
+) -> list[RenderedFigure]:
+    """Return a part for each place. Of panels that were chosen, each measure has its own title."""
+    groups = defaultdict[tuple[Place, str], list[int]](list)
+    for number, place in enumerate(list_places(spec, figure)):
+        title = figure.panel_infos[number].title if spec.panels else figure.heading.title
+        groups[place, title].append(number)
+
+    parts = list[RenderedFigure]()
+    for place, title in sorted(groups, key=lambda group: list(Place).index(group[0])):
+        numbers = groups[place, title]
+        infos = [figure.panel_infos[number] for number in numbers if figure.panel_infos]
+        omissions = [text for info in infos for text in info.omissions]
+        caption = spec.caption or figure.caption
+        # What the values of a single panel leave out matters more than how to read them
+        if len(infos) == 1 and omissions:
+            caption = omissions.pop()
+        notes = [*omissions, *figure.notes, *(text for info in infos for text in info.notes)]
+        stem = f"{spec.stem}-{len(parts) + 1}" if parts else spec.stem
+        own = [panels[number] for number in numbers]
+        parts.append(RenderedFigure(stem, caption, own, title, [*dict.fromkeys(notes)], place))
+    return parts
+
+
+def group_by_place(figures: Iterable[RenderedFigure]) -> dict[Place, list[RenderedFigure]]:
+    places: dict[Place, list[RenderedFigure]] = {place: [] for place in Place}
+    for figure in figures:
+        places[figure.place].append(figure)
+    return places
