@@ -159,7 +159,7 @@ def engine() -> Iterator[LauncherClient]:
 @pytest.fixture
 def few_figures(monkeypatch: pytest.MonkeyPatch) -> None:
     """Draw only one figure in reports, for tests that read the text: the others take most of the time."""
-    from bench.report.plots.drawing.style import FIGURES
+    from bench.report.plots.page import FIGURES
 
     monkeypatch.setattr(
         "bench.report.plots.render.FIGURES", [shown for shown in FIGURES if shown.stem == "messages_by_n"]
