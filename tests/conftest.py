@@ -159,11 +159,9 @@ def engine() -> Iterator[LauncherClient]:
 @pytest.fixture
 def few_figures(monkeypatch: pytest.MonkeyPatch) -> None:
     """Draw only one figure in reports, for tests that read the text: the others take most of the time."""
-    from bench.report.plots.page import FIGURES
+    from tests.helpers.figures import draw_only
 
-    monkeypatch.setattr(
-        "bench.report.plots.render.FIGURES", [shown for shown in FIGURES if shown.stem == "messages_by_n"]
-    )
+    draw_only(monkeypatch, "messages_by_n")
 
 
 @pytest.fixture

@@ -1,0 +1,30 @@
+"""Look up the report's figures by name, and see where a run puts them."""
+
+import pytest
+from matplotlib.figure import Figure
+
+from bench.report.data.results import Results
+from bench.report.plots import render
+from bench.report.plots.figure_spec import FigureSpec, Place
+from bench.report.plots.page import FIGURES
+
+# Of two entries with one name, the later one is for any run
+SPECS = {entry.stem: entry for entry in FIGURES if isinstance(entry, FigureSpec)}
+
+
+def plot(stem: str, part: Results) -> Figure:
+    """Draw these very trials, without the figure's filter."""
+    return SPECS[stem].plot(part)
+
+
+def draw_only(monkeypatch: pytest.MonkeyPatch, *stems: str) -> None:
+    monkeypatch.setattr(render, "FIGURES", [SPECS[stem] for stem in stems])
+
+
+def list_shown(results: Results) -> dict[str, Place]:
+    """Return the place of each figure that is drawn for the page, from the top down."""
+    return {spec.stem: spec.place for spec, _ in render.list_figures(results) if spec.place is not Place.ON_REQUEST}
+
+
+def list_open(results: Results) -> list[str]:
+    return [stem for stem, place in list_shown(results).items() if place.is_open]
