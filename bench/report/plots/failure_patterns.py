@@ -51,7 +51,7 @@ CHARACTER = 0.073
 TITLE_CHARACTER = 0.083
 RULE_COLOUR = "#e4e4e4"
 KEYS = {  # to the words in cells
-    NOT_SEEN.text: "in no trial",
+    NOT_SEEN.text: "not seen in any trial",
     TO_THE_END: "two still led when a trial ended",
     SAME_TERM: "two nodes won one term, one after the other",
     UNTESTED.text: MEANINGS[Outcome.NOT_TESTED],
@@ -75,7 +75,7 @@ class Layout(NamedTuple):
         limits = []
         for cell in _list_cells(self.chart, row):
             if cell.length:
-                room = self.column - 2 * GAP - CHARACTER * len(_format_cell(cell))
+                room = self.column - 3.5 * GAP - CHARACTER * len(_format_cell(cell))
                 limits.append(
                     max(room, 2 * GAP) / (1 if row is Property.TERMINATION else cell.length)
                 )
@@ -91,7 +91,7 @@ def plot_failure_patterns(book: Results, width: float = PAGE_WIDTH) -> Figure:
     assert chart is not None
     assert overview is not None
     labels = {name: overview.label(name) for name in chart.labels}
-    longest = measure_labels([*labels.values(), "Fault tolerance  "]) - MARGINS.right
+    longest = measure_labels([*labels.values(), "Fault tolerance    "]) - MARGINS.right
     left = longest * TEXT_SIZE / FONT_SIZE + 2 * GAP
     width = max(width, left + MIN_COLUMN)
     bands = _wrap(chart.patterns, max(1, int((width - left) / MIN_COLUMN)))
@@ -145,7 +145,9 @@ def _describe_row(chart: PatternChart, row: Property) -> str:
         "; red: split brain": Mark.TWO_LEADERS in marks,
         "; hollow: a stale leader": Mark.STALE_LEADER in marks,
         f", or {Mark.UNSTABLE.value}": Mark.UNSTABLE in marks,
-        "; pale: those of the failure detector, without heartbeats": any(it.pale for it in cells),
+        ", + (pale) those of the failure detector without its heartbeats": any(
+            it.pale for it in cells
+        ),
     }
     return measures[row] + "".join(text for text, is_due in additions.items() if is_due)
 
@@ -158,11 +160,13 @@ def _draw_band(axes: Axes, layout: Layout, band: Sequence[Pattern]) -> float:
         for number, line in enumerate(lines, 1):
             _write(axes, (layout.left + place * layout.column, number * LINE), line, weight="bold")
     y = LINE * max(map(len, titles))
+    axes.hlines(y + 0.75 * LINE, 0, layout.width, color=GREY, linewidth=0.6)
     for row in Property:
         y = _draw_row(axes, layout, band, row, y + 1.7 * LINE)
-    axes.set(xlim=(0, layout.width), ylim=(y + LINE, 0))
+    height = y + 1.7 * LINE
+    axes.set(xlim=(0, layout.width), ylim=(height, 0))
     axes.set_axis_off()
-    return y + LINE
+    return height
 
 
 def _draw_row(
@@ -171,7 +175,8 @@ def _draw_row(
     """Draw one property from the height `y` down, and return the height of its last line."""
     _write(axes, (0.01, y), row.value, weight="bold")
     room = int((layout.width - layout.left) / CHARACTER)
-    for line in wrap_text(_describe_row(layout.chart, row), room).splitlines():
+    description = _describe_row(layout.chart._replace(patterns=list(band)), row)
+    for line in wrap_text(description, room).splitlines():
         _write(axes, (layout.left, y), line, color=GREY)
         y += LINE
     y += GAP
@@ -219,6 +224,8 @@ def _draw_cell(
 
 
 def _format_cell(cell: PatternCell) -> str:
+    if cell.pale:
+        return f"{cell.text} + {cell.pale:,.0f}"
     return f"stale {cell.text}" if cell.mark is Mark.STALE_LEADER else cell.text
 
 

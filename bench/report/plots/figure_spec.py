@@ -7,7 +7,7 @@ from typing import NamedTuple, assert_never
 
 from matplotlib.figure import Figure
 
-from bench.report.data.measures import DOWNTIME, Measure
+from bench.report.data.measures import DOWNTIME, TWO_LEADERS, Measure
 from bench.report.data.results import Results
 from bench.report.plots.drawing.page_figure import CAPTION, MAX_PANELS, plot_table
 from bench.report.plots.drawing.style import Plot, in_report_style
@@ -100,9 +100,7 @@ class FigureSpec:
         else:
             table = tabulate(part, self.measures, self.axis)
             table = table.keep(map(_name_size, table.panels))
-        # A simulation, for example, measures no memory
-        measured = [it for it in table.panels if it.has_values or it.has_only_failures]
-        return table.keep(measured or table.panels)
+        return table.keep([*filter(_has_content, table.panels)] or table.panels)
 
 
 class FigureFamily(NamedTuple):
@@ -110,6 +108,13 @@ class FigureFamily(NamedTuple):
 
     select: Filter
     expand: Callable[[Results], Iterable[FigureSpec]]  # is given the selected trials
+
+
+def _has_content(panel: Panel) -> bool:
+    """Return whether a panel is worth drawing. A simulation, for example, measures no memory."""
+    if panel.measure is TWO_LEADERS:  # which most faults never cause
+        return any(point.cell.most > 0 for point in panel.points)
+    return panel.has_values or panel.has_only_failures
 
 
 def _name_size(panel: Panel) -> Panel:

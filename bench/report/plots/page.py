@@ -224,12 +224,16 @@ FIGURES: list[FigureSpec | FigureFamily] = [
         caption="What the whole cluster sends while it has a leader and nothing fails.",
     ),
     # -- only with `report --figures` ------------------------------------------------------------
-    FigureSpec("downtime_by_pattern", filters.patterns, [DOWNTIME]),
-    FigureSpec("failover_by_pattern", filters.patterns, [measures.TIME]),
-    FigureSpec("messages_by_pattern", filters.patterns, [MESSAGES]),
-    FigureSpec("verdicts_by_fault", filters.patterns, [measures.ELECTED]),
-    FigureSpec("simulated_failover_by_pattern", filters.simulated_patterns, [measures.TIME]),
-    FigureSpec("simulated_messages_by_pattern", filters.simulated_patterns, [MESSAGES]),
+    FigureSpec("downtime_by_pattern", filters.patterns, [DOWNTIME], "algorithm"),
+    FigureSpec("failover_by_pattern", filters.patterns, [measures.TIME], "algorithm"),
+    FigureSpec("messages_by_pattern", filters.patterns, [MESSAGES], "algorithm"),
+    FigureSpec("verdicts_by_fault", filters.patterns, [measures.ELECTED], "algorithm"),
+    FigureSpec(
+        "simulated_failover_by_pattern", filters.simulated_patterns, [measures.TIME], "algorithm"
+    ),
+    FigureSpec(
+        "simulated_messages_by_pattern", filters.simulated_patterns, [MESSAGES], "algorithm"
+    ),
     FigureSpec(
         "leaderless_by_fault",
         having("leaderless_s", largest(filters.patterns)),

@@ -132,7 +132,7 @@ class CutChart(NamedTuple):
             return []
         *rarer, usual = sorted(groups, key=lambda counts: len(groups[counts]))
         texts = [f"{counts} for {join_names(groups[counts])}" for counts in rarer]
-        seen = "; ".join([*texts, f"otherwise {usual}"]) if rarer else usual
+        seen = "; ".join([*texts, f"{usual} for the others"]) if rarer else usual
         return [f"In the {pluralize(self.shapes_apart, 'shape')} without a majority: {seen}."]
 
     @property

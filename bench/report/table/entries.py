@@ -21,7 +21,7 @@ TERMS = {
     "downtime": "Downtime: the time without a leader that a majority of {voters} follows{others}.",
     "failover": "Failover: from the fault until another node leads.",
     "detector messages": "Detector messages tell the nodes of the crash; heartbeats do not count.",
-    "two leaders": "Two leaders: the longest time with two in any trial. “–”: in no trial.",
+    "two leaders, longest": "“–”: not seen in any trial.",
     "unfinished": "Unfinished: the trials without one stable leader that all live nodes follow.",
     "succeeded": "Succeeded: all nodes agreed on a stable leader, and there was no split brain.",
     "split_brain": f"Split brain: {MEANINGS[Outcome.SPLIT_BRAIN]}.",
@@ -49,7 +49,8 @@ def list_values(section: Section, measure: Measure, baseline: Baseline) -> Entri
     for name, cell in section.columns[measure].items():
         before = _format_before(baseline.compare(section, measure, name))
         tone = Tone.FAILURE if cell.is_leaderless else Tone.PLAIN
-        entries[name] = Entry(_format_value(cell), tone, before, _format_tooltip(cell))
+        below = "\n".join(filter(None, [_format_wait(cell), before]))
+        entries[name] = Entry(_format_value(cell), tone, below, _format_tooltip(cell))
     return entries
 
 
@@ -89,6 +90,13 @@ def _format_value(cell: Cell) -> str:
     if not cell.quantity:
         return "—"
     return cell.quantity if cell.measure.is_time else cell.text
+
+
+def _format_wait(cell: Cell) -> str:
+    """Name the wait for a first timeout, which an election latency leaves out."""
+    if cell.measure.is_time and cell.omitted:
+        return f"after a {cell.format_value(cell.omitted)} ms timeout"
+    return ""
 
 
 def _format_before(text: str | None) -> str:

@@ -51,16 +51,19 @@ def _describe_property(chart: PatternChart, row: Property) -> Iterator[str]:
     """Name the column with the most marks, then any that adds an algorithm, then what is open."""
     named = set[Hashable]()
     for pattern in sorted(chart.patterns, key=lambda it: -len(_list_marked(it, row))):
-        if pattern.list_marks([row]) - named:
-            named |= pattern.list_marks([row])
+        marks = pattern.list_marks([row])
+        # A fault must not take the blame for what also happens without one
+        if marks - named or (marks and not pattern.has_fault):
+            named |= marks
             yield f"{pattern.title}: {'; '.join(_describe_marks(chart, pattern, row))}."
-    if not named and any(it.is_tested for own in chart.patterns for it in own.cells[row].values()):
-        scope = "apart from cut:every, " if chart.omits_cuts else ""
-        lacks_partition = not (scope or any(it.fault.partitions for it in chart.patterns))
-        gap = (
-            "; a partition was not tested" if lacks_partition and row is Property.UNIQUENESS else ""
-        )
-        yield capitalize(f"{scope}{NOTHING_FAILED[row]}{gap}.")
+    tested = [own for own in chart.patterns if any(it.is_tested for it in own.cells[row].values())]
+    if tested and not named:
+        text = NOTHING_FAILED[row]
+        if chart.omits_cuts:
+            text = f"apart from cut:every, {text}"
+        elif row is Property.UNIQUENESS and not any(it.fault.partitions for it in tested):
+            text += "; a partition was not tested"
+        yield f"{capitalize(text)}."
     yield from _describe_gaps(chart, row)
 
 
@@ -84,7 +87,7 @@ def _describe_downtime(chart: PatternChart) -> Iterator[str]:
         return
     crashes = [pattern for pattern in faulty if pattern.fault.is_leader_crash]
     comparable = [it for it in crashes if it.section.is_comparable and it.section.n == chart.n]
-    pattern, *_ = comparable or crashes or faulty
+    pattern, *_ = comparable or crashes or [*filter(_has_downtime, faulty)] or faulty
     cells = {name: pattern.get(Property.FAULT_TOLERANCE, name) for name in chart.labels}
     timed = {name: it for name, it in cells.items() if it.is_tested and it.length is not None}
     clauses = [_describe_range(chart, timed)] if timed else []
@@ -92,6 +95,12 @@ def _describe_downtime(chart: PatternChart) -> Iterator[str]:
     if untested := [name for name, cell in cells.items() if not cell.is_tested]:
         clauses.append(_describe_untested(chart, untested))
     yield f"{pattern.title}: {'; '.join(clauses)}."
+
+
+def _has_downtime(pattern: Pattern) -> bool:
+    """Return whether a pattern cost some algorithm its leader, as a follower's crash does not."""
+    cells = pattern.cells[Property.FAULT_TOLERANCE].values()
+    return any(cell.is_tested and (cell.length or cell.mark) for cell in cells)
 
 
 def _describe_range(chart: PatternChart, cells: dict[str, PatternCell]) -> str:

@@ -9,7 +9,7 @@ from bench.report.data.measures import DOWNTIME, HOPS, LATENCY, MESSAGES, Caveat
 from bench.report.data.results import Results, once
 from bench.report.data.winners import list_winner_measures
 from bench.report.table.baseline import Baseline
-from bench.report.table.caveats import list_caveats, list_omissions, name_those
+from bench.report.table.caveats import list_caveats, name_those
 from bench.report.table.condition_phrases import describe_overlays, format_headline
 from bench.report.table.entries import (
     Entries,
@@ -76,17 +76,16 @@ class Overview(NamedTuple):
         return list(filter(None, [*notes, *self.list_caveats()]))
 
     def list_caveats(self) -> list[str]:
-        """Say what its times leave out, and why some of its values cannot be compared."""
+        """Say why some of its values cannot be compared."""
         sheet = self.sheet
         scored = self.scored
         times = {group.title: group.times for group in self.groups}
         if not self.is_digest:
             times |= {it.short_title: it.columns[sheet.time] for it in sheet.patterns}
-        cells = [(sheet.label(name), own[name]) for own in times.values() for name in own]
         busy = [title for title, own in times.items() if name_those([own], Caveat.CPU_BOUND)]
         columns = [*(section.columns[MESSAGES] for section in scored), *times.values()]
         caveats = list_caveats(sheet.results, columns, where=f" ({name_some(busy)})")
-        return [*list_omissions(cells), *caveats]
+        return list(caveats)
 
 
 @once

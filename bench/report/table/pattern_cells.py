@@ -75,8 +75,8 @@ class Tally(NamedTuple):
     """The valid trials of a cell, by what happened in them."""
 
     reached: int = 0  # the fault began
-    tested: int = 0  # and it lasted long enough to tell
-    timed: int = 0  # and the clocks could have shown two leaders
+    tested: int = 0  # and it lasted long enough for an election
+    timed: int = 0  # and for two leaders, which the clocks would have shown
     leaderless: int = 0  # at the end, after the fault
     split: int = 0
     split_lasting: int = 0
@@ -98,6 +98,8 @@ def list_tallies(results: Results) -> dict[CellKey, Tally]:
     overlap = trials["overlap_anywhere"]
     is_reached = ~mark_unreached(trials)
     is_too_short = mark_outcome(trials, Outcome.NOT_TESTED) & overlap.notna()
+    is_stopped = ~trials["elected"] & (trials["stop"] == StopReason.HORIZON)
+    is_cut_short = is_stopped & (trials["option_horizon"] != "auto")
     is_split = mark_outcome(trials, Outcome.SPLIT_BRAIN)
     is_stale = mark_two_leaders(trials) & ~is_split
     is_leaderless = ~mark_served(trials)
@@ -105,8 +107,8 @@ def list_tallies(results: Results) -> dict[CellKey, Tally]:
     is_unstable |= trials["cut_outcome"] == CutOutcome.KEEPS_CHANGING
     marks = {
         "reached": is_reached,
-        "tested": is_reached & ~is_too_short,
-        "timed": is_reached & ~is_too_short & overlap.notna(),
+        "tested": is_reached & (~is_too_short | (trials["leader_changes"] > 0)),
+        "timed": is_reached & ~is_too_short & ~is_cut_short & overlap.notna(),
         "leaderless": is_reached & is_leaderless,
         "split": is_split,
         "split_lasting": is_split & mark_lasting(trials),
@@ -115,7 +117,7 @@ def list_tallies(results: Results) -> dict[CellKey, Tally]:
         "uncounted": mark_uncounted(trials),
         "unfinished": ~trials["elected"] | is_leaderless | is_unstable,
         "unstable": is_unstable,
-        "stopped": ~trials["elected"] & (trials["stop"] == StopReason.HORIZON),
+        "stopped": is_stopped,
         "without_quorum": is_leaderless & trials["has_quorum"] & trials["no_quorum"].isin([True]),
     }
     lengths = {"split_s": overlap.where(is_split), "stale_s": overlap.where(is_stale)}

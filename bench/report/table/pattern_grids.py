@@ -30,7 +30,7 @@ def list_pattern_grids(overview: Overview) -> list[Grid]:
     chart = make_pattern_chart(overview.book)
     assert chart is not None
     shown = {section.key for section in overview.scored}
-    heads = [chart.time.name.lower(), "two leaders", "unfinished", "messages"]
+    heads = [chart.time.name.lower(), "two leaders, longest", "unfinished", "messages"]
     grids = []
     for pattern in chart.patterns:
         older = _find_older(overview, pattern)

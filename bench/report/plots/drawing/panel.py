@@ -65,7 +65,7 @@ def draw_panel(axes: Axes, panel: Panel, look: Look, further: Sequence[float] = 
     """
     extents = [*list_extents(panel), *further]
     if panel.is_distribution:
-        draw_cells(axes, panel, look.styles, np.array(extents))
+        draw_cells(axes, panel, _choose_styles(panel, look), np.array(extents))
         return
     option, measure = (axes.xaxis, axes.yaxis) if panel.has_lines else (axes.yaxis, axes.xaxis)
     # A guest scales only an axis that holds nothing yet, and that its owner has not set up
@@ -165,7 +165,9 @@ def list_failure_handles(panels: Sequence[Panel]) -> list[Line2D]:
     handles = []
     if any(map(_is_hollow, points)):
         handles.append(Line2D([], [], marker="o", label=HOLLOW, **mark))
-    if crossed := [point.cell for point in points if is_crossed(point)]:
+    # A row of trials shows those that it has, in place of a cross
+    summed = [it for own in panels for it in own.points if not len(list_trials(own, it))]
+    if crossed := [point.cell for point in summed if points and is_crossed(point)]:
         # A few trials without a leader make a mean or a percentile infinite
         are_few = any(cell.is_leaderless and cell.statistic != MEDIAN for cell in crossed)
         handles.append(Line2D([], [], marker="x", label=LEADERLESS if are_few else CROSS, **mark))
@@ -182,10 +184,9 @@ def _draw_lines(axes: Axes, panel: Panel, look: Look) -> None:
     step = min(mpl.rcParams["lines.markersize"] / 2, MAX_SHIFT / count) / POINTS
     # Fractions mostly coincide, at 0 and 100%
     is_shifted = look.is_shifted or panel.measure.is_fraction
+    styles = _choose_styles(panel, look)
     for place, curve in enumerate(panel.curves):
-        style = look.styles[curve.name]
-        if look.is_on_page:
-            style = style._replace(line=_choose_stripes(panel.curves, place))
+        style = styles[curve.name]
         # Only the picture shifts: the data of a line stay those of the table
         inches = step * (place - (count - 1) / 2)
         shift = ScaledTranslation(inches, 0, axes.figure.dpi_scale_trans)
@@ -208,6 +209,17 @@ def compare_curves(curve: Curve, other: Curve) -> float:
     values = {point.x: point.cell.value for point in other.points}
     pairs = [(point.cell.value, values[point.x]) for point in curve.points if point.x in values]
     return sum(math.isclose(*pair, rel_tol=SAME) for pair in pairs) / max(1, len(pairs))
+
+
+def _choose_styles(panel: Panel, look: Look) -> Mapping[str, Style]:
+    """Return the style of each curve. On the page, only one that hides another is dashed."""
+    if not look.is_on_page:
+        return look.styles
+    curves = panel.curves
+    if panel.is_distribution:  # each has one point, and their means are compared
+        curves = [it._replace(points=[it.points[0]._replace(x=None)]) for it in curves]
+    lines = {curve.name: _choose_stripes(curves, place) for place, curve in enumerate(curves)}
+    return {name: look.styles[name]._replace(line=line) for name, line in lines.items()}
 
 
 def _choose_stripes(curves: Sequence[Curve], place: int) -> Any:

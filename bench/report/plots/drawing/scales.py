@@ -16,6 +16,7 @@ from bench.report.plots.drawing.layout import format_tick, set_ticks
 
 # Of the mean gap between values; if two are closer, a log scale may spread them better
 MIN_LINEAR_GAP = 0.5
+MAX_RATIO_BESIDE_ZERO = 1000
 # In fractions of an axis
 TICK_CHARACTER = 0.036
 MARGIN = 0.06
@@ -72,7 +73,10 @@ def set_measure_scale(
     ruler = getattr(axes, f"{which}axis")
     known = [value for value in values if math.isfinite(value)]
     positive = [value for value in known if value > 0] or [1.0]
-    least, most = min(positive), max(positive)
+    most = max(positive)
+    # Beside a 0, a trace of jitter must not add powers of ten to the scale
+    negligible = most / MAX_RATIO_BESIDE_ZERO if 0 in known else 0
+    least = min(value for value in positive if value > negligible)
     if min(known, default=0) < 0:  # as a user's measure may be
         _set_limits(axes, which, (min(known), max([0, *known])), headroom)
     elif most / least <= max_linear_ratio:
