@@ -18,9 +18,9 @@ ROW_HEIGHT = 0.4
 DIGIT = 0.011  # the fraction of a bar that a digit needs
 
 
-def plot_every_cut(cuts: Results) -> Figure:
-    """Draw the chart of the largest size."""
-    chart = list_cut_charts(cuts)[-1]
+def plot_every_cut(cuts: Results, number: int = -1) -> Figure:
+    """Draw one of the charts, by default that of the largest size."""
+    chart = list_cut_charts(cuts)[number]
     handles = [Patch(color=look.fill, label=outcome) for outcome, look in chart.looks.items()]
     subtitle = " ".join([f"{chart.subtitle}.", *chart.notes, *list_cut_notes(cuts)])
     size = (WIDTH, ROW_HEIGHT * (len(chart.bars) + 1))

@@ -6,6 +6,7 @@ axes whose unit is an inch of the figure, because axes for each cell would be sl
 
 import math
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import product
 from typing import Any, NamedTuple
 
 from matplotlib.axes import Axes
@@ -29,6 +30,7 @@ from bench.report.table.outcomes import MEANINGS, TO_THE_END, Outcome
 from bench.report.table.overview import make_overview
 from bench.report.table.pattern_cells import (
     NO_FAULT,
+    NOT_RUN,
     NOT_SEEN,
     SAME_TERM,
     UNTESTED,
@@ -36,6 +38,7 @@ from bench.report.table.pattern_cells import (
     PatternCell,
     Property,
 )
+from bench.report.table.pattern_grids import explain_gap
 from bench.report.table.patterns import Pattern, PatternChart, make_pattern_chart
 from bench.trace.figure_style_and_save import GREY
 
@@ -98,7 +101,7 @@ def plot_failure_patterns(book: Results, width: float = PAGE_WIDTH) -> Figure:
     column = min(MAX_COLUMN, (width - left) / len(bands[0]))
     layout = Layout(chart, labels, distinct_styles(book.main.algorithms), width, left, column)
 
-    notes = [*_list_keys(chart), *define_terms(book, [chart.time.key])]
+    notes = [*_list_keys(chart), *_explain_gaps(book, chart), *define_terms(book, [chart.time.key])]
     notes += explain_reruns(labels.values())
     title = f"Failure patterns among {pluralize(chart.n, 'node')}"
     figure = ReportFigure(Heading(title, " ".join([f"{overview.headline}.", *notes])), width, 1)
@@ -130,6 +133,17 @@ def _list_keys(chart: PatternChart) -> Iterator[str]:
         yield f"Stale leader: {MEANINGS[Outcome.STALE_LEADER]}."
 
 
+def _explain_gaps(book: Results, chart: PatternChart) -> list[str]:
+    """Say for each algorithm why the first fault that it lacks does not apply to it."""
+    reasons = dict[str, str]()
+    for pattern, name in product(chart.patterns, chart.labels):
+        if pattern.get(Property.COST, name) is NOT_RUN:
+            reason = explain_gap(book, name, pattern.section.conditions.name)
+            if reason != NOT_RUN.text:
+                reasons.setdefault(chart.labels[name], reason)
+    return [f"Not run for {label}: {reason}." for label, reason in reasons.items()]
+
+
 def _describe_row(chart: PatternChart, row: Property) -> str:
     """Say what the bars of a row measure, and what their further looks mean."""
     cells = _list_cells(chart, row)
@@ -138,16 +152,14 @@ def _describe_row(chart: PatternChart, row: Property) -> str:
         Property.FAULT_TOLERANCE: f"{chart.time.name.lower()} in ms, median",
         Property.UNIQUENESS: "time with two leaders in ms, longest",
         Property.TERMINATION: "trials that ended without one leader that all follow",
-        Property.COST: "messages of the election, median",
+        Property.COST: "median messages of the election",
     }
     additions = {
         "; red: some trials ended without a leader": Mark.NO_LEADER in marks,
         "; red: split brain": Mark.TWO_LEADERS in marks,
         "; hollow: a stale leader": Mark.STALE_LEADER in marks,
         f", or {Mark.UNSTABLE.value}": Mark.UNSTABLE in marks,
-        ", + (pale) those of the failure detector without its heartbeats": any(
-            it.pale for it in cells
-        ),
+        " + of the failure detector (pale), without heartbeats": any(it.pale for it in cells),
     }
     return measures[row] + "".join(text for text, is_due in additions.items() if is_due)
 

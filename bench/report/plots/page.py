@@ -45,6 +45,13 @@ def list_winner_figures(part: Results) -> Iterator[FigureSpec]:
             )
 
 
+def list_smaller_cuts(cuts: Results) -> Iterator[FigureSpec]:
+    """Yield a figure such as `every_cut_3` for each size of `cut:every` but the largest."""
+    for number, n in enumerate(sorted(set(cuts.valid["n"]))[:-1]):
+        plot = partial(plot_every_cut, number=number)
+        yield FigureSpec(f"every_cut_{n}", filters.cuts, kind=plot, place=Place.CUTS)
+
+
 FIGURES: list[FigureSpec | FigureFamily] = [
     # -- above the table -------------------------------------------------------------------------
     FigureSpec(
@@ -123,6 +130,7 @@ FIGURES: list[FigureSpec | FigureFamily] = [
         place=Place.PATTERNS,
         on_phone=partial(plot_failure_patterns, width=PHONE_WIDTH),
     ),
+    FigureFamily(filters.cuts, list_smaller_cuts),
     FigureSpec("every_cut", filters.cuts, kind=plot_every_cut, place=Place.CUTS),
     # -- the fold of the faults ------------------------------------------------------------------
     FigureSpec(
