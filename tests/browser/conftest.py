@@ -65,10 +65,12 @@ class Reports(dict[str, Path]):
 
     def __missing__(self, run: str) -> Path:
         from bench.report.html_report import build_report
-        from bench.report.plots.drawing.style import FIGURES, SIMULATION
+        from bench.report.plots.figure_spec import FigureFamily, Place
+        from bench.report.plots.page import FIGURES
 
         copy = Path(shutil.copytree(ROOT / "results" / run, self.folder / run))
-        with patch("bench.report.plots.render.FIGURES", [spec for spec in FIGURES if spec.rank != SIMULATION]):
+        kept = [it for it in FIGURES if isinstance(it, FigureFamily) or it.place is not Place.SIMULATION]
+        with patch("bench.report.plots.render.FIGURES", kept):
             self[run] = build_report(copy)
         return self[run]
 

@@ -14,22 +14,22 @@ from tests import ROOT
 from tests.browser.readable import find_unreadable
 from tests.browser.report_page import SCREENS, open_page, texts
 from tests.browser.report_page import page as page
+from tests.helpers.figures import draw_only, run_many_patterns
 
 # From the top down; the elements of one part stand side by side
 PARTS = [
     ["#findings"],
     ["#overview"],
-    ["#messages_by_n", "#latency_by_n"],
-    ["#downtime_by_n", "#downtime_by_trial"],
-    ["#patterns"],
+    ["#messages_by_n"],
+    ["#latency_by_n", "#downtime_by_n"],
+    ["#failure_patterns"],
+    ["#cuts"],
     ["#folds"],
 ]
-MAX_WORDS = 620  # with every number, and the labels of the plots
-MAX_HEIGHT = 2600  # px
-MAX_CUT_WORDS = 220
-MAX_CUT_HEIGHT = 650  # px
+MAX_WORDS = 500  # with every number, and the labels of the plots
+MAX_HEIGHT = 2100  # px
+OWN_BUDGETS = {"#patterns": (420, 850), "#cuts": (220, 650)}  # words and px, besides those
 MIN_PANEL_WIDTH = 500  # px
-OPEN_TABLES = ":is(#overview, #patterns)"
 
 WRAPPED = """all => all.filter(element => {
   const walk = document.createTreeWalker(element, NodeFilter.SHOW_TEXT), boxes = [];
@@ -63,10 +63,6 @@ COLOURS = """cells => {
       .some(look => isColour(look.color) || isColour(look.backgroundColor)),
   }));
 }"""
-CLONE_COLUMN = """table => {
-  for (const row of table.rows) row.append(row.lastElementChild.cloneNode(true));
-  table.style.setProperty("--columns", Number(table.style.getPropertyValue("--columns")) + 1);
-}"""
 
 Check = Callable[[Any], list[str]]
 
@@ -93,21 +89,20 @@ def check_folds(page: Any) -> list[str]:
 
 def check_panels(page: Any) -> list[str]:
     widths = select(page, ".panel:visible", "all => all.map(it => it.offsetWidth)")
-    return [] if len(widths) == 4 and min(widths) >= MIN_PANEL_WIDTH else [f"panels of {widths} px"]
+    return [] if len(widths) == 5 and min(widths) >= MIN_PANEL_WIDTH else [f"panels of {widths} px"]
 
 
 def check_length(page: Any) -> list[str]:
     words = len(page.inner_text("body").split())
     height = page.evaluate("document.documentElement.scrollHeight")
-    for cuts in page.locator("#cuts").all():  # this figure has a budget of its own
-        words -= min(len(cuts.inner_text().split()), MAX_CUT_WORDS)
-        height -= min(cuts.bounding_box()["height"], MAX_CUT_HEIGHT)
+    for part, (own_words, own_height) in OWN_BUDGETS.items():
+        words -= min(len(page.inner_text(part).split()), own_words)
+        height -= min(page.locator(part).bounding_box()["height"], own_height)
     return [] if words <= MAX_WORDS and height <= MAX_HEIGHT else [f"{words} words on {height} px"]
 
 
 def check_captions(page: Any) -> list[str]:
-    sentences = "#findings dd:not(:has-text('cost of a quorum'))"  # that one has a second clause
-    return select(page, f"figcaption:visible, {sentences}, #patterns > p", WRAPPED)
+    return select(page, "figcaption:visible, #findings dd > div", WRAPPED)
 
 
 def check_bars(page: Any) -> list[str]:
@@ -121,9 +116,9 @@ def check_bars(page: Any) -> list[str]:
 
 
 def check_colours(page: Any) -> list[str]:
-    """Check the values of all tables. In the open ones, the text tells a failure: it counts more than 0 trials."""
+    """Check the values of all tables. In the open one, the text tells a failure: it counts more than 0 trials."""
     wrong = [it for it in select(page, ".results td", COLOURS) if it["isShaded"] or it["hasColour"] != it["isFailure"]]
-    for cell in select(page, f"{OPEN_TABLES} td", COLOURS):
+    for cell in select(page, "#overview td", COLOURS):
         has_failed = " of " in cell["text"] and not cell["text"].startswith("0 of") and "stale" not in cell["text"]
         if cell["hasColour"] != has_failed:
             wrong.append(cell)
@@ -131,18 +126,18 @@ def check_colours(page: Any) -> list[str]:
 
 
 def check_fit(page: Any) -> list[str]:
-    overflowing = select(page, f"html, {OPEN_TABLES} :is(.wide, th, td)", OVERFLOWING)
-    return overflowing + select(page, "#overview td, #patterns td:not(.failure, :has(small))", WRAPPED)
+    overflowing = select(page, "html, #overview :is(.wide, th, td)", OVERFLOWING)
+    return overflowing + select(page, "#overview td:not(:has(small))", WRAPPED)
 
 
 def check_headings(page: Any) -> list[str]:
-    """Check that each value of the open tables is visible, and stands below its heading."""
+    """Check that each value of the open table is visible, and stands below its heading."""
     misplaced = """cells => cells.filter(cell => {
       const head = cell.closest("table").tHead.lastElementChild.cells[cell.cellIndex];
       const [own, above] = [cell, head].map(it => it.getBoundingClientRect());
       return !own.width || !head.innerText || Math.abs(own.left - above.left) > 1;
     }).map(cell => cell.textContent)"""
-    return select(page, f"{OPEN_TABLES} td", misplaced)
+    return select(page, "#overview td", misplaced)
 
 
 def check_legibility(page: Any) -> list[str]:
@@ -154,7 +149,7 @@ def open_folds(page: Any) -> None:
         summary.click()
 
 
-def test_the_open_page_has_six_short_parts(page: Any) -> None:
+def test_the_open_page_has_seven_short_parts(page: Any) -> None:
     assert texts(page, "#findings dt") == ["Uniqueness", "Fault tolerance", "Termination"]
     for check in (check_order, check_folds, check_panels, check_length, check_bars):
         assert check(page) == []
@@ -172,13 +167,11 @@ def test_only_a_failure_has_a_colour_in_a_table(page: Any) -> None:
 
 
 @pytest.mark.parametrize("screen", ["laptop", "phone"])
-def test_the_overview_fits_and_has_room_for_six_columns(tab: Any, reports: dict[str, Path], screen: str) -> None:
+def test_the_overview_fits(tab: Any, reports: dict[str, Path], screen: str) -> None:
     page = open_page(tab, reports["reference"], screen)
-    heads = set(texts(page, "#overview thead th:visible"))
-    assert {"5 nodes", "First election", "messages", "time", "Leader crash", "downtime", "two leaders"} <= heads
-    assert check_fit(page) + check_headings(page) == []
-    if "Majority lost" not in heads:  # an older run lacks that column
-        page.locator("#overview table").evaluate(CLONE_COLUMN)
+    heads = [" ".join(text.split()) for text in texts(page, "#overview thead th:visible") if text]
+    groups = ["5 nodes", "First election, one node starts", "First election, all nodes start", "Leader crash"]
+    assert heads == [*groups, "messages", "messages", "election latency", "downtime"]
     assert check_fit(page) + check_headings(page) + check_legibility(page) == []
 
 
@@ -205,7 +198,25 @@ def test_the_bars_of_every_cut_are_legible_and_in_proportion(tab: Any, tmp_path:
     assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
     per_trial = select(page, ".shares span", "all => all.map(it => it.getBoundingClientRect().width / it.textContent)")
     assert max(per_trial) < 1.05 * min(per_trial)
-    assert page.locator("#cuts path.down").count() == int(texts(page, "#cuts .example")[0].partition("(")[2].split()[0])
+
+
+def check_versions(page: Any) -> list[str]:
+    """Check that the failure patterns show once, in the version for the width of the screen."""
+    shown = page.locator("#failure_patterns .curves:visible").evaluate_all("all => all.map(it => it.className)")
+    wanted = "phone" if page.viewport_size["width"] == SCREENS["phone"][0] else "desktop"
+    return [] if shown == [f"curves {wanted}"] else [f"{shown} are shown"]
+
+
+def test_the_failure_patterns_show_once_and_legibly(
+    tab: Any, reports: dict[str, Path], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    reference = reports["reference"]  # with all its figures, since other tests share it
+    draw_only(monkeypatch, "failure_patterns")
+    for path in (reference, build_report(run_many_patterns(tmp_path / "run"))):
+        for screen in ("laptop", "phone"):
+            page = open_page(tab, path, screen)
+            assert check_versions(page) + check_legibility(page) == [], screen
+            assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
 
 
 # A check, an element, and what is done to it
@@ -218,12 +229,16 @@ PLANTED: list[tuple[Check, str, str]] = [
     (check_captions, "figcaption", "it.append(' word'.repeat(20))"),
     (check_bars, "#overview td i", "it.style.setProperty('--length', 0.3)"),
     (check_colours, "#overview td", "it.className = 'failure'"),
-    (check_colours, "#overview .failure", "it.style.color = 'inherit'"),
+    (check_colours, "#faults td.failure", "it.style.color = 'inherit'"),
     (check_colours, "#faults td", "it.style.background = '#eee'"),
     (check_fit, "#overview table", "it.style.width = '101%'"),
     (check_fit, "#overview td", "it.innerHTML = '21<br>ms'"),
     (check_headings, "#overview td", "it.hidden = true"),
-    (check_legibility, "#patterns td", "it.style.color = '#aaa'"),
+    (check_versions, "#failure_patterns .phone", "it.style.display = 'block'"),
+    (check_versions, "#failure_patterns .desktop", "it.style.display = 'none'"),
+    (check_legibility, "#overview td", "it.style.color = '#aaa'"),
+    (check_legibility, "#failure_patterns text", "it.after(it.cloneNode(true))"),
+    (check_legibility, "#failure_patterns .panel", "it.style.width = '390px'"),
     (check_legibility, "#downtime_by_n text", "it.style.translate = '600px'"),
     (check_legibility, "#downtime_by_n [data-a] text", "it.style.fill = 'gold'"),
 ]

@@ -14,7 +14,6 @@ from bench import api
 from bench.cli import cli
 from bench.errors import __version__
 from bench.report.data.load import load_results
-from bench.report.plots.render import FIGURES
 from bench.trial.events import EVENT_TEMPLATES, Event
 from bench.trial.faults.catalogue import FAULTS
 from bench.trial.faults.parser import parse_faults
@@ -22,6 +21,7 @@ from bench.trial.row import COLUMNS, KindCount
 from tests import ROOT
 from tests.conftest import list_examples
 from tests.helpers.fake_runs import make_trial, write_run
+from tests.helpers.figures import SPECS
 from tests.helpers.manual import CATALOGUES
 from tests.tools.docs.formatting import LINK, heading_anchor
 from tests.tools.docs.pages import DOCS, PAGES, carry_out_page
@@ -107,7 +107,7 @@ def test_every_column_is_documented_once(tmp_path: Path) -> None:
 
 def test_every_figure_is_documented() -> None:
     text = (DOCS / "report.md").read_text().partition("## The figures")[2]
-    assert [figure.stem for figure in FIGURES if f"`{figure.stem}`" not in text] == []
+    assert [stem for stem in SPECS if f"`{stem}`" not in text] == []
 
 
 def test_the_algorithm_model_is_documented() -> None:

@@ -16,10 +16,11 @@ from bench.report.data.axes import find_axes
 from bench.report.html_report import build_report
 from bench.report.markdown_summary import list_markdown_parts
 from bench.report.plots.drawing import panel
-from bench.report.plots.drawing.style import ON_REQUEST
+from bench.report.plots.figure_spec import Place
+from bench.report.plots.filters import elections_of_all_detectors
 from bench.report.plots.latex import list_axis_tables
 from bench.report.plots.render import list_figures
-from bench.report.table.questions import list_sweep_tables
+from bench.report.table.questions import list_sweep_tables, select_sweep
 from bench.report.terminal_summary import summary_table
 from tests import ROOT
 from tests.helpers.fake_runs import lossy, make_trial, noticed, read
@@ -80,7 +81,7 @@ def test_every_output_has_the_same_axis(results):
     for text in outputs:
         words = " ".join(re.findall(r"\w+", re.sub(rf"\(.*?\)|\\midrule|{ideas}", "", text)))
         assert re.search("0 10 30 .{,40}Bully 100 100 100 Ring 100 80 20", words)
-    assert "With 10% message loss, Ring sometimes ended without a leader." in outputs[0]
+    assert re.search("30% loss[^:]*: Ring sometimes ended without", outputs[0])
 
 
 @pytest.mark.parametrize(
@@ -152,7 +153,7 @@ def test_a_random_grid_has_all_its_axes_and_no_other(tmp_path, seed):
 
     on_page = []
     for spec, part in list_figures(results):
-        if spec.rank < ON_REQUEST and spec.part in ("swept", "main"):
+        if spec.place is not Place.ON_REQUEST and spec.select in (select_sweep, elections_of_all_detectors):
             on_page += [axes for axes in spec.plot(part).axes if not is_dot_plot(axes)]
     assert all(len({x for line in labelled(axes) for x in line.get_xdata()}) > 1 for axes in on_page)
     numeric = [name for name, values in varied.items() if not isinstance(values[0], str)]

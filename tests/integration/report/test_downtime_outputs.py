@@ -6,14 +6,11 @@ from statistics import median_low
 import election_bench as eb
 import numpy as np
 import pytest
-from matplotlib.figure import Figure
 
 from bench.report.data.measures import DOWNTIME, FAILOVER
 from bench.report.diff.compare import compare_results
 from bench.report.diff.output import describe_changes, judge_comparison, make_json
-from bench.report.plots.drawing.distribution import Distribution, draw_distributions
-from bench.report.plots.drawing.style import distinct_styles
-from bench.report.plots.failover import select_timelines
+from bench.report.plots.filters import median_trials
 from bench.report.table.sections import list_sections
 from tests.helpers.crash_trials import CRASH, LEADERLESS, crashes
 from tests.helpers.written_runs import SIMULATED, run_of, trials
@@ -99,22 +96,24 @@ def test_the_delta_of_a_profile_follows_slow_links(tmp_path, options, delta_s):
     assert (row.delta_s, row.overlap_s > 0) == (delta_s, "delta" in options)
 
 
-def test_equal_curves_are_all_visible_and_a_leaderless_trial_keeps_one_below_the_top():
-    samples = {"bully": [1, 2, 3, 4], "ring": [1, 2, 3, 4], "lamport": [1, 2, 3, 4], "raft": [5, 6, 7, math.inf]}
-    axes = Figure().subplots()
-    curves = [Distribution(name, name, np.array(values, dtype=float)) for name, values in samples.items()]
-    draw_distributions(axes, curves, distinct_styles(samples), (0, 10))
-    bully, ring, lamport, raft = axes.lines
-    assert bully.get_linewidth() > ring.get_linewidth() > lamport.get_linewidth() == raft.get_linewidth()
-    assert raft.get_xydata()[-1].tolist() == [10, 0.75]
+def test_equal_curves_are_all_visible_and_a_leaderless_trial_keeps_one_below_the_top(tmp_path):
+    equal = [crashes(name, [0.1, 0.2, 0.3, 0.4]) for name in ("bully", "ring", "lamport")]
+    run = run_of(tmp_path / "run", *equal, crashes("raft", [0.5, 0.6, 0.7], leaderless=1))
+    (axes,) = eb.draw(run, "downtime_by_share").axes
+    *others, raft = (line for line in axes.lines if line.get_markevery())
+    heights = sorted(line.get_ydata()[line.get_markevery()].item() for line in others)
+    assert len(heights) == 3
+    assert min(np.diff(heights)) > 0.1, "no marker covers another"
+    assert raft.get_xydata()[-1].tolist() == [pytest.approx(axes.get_xlim()[1], rel=0.02), 0.75]
 
 
-def test_the_curve_is_simulated_and_the_dots_are_measured_under_the_same_conditions(tmp_path):
+def test_simulated_trials_stand_beside_those_measured_under_the_same_conditions(tmp_path):
     simulated = crashes(downtimes=[0.1, 0.2, 0.3, 0.4], **SIMULATED)
     other_delta = crashes(downtimes=[9.0] * 9, detector="heartbeat:period=1s,timeout=5s", **SIMULATED)
     run = run_of(tmp_path / "run", crashes(downtimes=[0.25, 0.35]), simulated, other_delta)
-    curve, dots = eb.draw(run, "downtime_by_share").axes[0].lines
-    assert (curve.get_xdata()[1:].tolist(), dots.get_xdata().tolist()) == ([100, 200, 300, 400], [250, 350])
+    panels = eb.draw(run, "downtime_by_share").axes
+    assert [set(axes.lines[0].get_xdata()) for axes in panels] == [{250, 350}, {100, 200, 300, 400}]
+    assert ["simulat" in axes.get_title(loc="left") for axes in panels] == [False, True]
 
 
 @pytest.mark.nightly
@@ -122,7 +121,7 @@ def test_the_curve_is_simulated_and_the_dots_are_measured_under_the_same_conditi
 def test_the_timeline_shows_the_trials_with_the_median_downtime_at_one_size(tmp_path, engine):
     options = {"algorithms": "raft", "faults": "leader-crash,partition:leader-alone,for=700ms", "trials": 7}
     run = eb.run(**PROFILE | options | {"engine": engine, "nodes": [3, 4]}, out=tmp_path / "run")
-    shown = select_timelines(run.textbook).trials
+    shown = median_trials(run).trials
     medians = run.trials[run.trials["n"] == 3].groupby("fault")["downtime_s"].agg(median_low)
     assert shown.set_index("fault")["downtime_s"].to_dict() == medians.to_dict()
     assert len(list((run.folder / "events").iterdir())) <= 4

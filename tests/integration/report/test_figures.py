@@ -1,6 +1,5 @@
 """Test the figures of a run with failure patterns, idle traffic and simulated trials."""
 
-import re
 from pathlib import Path
 
 import pytest
@@ -10,10 +9,10 @@ from bench.report.data.load import load_results
 from bench.report.data.results import Results
 from bench.report.html_report import build_report
 from bench.report.narrative.run_metadata import list_facts, list_left_out
-from bench.report.plots.drawing.style import FIGURES, ON_REQUEST
+from bench.report.plots.figure_spec import Place
 from bench.report.plots.render import list_figures
-from bench.report.plots.resource_costs import plot_cost_by_n, plot_idle_traffic_by_n
 from tests.helpers.fake_runs import make_trial, read
+from tests.helpers.figures import SPECS, draw_only, list_shown
 from tests.helpers.projected_run import projected_run
 
 # What `figures()` could return in 0.3.0
@@ -31,23 +30,27 @@ def results(tmp_path_factory: pytest.TempPathFactory) -> Results:
 
 
 def test_no_figure_has_lost_its_name() -> None:
-    assert set(OLD_NAMES.split()) <= {spec.stem for spec in FIGURES}
+    assert set(OLD_NAMES.split()) <= SPECS.keys()
 
 
-def test_the_matrix_has_a_time_or_an_outcome_in_each_cell(results: Results) -> None:
-    small, large = api.draw(results, "failover_by_pattern").axes
-    assert [text.get_text() for text in small.texts] == ["40.0 ms", "40.0 ms", "", "80.0 ms", "no leader"]
-    assert [text.get_text() for text in large.texts][-2:] == ["160 ms", "160 ms"]
+def test_each_pattern_has_a_time_or_an_outcome_for_each_algorithm(results: Results) -> None:
+    panels = api.draw(results, "failover_by_pattern").axes
+    texts = {axes.get_title(loc="left"): [text.get_text() for text in axes.texts] for axes in panels}
+    assert len(texts) == 3 * 2
+    assert texts["Leader crash, n = 4"] == ["40.0", "40.0"]
+    assert texts["2 cascading crashes, n = 4"] == ["80.0", "no leader"]
+    assert texts["2 cascading crashes, n = 8"] == ["160", "160"]
 
 
-@pytest.mark.usefixtures("no_figures")
-def test_a_cell_that_was_left_out_says_why(results: Results) -> None:
+def test_a_cell_that_was_left_out_says_why(results: Results, monkeypatch: pytest.MonkeyPatch) -> None:
+    draw_only(monkeypatch, "failure_patterns")
     ((where, why),) = list_left_out(results)
     assert where.startswith("leader-crash+loss:0.05")
     assert why == "Bully: assumes reliable channels."
-    page = build_report(results).read_text()
-    assert re.search(r'<td [^>]*title="assumes reliable channels">\s*not run', page)
-    assert why in page
+    assert why in build_report(results).read_text()
+    figure = api.draw(results, "failure_patterns")
+    assert "not run" in [text.get_text() for text in figure.axes[0].texts]
+    assert "assumes reliable channels" in " ".join(figure.notes)
 
 
 def test_a_simulation_is_no_host(tmp_path: Path) -> None:
@@ -56,16 +59,17 @@ def test_a_simulation_is_no_host(tmp_path: Path) -> None:
 
 
 def test_the_page_keeps_simulated_trials_apart_and_has_no_tails_of_few_trials(results: Results) -> None:
-    parts = {spec.stem: part for spec, part in list_figures(results) if spec.rank < ON_REQUEST}
+    parts = {spec.stem: part for spec, part in list_figures(results) if spec.place is not Place.ON_REQUEST}
     shown = ("messages", "latency", "bounds", "bytes", "idle_traffic", "cost", "simulated_messages")
-    assert parts.keys() == {f"{what}_by_n" for what in shown} | {"failover_by_trial"}
+    assert parts.keys() == {f"{what}_by_n" for what in shown} | {"failover_by_trial", "failure_patterns"}
+    del parts["failure_patterns"]  # its columns say which are simulated
     for stem, part in parts.items():
         assert part.engine == ("simulate" if stem.startswith("simulated") else "processes")
 
 
 def test_a_hundred_trials_have_a_tail(tmp_path: Path) -> None:
     run = read(tmp_path / "r", [make_trial(number) for number in range(100)])
-    assert "latency_by_share" in {spec.stem for spec, _ in list_figures(run) if spec.rank < ON_REQUEST}
+    assert "latency_by_share" in list_shown(run)
 
 
 def test_the_main_plot_has_only_the_series_and_each_marker_stands_at_its_size(results: Results) -> None:
@@ -84,15 +88,15 @@ def test_latency_stands_beside_its_projection(results: Results) -> None:
 
 @pytest.mark.nightly
 def test_memory_is_the_uss_and_is_left_out_where_it_was_not_measured(results: Results, tmp_path: Path) -> None:
-    memory = plot_cost_by_n(results.textbook.headline).axes[1]
+    memory = api.draw(results, "cost_by_n").axes[1]
     assert memory.get_ylabel() == "memory (MiB)"
     assert list(memory.lines[0].get_ydata()) == [3.0, 3.0]
-    older = plot_cost_by_n(read(tmp_path / "r", [make_trial(0)]))
+    older = api.draw(read(tmp_path / "r", [make_trial(0)]), "cost_by_n")
     assert "MiB" not in "".join(axis.get_xlabel() for axis in older.axes)
 
 
 def test_labels_tell_equal_curves_apart(results: Results) -> None:
-    axis = plot_idle_traffic_by_n(results.textbook.idle).axes[0]
+    axis = api.draw(results, "idle_traffic_by_n").axes[0]
     below, above = axis.lines[:2]
     assert list(below.get_ydata()) == list(above.get_ydata()) == [160, 320]
     axis.figure.draw_without_rendering()

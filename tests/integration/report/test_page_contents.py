@@ -13,13 +13,12 @@ import pytest
 
 from bench.report.data.load import load_results
 from bench.report.html_report import build_report
-from bench.report.plots import render
-from bench.report.plots.drawing.style import FIGURES
 from bench.report.systems.failover_matrix import list_matrices
 from bench.trial.format_names_and_units import ENGINE_LABELS
 from tests import ROOT
 from tests.helpers.fake_runs import PAUSE, make_trial, noticed, read, row_of, write_run
 from tests.helpers.fake_system_runs import HANG, recipe, results_of, systems, timed
+from tests.helpers.figures import draw_only
 
 pytestmark = pytest.mark.usefixtures("no_figures")
 
@@ -78,7 +77,7 @@ MINE = "./my lab/<b>elector</b> $5_$"
 
 
 def test_what_a_user_wrote_stays_text(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(render, "FIGURES", [spec for spec in FIGURES if spec.stem == "messages_by_n"])
+    draw_only(monkeypatch, "messages_by_n")
     monkeypatch.setitem(mpl.rcParams, "text.usetex", True)
     changes: dict[str, Any] = {"parameters": "word=</script><i>", "engine": "steam"}
     rows = [make_trial(0, MINE, **changes), make_trial(1, MINE, stop="error", error="</script><u>$x_$")]

@@ -11,14 +11,18 @@ from matplotlib.colors import to_rgb
 from matplotlib.text import Text
 
 from algorithms import ALGORITHMS
+from bench import api
 from bench._support.escaping import LATEX, escape_latex
 from bench._support.latex_characters import UNSUPPORTED
 from bench.errors import ElectionBenchWarning
 from bench.report.data.load import load_results
 from bench.report.plots.paper import COLUMN_STYLE, choose_styles, plot_column, write_paper
 from tests import ROOT
+from tests.helpers.crash_trials import crashes
 from tests.helpers.fake_runs import make_trial, write_run
+from tests.helpers.figures import list_open
 from tests.helpers.needs import need
+from tests.helpers.written_runs import run_of
 
 PAPER = r"""\documentclass[10pt,twocolumn]{article}
 \usepackage[margin=0.75in,columnsep=0.33in]{geometry}  % columns of 3.33 inches, as ACM has them
@@ -90,6 +94,8 @@ def test_everything_fits_a_column_of_a_paper(tmp_path: Path, run: str) -> None:
     folder = write_paper(load_results(Path(shutil.copytree(ROOT / "results" / run, tmp_path / run))))
     # The tables of the failover time are written only for documents that already include them
     files = {*folder.iterdir()} - {*folder.glob("table-*-failover*.tex")}
+    if run == "reference":
+        assert {"failure-patterns", "every-cut"} <= set(list_included(folder))
     assert (folder / "floats.tex").read_text().count(r"\caption") == len(files) - 1 > 3
     floats = rf"\newcommand{{\benchdir}}{{{run}/paper}}\input{{\benchdir/floats}}"
     (tmp_path / "paper.tex").write_text("\n".join([PAPER, floats, r"\end{document}"]))
@@ -136,3 +142,30 @@ def test_every_character_without_a_warning_compiles(tmp_path: Path) -> None:
     command = ["pdflatex", "-interaction=nonstopmode", "-halt-on-error", "paper.tex"]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, errors="replace", check=False)
     assert done.returncode == 0, done.stdout[-2000:]
+
+
+def list_included(folder: Path) -> list[str]:
+    """List the figures that have a float and a file."""
+    stems = re.findall(r"\\includegraphics.*/(.*)\.pdf", (folder / "floats.tex").read_text())
+    return [stem for stem in stems if (folder / f"{stem}.pdf").read_bytes().startswith(b"%PDF")]
+
+
+def test_a_run_of_every_cut_has_a_float(tmp_path: Path) -> None:
+    options = {"algorithms": "bully", "nodes": 3, "trials": 1, "faults": "cut:every", "engine": "simulate"}
+    assert list_included(write_paper(api.run(**options, profile="default", out=tmp_path / "run"))) == ["every-cut"]
+
+
+@pytest.mark.parametrize("sizes", [[8], [4, 8]])
+def test_each_open_figure_has_a_version_for_a_paper(tmp_path: Path, sizes: list[int]) -> None:
+    run = run_of(tmp_path / "run", *(crashes(name, n=n) for name in ("bully", "raft") for n in sizes))
+    folder = write_paper(run)
+    captions = re.findall(r"\\caption{(.*)", (folder / "floats.tex").read_text())[: len(list_included(folder))]
+    patterns = {
+        "messages_by_n": "Messages",
+        "latency_by_n": "Downtime(?!.*Each dot)",
+        "downtime_by_trial": "Downtime.*Each dot is a trial",
+        "failure_patterns": "Failure patterns",
+    }
+    assert len(list_open(run)) >= 3
+    for stem in list_open(run):
+        assert sum(bool(re.match(patterns[stem], caption)) for caption in captions) == 1, (stem, captions)

@@ -20,8 +20,7 @@ from tests.helpers.graph_runs import star as star
 
 def test_the_plots_begin_with_them(star):
     stems = [spec.stem for spec, _ in list_figures(star)]
-    assert stems[:3] == ["messages_by_n", "leader_battery_by_n", "leader_distance_by_n"]
-    assert "wins_by_node" in stems
+    assert stems[:4] == ["wins_by_node", "messages_by_n", "leader_battery_by_n", "leader_distance_by_n"]
 
 
 def test_the_graph_has_each_nodes_fraction_of_wins(star):
@@ -76,9 +75,10 @@ def test_a_graph_that_falls_apart_is_named_as_the_cause(tmp_path):
     run = eb.run(topology="line", nodes=5, trials=2, out=tmp_path, **options)
     said = read_texts(run)
     assert "The graph fell apart in 2 of 2 trials of FloodMax" in said
-    assert "On a graph that fell apart, FloodMax had two leaders until the trial ended" in said
+    assert "FloodMax had two leaders" in said
+    assert "to the end" in [text.get_text() for text in eb.draw(run, "failure_patterns").axes[0].texts]
     (sheet,) = list_sheets(run.textbook.main)
-    assert sheet.sections[0].endings["flood_max"].details[-1].endswith("until the end")
+    assert sheet.sections[0].endings["flood_max"].details[-1].endswith("to the end")
 
 
 def test_a_failed_comparison_names_an_edited_graph(tmp_path):

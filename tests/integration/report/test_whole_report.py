@@ -10,8 +10,10 @@ from typing import Any
 
 import numpy as np
 import pytest
+from matplotlib.backends.backend_agg import FigureCanvasAgg
 from matplotlib.colors import to_rgb
 from matplotlib.figure import Figure
+from matplotlib.lines import Line2D
 from matplotlib.text import Text
 
 from algorithms import ALGORITHMS
@@ -20,20 +22,11 @@ from bench.engines.simulate.recording import record
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
 from bench.report.html_report import build_report, list_figures, summary_table
-from bench.report.plots.by_fault import plot_leaderless_by_fault, plot_noticing_by_fault, plot_overlap_by_fault
-from bench.report.plots.by_size import plot_latency_by_share, plot_messages_by_kind, plot_phases_by_algorithm
+from bench.report.plots import filters
 from bench.report.plots.drawing.layout import make_figure
-from bench.report.plots.drawing.style import (
-    COLOURS,
-    FIGURES,
-    MARKERS,
-    ON_REQUEST,
-    FigureSpec,
-    algorithm_style,
-    report_figure,
-)
-from bench.report.plots.failure_matrix import plot_verdicts_by_fault
-from bench.report.plots.headline import plot_latency_by_n, plot_messages_by_n
+from bench.report.plots.drawing.style import COLOURS, MARKERS, algorithm_style
+from bench.report.plots.figure_spec import FigureSpec, Place
+from bench.report.plots.page import FIGURES
 from bench.report.plots.theory import plot_bounds_by_n
 from bench.report.plots.timeline import Strip, plot_timelines
 from bench.report.table.warnings import describe_violations
@@ -46,14 +39,17 @@ from bench.trial.row import Trial
 from bench.trial.scenario import Scenario
 from tests import ROOT
 from tests.helpers.fake_runs import HALVES, PAUSE, grid, make_trial, noticed, read, row_of, view_of, write_run
+from tests.helpers.figures import draw_only, list_shown, plot
+from tests.helpers.written_runs import run_of, trials
 
-FAULT_STEMS = [shown.stem for shown in FIGURES if shown.part == "patterns"]
-
-# Made-up rows have no message delays
+FAULT_STEMS = [
+    *(f"{what}_by_pattern" for what in ("downtime", "failover", "messages")),
+    *(f"{what}_by_fault" for what in ("verdicts", "leaderless", "noticing", "overlap")),
+]
+# What any run of made-up rows has
 STEMS = [
-    shown.stem
-    for shown in FIGURES
-    if shown.part in ("main", "by_size", "undelayed") and shown.needs != "message_delays"
+    *(f"{what}_by_n" for what in ("messages", "latency", "bounds", "bytes", "cost")),
+    *("latency_by_share", "phases_by_algorithm", "messages_by_kind"),
 ]
 
 
@@ -105,15 +101,45 @@ def test_colours_are_told_apart_by_any_eye(missing: str) -> None:
     assert min(float(np.linalg.norm(one - other)) for one, other in combinations(colours, 2)) > 15
 
 
+def draw_equal_curves(folder: Path) -> list[Line2D]:
+    """Draw three algorithms of a user that send the same messages, and one that sends more."""
+    rows = [trials(f"own.py:{name}", n=[4, 8]) for name in "ABC"]
+    run = run_of(folder, *rows, trials("own.py:D", n=[4, 8], messages=999))
+    (axes,) = api.draw(run, "messages_by_n").axes
+    return [line for line in axes.lines if len(line.get_xdata()) > 1]
+
+
+def test_three_algorithms_of_a_user_have_clearly_different_colours(tmp_path: Path) -> None:
+    colours = [line.get_color() for line in draw_equal_curves(tmp_path / "r")[:3]]
+    for missing, least in {"no": 60, "green": 15, "red": 15}.items():
+        seen = [see(colour, missing) for colour in colours]
+        assert min(np.linalg.norm(one - other) for one, other in combinations(seen, 2)) > least, missing
+
+
+def test_equal_curves_show_in_stripes(tmp_path: Path) -> None:
+    *equal, apart = draw_equal_curves(tmp_path / "r")
+    assert not apart.is_dashed()
+    figure = apart.figure
+    for text in figure.findobj(Text):
+        text.set_visible(False)
+    for line in figure.findobj(Line2D):
+        line.set(marker="", visible=line in equal)
+    canvas = FigureCanvasAgg(figure)
+    canvas.draw()
+    pixels = np.asarray(canvas.buffer_rgba())[..., :3] / 255
+    counts = [np.isclose(pixels, to_rgb(line.get_color()), atol=0.02).all(axis=-1).sum() for line in equal]
+    assert min(counts) > 0.2 * sum(counts)
+
+
 def test_the_page_stands_alone_and_holds_everything(built: Path) -> None:
     text = (built / "report.html").read_text()
     files = sorted(file.name for file in (built / "figures").iterdir())
-    seen = [shown.stem for shown, _ in list_figures(load_results(built)) if shown.rank < ON_REQUEST]
+    seen = list_shown(load_results(built))
     assert {"latency_by_n", "messages_by_n"} <= {*seen}
     assert files == sorted(f"{stem}.{kind}" for stem in seen for kind in ("svg", "png"))
     assert not addresses(text)
     identical = {"bytes_by_n", "cost_by_n"}  # made-up rows have the same costs
-    assert set(re.findall('<figure id="(.*?)(?:-[a-z]+)?"', text)) == set(seen) - identical
+    assert set(re.findall('<figure id="(.*?)(?:-[0-9]+)?"', text)) == set(seen) - identical
     for stem in seen:
         assert f'href="figures/{stem}.svg"' in text
         assert "http" not in (built / "figures" / f"{stem}.svg").read_text().split("<defs>", 1)[1]
@@ -189,7 +215,7 @@ def test_a_cell_holds_one_detector(tmp_path: Path) -> None:
     assert results.headline.summary.equals(alone.summary)
     assert results.headline.theory("bully", "leader-crash", [8])["mean"].tolist() == [56]
     assert results.theory("bully", "leader-crash · heartbeats", [8]).empty
-    panels = plot_messages_by_n(results.headline).axes
+    panels = plot("messages_by_n", results.headline).axes
     assert [axis.get_title(loc="left") for axis in panels] == [
         "First election, all nodes start",
         "Leader crash, all nodes notice",
@@ -221,15 +247,15 @@ def test_resting_on_a_mark_shows_its_values(built: Path) -> None:
     # The page leaves out the second panel of messages, whose curves coincide
     for stem, shown in (("latency_by_n", slice(None)), ("messages_by_n", slice(4))):
         beside = marks((built / "figures" / f"{stem}.svg").read_text())
-        panels = re.findall(f'<figure id="{stem}(?:-[a-z]+)?".*?</figure>', text, re.S)
+        panels = re.findall(f'<figure id="{stem}(?:-[0-9]+)?".*?</figure>', text, re.S)
         assert marks("".join(panels)) == beside[shown]
         assert beside
     assert "Bully, n = 8: 64 messages" in marks(text)
 
 
-def test_a_run_without_faults_says_nothing_of_them(built: Path) -> None:
-    text = (built / "report.html").read_text()
-    assert 'id="patterns"' not in text
+def test_a_run_without_faults_says_nothing_of_them(tmp_path: Path) -> None:
+    text = build_report(write_run(tmp_path / "r", [row for row in grid() if row.fault == "none"])).read_text()
+    assert 'id="failure_patterns"' not in text
     assert not any(f'id="{word}"' in text for word in FAULT_STEMS)
 
 
@@ -252,22 +278,21 @@ def test_a_trial_in_which_nothing_follows_the_fault_has_an_axis_that_can_be_read
     assert axis.get_xlim()[1] > 0.1
 
 
-def test_every_figure_is_shown_with_a_caption() -> None:
+def test_every_function_that_plots_a_figure_has_an_entry() -> None:
     plots = ROOT / "bench" / "report" / "plots"
-    files = (path for path in plots.glob("*.py") if path.stem not in ("paper", "timeline"))
+    files = (path for path in plots.glob("*.py") if path.stem != "paper")
     names = []
     for path in files:
         module = import_module(f"bench.report.plots.{path.stem}")
         names += [name for name, it in vars(module).items() if getattr(it, "__module__", None) == module.__name__]
-    drawn = {name.removeprefix("plot_") for name in names if name.startswith("plot_")}
-    captioned = {shown.stem for shown in FIGURES if shown.caption}
-    assert drawn == captioned, "put @report_figure(part, caption) above it"
+    listed = {it.kind.__name__ for it in FIGURES if isinstance(it, FigureSpec) and callable(it.kind)}
+    assert {name for name in names if name.startswith("plot_")} - {"plot_timelines"} == listed, "add it to page.py"
 
 
 @pytest.mark.nightly
 def test_figures_say_what_is_seen_and_in_which_units(small: Path) -> None:
     results = load_results(small)
-    figure = plot_messages_by_n(results)
+    figure = plot("messages_by_n", results)
     panels = figure.axes
     assert [axis.get_title(loc="left") for axis in panels] == [
         "First election, all nodes start",
@@ -276,10 +301,11 @@ def test_figures_say_what_is_seen_and_in_which_units(small: Path) -> None:
     assert panels[0].get_xscale() == panels[0].get_yscale() == "log"
     assert panels[0].get_xticks().tolist() == [8, 4]
     assert "Medians of 4 trials on real processes" in figure.texts[1].get_text()
-    assert [axis.get_ylabel() for axis in plot_latency_by_n(results).axes] == ["latency (ms)", "failover (ms)"]
-    assert plot_phases_by_algorithm(results).axes[0].get_xlabel() == "time (ms)"
-    assert len(plot_latency_by_share(results).axes) == 4
-    shown = {text.get_text() for text in plot_messages_by_kind(results).axes[0].texts}
+    assert [axis.get_ylabel() for axis in plot("latency_by_n", results).axes] == ["latency (ms)", "failover (ms)"]
+    phases = {axis.get_xlabel() for axis in api.draw(results, "phases_by_algorithm").axes}
+    assert phases == {"detect (ms)", "elect (ms)", "agree (ms)", "quiet (ms)"}
+    assert [axis.get_xlabel() for axis in api.draw(results, "latency_by_share").axes] == ["latency (ms)"] * 2
+    shown = {text.get_text() for text in plot("messages_by_kind", results).axes[0].texts}
     mean = 10 + sum(row.trial for row in grid() if (row.algorithm, row.n, row.fault) == ("bully", 8, "none")) / 4
     assert f"Election {mean:g} + Ok {mean:g} + Coordinator 8" in shown
     assert f"{2 * mean + 8:g}" in shown
@@ -316,7 +342,7 @@ ODDER = [
 def test_small_and_odd_runs_have_a_report(tmp_path: Path, rows: list[Trial]) -> None:
     folder = write_run(tmp_path / "r", rows)
     text = build_report(folder, every=True).read_text()
-    shown = [spec.stem for spec, _ in list_figures(load_results(folder)) if spec.rank < ON_REQUEST]
+    shown = list_shown(load_results(folder))
     assert {"messages_by_n", "latency_by_n"} <= set(shown)
     assert text.count("<figure id=") <= len(shown), "the page has no plot of a single value"
     assert set(STEMS) <= {file.stem for file in (folder / "figures").glob("*.svg")}
@@ -337,7 +363,7 @@ def test_the_manifest_is_told(tmp_path: Path) -> None:
 
 def test_a_figure_is_saved_without_a_date(small: Path) -> None:
     for name in ("one.svg", "one.v2.png"):
-        save_figure(plot_messages_by_n(load_results(small)), small / name)
+        save_figure(plot("messages_by_n", load_results(small)), small / name)
     assert "<metadata>" not in (small / "one.svg").read_text()
     assert (small / "one.v2.png").read_bytes().startswith(b"\x89PNG")
 
@@ -352,21 +378,17 @@ def test_of_many_faults_the_plain_ones_are_shown_over_n(tmp_path: Path) -> None:
 
 
 def test_the_figures_of_faults_show_every_trial(tmp_path: Path) -> None:
-    results = read(tmp_path / "r", with_faults(20)).disturbed
-    figure = plot_leaderless_by_fault(results)
-    (panel,) = figure.axes
-    labels = [label.get_text().replace("\n", "") for label in panel.get_yticklabels()]
-    assert labels == ["leader-crash", "pause:leader,for=600ms", "partition:halves,for=800ms"]
-    assert panel.get_xlabel() == "leaderless time (ms)"
-    assert sum(len(np.asarray(line.get_xdata())) for line in panel.lines if line.get_marker() == ".") == 2 * 3 * 20
-    assert "detected by heartbeats · n = 8" in figure.texts[1].get_text().replace("\n", " ")
-    colours = {line.get_color() for line in panel.lines}
-    assert colours == {algorithm_style(name)[0] for name in ("bully", "chang_roberts")}
-    assert [axis.get_title(loc="left") for axis in plot_noticing_by_fault(results).axes] == [
-        "detection",
-        "election and agreement",
-    ]
-    assert len(plot_overlap_by_fault(results).axes[0].get_yticks()) == 2
+    results = read(tmp_path / "r", with_faults(20))
+    panels = api.draw(results, "leaderless_by_fault").axes
+    faults = ["Leader crash", "Leader paused for 600 ms", "Partition in halves for 800 ms"]
+    assert [panel.get_title(loc="left") for panel in panels] == [f"{fault}, n = 8" for fault in faults]
+    for panel in panels:
+        assert panel.get_xlabel() == "leaderless (ms)"
+        dots = {line.get_color(): len(line.get_xdata()) for line in panel.lines if line.get_marker() == "."}
+        assert dots == {algorithm_style(name).colour: 20 for name in ("bully", "chang_roberts")}
+    labels = [axis.get_xlabel() for axis in api.draw(results, "noticing_by_fault").axes]
+    assert labels == ["detection (ms)"] * 3 + ["latency (ms)"] * 3
+    assert [axis.texts[0].get_text() for axis in api.draw(results, "overlap_by_fault").axes] == ["350", "350"]
 
 
 LONG = ("leader-crash+delay:uniform:1ms:5ms", "partition:leader-alone,for=800ms", "crash:random=1,within=1ms", HALVES)
@@ -386,8 +408,8 @@ def make_crowded(folder: Path) -> Results:
 @pytest.mark.nightly
 def test_no_label_covers_another_or_is_cut(tmp_path: Path) -> None:
     crowded = make_crowded(tmp_path / "r")
-    for plot in (plot_verdicts_by_fault, plot_messages_by_kind):
-        figure = plot(crowded)
+    for stem in ("verdicts_by_fault", "messages_by_kind", "failure_patterns"):
+        figure = plot(stem, crowded)
         figure.draw_without_rendering()
         texts = [text for text in figure.findobj(Text) if text.get_visible() and re.search("[a-z✓✗]", text.get_text())]
         drawn = [(text.get_text(), text.get_window_extent()) for text in texts]
@@ -403,7 +425,7 @@ def test_who_sends_nothing_has_an_empty_bar(tmp_path: Path) -> None:
     folder = write_run(tmp_path / "r", [make_trial(0), make_trial(1, "omega", messages=0)])
     rows = (folder / "kinds.csv").read_text().splitlines(keepends=True)
     (folder / "kinds.csv").write_text("".join(row for row in rows if not row.startswith("1,")))
-    shown = {text.get_text() for text in plot_messages_by_kind(load_results(folder)).axes[0].texts}
+    shown = {text.get_text() for text in plot("messages_by_kind", load_results(folder)).axes[0].texts}
     assert "0" in shown
     assert "no trial to show" not in shown
 
@@ -423,32 +445,32 @@ def test_the_same_rows_give_the_same_bytes(small: Path) -> None:
 
 def test_a_run_with_faults_has_more_figures(tmp_path: Path) -> None:
     results = read(tmp_path / "r", with_faults())
-    stems = {*STEMS, *FAULT_STEMS, "failover_by_trial"} - {"downtime_by_pattern"}  # which these rows lack
+    stems = {*STEMS, *FAULT_STEMS, "failover_by_trial", "failure_patterns"}
+    stems.remove("downtime_by_pattern")  # which these rows lack
     assert {shown.stem for shown, _ in list_figures(results)} == stems
 
 
 @pytest.mark.nightly
-@pytest.mark.usefixtures("few_figures")
-def test_a_run_with_faults_says_more(tmp_path: Path) -> None:
+def test_a_run_with_faults_says_more(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    draw_only(monkeypatch, "messages_by_n", "failure_patterns")
     results = read(tmp_path / "r", with_faults())
     text = build_report(results.folder).read_text()
     assert all(f'id="{word}"' in text for word in ("messages_by_n", "everything"))
-    assert '<section id="patterns">' in text
+    assert '<figure id="failure_patterns"' in text
     assert "<dt>pause</dt>" in text
     assert not addresses(text)
 
 
-def test_a_new_figure_is_one_function(small: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    figures = list[FigureSpec]()
-    for module in ("plots.drawing.style", "plots.render"):
-        monkeypatch.setattr(f"bench.report.{module}.FIGURES", figures)
-
-    @report_figure("headline", "A caption of its own.", rank=0)
+def test_a_figure_that_is_no_query_is_one_function(small: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def plot_trials_by_n(results: Results) -> Figure:
         figure, (axis,) = make_figure("Trials are many", "", [], 1, (4, 3))
         axis.plot(results.trials["n"], results.trials["trial"], "o")
         return figure
 
+    entry = FigureSpec(
+        "trials_by_n", filters.elections, kind=plot_trials_by_n, place=Place.OPENING, caption="A caption of its own."
+    )
+    monkeypatch.setattr("bench.report.plots.render.FIGURES", [entry])
     text = build_report(small).read_text()
     assert '<figure id="trials_by_n"' in text
     assert "A caption of its own." in text
@@ -492,7 +514,7 @@ def test_the_leader_timeline_comes_from_the_events(tmp_path: Path) -> None:
 
 def test_a_fault_after_which_nobody_sends_is_shown(tmp_path: Path) -> None:
     rows = [make_trial(0, messages=64), make_trial(1, messages=6400), make_trial(2, fault="crash:rank=2", messages=0)]
-    (axis,) = plot_messages_by_n(read(tmp_path / "r", rows)).axes
+    (axis,) = plot("messages_by_n", read(tmp_path / "r", rows)).axes
     assert [text.get_text() for text in axis.texts] == ["3,232", "0"]
     assert axis.get_xlim()[0] <= 0
 

@@ -9,11 +9,12 @@ import pytest
 from bench.report.html_report import build_report
 from bench.report.plots import render
 from bench.report.plots.drawing.panel import MAX_DOTS
-from bench.report.plots.drawing.style import FIGURES, FOLDED
-from bench.report.plots.failover import select_timelines
+from bench.report.plots.drawing.style import FAILURE_COLOUR
+from bench.report.plots.filters import median_trials
 from bench.report.plots.timeline import Strip, plot_timelines
 from bench.runs.storage.reader import read_events
 from tests.helpers.fake_runs import PAUSE, grid, make_trial, noticed, read
+from tests.helpers.figures import draw_only, list_open, list_shown
 
 ISOLATED = "partition:leader-alone,for=900ms"
 SIMULATED = {"engine": "simulate", "detector": "heartbeat", "delta": "50ms", "latency": "5ms", "seed": 1}
@@ -26,18 +27,14 @@ def results(tmp_path_factory):
     return eb.run(algorithms=["bully", "raft"], nodes=[3, 5], faults=faults, trials=5, out=out, **SIMULATED)
 
 
-def opening(results):
-    return [spec.stem for spec, _ in render.list_figures(results) if spec.rank < FOLDED]
-
-
 def folded(results):
-    return {spec.stem for spec, _ in render.list_figures(results) if spec.rank == FOLDED}
+    return {stem for stem, place in list_shown(results).items() if not place.is_open}
 
 
-def failures(page, section):
-    """List the texts of the red cells in a section of the page."""
-    html = re.search(f'<section id="{section}">.*?</section>', page, re.S)[0]
-    return [text.strip() for text in re.findall('<td class="failure"[^>]*>([^<]*)', html)]
+def failures(run):
+    """List the red texts in the figure of the failure patterns."""
+    (axes,) = eb.draw(run, "failure_patterns").axes
+    return [text.get_text() for text in axes.texts if text.get_color() == FAILURE_COLOUR]
 
 
 def dots(axes):
@@ -45,13 +42,13 @@ def dots(axes):
 
 
 def test_a_run_opens_with_the_plots_that_its_trials_allow(results):
-    by_size, of_faults = ["messages_by_n", "latency_by_n"], ["downtime_by_trial"]
-    assert opening(results) == by_size + of_faults
-    assert {"downtime_by_share", "leaders_by_time"} <= folded(results)
+    by_size, of_faults = ["messages_by_n", "latency_by_n"], ["failure_patterns"]
+    assert list_open(results) == by_size + of_faults
+    assert {"downtime_by_trial", "downtime_by_share", "leaders_by_time"} <= folded(results)
     trials = results.trials
-    assert opening(results.select(trials["fault_spec"] == "none")) == by_size
+    assert list_open(results.select(trials["fault_spec"] == "none")) == by_size
     one_crash = results.select((trials["fault_spec"] == "leader-crash") & (trials["n"] == 3))
-    assert opening(one_crash) == by_size + of_faults
+    assert list_open(one_crash) == [*by_size, "downtime_by_trial", *of_faults]
 
 
 def test_each_trial_of_a_crash_and_of_a_partition_is_a_dot(results):
@@ -70,7 +67,7 @@ def test_the_dots_of_many_trials_keep_the_extremes(tmp_path):
 
 def test_a_timeline_agrees_with_the_rows_of_its_trials(results):
     crash, partition = eb.draw(results, "leaders_by_time").axes
-    rows = select_timelines(results.textbook).trials.set_index(["fault_spec", "algorithm"])
+    rows = median_trials(results).trials.set_index(["fault_spec", "algorithm"])
 
     def seconds(axes, row, outcome):
         bars = [bar for bar in axes.patches if round(bar.get_center()[1]) == row and bar.get_url().startswith(outcome)]
@@ -83,7 +80,7 @@ def test_a_timeline_agrees_with_the_rows_of_its_trials(results):
 
 
 def test_a_timeline_ends_where_its_log_was_cut_short(results):
-    log = read_events(results.folder, select_timelines(results.textbook).trials["trial"].iloc[0])
+    log = read_events(results.folder, median_trials(results).trials["trial"].iloc[0])
     log.events = [event for event in log.events if event.time <= log.began]
     log.left_out = 1
     (axes,) = plot_timelines({"crash": [Strip("Bully", log, False)]}, "").axes
@@ -101,10 +98,11 @@ def test_simulated_loss_has_its_own_column_and_split_brain_is_no_success(tmp_pat
     assert "simulated_succeeded_by_loss" in folded(run)
     (succeeded,) = eb.draw(run, "simulated_succeeded_by_loss").axes
     assert succeeded.lines[0].get_xydata().tolist() == [[0.01, 100], [0.1, 50]]
+    assert failures(run)[-2:] == ["200", "1 of 4"], "ms with two leaders, and trials without one"
+    written = " ".join(text.get_text() for text in eb.draw(run, "failure_patterns").axes[0].texts)
+    assert re.findall(r"(\d+)% loss \(simulated", written) == ["10"]
     monkeypatch.setattr(render, "FIGURES", [])
     page = build_report(run).read_text()
-    assert failures(page, "overview") == ["2 of 4"]
-    assert 'id="patterns"' not in page, "the overview has the highest loss, and no table repeats it"
     assert "split brain in 1 of 4" in page.partition('<details id="faults">')[2]
 
 
@@ -137,25 +135,25 @@ def test_a_leader_crash_is_plotted_by_size_beside_first_elections_without_heartb
 
 @pytest.mark.parametrize(("factor", "is_shown"), [(1, False), (2, True)])
 def test_the_page_has_no_further_plot_of_identical_curves(tmp_path, monkeypatch, factor, is_shown):
-    monkeypatch.setattr(render, "FIGURES", [spec for spec in FIGURES if spec.stem == "bytes_by_n"])
+    draw_only(monkeypatch, "bytes_by_n")
     rows = grid()
     for row in rows:
         row.messages, row.bytes = row.n, row.n * (factor if row.algorithm == "bully" else 1)
     assert ('<figure id="bytes_by_n"' in build_report(read(tmp_path / "r", rows)).read_text()) == is_shown
 
 
-@pytest.mark.usefixtures("no_figures")
-def test_split_brain_of_any_length_is_a_failure_and_only_a_violation_is_an_alarm(tmp_path):
+def test_split_brain_of_any_length_is_a_failure_and_only_a_violation_is_an_alarm(tmp_path, monkeypatch):
+    draw_only(monkeypatch, "failure_patterns")
     lengths = {"bully": 0.001, "ring": 0.05, "lamport": 0.7, "chang_roberts": 2.0}
     rows = [noticed(k, name, fault=PAUSE, overlap_s=length) for k, (name, length) in enumerate(lengths.items())]
     run = read(tmp_path / "r", rows)
     page = build_report(run).read_text()
-    assert failures(page, "patterns") == ["split brain in 1 of 1"] * 4
+    assert failures(run) == ["1.00", "50.0", "700", "2,000"]
     printed = re.findall(r"split brain for ([\d.,]+ m?s)\s*</td>", page)
     assert printed[:4] == ["1.00 ms", "50.0 ms", "700 ms", "2.00 s"]
     assert not re.search('class="alarm"|class="warning">[^<]*split brain', page)
 
     rows[0].violations, rows[0].within_model = 1, True
-    page = build_report(read(tmp_path / "broken", rows)).read_text()
-    assert len(failures(page, "patterns")) == 4
-    assert 'class="alarm"' in page
+    broken = read(tmp_path / "broken", rows)
+    assert failures(broken)[:4] == failures(run)
+    assert 'class="alarm"' in build_report(broken).read_text()

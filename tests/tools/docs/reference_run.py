@@ -12,7 +12,7 @@ from pathlib import Path
 
 from bench.report.data.load import load_results
 from bench.report.html_report import build_report
-from bench.report.plots.failover import select_timelines
+from bench.report.plots.filters import median_trials
 from bench.runs.storage.reader import stored_events
 from tests import ROOT
 
@@ -26,7 +26,7 @@ def list_shown_trials(run: Path) -> set[int]:
     results = load_results(run)
     logged = results.trials[results.trials["trial"].isin(stored_events(run))]
     played = logged.groupby(["fault", "algorithm"])["trial"].min()
-    return {*played, *select_timelines(results.textbook.plotted).trials["trial"]}
+    return {*played, *median_trials(results).trials["trial"]}
 
 
 def store(run: Path, target: Path) -> None:

@@ -22,7 +22,6 @@ def simulate(folder, **options):
 @pytest.mark.nightly
 def test_time_leads_if_the_cores_do_not_change_the_messages(tmp_path):
     results = simulate(tmp_path, cores="1,each", costs=str(ROOT / "results" / "reference"))
-    assert [spec.stem for spec, _ in list_figures(results)[:2]] == ["latency_by_n", "messages_by_n"]
     assert set(api.table(results)["measure"]) == {"latency"}
 
 

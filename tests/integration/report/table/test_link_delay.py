@@ -104,7 +104,10 @@ def test_the_summary_of_make_bench_has_the_main_columns_and_three_sentences():
     table = summary_table(load_results(ROOT / "results" / "reference"), width=100)
     rows = [*map(str, table.columns[0].cells)]
     assert rows[0].startswith("Six algorithms on real processes · links of 20 ms · timeouts from 250 ms · medians of")
-    assert [row[:17].strip() for row in rows[1:7]] == ["", "Uniqueness", "Fault tolerance", "", "Termination", ""]
-    assert rows[8].split()[:5] == ["5", "nodes", "messages", "time", "downtime"]
+    findings = rows[2 : rows.index("", 2)]
+    assert [row[:17].strip() for row in findings if row[0] != " "] == ["Uniqueness", "Fault tolerance", "Termination"]
+    assert len(findings) <= 4
+    (heads,) = (row.split() for row in rows if row.startswith("5 nodes"))
+    assert heads == ["5", "nodes", "messages", "messages", "election", "latency", "downtime"]
     assert sum(row.startswith("Raft  ") for row in rows) == 1
-    assert {"Time", "Downtime"} <= {row.partition(": ")[0] for row in rows}
+    assert {"Election latency", "Downtime"} <= {row.partition(": ")[0] for row in str(table.caption).splitlines()}
