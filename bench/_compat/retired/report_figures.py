@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 from operator import attrgetter
+from typing import NamedTuple
 
 from matplotlib.figure import Figure
 
@@ -52,19 +53,35 @@ plot_overlap_by_fault = _draws("overlap_by_fault", filters.largest(_whole))
 plot_gaps_by_system = _draws("gaps_by_system", filters.largest(filters.systems))
 
 
+class Shown(NamedTuple):
+    """A figure as a function, the name of the subset that it draws, and a rank."""
+
+    plot: Plot
+    part: str
+    caption: str
+    needs: str  # a column that must be positive in some trial
+    rank: int
+
+    @property
+    def stem(self) -> str:
+        return self.plot.__name__.removeprefix("plot_")
+
+    def as_entry(self) -> FigureSpec:
+        select = PARTS.get(self.part, attrgetter(f"textbook.plotted.{self.part}"))
+        select = filters.having(self.needs or "n", select)
+        place = Place.OPENING if self.rank < FOLDED else Place.GROWTH
+        if self.rank >= ON_REQUEST:
+            place = Place.ON_REQUEST
+        return FigureSpec(self.stem, select, kind=self.plot, place=place, caption=self.caption)
+
+
 def report_figure(
     part: str, caption: str, needs: str = "", rank: int = ON_REQUEST
 ) -> Callable[[Plot], Plot]:
     """Add a function to the figures of the report. It draws the subset `part` of a run."""
-    select = PARTS.get(part, attrgetter(f"textbook.plotted.{part}"))
-    select = filters.having(needs or "n", select)
-    place = Place.OPENING if rank < FOLDED else Place.GROWTH
-    if rank >= ON_REQUEST:
-        place = Place.ON_REQUEST
 
     def register(plot: Plot) -> Plot:
-        stem = plot.__name__.removeprefix("plot_")
-        FIGURES.append(FigureSpec(stem, select, kind=plot, place=place, caption=caption))
+        FIGURES.append(Shown(plot, part, caption, needs, rank).as_entry())
         return in_report_style(plot)
 
     return register

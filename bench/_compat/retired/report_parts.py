@@ -65,7 +65,11 @@ def draw_figures(results: Results, every: bool) -> list[RenderedFigure]:
 
     With `every`, draw all others, too, among them a stored election of each algorithm.
     """
-    return [job()[0] for job in _list_jobs(results, every)]
+    figures = []
+    for job in _list_jobs(results, every):
+        parts = job()
+        figures.append(parts[0]._replace(panels=[it for part in parts for it in part.panels]))
+    return figures
 
 
 @mpl.rc_context(FIGURE_STYLE)
