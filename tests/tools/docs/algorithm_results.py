@@ -126,7 +126,7 @@ def format_headline() -> str:
     downtimes = crash.columns[DOWNTIME]
     detection = [crash.columns[DETECTION][name].value / cell.value for name, cell in downtimes.items()]
     assert min(detection) > 0.5
-    messages, time = every.columns[MESSAGES], every.columns[DOWNTIME]
+    messages, time = every.columns[MESSAGES], every.columns[LATENCY]
     return (
         "- **Without a quorum, a partition means split brain.** All five textbook algorithms elect a second leader, "
         f"even if the first keeps its majority: for up to {format_time(longest)} of a partition of 1 s "
@@ -136,7 +136,7 @@ def format_headline() -> str:
         f"Noticing the crash takes {100 * min(detection):.0f} to {math.floor(100 * max(detection))}% of it.\n"
         f"- **Few messages can cost time.** If all {sheet().n} nodes start, Chang–Roberts sends "
         f"{messages['chang_roberts'].quantity} and Bully {messages['bully'].text}. But on links of 20 ms, "
-        f"Chang–Roberts needs {time['chang_roberts'].quantity} until a majority follows its leader, "
+        f"Chang–Roberts needs {time['chang_roberts'].quantity} until all know its leader, "
         f"and Bully {time['bully'].quantity}."
     )
 

@@ -13,11 +13,11 @@ def heading_anchor(title: str) -> str:
 
 
 def format_table(head: Iterable[str], rows: Iterable[Iterable[object]]) -> str:
-    """Format a Markdown table. A `|` in a cell is escaped."""
+    """Format a Markdown table. A `|` in a cell is escaped, and its lines are joined."""
     titles = list(head)
     lines = []
     for row in (titles, ["---"] * len(titles), *rows):
-        cells = [str(cell).replace("|", r"\|") for cell in row]
+        cells = [str(cell).replace("|", r"\|").replace("\n", " ") for cell in row]
         lines.append(f"| {' | '.join(cells)} |")
     return "\n".join(lines)
 

@@ -42,13 +42,13 @@ def save(screenshot: bytes, name: str) -> None:
 
 
 def take_report(browser: Any) -> None:
-    """Show the report of the reference run as today's code writes it, down to its plots."""
+    """Show the report of the reference run as today's code writes it, down to the failure patterns."""
     with TemporaryDirectory() as folder:
         run = shutil.copytree(ROOT / "results" / "reference", Path(folder, "reference"))
         page = open_page(browser, build_report(run).as_uri(), 900)
         for stem in REFERENCE_PLOTS:
             shutil.copy(run / "figures" / f"{stem}.svg", FIGURES / f"reference_{stem}.svg")
-    card = page.locator("#opening").bounding_box()
+    card = page.locator("#patterns").bounding_box()
     clip = {"x": 0, "y": 0, "width": WIDTH, "height": card["y"] + card["height"] + 30}
     save(page.screenshot(clip=clip, full_page=True), "report.png")
 
