@@ -5,17 +5,27 @@ from pathlib import Path
 
 import pytest
 
+from bench.runs.storage.reader import read_manifest
 from bench.trial.row import SCHEMA
 from tests import ROOT
 from tests.helpers.in_process import succeed
 
 STORED = [ROOT / "tests" / "stored_runs" / f"schema-{schema}" for schema in range(1, SCHEMA + 1)]
+# Simulations of 0.7.0, which left `leaders` empty, and called only a long overlap of a cut split brain
+WITHOUT_LEADERS = [ROOT / "tests" / "stored_runs" / f"schema-7-{fault}" for fault in ("cuts", "loss")]
 
 
 @pytest.fixture(params=STORED, ids=lambda folder: folder.name)
 def old_run(request, tmp_path):
     """A copy of such a run."""
     return shutil.copytree(request.param, tmp_path / request.param.name)
+
+
+def repeat_run(stored: Path, out: Path) -> Path:
+    """Run the command that wrote a stored run, with today's code."""
+    _program, *words, _out = read_manifest(stored).command.split()
+    succeed(*words, str(out))
+    return out
 
 
 SMALL = ("run", "-a", "ring,bully", "-n", "3,5", "-t", "10", "-f", "none", "-e", "simulate", "--no-report", "-o")

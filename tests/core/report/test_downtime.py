@@ -34,5 +34,5 @@ def test_a_stale_leader_is_not_bold_and_shows_with_its_length(tmp_path):
     (section,) = list_sections(run.textbook)
     assert [name for name, cell in section.columns[DOWNTIME].items() if cell.is_best] == ["ring"]
     markdown = "".join(list_markdown_parts(run))
-    assert "| stale leader in 1 of 5 |" in markdown
-    assert "Raft sometimes had a second, stale leader for 20.0 ms" in markdown
+    assert "| 20.0 ms, stale leader in 1 of 5 |" in markdown
+    assert "Raft sometimes had a stale leader" in markdown

@@ -27,7 +27,7 @@ def test_the_default_profile_gives_all_six_the_same_cells_and_heartbeats():
             if timing := scenario.own_heartbeat or scenario.detector_timing:
                 timings.add((round(timing.period, 9), round(scenario.shortest_timeout, 9)))
     assert timings == {(0.05, 0.25)}
-    assert all(set(SIX) <= names for names in cells.values())
+    assert all(set(SIX) <= names for (*_, fault), names in cells.items() if fault != "cut:every")
 
 
 def test_a_run_with_its_own_grid_keeps_the_defaults_of_the_algorithms():

@@ -51,8 +51,28 @@ def test_a_copy_of_a_profile_behaves_like_it(tmp_path, flags):
 def test_choosing_algorithms_keeps_their_cells():
     cells = list_cells({"algorithms": f"{LCR},lamport"})
     of_lamport = [cell for cell in list_cells({}) if cell[0] == "lamport"]
-    assert [cell for cell in cells if cell[0] == "lamport"] == of_lamport
-    assert {cell[1:5] for cell in cells if cell[0] == LCR} == {cell[1:5] for cell in of_lamport}
+    *kept, added = [cell for cell in cells if cell[0] == "lamport"]
+    assert (kept, added[2]) == (of_lamport, "cut:every")
+    assert {cell[1:5] for cell in cells if cell[0] == LCR} == {cell[1:5] for cell in (*kept, added)}
+
+
+@pytest.mark.parametrize("flags", [{}, {"param": "lamport.clock=random:9"}])
+def test_the_default_profile_cuts_those_that_handle_failures_themselves(flags):
+    cut = [(name, own) for name, _, fault, *_, own in list_cells(flags) if fault == "cut:every"]
+    assert sorted(name for name, _ in cut) == ["bully", "paxos", "raft", "raft", "raft", "zookeeper_fle"]
+    rafts = {(own["pre_vote"], own.get("check_quorum", "off")) for name, own in cut if name == "raft"}
+    assert rafts == {("off", "off"), ("on", "off"), ("on", "on")}
+
+
+def test_a_further_grid_ignores_only_the_parameters_of_the_algorithms_that_it_omits(tmp_path):
+    path = tmp_path / "mine.toml"
+    top = 'algorithms = ["bully", "raft"]\nnodes = [3]\nparam = ["bully.suspects=skip", "raft.pre_vote=on"]\n'
+    further = '[[also]]\nalgorithms = ["raft"]\nnodes = [4]\n'
+    path.write_text(top + further)
+    assert choose_settings({}, str(path)).grids[-1].parameters == {"raft": {"pre_vote": "on"}}
+    path.write_text(top + further + 'param = ["omega.timeout=5"]\n')
+    with pytest.raises(BadInputError, match="'omega', which is not among"):
+        choose_settings({}, str(path))
 
 
 @pytest.mark.parametrize("flags", [{"nodes": "5", "faults": "leader-crash"}, {"engine": "simulate"}, {"seed": "2"}])

@@ -114,6 +114,7 @@ def a_leader_crashes() -> tuple[Columns, Columns]:
         "verdict": "elected",
         "stop": "settled",
         "leader": 30,
+        "leaders": 1,
         "term": 2,
         "violations": 0,
         "within_model": True,
@@ -173,6 +174,7 @@ def a_paused_leader_returns_beside_its_successor() -> tuple[Columns, Columns]:
     return asdict(row), {
         "verdict": "split",
         "leader": None,
+        "leaders": 2,
         "violations": 1,
         "within_model": False,
         "faults_planned": 2,
@@ -190,6 +192,15 @@ def a_paused_leader_returns_beside_its_successor() -> tuple[Columns, Columns]:
         "in_flight": 5,
         "log_lost": 6,
     }
+
+
+@written
+def a_leader_is_still_paused_beside_its_successor() -> tuple[Columns, Columns]:
+    history = History("bully", fault="pause:leader")
+    history.elect(0, leader=2, voters=[0, 1, 2])
+    history.inject(10, "pause", 2, "pause", role="leader")
+    history.elect(40, leader=1, voters=[0, 1])
+    return asdict(history.row(end=90)), {"leaders": 1, "overlap_s": 0}
 
 
 @written
@@ -214,7 +225,13 @@ def an_isolated_leader_never_steps_down() -> tuple[Columns, Columns]:
 @written
 def two_of_four_nodes_are_no_majority() -> tuple[Columns, Columns]:
     row = History("raft", 4, dead=(0, 1)).row()
-    return asdict(row), {"verdict": "no_leader", "no_quorum": True, "within_model": False, "unlucky": False}
+    return asdict(row), {
+        "verdict": "no_leader",
+        "leaders": 0,
+        "no_quorum": True,
+        "within_model": False,
+        "unlucky": False,
+    }
 
 
 @written

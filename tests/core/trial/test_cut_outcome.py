@@ -70,6 +70,17 @@ def test_without_a_quorum_a_second_leader_is_split_brain():
     assert classify(DEPOSED, has_quorum=False) == "split brain"
 
 
+@pytest.mark.parametrize(
+    ("at", "outcome"),
+    [(-0.5, "undisturbed"), (1, "split brain"), (5.1, "split brain")],
+    ids=["before", "cut", "healing"],
+)
+def test_any_overlap_since_the_cut_began_is_split_brain(at, outcome):
+    changes = [(at, [0, 1], 0), (at + 0.001, [0], 0)]
+    assert classify(changes, has_quorum=False) == outcome
+    assert classify(changes, has_quorum=True) != "split brain"
+
+
 def test_a_short_cut_tells_nothing():
     assert classify([], length=1) is None
 

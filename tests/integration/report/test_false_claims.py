@@ -19,7 +19,6 @@ from bench.engines.simulate.run_trial import Simulate
 from bench.regress.oracle.theorem_check import check_trial
 from bench.report.data.results import Results
 from bench.report.diff.compare import compare_results
-from bench.report.plots.drawing.style import FIGURES
 from bench.report.table.findings import Finding
 from bench.report.terminal_summary import summary_table
 from bench.report.text_blocks import list_blocks
@@ -27,6 +26,7 @@ from bench.runs.engine_registry import get_engine
 from bench.trial.faults.parser import parse_joined
 from bench.trial.scenario import Scenario
 from tests.helpers.fake_runs import row_of
+from tests.helpers.figures import draw_only
 from tests.helpers.nightly import parametrize
 
 ELECT, CALL = "self.elect(max(self.heard))", "self.broadcast(Call(self.id))"
@@ -66,9 +66,7 @@ def town(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Results]:
     with pytest.MonkeyPatch.context() as patch:
         patch.chdir(folder)
         patch.setattr(get_engine("simulate"), "spread", map)  # without workers, which take longer than the trials
-        patch.setattr(
-            "bench.report.plots.render.FIGURES", [shown for shown in FIGURES if shown.stem == "messages_by_n"]
-        )
+        draw_only(patch, "messages_by_n")
         code, said = run("run", "-a", ",".join(map(name, LIES)), *GRID, "-f", "none,leader-crash", "-o", "all")
         assert code == 1, said
         yield bench.read("all")
@@ -85,11 +83,11 @@ def exit_code(_town: Results, lie: str) -> str:
 
 
 def summary(town: Results, lie: str) -> str:
-    """The lines of the terminal."""
+    """The rows of the terminal's tables, with the remarks below their values."""
     console = Console(width=100)
     with console.capture() as text:
         console.print(summary_table(see(town, lie)))
-    return "".join(line for line in text.get().splitlines() if line.startswith(f"{lie} "))
+    return " ".join(re.findall(r"─ *\n(.*?)\n *\n", text.get(), re.S))
 
 
 def headline(town: Results, lie: str) -> str:
@@ -126,8 +124,8 @@ def notebook(town: Results, lie: str) -> str:
 PLACES = (exit_code, summary, headline, table, compare, regress, notebook)
 ALARMS = {
     exit_code: "1",
-    summary: "no leader|split brain|disagreement",
-    headline: "(?<!No trial )had two leaders|ended without a leader",
+    summary: r"no leader|split brain|\d of 10",
+    headline: "(?<!No trial )had two leaders|ended without agreement|did not finish",
     table: "✗",
 }
 ALARMS |= {

@@ -41,8 +41,8 @@ def test_the_table_has_the_counts_of_the_survivors(runs):
 
 def test_the_growth_leaves_out_the_crashed_leader(runs):
     before, after = ("\n".join(list_markdown_parts(run)) for run in runs)
-    assert "| found n² − n |" in before
-    assert "| found 2n² − 2n |" in after
+    assert "| found m² − m, with m live nodes |" in before
+    assert "| found 2m² − 2m, with m live nodes |" in after
 
 
 def test_compare_fails_for_the_changed_algorithm_alone(runs):

@@ -27,12 +27,15 @@ from bench.report.diff.output import describe_changes
 from bench.report.diff.paired_cells import overlay_runs
 from bench.report.html_report import build_report
 from bench.report.markdown_summary import list_markdown_parts
+from bench.report.plots.failure_patterns import plot_failure_patterns
 from bench.report.plots.latex import describe_run, list_algorithm_tables, list_axis_tables
 from bench.report.plots.paper import choose_systems
 from bench.report.systems.failover_matrix import list_matrices
 from bench.report.systems.text_table import SYSTEM_COLUMNS, list_systems
 from bench.report.table.findings import Finding
+from bench.report.table.ideas import RERUN_MARK
 from bench.report.table.outcomes import Outcome
+from bench.report.table.pattern_cells import Property
 from bench.report.table.questions import count_successes, list_size_tables, list_sweep_tables
 from bench.report.table.sheets import default_sheet, list_sheets
 from bench.report.table.system_cells import list_system_cells
@@ -46,6 +49,7 @@ from tests.tools.fuzz_claims.made import Run, write
 
 pytestmark = pytest.mark.usefixtures("no_figures")
 OUTCOME = "|".join(outcome.value for outcome in Outcome if outcome is not Outcome.ONE_LEADER)
+UNFINISHED = (Outcome.NO_LEADER.value, Outcome.DISAGREEMENT.value)
 BOLD = "<b>"  # before the text of a cell
 INTERVAL = r" \(\S+–.*?\)"
 CONSOLE = Console(width=4000, force_terminal=True, color_system="standard")
@@ -107,7 +111,15 @@ class Table(NamedTuple):
 
     @property
     def has_patterns(self):
-        return bool(re.fullmatch(r"(Failover|Downtime)(, [\d,]+ nodes?)?", self.title))
+        return "unfinished" in self.heads
+
+    @property
+    def algorithm_cells(self):
+        """Return its cells by algorithm. A single algorithm is the title of a table with a row for each pattern."""
+        is_joined = not re.search(r"[\d,]+ nodes?\b", self.title)
+        return [
+            ((self.title if is_joined else row).removesuffix(RERUN_MARK), head, text) for row, head, text in self.cells
+        ]
 
     def replace(self, pattern, text):
         return self._replace(rows=[[re.sub(pattern, text, cell) for cell in row] for row in self.rows])
@@ -235,7 +247,7 @@ def check_terminal(results, said):
     assert said.alarms in text
     findings = [block for block in list_blocks(results) if isinstance(block, Finding)]
     assert [finding.sentence for finding in findings] == said.findings
-    assert all(f"{finding.topic} {finding.text}" in text for finding in findings)
+    assert all(f"{finding.topic} {' '.join(finding.text.split())}" in text for finding in findings)
     paragraphs = [list(lines) for _, lines in groupby(printed.split(), lambda line: not line.plain.strip())]
     tables = [read_terminal_table(lines) for lines in paragraphs if any("─" in line for line in lines)]
     if list_sweep_tables(results):
@@ -253,6 +265,30 @@ def check_notebook(results, said):
     assert [*map(read_notebook_table, re.findall("<table>.*?</table>", page))] == said.tables
 
 
+def read_figure(figure):
+    """Yield the property, the algorithm and the text of each cell of the figure of the failure patterns."""
+    rows = {row.value: row for row in Property}
+    row = None
+    for band in figure.axes:
+        for _, (first, *others) in groupby(band.texts, lambda text: text.get_position()[1]):
+            row = rows.get(first.get_text(), row)
+            if first.get_horizontalalignment() == "right":
+                yield from ((row, first.get_text().removesuffix(RERUN_MARK), it.get_text()) for it in others)
+
+
+def check_figure(results, said):
+    """Where text has the tables of the failure patterns, the page draws their numbers."""
+    printed = Counter()
+    for table in (it for it in said.tables if it.has_patterns):
+        rows = dict(zip(table.heads, Property, strict=True))
+        for label, head, text in table.algorithm_cells:
+            if number(text):
+                value = re.sub(r" ms\b| detector|, .*", "", text)
+                printed[rows[head], label, f"stale {value}" if "stale leader" in text else value] += 1
+    if printed:
+        assert printed <= Counter(read_figure(plot_failure_patterns(results.textbook)))
+
+
 def check_page(results, said):
     unfolded, folds = build_report(results).read_text().split('<section id="folds">')
     warnings = [plain(text) for text in re.findall(r'<p class="(?:alarm|warning|tally)">(.*?)</p>', unfolded, re.S)]
@@ -261,8 +297,12 @@ def check_page(results, said):
     assert [Finding(*map(plain, parts)).sentence for parts in findings] == said.findings
 
     tables = read_page_tables(unfolded)
-    assert tables
-    assert tables == (said.main_tables or said.brief_tables[: len(tables)])
+    if said.main_tables:
+        assert tables == [table for table in said.tables if table.is_overview]
+        check_figure(results, said)
+    else:
+        assert tables
+        assert tables == said.brief_tables[: len(tables)]
     folded = read_page_tables(folds)
     # In place of the other tables by size, the page has plots, and their numbers among all cells
     plotted = r"(Downtime|Failover|Messages)" if list_sweep_tables(results) else r"(Downtime|Failover)"
@@ -307,27 +347,45 @@ def check_latex_by_axis(results, said):
             assert said.conditions in typeset.caption
 
 
+def count_latex_facts(tables):
+    facts = Counter()
+    for label, (_elected, *cells) in read_latex(tables):
+        facts.update((label, fact) for fact in list_facts([*map(unbold, cells)]))
+    return facts
+
+
 def check_latex_by_size(results, said):
     """Markdown's main tables mark no best value, so that of a paper is held against the folds of the page."""
     main = results.textbook.main
     if not said.main_tables:
         return
     tables = list_algorithm_tables(main)
-    typeset = Counter()
-    for label, (_elected, *cells) in read_latex(tables):
-        facts = list_facts([*map(unbold, cells)])
-        typeset.update((label, fact) for fact in facts)
-    labels = {label for label, _ in typeset}
-    shown = Counter()
-    for row, head, text in (cell for table in said.main_tables for cell in table.cells):
-        label = escape_latex(row if escape_latex(row) in labels else head)  # many patterns become rows
-        if head.endswith("two leaders"):
-            facts = [] if text.startswith(("0 of", "not run")) else re.findall(OUTCOME, text) or ["split brain"]
-        else:
-            facts = [] if head.endswith("detector messages") else list_facts([text])
-        shown.update((label, fact) for fact in facts)
-    assert shown <= typeset
-    assert {it for it in typeset if re.match(OUTCOME, it[1])} <= set(shown)
+    typeset = count_latex_facts(tables)
+    overview = Counter()
+    patterns = Counter()
+    unfinished = set()
+    for table in said.main_tables:
+        for row, head, text in table.algorithm_cells:
+            label = escape_latex(row)
+            if table.is_overview and not head.endswith("detector messages"):
+                overview.update((label, fact) for fact in list_facts([text]))
+            elif head in ("downtime", "failover") and text != "not tested":
+                patterns.update((label, fact) for fact in list_facts([text]))
+            elif head == "two leaders, longest":  # of which a paper has the median
+                patterns.update((label, fact) for fact in re.findall(OUTCOME, text))
+            elif head == "unfinished" and number(text):
+                unfinished.add(label)
+    assert overview <= typeset
+    with_simulated = typeset + count_latex_facts(list_algorithm_tables(results.textbook.simulation))
+    assert patterns <= with_simulated
+    assert unfinished <= {label for label, fact in with_simulated if fact in UNFINISHED}
+    for label, fact in typeset:
+        if fact in UNFINISHED:
+            assert label in unfinished
+        elif fact == Outcome.NOT_TESTED.value:  # which is no mark, so it adds no table
+            assert (label, fact) in patterns or fact in " ".join(said.findings)
+        elif re.match(OUTCOME, fact):
+            assert (label, fact) in patterns
 
     n = default_sheet(list_sheets(main)).n
     tables = [it for it in tables if f"-{n}-nodes" in it.stem]

@@ -18,7 +18,9 @@ def run_cuts(folder, **options):
 def test_the_sweep_finds_the_result_of_howard_and_abraham(tmp_path):
     run = run_cuts(tmp_path / "run", param=["raft.pre_vote=off,on", "raft.check_quorum=off,on"])
     bars = {bar.label: bar for bar in list_cut_charts(run.cuts)[0].bars}
-    assert bars["Plain Raft"].worst == "leaders keep changing (1 link)"
+    example = bars["Plain Raft"].example
+    assert example.outcome == "repeated elections"
+    assert re.fullmatch(r"cut:leader-f\d,for=5s", example.fault)
     assert bars["Raft + PreVote"].counts["no leader"] == 8
     assert bars["Raft + PreVote + CheckQuorum"].counts == {"undisturbed": 58, "recovers": 26}
 

@@ -11,6 +11,7 @@ from bench.engines.processes.collect.message_accounting import records_of
 from bench.engines.processes.ipc import log_records as records
 from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.launcher_client import LauncherClient
+from bench.engines.simulate.run_trial import Simulate
 from bench.trial.execution_record import kinds_of
 from bench.trial.failure_detector import Heartbeat, HeartbeatDetector, Suspicion, parse_detector
 from bench.trial.faults.catalogue import PARTITIONS
@@ -227,3 +228,14 @@ def test_a_counter_that_skips_is_noticed(engine: LauncherClient) -> None:
         row, _ = make_row(make_execution(observation, scenario), scenario, "", 0, 0, "processes")
         assert row.unaccounted == 1
         assert row.is_broken
+
+
+@pytest.mark.parametrize(
+    ("algorithm", "fault", "leaders"), [("ring", "leader-crash", 1), ("tests.helpers.nodes:TwoLeaders", "none", 2)]
+)
+def test_both_engines_count_the_leaders_at_the_end(
+    engine: LauncherClient, algorithm: str, fault: str, leaders: int
+) -> None:
+    scenario = scene(algorithm, fault, n=2)
+    rows = [make_row(it.run(scenario), scenario, "", 0, 0, it.name)[0] for it in (engine, Simulate())]
+    assert [row.leaders for row in rows] == [leaders, leaders]

@@ -139,3 +139,10 @@ def test_each_injection_takes_a_few_steps_however_many_there_are() -> None:
         return sum(entry.callcount for entry in profile.getstats()) / len(execution.fired)
 
     assert count_calls("500ms") < 1.5 * count_calls("50ms")
+
+
+@pytest.mark.parametrize(("fault", "leaders"), [("partition:leader-alone,for=1s", 2), ("pause:leader,for=1s", 1)])
+def test_an_isolated_leader_counts_at_the_end_and_a_paused_one_does_not(fault: str, leaders: int) -> None:
+    scenario = msgspec.structs.replace(make_scenario("bully", 3, fault, 1, HEARTBEAT), horizon=0.1)
+    row, _ = make_row(Simulate().run(scenario), scenario, "", 0, 0, "simulate")
+    assert (row.stop, row.leader_changes, row.leaders) == ("horizon", 1, leaders)

@@ -18,7 +18,7 @@ from bench.report.data.figure_subsets import (
 from bench.report.data.grouping import name_comparable_parameters, needs_quorum
 from bench.report.data.measures import MESSAGES
 from bench.report.data.projected_latency import list_clusters, projected_at, projected_sizes
-from bench.report.table.patterns import explain_gap
+from bench.report.table.pattern_grids import explain_gap
 from bench.runs.projection.deployments import Deployment
 from bench.runs.projection.projections import Latency, ProjectedCell, Projections
 from tests.helpers.fake_runs import HEARTBEAT

@@ -1,6 +1,7 @@
 """The table with which every output opens, and the failure patterns that it lacks."""
 
 import pytest
+from rich.console import Console
 
 from bench import api
 from bench.report.data.load import load_results
@@ -8,7 +9,10 @@ from bench.report.diff.paired_cells import overlay_runs
 from bench.report.table.findings import list_findings
 from bench.report.table.grids import Entry, Grid, Tone
 from bench.report.table.overview import make_overview
-from bench.report.table.patterns import make_pattern_grid
+from bench.report.table.pattern_cells import Property
+from bench.report.table.pattern_grids import list_pattern_grids
+from bench.report.table.patterns import make_pattern_chart
+from bench.report.terminal_summary import summary_table
 from bench.report.text_blocks import list_blocks
 from tests import ROOT
 from tests.helpers.written_runs import FAILED, run_of, served, trials
@@ -16,6 +20,7 @@ from tests.helpers.written_runs import FAILED, run_of, served, trials
 CRASH = {"fault": "leader-crash", "failover_s": 0.1, **served(0.2)}
 ISOLATED = CRASH | {"fault": "partition:leader-alone,for=1s"}
 LEADERLESS = FAILED | {"serves_at_end": False, "failover_s": None}
+SCREEN_LINES = 40
 
 
 @pytest.fixture(scope="module")
@@ -27,53 +32,115 @@ def read_row(grid, label):
     return {column.title: column.entries[grid.labels.index(label)].text for column in grid.columns}
 
 
+def read_pattern(run, label):
+    """Return the row of an algorithm in the table of the run's only failure pattern."""
+    (grid,) = list_pattern_grids(make_overview(run.textbook))
+    return {column.title: column.entries[grid.labels.index(label)] for column in grid.columns}
+
+
+def format_terminal(run):
+    console = Console(width=80, color_system=None)
+    with console.capture() as captured:
+        console.print(summary_table(run))
+    return captured.get()
+
+
 def list_remarks(run):
     return [block.text for block in list_blocks(run, is_brief=True) if isinstance(block, Entry)]
 
 
-@pytest.mark.parametrize(("name", "label"), [("raft", "Raft"), ("chang_roberts", "Chang–Roberts")])
+@pytest.mark.parametrize(("name", "label"), [("raft", "Raft"), ("chang_roberts", "Chang–Roberts*")])
 def test_a_row_of_make_bench_follows_from_its_trials(reference, name, label):
     own = reference.trials.query("algorithm == @name and n == 5")
     measured = own[own["engine"] == "processes"]
     first = measured.query("fault_spec == 'none' and starts == 'all'")
     crash = measured.query("fault_spec == 'leader-crash'")
-    split = measured[measured["fault_spec"].str.startswith("partition")]
-    minority = measured.query("fault_spec == 'crash:leader/f1/f2'")
-    lossy = own.query("fault_spec == 'leader-crash+loss:0.05'")
-    failed = (lossy["verdict"] != "elected") | (lossy["overlap_s"] > 0)
+    alone = measured.query("fault_spec == 'none' and starts != 'all'")
+    latency = first["elect_s"] + first["agree_s"]
     assert read_row(make_overview(reference.textbook).grid, label) == {
-        "First election: messages": f"{first['messages'].median():.0f}",
-        "First election: time": f"{1e3 * first['downtime_s'].median():.0f} ms",
+        "First election, one node starts: messages": f"{alone['messages'].median():.0f}",
+        "First election, all nodes start: messages": f"{first['messages'].median():.0f}",
+        "First election, all nodes start: election latency": f"{1e3 * latency.median():.0f} ms",
         "Leader crash: downtime": f"{1e3 * crash['downtime_s'].median():.0f} ms",
-        "Partition: two leaders": f"{(split['overlap_s'] > 0).sum()} of {len(split)}",
-        "Majority lost: no leader": f"{(minority['verdict'] != 'elected').sum()} of {len(minority)}",
-        "Crash, 5% loss: failed (simulated)": f"{failed.sum()} of 100",
     }
 
 
-def test_the_patterns_repeat_nothing_of_the_overview(reference):
-    overview = make_overview(reference.textbook)
-    assert overview.grid.ideas["Raft"] == "a majority votes, with PreVote and CheckQuorum"
-    heads = [column.head for column in make_pattern_grid(overview).columns]
-    assert heads == ["Crash and recovery after 700 ms", "Leader paused for 700 ms", "Crash, 10% loss (simulated)"]
+@pytest.mark.parametrize("name", ["raft", "chang_roberts"])
+def test_the_marks_of_make_bench_follow_from_its_trials(reference, name):
+    patterns = {it.fault.text: it for it in make_pattern_chart(reference.textbook).patterns if it.section.n == 5}
+    engines = {ISOLATED["fault"]: "processes", "crash:leader/f1/f2": "processes", "leader-crash+loss:0.1": "simulate"}
+    cells = reference.trials.groupby(["algorithm", "n", "fault_spec", "engine"])
+    for fault, engine in engines.items():
+        own = cells.get_group((name, 5, fault, engine))
+        assert patterns[fault].get(Property.UNIQUENESS, name).marked == (own["overlap_s"] > 0).sum()
+        assert patterns[fault].get(Property.TERMINATION, name).marked == (own["verdict"] != "elected").sum()
 
 
-def test_two_leaders_are_counted_among_the_partitions_that_could_tell(tmp_path):
+def test_a_row_has_the_idea_of_its_algorithm(reference):
+    ideas = make_overview(reference.textbook).grid.ideas
+    assert ideas["Raft"] == "a majority votes, with PreVote and CheckQuorum"
+    assert ideas["Ring*"] == "collects all ids around a ring"
+
+
+def test_the_latency_names_the_wait_for_a_first_timeout(reference):
+    waits = reference.textbook.main.trials.query("algorithm == 'raft' and fault == 'none' and n == 5")["detect_s"]
+    grid = make_overview(reference.textbook).grid
+    (latency,) = (column for column in grid.columns if column.head == "election latency")
+    below = {label: it.second for label, it in zip(grid.labels, latency.entries, strict=True) if it.second}
+    assert below == {"Raft": f"after a {1e3 * waits.median():.0f} ms timeout"}
+
+
+@pytest.mark.parametrize(("fault", "ring"), [("none", "Ring"), ("leader-crash", "Ring*")])
+def test_an_algorithm_that_the_suite_reran_has_a_mark(tmp_path, fault, ring):
+    run = api.run(algorithms="bully,ring", nodes=3, trials=1, faults=fault, engine="simulate", out=tmp_path / "r")
+    assert make_overview(run.textbook).grid.labels == ["Bully", ring]
+    assert any(text.startswith("* Handles no failure") for text in list_remarks(run)) == ring.endswith("*")
+
+
+@pytest.mark.parametrize(
+    ("names", "whom"),
+    [
+        (["bully"], "the live nodes follows"),
+        (["raft"], "all nodes follows"),
+        (["bully", "raft"], "the live nodes follows (Raft: of all)"),
+    ],
+)
+def test_the_definition_of_downtime_says_whose_majority_counts(tmp_path, names, whom):
+    run = run_of(tmp_path / "r", trials(names, **CRASH))
+    assert f"Downtime: the time without a leader that a majority of {whom}." in list_remarks(run)
+
+
+def test_the_terminal_of_make_bench_fits_on_one_screen(reference):
+    assert len(format_terminal(reference).splitlines()) <= SCREEN_LINES
+
+
+def test_the_terminal_has_the_values_of_the_figure_for_ones_own_faults(tmp_path):
+    run = run_of(tmp_path / "r", trials(**ISOLATED, overlap_s=[0, 0.1, 0.842]))
+    assert "Bully 200 ms 842 ms – 64 split brain in 2 of 3" in " ".join(format_terminal(run).split())
+
+
+def test_the_patterns_repeat_nothing_of_the_overview(tmp_path):
+    run = run_of(tmp_path / "r", trials(), trials(**CRASH), trials(**ISOLATED))
+    grids = list_pattern_grids(make_overview(run.textbook))
+    assert [grid.title for grid in grids] == ["Leader isolated for 1 s, 8 nodes"]
+
+
+@pytest.mark.parametrize(("long_enough", "text"), [(0, "not tested"), (3, "–")])
+def test_only_a_partition_that_could_tell_clears_of_two_leaders(tmp_path, long_enough, text):
     too_short = trials("raft", 2, **ISOLATED | {"failover_s": None})
-    run = run_of(tmp_path / "r", trials("raft", 7, **CRASH), trials("raft", 3, **ISOLATED), too_short)
-    assert read_row(make_overview(run.textbook).grid, "Raft")["Leader isolated for 1 s: two leaders"] == "0 of 3"
+    run = run_of(tmp_path / "r", trials("raft", 7, **CRASH), trials("raft", long_enough, **ISOLATED), too_short)
+    assert read_pattern(run, "Raft")["two leaders, longest"].text == text
 
 
-def test_a_count_of_two_leaders_hides_no_other_failure(tmp_path):
+def test_a_median_hides_no_trial_without_a_leader(tmp_path):
     run = run_of(tmp_path / "r", trials("raft", 2, **ISOLATED), trials("raft", **ISOLATED | LEADERLESS))
-    assert "no leader in 1 of 3" in read_row(make_overview(run.textbook).grid, "Raft").values()
+    assert read_pattern(run, "Raft")["downtime"] == Entry("200 ms", Tone.FAILURE, "no leader in 1 of 3")
 
 
 def test_a_failure_at_another_size_is_a_pattern(tmp_path):
-    run = run_of(tmp_path / "r", trials("ring", **CRASH), trials("ring", n=4, **CRASH | LEADERLESS))
-    grid = make_pattern_grid(make_overview(run.textbook))
-    assert (grid.title, read_row(grid, "Ring")) == ("Downtime, 4 nodes", {"Leader crash": "no leader in 1 of 1"})
-    assert grid.columns[0].entries[0].tone is Tone.FAILURE
+    run = run_of(tmp_path / "r", trials(**CRASH), trials(n=4, **CRASH | LEADERLESS))
+    assert list_pattern_grids(make_overview(run.textbook))[0].title == "Leader crashes, 4 nodes"
+    assert read_pattern(run, "Bully")["downtime"] == Entry("no leader in 1 of 1", Tone.FAILURE)
 
 
 def test_text_has_the_downtime_of_each_size(tmp_path):
@@ -86,8 +153,10 @@ def test_text_has_the_downtime_of_each_size(tmp_path):
     ("delay", "seconds", "text"), [("20ms", 0.000119, "<1 ms"), ("20ms", 0.0207, "21 ms"), ("", 0.000119, "0.119 ms")]
 )
 def test_a_time_has_the_digits_that_its_links_allow(tmp_path, delay, seconds, text):
-    run = run_of(tmp_path / "r", trials(link_delay=delay, **served(seconds)))
-    assert read_row(make_overview(run.textbook).grid, "Bully")["First election: time"] == text
+    run = run_of(tmp_path / "r", trials(link_delay=delay, elect_s=seconds, **served(seconds)))
+    assert (
+        read_row(make_overview(run.textbook).grid, "Bully")["First election, all nodes start: election latency"] == text
+    )
 
 
 @pytest.mark.parametrize(("flags", "hints"), [("", 1), ("--profile default", 0), ("--profile=mine.toml", 0)])
@@ -99,7 +168,9 @@ def test_only_a_run_without_a_profile_points_to_one(tmp_path, flags, hints):
 def test_a_crash_that_the_horizon_prevented_has_no_downtime(tmp_path):
     run = run_of(tmp_path / "r", trials("raft", **CRASH | FAILED, faults_planned=1, faults_fired=0))
     assert run.trials["downtime_s"].isna().all()
-    assert dict(list_findings(run.textbook))["Termination"].startswith("Before the fault, Raft")
+    said = dict(list_findings(run.textbook))
+    assert said["Fault tolerance"] == "Leader crashes: not tested."
+    assert said["Termination"] == "Leader crashes: Raft did not finish before the horizon."
 
 
 def test_an_algorithm_that_the_older_run_lacks_is_named(tmp_path):
@@ -124,11 +195,12 @@ def test_plots_and_captions_say_what_their_values_leave_out(reference):
     assert "without detector messages" in api.draw(reference, "downtime_by_n").axes[0].get_title("left")
 
 
-def test_each_simulated_crash_is_a_dot(reference):
-    (axes,) = api.draw(reference, "downtime_by_trial").axes
-    crashes = reference.trials.query("engine == 'simulate' and n == 5 and fault_spec == 'leader-crash'")
-    (raft,) = (line for line in axes.lines if line.get_gid() == "of:raft")
-    assert list(raft.get_xdata()) == sorted(1e3 * crashes.query("algorithm == 'raft'")["downtime_s"])
+def test_each_crash_is_a_dot(reference):
+    panels = api.draw(reference, "downtime_by_trial").axes
+    crashes = reference.trials.query("algorithm == 'raft' and n == 5 and fault_spec == 'leader-crash'")
+    for axes, engine in zip(panels, ("simulate", "processes"), strict=True):
+        (dots,) = (line for line in axes.lines if line.get_gid() == "of:raft" and line.get_marker() == ".")
+        assert list(dots.get_xdata()) == sorted(1e3 * crashes.loc[crashes["engine"] == engine, "downtime_s"])
 
 
 def test_a_lost_majority_is_the_cost_of_a_quorum_and_no_failure_to_terminate(tmp_path):
@@ -138,9 +210,6 @@ def test_a_lost_majority_is_the_cost_of_a_quorum_and_no_failure_to_terminate(tmp
         f'algorithms = ["bully", "raft"]\nengine = "simulate"\nnodes = [5]\ntrials = 2\nbrief = true\n{faults}\n'
     )
     book = api.run(profile=str(profile), out=tmp_path / "run").textbook
-    overview = make_overview(book)
-    assert [read_row(overview.grid, it)["Majority lost: no leader"] for it in ("Bully", "Raft")] == ["0 of 2", "2 of 2"]
-    assert make_pattern_grid(overview) is None
-    said = dict(list_findings(book))
-    assert said["Fault tolerance"].endswith("Raft had no leader: that is the cost of a quorum.")
-    assert said["Termination"] == "Every other trial ended with one leader."
+    lost = make_pattern_chart(book).patterns[-1]
+    assert [lost.get(Property.TERMINATION, it).text for it in ("bully", "raft")] == ["–", "2 of 2"]
+    assert dict(list_findings(book))["Termination"] == "Three of five crash: Raft waits for a majority."

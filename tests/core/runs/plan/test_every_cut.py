@@ -1,5 +1,7 @@
 """`cut:every`, from its options to its bars."""
 
+import re
+
 import election_bench as eb
 import pytest
 
@@ -13,6 +15,7 @@ from bench.runs.settings import choose_settings
 from bench.runs.single_trial import read_trace, rerun_trial, single_trial_settings
 from bench.runs.storage.reader import read_rows, stored_events
 from bench.trial.faults.cut_shapes import list_shapes
+from tests.helpers.written_runs import SIMULATED, run_of, trials
 
 USUAL = {"engine": "simulate", "algorithms": "bully,raft", "nodes": "3", "trials": "3", "faults": "cut:every"}
 
@@ -31,9 +34,9 @@ def run(tmp_path_factory):
 
 
 def test_each_row_has_its_own_cut_and_reports_group_them_by_shape(run):
-    trials = run.trials
-    assert trials["cut_shape"].value_counts().to_dict() == dict.fromkeys(list_shapes(3), 6)
-    assert trials["fault_spec"].nunique() > trials["fault"].nunique() == 5
+    rows = run.trials
+    assert rows["cut_shape"].value_counts().to_dict() == dict.fromkeys(list_shapes(3), 6)
+    assert rows["fault_spec"].nunique() > rows["fault"].nunique() == 5
     assert len(eb.table(run, "downtime")) == 10
 
 
@@ -70,7 +73,7 @@ def test_a_trace_needs_the_links():
 
 def test_bars_count_trials_and_keep_shapes_without_a_majority_apart(run):
     ((bully, raft),) = [chart.bars for chart in list_cut_charts(run.cuts)]
-    assert raft == ("Raft + PreVote + CheckQuorum", {"undisturbed": 9, "recovers": 3}, {"no leader": 3}, None)
+    assert raft == ("Raft + PreVote + CheckQuorum", {"undisturbed": 9, "recovers": 3}, {"no leader": 3}, None, None)
     assert (sum(bully.counts.values()), bully.apart, bully.example.outcome) == (12, {"split brain": 3}, "split brain")
 
 
@@ -82,11 +85,11 @@ def test_the_bars_of_the_terminal_fill_its_width(run, width):
     assert 2 < bar.count(".") / bar.count("=") < 4
 
 
-def test_only_the_drawn_trial_is_stored_and_any_other_can_be_repeated(run):
-    (drawn,) = stored_events(run.folder)
+def test_only_the_example_is_stored_and_any_other_can_be_repeated(run):
+    (stored,) = stored_events(run.folder)
     example = list_cut_charts(run.cuts)[0].bars[0].example
-    assert f" {drawn} -o " in example.command
-    assert read_trace(run.folder, drawn, None).scenario.fault == f"cut:{example.links},for=5s"
+    assert f" {stored} -o " in example.command
+    assert read_trace(run.folder, stored, None).scenario.fault == example.fault
     with pytest.raises(BadInputError, match=r"this repeats it: .* replay .* 29 -o"):
         read_trace(run.folder, 29, None)
     logs = []
@@ -98,7 +101,7 @@ def test_lengths_are_not_pooled_and_a_short_one_is_no_success(tmp_path):
     run = run_cuts(tmp_path / "run", algorithms="raft", trials="1", faults="cut:every,for=100ms,5s")
     short, long = list_cut_charts(run.cuts)[0].bars
     assert short.label.endswith("for=100ms")
-    assert (short.counts, short.worst, long.worst) == ({"not tested": 4}, "not tested", "no failure seen")
+    assert (short.counts, long.counts) == ({"not tested": 4}, {"undisturbed": 3, "recovers": 1})
 
 
 def test_a_variant_of_the_figure_appears_nowhere_else(tmp_path):
@@ -118,7 +121,7 @@ def test_the_estimate_includes_the_logs_that_a_run_stores(monkeypatch):
 
 def test_no_sentence_denies_what_the_bars_show(tmp_path):
     run = run_cuts(tmp_path / "run", algorithms="bully", trials="1", faults="cut:every,leader-crash")
-    assert list_findings(run.textbook)[0].text == "Apart from the cuts below, no trial had two leaders at once."
+    assert list_findings(run.textbook)[0].text == "Apart from cut:every, no trial had two leaders."
 
 
 def test_the_bars_name_a_loss_that_all_their_trials_had(tmp_path):
@@ -126,13 +129,49 @@ def test_the_bars_name_a_loss_that_all_their_trials_had(tmp_path):
     assert "with 10% loss" in list_cut_charts(run.cuts)[0].subtitle
 
 
-@pytest.mark.parametrize(
-    ("fault", "words"),
-    [
-        ("cut:all-all,for=3s", "; until the links healed, Raft had no leader."),
-        ("crash:all,for=1s", "Fault tolerance: Raft had a leader after “all nodes crash for 1 s”"),
-    ],
-)
-def test_the_sentences_tell_the_time_of_a_fault_from_the_time_after_it(tmp_path, fault, words):
+@pytest.mark.parametrize(("fault", "length_ms"), [("cut:all-all,for=3s", 3000), ("crash:all,for=1s", 1000)])
+def test_a_leader_after_the_fault_does_not_hide_the_time_without_one(tmp_path, fault, length_ms):
     run = run_cuts(tmp_path / "run", algorithms="raft", trials="1", faults=fault)
-    assert words in list_findings(run.textbook)[1].sentence
+    downtime_ms = 1e3 * run.trials["downtime_s"].item()
+    assert downtime_ms > length_ms
+    assert list_findings(run.textbook)[1].text.endswith(f": {downtime_ms:,.0f} ms (Raft) of downtime.")
+
+
+def format_terminal(run):
+    return "\n".join(line.plain for lines in format_cut_charts(run, 100) for line in lines)
+
+
+def test_the_terminal_has_one_command_for_each_bar_that_failed_and_calls_it_an_example(run):
+    found = re.findall(r"An example of (.*): cut:\S+\n  .* trace ", format_terminal(run))
+    assert found == ["split brain for Bully"]
+
+
+def write_cuts(folder, algorithm, **columns):
+    cut = {"n": 3, "fault": "cut:leader-f1,for=5s", "cut_shape": "leader-f1", "cut_outcome": "recovers"}
+    return run_of(folder / "run", trials(algorithm, **SIMULATED | cut | columns))
+
+
+def test_an_older_row_with_a_brief_overlap_is_read_as_split_brain_unless_it_has_a_quorum(tmp_path):
+    run = write_cuts(tmp_path, ["bully", "bully", "raft"], overlap_s=[0.02, 0, 0.02])
+    assert list(run.trials["cut_outcome"]) == ["split brain", "recovers", "recovers"]
+    assert list_cut_charts(run.cuts)[0].bars[0].counts == {"recovers": 1, "split brain": 1}
+
+
+@pytest.mark.parametrize(("leaders", "longest"), [(1, "900 ms"), (2, "to the end")])
+def test_the_bars_give_the_length_of_split_brain(tmp_path, leaders, longest):
+    run = write_cuts(tmp_path, "bully", overlap_s=[0, 0.1, 0.2, 0.9], leaders=[1, 1, 1, leaders])
+    assert f"median 200 ms, longest {longest} for Bully." in format_terminal(run)
+
+
+def test_repeated_elections_keep_their_stored_value(tmp_path):
+    run = write_cuts(tmp_path, "bully", cut_outcome="leaders keep changing")
+    assert run.trials["cut_outcome"].item() == "leaders keep changing"
+    assert list_cut_charts(run.cuts)[0].bars[0].counts == {"repeated elections": 1}
+    assert "changing" not in format_terminal(run)
+
+
+def test_the_bar_of_an_algorithm_that_the_suite_reruns_has_a_mark(run, tmp_path):
+    mixed = run_cuts(tmp_path / "run", algorithms="bully,ring", trials="1", faults="cut:every,for=1s")
+    assert [bar.label for bar in list_cut_charts(mixed.cuts)[0].bars] == ["Bully", "Ring*"]
+    assert "* Handles no failure itself" in format_terminal(mixed)
+    assert "*" not in format_terminal(run)

@@ -29,6 +29,15 @@ def test_a_node_comes_back_with_what_it_saved() -> None:
     assert (row.verdict, row.faults_fired) == ("elected", 2)
 
 
+@pytest.mark.timing(reason="a successor must win before the horizon, and no stalled node may be suspected")
+@pytest.mark.parametrize(("fault", "leaders"), [("partition:leader-alone,for=9s", 2), ("pause:leader,for=9s", 1)])
+def test_an_isolated_leader_counts_at_the_end_and_a_paused_one_does_not(
+    engine: LauncherClient, fault: str, leaders: int
+) -> None:
+    row = trial(engine, msgspec.structs.replace(scene("bully", fault, 3, "heartbeat"), horizon=1.5))
+    assert (row.stop, row.leaders) == ("horizon", leaders)
+
+
 def test_a_late_message_counts_although_it_came_before_the_fault_and_its_receiver_crashed() -> None:
     """Violations count from the start, so what excuses them must, too."""
     with LauncherClient(("tests.helpers.nodes:StallsOnce",)) as engine:

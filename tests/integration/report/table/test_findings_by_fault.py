@@ -23,52 +23,50 @@ def read_markdown(folder):
 
 def test_a_run_without_faults_says_what_it_did_not_test(tmp_path):
     assert say(tmp_path, trials("bully", 5)) == {
-        "Uniqueness": "No trial had two leaders at once; a partition was not tested.",
-        "Fault tolerance": "Not tested, since no node failed: add -f leader-crash.",
+        "Uniqueness": "No trial had two leaders; a partition was not tested.",
+        "Fault tolerance": "Not tested: add -f leader-crash.",
         "Termination": "Every trial ended with one leader.",
     }
 
 
 def test_declaring_a_quorum_does_not_clear_an_algorithm(tmp_path):
     said = say(tmp_path, trials("declared", 5, **SPLIT), needs={"declared": [MAJORITY]})
-    assert said["Uniqueness"] == "In a network partition, declared had a second, stale leader."
+    assert said["Uniqueness"] == "Leader isolated for 1 s: declared had a stale leader."
 
 
-@pytest.mark.parametrize(
-    ("split", "where"),
-    [((0.1, 0.2), " with 10% clock drift or more"), ((0.2,), " with 20% clock drift"), ((0, 0.1, 0.2), "")],
-)
-def test_two_leaders_that_take_clock_drift_are_not_blamed_on_the_partition(tmp_path, split, where):
+@pytest.mark.parametrize("split", [(0.1, 0.2), (0.2,), (0, 0.1, 0.2)])
+def test_two_leaders_that_take_clock_drift_are_not_blamed_on_the_partition(tmp_path, split):
     cells = []
     for drift in (0, 0.1, 0.2):
         columns = SPLIT if drift in split else ISOLATED
         cells.append(trials("bully", 2, **columns | {"fault": f"{columns['fault']}+drift:{drift}"}))
-    assert say(tmp_path, *cells)["Uniqueness"] == f"In a network partition{where}, Bully had two leaders."
+    where = f"Leader isolated for 1 s + {min(split):.0%} clock drift"
+    assert say(tmp_path, *cells)["Uniqueness"] == f"{where}: Bully had two leaders."
 
 
 def test_a_fault_that_was_too_short_tests_nothing(tmp_path):
     said = say(tmp_path, trials("bully", 5, **ISOLATED | {"failover_s": None}))
-    assert said["Uniqueness"].endswith("“leader isolated for 1 s” ended too soon to test Bully.")
+    assert said["Uniqueness"] == "Leader isolated for 1 s: not tested."
 
 
 def test_another_partition_does_not_stand_in_for_one_that_was_too_short(tmp_path):
     kept = {"fault": "partition:majority,for=1s", **served(0.0)}
     too_short = trials("raft", **ISOLATED | {"failover_s": None})
     said = say(tmp_path, trials(TEXTBOOK, **SPLIT), too_short, trials("raft", **kept))["Uniqueness"]
-    assert ("all but" in said, said.endswith("too soon to test Raft.")) == (False, True)
+    assert ("all but" in said, said.endswith("Leader isolated for 1 s: not tested for Raft.")) == (False, True)
 
 
 def test_a_leader_that_keeps_its_quorum_is_not_called_stale(tmp_path):
     kept = {"fault": "partition:majority,for=1s", "overlap_s": 0.5, "leader_changes": 0, **served(0.0)}
     said = say(tmp_path, trials("declared", 5, **kept), needs={"declared": [MAJORITY]})
-    assert said["Uniqueness"] == "In a network partition, declared had two leaders."
+    assert said["Uniqueness"].endswith(": declared had two leaders.")
 
 
 @pytest.mark.parametrize(
     ("others", "sentence"),
     [
-        ([CRASH], "Ring replaced a crashed leader in 200 ms (median, 8 nodes)."),
-        ([], "Under message loss, Ring replaced a crashed leader in no trial (8 nodes)."),
+        ([CRASH], "Leader crashes: 200 ms (Ring) of downtime."),
+        ([], "Crash, 10% loss: Ring had no leader."),
     ],
 )
 def test_a_crash_under_loss_is_not_pooled_with_one_without(tmp_path, others, sentence):
@@ -80,27 +78,25 @@ def test_those_that_did_not_replace_a_leader_are_named_apart(tmp_path):
     failing = [*trials("ring", **CRASH), *trials("ring", 2, **CRASH | LEADERLESS)]
     said = say(tmp_path, trials("bully", 3, **CRASH), trials("raft", 3, **CRASH | served(0.4)), failing)
     assert said["Fault tolerance"] == (
-        "Bully and Raft replaced a crashed leader in 200 to 400 ms (median, 8 nodes); "
-        "Ring replaced a crashed leader, but not in every trial."
+        "Leader crashes: 200 ms (Bully) to 400 ms (Raft) of downtime; Ring sometimes had no leader."
     )
-    assert said["Termination"] == "After a crash, Ring sometimes ended without a leader."
+    assert said["Termination"] == "Leader crashes: Ring sometimes did not finish before the horizon."
     assert "| no leader in 2 of 3 |" in read_markdown(tmp_path)
 
 
 def test_a_crash_that_the_horizon_prevented_is_no_failed_replacement(tmp_path):
     stopped = CRASH | LEADERLESS | {"stop": "horizon", "faults_fired": 0, "fault_log": ""}
     said = say(tmp_path, trials("raft", **stopped))
-    assert said["Fault tolerance"] == "Raft reached the horizon before any fault (8 nodes)."
+    assert said["Fault tolerance"] == "Leader crashes: not tested."
 
 
 def test_without_a_majority_the_sentences_say_so(tmp_path):
     crash = CRASH | {"n": 2, "fault_log": "leader-crash: crash 1 (leader) after 0s"}
-    said = say(tmp_path, trials("ring", **crash), trials("raft", **crash | LEADERLESS))
+    said = say(tmp_path, trials("ring", **crash), trials("raft", **crash | LEADERLESS, no_quorum=True))
     assert said["Fault tolerance"] == (
-        "With no majority alive, Ring replaced a crashed leader in 200 ms (median, 2 nodes); "
-        "Raft replaced a crashed leader in no trial."
+        "Leader crashes, no majority alive: 200 ms (Ring) of downtime; Raft had no leader."
     )
-    assert said["Termination"].startswith("With no majority alive, Raft ended without a leader")
+    assert said["Termination"] == "Leader crashes, no majority alive: Raft waits for a majority."
 
 
 def test_counts_under_loss_are_given_for_each_algorithm_and_called_simulated(tmp_path):
@@ -108,23 +104,25 @@ def test_counts_under_loss_are_given_for_each_algorithm_and_called_simulated(tmp
     lossy = [trials(name, **LOSSY | SIMULATED, verdict=own, within_model=False) for name, own in verdicts.items()]
     said = say(tmp_path, trials(TEXTBOOK, **CRASH), *lossy)
     assert said["Termination"] == (
-        "With 10% message loss, Ring and Lamport sometimes left a node that did not know the leader; "
-        "Bully was not tested under message loss."
+        "Crash, 10% loss (simulated): Ring and Lamport sometimes ended without agreement.\n"
+        "Crash, 10% loss (simulated): not tested for Bully."
     )
     folded = collect_folded_tables(load_results(tmp_path / "run"))
     counts = {(label, entry.text) for grid in folded.simulated for label, entries in grid.rows for entry in entries}
-    assert {("Ring", "disagreement in 1 of 4"), ("Lamport", "disagreement in 3 of 4")} <= counts
+    assert {("Ring*", "1 of 4"), ("Lamport*", "3 of 4")} <= counts
 
 
 def test_an_older_run_has_the_failover_time(tmp_path):
     said = say(tmp_path, trials("bully", 2, fault="leader-crash", failover_s=0.1))
-    assert said["Fault tolerance"] == "Bully replaced a crashed leader in 100 ms (median, 8 nodes)."
-    assert "| Leader crash: failover |" in read_markdown(tmp_path)
+    assert said["Fault tolerance"] == "Leader crashes: 100 ms (Bully) of failover."
+    assert "| Leader crash, all nodes notice: failover |" in read_markdown(tmp_path)
 
 
 def test_the_story_of_the_reference_run():
     said = dict(list_findings(load_results(ROOT / "results" / "reference").textbook))
-    assert said["Uniqueness"] == "In a network partition, all but Raft had two leaders."
-    assert said["Fault tolerance"].startswith("All six algorithms replaced a crashed leader in ")
-    assert " ms (median, 5 nodes); with no majority alive, Raft had no leader" in said["Fault tolerance"]
-    assert re.match(r"With \d+% message loss, ", said["Termination"])
+    assert said["Uniqueness"] == "Leader isolated for 1 s: all but Raft had two leaders."
+    assert re.fullmatch(r"Leader crashes: \d+ ms \(.+\) to \d+ ms \(.+\) of downtime\.", said["Fault tolerance"])
+    assert said["Termination"].splitlines() == [
+        "Crash, 10% loss (simulated): all but Raft sometimes ended without agreement.",
+        "Three of five crash: Raft waits for a majority.",
+    ]

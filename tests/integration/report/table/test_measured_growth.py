@@ -15,8 +15,9 @@ THRICE = [4, 8, 16] * 3
     ("columns", "expected"),
     [
         ({"n": THRICE, "messages": [12, 28, 60] * 3}, "found 4n − 4"),
-        ({"n": THRICE, "messages": [6, 42, 210] * 3, **CRASH}, "found n² − n"),
-        ({"n": THRICE, "messages": [2, 30, 182] * 3, "dead": "0,1"}, "found n² − n"),
+        ({"n": THRICE, "messages": [6, 42, 210] * 3, **CRASH}, "found m² − m, with m live nodes"),
+        ({"n": THRICE, "messages": [2, 30, 182] * 3, "dead": "0,1"}, "found m² − m, with m live nodes"),
+        ({"n": THRICE, "messages": [7, 19, 43] * 3, **CRASH}, "found 3n − 5"),
         pytest.param({"n": THRICE, "messages": [12, 28, 60] * 2 + [12, 28, 61]}, "near n", id="one trial differs"),
         pytest.param({"n": [4, 8, 16], "messages": [12, 28, 60]}, None, id="single trials"),
         ({"n": [8, 16] * 2, "messages": [8, 16] * 2}, None),

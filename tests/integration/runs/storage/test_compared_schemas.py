@@ -1,10 +1,13 @@
 """Runs of earlier schemas are compared with later ones, without the times whose meaning changed."""
 
+import pytest
+
 import bench
 from bench.report.data.load import load_results
+from bench.runs.storage.reader import read_rows
 from bench.trial.row import SCHEMA
 from tests.helpers.in_process import succeed
-from tests.helpers.stored_runs import STORED
+from tests.helpers.stored_runs import STORED, WITHOUT_LEADERS, repeat_run
 from tests.helpers.stored_runs import old_run as old_run
 
 
@@ -24,3 +27,15 @@ def test_older_times_of_paused_leaders_are_not_shown(tmp_path):
     assert rows.count(f"\n{SCHEMA},") == 1
     (run / "trials.csv").write_text(rows.replace(f"\n{SCHEMA},", "\n4,"))
     assert load_results(run).trials[["leaderless_s", "overlap_s"]].isna().all(axis=None)
+
+
+@pytest.mark.parametrize("older", WITHOUT_LEADERS, ids=lambda folder: folder.name)
+def test_counting_the_leaders_and_brief_overlaps_is_no_change(tmp_path, older):
+    newer = repeat_run(older, tmp_path / "newer")
+    pairs = zip(read_rows(older), read_rows(newer), strict=True)
+    assert any(new.leaders > 1 or new.cut_outcome != old.cut_outcome for old, new in pairs)
+    before, after = (load_results(run).trials[["outcome", "cut_outcome"]] for run in (older, newer))
+    assert before.equals(after)
+    said = succeed("compare", str(older), str(newer)).stdout
+    assert "safety and liveness" in said
+    assert said.count(" compared, ") == said.count(" compared, none differs")
