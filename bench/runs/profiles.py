@@ -165,11 +165,6 @@ def apply_flags(profile: Table, flags: Mapping[str, Any]) -> Table:
     for own in ({}, *further):
         table = top | own
         stored = _select_parameters(table, changes.get("algorithms"))
-        if "algorithms" in own and "algorithms" not in changes:
-            # A grid that runs only some of the algorithms needs no parameters of the others
-            omitted = set(split_words(top.get("algorithms", ())))
-            omitted -= set(read_algorithms(own["algorithms"]))
-            stored = [it for it in stored if it.owner not in omitted]
         typed = parse_assignments(flags.get("param", ()))
         table |= changes
         tables.append(table | {"param": _merge_parameters(stored, typed, table)})
@@ -231,6 +226,18 @@ def _merge_parameters(
     replaced = {(it.owner, it.name) for it in name_owners(typed, names)}
     kept = [it for it in name_owners(stored, names) if (it.owner, it.name) not in replaced]
     return [*kept, *typed]
+
+
+def inherit(top: Mapping[str, Any], own: Table) -> Table:
+    """Return the options of a grid, without the parameters of algorithms that only the top runs."""
+    table = without_also({**top, **own})
+    if "param" not in table or table.get("algorithms") == top.get("algorithms"):
+        return table
+    names = read_algorithms(top.get("algorithms", ()))
+    omitted = set(names) - set(read_algorithms(table["algorithms"]))
+    assignments = parse_assignments(table["param"])
+    named = zip(assignments, name_owners(assignments, names), strict=True)
+    return table | {"param": [given for given, it in named if it.owner not in omitted]}
 
 
 def split_first_election(table: Table) -> list[Table]:

@@ -40,6 +40,7 @@ from bench.runs.profiles import (
     apply_flags,
     check_known,
     complete_without_profile,
+    inherit,
     list_profiles,
     list_usual_parameters,
     read_profile,
@@ -157,7 +158,7 @@ def make_settings(options: Mapping[str, Any], profile: str, chosen: bool = True)
     """
     tables = list[tuple[Options, Mapping[str, int], str]]()
     for own in ({}, *options.get("also", [])):
-        for table in split_first_election(without_also({**options, **own})):
+        for table in split_first_election(inherit(options, own)):
             limits = table.pop(FEWER_TRIALS, {})
             section = table.pop(SECTION, "")
             table.pop(BRIEF, None)  # it holds for the whole run

@@ -31,8 +31,12 @@ LOOSE_CONDITIONS = tuple(sorted(name for name, it in CONDITION_OPTIONS.items() i
 ONE_INITIATOR = "one initiator"  # in a run whose other trials have all nodes initiate
 BARE_PIPES = "bare pipes"  # in a run whose other real processes have a link delay
 SHUFFLED = "any followers"  # under `cut:every`
-# These ids need not give the shortest or the longest time
-EXTREME_IDS = {"ids best": "ids for fewest messages", "ids worst": "ids for most messages"}
+HEADING_WORDS = {
+    # These ids need not give the shortest or the longest time
+    "ids best": "ids for fewest messages",
+    "ids worst": "ids for most messages",
+    "engine simulate": "simulated",
+}
 
 
 class Stage(IntEnum):
@@ -122,7 +126,7 @@ class Conditions:
         if self.stage is Stage.FIRST_ELECTION or not self.beats:
             words.append(self.describe_initiators())
         stated = (ONE_INITIATOR, f"initiators {self.initiators}")
-        words += [EXTREME_IDS.get(it, it) for it in self.conditions if it not in stated]
+        words += [HEADING_WORDS.get(it, it) for it in self.conditions if it not in stated]
         return ", ".join([*words, *self.remarks])
 
     @property

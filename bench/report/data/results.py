@@ -204,8 +204,9 @@ class Results:
                 remarks.append(BARE_PIPES)
             return replace(own, remarks=tuple(remarks))
 
-        def order(own: Conditions) -> tuple[int, int, bool, str]:
-            return own.stage, faults.index(own.fault), own.initiators != "one", own.name
+        def order(own: Conditions) -> tuple[Any, ...]:
+            details = (own.delayed_fault, own.conditions, own.beats)
+            return own.stage, faults.index(own.fault), own.initiators != "one", details
 
         return [remark(it) for it in sorted(found, key=order)]
 

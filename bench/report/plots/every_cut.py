@@ -5,13 +5,14 @@ from matplotlib.figure import Figure
 from matplotlib.patches import Patch
 
 from bench.report.data.results import Results
-from bench.report.plots.drawing.layout import make_figure
+from bench.report.plots.drawing.layout import ReportFigure, make_figure
 from bench.report.table.cut_chart import (
     LOOKS,
     Bar,
     list_cut_charts,
     list_cut_notes,
 )
+from bench.report.table.ideas import explain_reruns
 
 WIDTH = 10.0  # inches, like the next
 ROW_HEIGHT = 0.4
@@ -22,7 +23,8 @@ def plot_every_cut(cuts: Results, number: int = -1) -> Figure:
     """Draw one of the charts, by default that of the largest size."""
     chart = list_cut_charts(cuts)[number]
     handles = [Patch(color=look.fill, label=outcome) for outcome, look in chart.looks.items()]
-    subtitle = " ".join([f"{chart.subtitle}.", *chart.notes, *list_cut_notes(cuts)])
+    reruns = explain_reruns(bar.label for bar in chart.bars)
+    subtitle = " ".join([f"{chart.subtitle}.", *chart.overlaps, *reruns, *list_cut_notes(cuts)])
     size = (WIDTH, ROW_HEIGHT * (len(chart.bars) + 1))
     figure, (axes,) = make_figure(chart.title, subtitle, handles, 1, size)
     for row, bar in enumerate(chart.bars):
@@ -31,6 +33,8 @@ def plot_every_cut(cuts: Results, number: int = -1) -> Figure:
     axes.set(xlim=(0, 1), ylim=(len(chart.bars) - 0.5, -0.5), xticks=[], frame_on=False)
     axes.tick_params(length=0)
     axes.grid(False)
+    assert isinstance(figure, ReportFigure)
+    figure.notes = chart.notes
     return figure
 
 

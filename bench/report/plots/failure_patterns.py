@@ -30,6 +30,7 @@ from bench.report.table.outcomes import MEANINGS, TO_THE_END, Outcome
 from bench.report.table.overview import make_overview
 from bench.report.table.pattern_cells import (
     NO_FAULT,
+    NO_MEDIAN,
     NOT_RUN,
     NOT_SEEN,
     SAME_TERM,
@@ -58,7 +59,7 @@ KEYS = {  # to the words in cells
     TO_THE_END: "two still led when a trial ended",
     SAME_TERM: "two nodes won one term, one after the other",
     UNTESTED.text: MEANINGS[Outcome.NOT_TESTED],
-    "unfinished": "most trials did not terminate, so there is no median",
+    NO_MEDIAN.text: "most trials did not terminate",
     "heartbeats": "they decide the election, and are not counted",
 }
 

@@ -1,5 +1,6 @@
 """Give each figure of the open page a version for a paper, unless the usual files have it."""
 
+from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator
 from itertools import groupby
 from typing import NamedTuple
@@ -27,6 +28,7 @@ def list_paper_versions(
 ) -> Iterator[tuple[str, AxisTable | Excerpt]]:
     """Yield a name and each part of the open figures. Save each before asking for the next."""
     known = set(map(_identify, written))
+    uses = Counter[str]()
     for spec, part in list_figures(results):
         if not spec.place.is_open:
             continue
@@ -38,8 +40,11 @@ def list_paper_versions(
         versions: Iterable[AxisTable | Excerpt] = (
             missing if figure.panel_infos else _excerpt(figure)
         )
-        for number, version in enumerate(versions, 1):
-            yield f"{spec.stem}-{number}" if number > 1 else spec.stem, version
+        for version in versions:
+            # The panels of a figure by size may have several measures
+            stem = version.stem if spec.panels and isinstance(version, AxisTable) else spec.stem
+            uses[stem] += 1
+            yield f"{stem}-{uses[stem]}" if uses[stem] > 1 else stem, version
 
 
 def _identify(table: AxisTable) -> Hashable:
@@ -52,6 +57,7 @@ def _excerpt(figure: ReportFigure) -> Iterator[Excerpt]:
     """Yield each row of panels, since all together may be longer than a page."""
     width, height = figure.get_size_inches()
     caption = f"{figure.heading.title}. {figure.heading.subtitle.removesuffix('.')}."
+    caption = " ".join([caption, *(note for note in figure.notes if note not in caption)])
     for text in figure.texts:
         text.set_visible(False)
     if not figure.boxes:

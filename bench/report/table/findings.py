@@ -5,7 +5,7 @@ from collections.abc import Hashable, Iterator, Sequence
 from typing import NamedTuple
 
 from bench.report.data.results import Results
-from bench.report.table.pattern_cells import Mark, PatternCell, Property
+from bench.report.table.pattern_cells import NOT_TIMED, Mark, PatternCell, Property
 from bench.report.table.patterns import Pattern, PatternChart, make_pattern_chart
 from bench.report.table.winner_sentences import describe_winners
 from bench.trial.format_names_and_units import capitalize, join_names, name_some, spell_number
@@ -85,16 +85,22 @@ def _describe_downtime(chart: PatternChart) -> Iterator[str]:
     if not faulty:
         yield "Not tested: add -f leader-crash."
         return
-    crashes = [pattern for pattern in faulty if pattern.fault.is_leader_crash]
-    comparable = [it for it in crashes if it.section.is_comparable and it.section.n == chart.n]
-    pattern, *_ = comparable or crashes or [*filter(_has_downtime, faulty)] or faulty
+
+    def order(pattern: Pattern) -> tuple[int, ...]:
+        """Put a leader crash first: at the table's size, of most algorithms, detected alike."""
+        section = pattern.section
+        if pattern.fault.is_leader_crash:
+            return 0, section.n != chart.n, -len(section.keys), not section.is_comparable
+        return 1, not _has_downtime(pattern), section.conditions.is_first
+
+    pattern = min(faulty, key=order)
     cells = {name: pattern.get(Property.FAULT_TOLERANCE, name) for name in chart.labels}
     timed = {name: it for name, it in cells.items() if it.is_tested and it.length is not None}
     clauses = [_describe_range(chart, timed)] if timed else []
     clauses += _describe_marks(chart, pattern, Property.FAULT_TOLERANCE)
     if untested := [name for name, cell in cells.items() if not cell.is_tested]:
         clauses.append(_describe_untested(chart, untested))
-    yield f"{pattern.title}: {'; '.join(clauses)}."
+    yield f"{pattern.title}: {'; '.join(clauses) or NOT_TIMED.text}."
 
 
 def _has_downtime(pattern: Pattern) -> bool:

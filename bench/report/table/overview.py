@@ -79,7 +79,7 @@ class Overview(NamedTuple):
         """Say why some of its values cannot be compared."""
         sheet = self.sheet
         scored = self.scored
-        times = {group.title: group.times for group in self.groups}
+        times = {it.short_title: group.times for it, group in zip(scored, self.groups, strict=True)}
         if not self.is_digest:
             times |= {it.short_title: it.columns[sheet.time] for it in sheet.patterns}
         busy = [title for title, own in times.items() if name_those([own], Caveat.CPU_BOUND)]

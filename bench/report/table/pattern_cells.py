@@ -68,6 +68,8 @@ class PatternCell(NamedTuple):
 NOT_SEEN = PatternCell("–")
 UNTESTED = PatternCell(NOT_TESTED, is_tested=False)
 NOT_RUN = PatternCell("not run", is_tested=False)
+NOT_TIMED = PatternCell("not timed")  # older rows have a time only if a successor took office
+NO_MEDIAN = PatternCell("no median")
 NO_FAULT = PatternCell("no fault", is_tested=False)
 
 
@@ -138,7 +140,7 @@ def measure_fault_tolerance(time: Cell, tally: Tally) -> PatternCell:
         )
     if mark:
         return PatternCell("no leader", None, mark, tally.leaderless, time.ending.trials)
-    return UNTESTED
+    return NOT_TIMED if tally.tested else UNTESTED
 
 
 def measure_uniqueness(ending: Ending, tally: Tally) -> PatternCell:
@@ -180,4 +182,4 @@ def measure_cost(messages: Cell) -> PatternCell:
         return PatternCell(messages.text, messages.value, pale=messages.omitted)
     if messages.caveat is Caveat.PERIODIC:
         return PatternCell("heartbeats")
-    return PatternCell("unfinished") if messages.ending.trials else UNTESTED
+    return NO_MEDIAN if messages.ending.trials else UNTESTED

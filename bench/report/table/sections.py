@@ -86,7 +86,7 @@ class Section(NamedTuple):
     @property
     def short_title(self) -> str:
         """Return the title of its column, without the usual initiators."""
-        title = self.title if self.is_scored else self.format_row_title()
+        title = self.title if self.is_scored else self.format_row_title(DOWNTIME)
         return re.sub(", all nodes (start|notice)", "", title)
 
     @property
