@@ -64,17 +64,12 @@ def all_if_any_fails(run: Results) -> Results:
 
 
 def one_fault(run: Results) -> Results:
-    """Select a leader crash or another fault at the table's size, or else at its largest."""
-    trials = _list_downtimes(run)
-    overview = make_overview(run.textbook)
-    n = overview.sheet.n if overview else None
-    if n not in trials["n"].to_numpy():
-        n = trials["n"].max()
-    return _add_simulated(run.textbook, trials[trials["n"] == n])
+    """Select a leader crash or else another fault, with the simulations of the same cells."""
+    return _add_simulated(run.textbook, at_table_size(_select_downtimes)(run).trials)
 
 
 def one_fault_at_small_sizes(run: Results) -> Results:
-    trials = _list_downtimes(run)
+    trials = _select_downtimes(run).trials
     sizes = sorted(trials["n"].unique())[:SIDE_BY_SIDE]
     return _add_simulated(run.textbook, trials[trials["n"].isin(sizes)])
 
@@ -159,6 +154,20 @@ def largest(select: Filter) -> Filter:
     return lambda run: _keep_largest(select(run))
 
 
+def at_table_size(select: Filter) -> Filter:
+    """Keep the size of the overview, or the largest if no trial has that."""
+
+    def keep(run: Results) -> Results:
+        part = select(run)
+        sizes = part.trials["n"]
+        overview = make_overview(run.textbook)
+        if overview and overview.sheet.n in sizes.to_numpy():
+            return part.select(sizes == overview.sheet.n)
+        return part.select(sizes == sizes.max())
+
+    return keep
+
+
 def first_fault(select: Filter) -> Filter:
     """Keep the first fault under which a trial finished."""
 
@@ -237,11 +246,11 @@ def _choose_faults(results: Results) -> list[Conditions]:
 
 
 @once
-def _list_downtimes(run: Results) -> pd.DataFrame:
+def _select_downtimes(run: Results) -> Results:
     """Return the trials of the first of those faults, if any of them has a downtime."""
     plotted = run.textbook.plotted
     part = _under(plotted, _choose_faults(plotted)[:1])
-    return part.trials if part.valid[DOWNTIME.column].notna().any() else part.trials[:0]
+    return part if part.valid[DOWNTIME.column].notna().any() else _nothing(run)
 
 
 def _add_simulated(book: Results, trials: pd.DataFrame) -> Results:
