@@ -39,9 +39,9 @@ def test_the_table_has_the_counts_of_the_survivors(runs):
     assert list(frame["value"]) == [(n - 1) * (n - 2) for n in SIZES]
 
 
-def test_the_growth_leaves_out_the_crashed_leader(runs):
+def test_a_formula_has_the_n_of_the_headings_or_another_letter_for_the_survivors(runs):
     before, after = ("\n".join(list_markdown_parts(run)) for run in runs)
-    assert "| found m² − m, with m live nodes |" in before
+    assert "| found n² − 3n + 2 |" in before
     assert "| found 2m² − 2m, with m live nodes |" in after
 
 

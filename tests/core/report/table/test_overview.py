@@ -198,7 +198,7 @@ def test_plots_and_captions_say_what_their_values_leave_out(reference):
 def test_each_crash_is_a_dot(reference):
     panels = api.draw(reference, "downtime_by_trial").axes
     crashes = reference.trials.query("algorithm == 'raft' and n == 5 and fault_spec == 'leader-crash'")
-    for axes, engine in zip(panels, ("simulate", "processes"), strict=True):
+    for axes, engine in zip(panels, ("processes", "simulate"), strict=True):
         (dots,) = (line for line in axes.lines if line.get_gid() == "of:raft" and line.get_marker() == ".")
         assert list(dots.get_xdata()) == sorted(1e3 * crashes.loc[crashes["engine"] == engine, "downtime_s"])
 
