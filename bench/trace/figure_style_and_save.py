@@ -6,6 +6,8 @@ from pathlib import Path
 from typing import Any
 
 import matplotlib as mpl
+from matplotlib.artist import Artist
+from matplotlib.axis import Axis
 from matplotlib.figure import Figure
 from matplotlib.text import Text
 from matplotlib.transforms import Bbox
@@ -48,10 +50,13 @@ FIGURE_STYLE |= {
 GREY = "#555555"
 
 
-def show_controls(figure: Figure) -> None:
+def show_controls(artist: Artist) -> None:
     """Replace the control characters in a figure's texts, for which no font has glyphs."""
-    for text in figure.findobj(Text):
-        text.set_text(escape_controls(text.get_text()))
+    if isinstance(artist, Text):
+        artist.set_text(escape_controls(artist.get_text()))
+    # Listing an axis's children computes its ticks, and drawing writes their labels anew anyway
+    for child in [artist.label] if isinstance(artist, Axis) else artist.get_children():
+        show_controls(child)
 
 
 def save_figure(figure: Figure, path: Path, crop: Bbox | None = None) -> None:

@@ -100,9 +100,9 @@ def draw_in_background(
     if len(jobs) < 2 or len(results.trials) > MAX_FORKED_TRIALS or not is_fork_safe():
         yield finish
         return
-    # A pipe holds the numbers of the jobs that are left. The last figures are the largest
+    # A pipe holds the numbers of the jobs that are left. The slowest figure is among the first
     queue, writer = os.pipe()
-    os.write(writer, bytes(reversed(range(len(jobs)))))
+    os.write(writer, bytes(range(len(jobs))))
     os.close(writer)
     context = get_context("fork")
     pipe, there = context.Pipe()
