@@ -614,7 +614,7 @@ def make_row(  # noqa: PLR0913
         churn=monitor.churn,
         leaders=None if execution.history_is_partial else monitor.count_acting(),
         unlucky=unlucky,
-        no_quorum=0 < len(execution.live) < scenario.n - model.spares(scenario.n),
+        no_quorum=bool(execution.live) and not scenario.can_elect(len(execution.live)),
         **measure_availability(execution, scenario)._asdict(),
         cut_outcome=measure_cut_outcome(execution, scenario) or "",
         log_lost=execution.log_lost,

@@ -267,6 +267,9 @@ class FaultInjector:
         # Nothing crashed, and nodes have no link to one that was dead from the start
         if self.scenario.steady:
             return False
+        # Such nodes have to notice a crash themselves, so a reminder could hide their deadlock
+        if self.scenario.own_heartbeat is not None:
+            return False
         if self.scenario.initiators == "all" or cluster.agreed_leader() is not None:
             return False
         live = set(cluster.live)
