@@ -147,12 +147,35 @@ class QuiescenceDetector:
         second = self.read_counters()
         return second.traffic == first.traffic and not self.is_busy(second.pending)
 
+    def is_deadlocked(self, reading: Reading) -> bool:
+        """Return whether nodes with heartbeats could elect a leader, but will never act again.
+
+        Their heartbeats are not in the traffic words, so markers have to show that none is left.
+        """
+        if self.scenario.own_heartbeat is None or reading.pending != shm.NO_WORK or self.paused:
+            return False
+        if self.agreed_leader() is not None or not self.scenario.can_elect(len(self.pids)):
+            return False
+        events = self.count_events()
+        held = self.memory.column(shm.HELD)
+        # The first marker waits for the handlers that are running, the second for what they sent
+        for _ in range(2):
+            self.nodes.run_command(NodeCommand.MARKER, tuple(self.pids))
+            self.nodes.stalls.tick()
+            if self.read_counters().pending != shm.NO_WORK or any(held[it] for it in self.pids):
+                return False
+        return self.count_events() == events and self.agreed_leader() is None
+
+    def count_events(self) -> int:
+        """Count the messages that have arrived and the timers that have fired."""
+        return sum(self.memory.column(shm.RECEIVED)) + sum(self.memory.column(shm.TIMEOUTS))
+
     def await_quiescence(self, until: float = math.inf, for_quiet: bool = True) -> StopReason:
         """Wait for quiescence, the time `until` (s, monotonic) or the horizon.
 
-        Nodes with heartbeats never become quiescent. They have settled once all agree on a leader
-        and only heartbeats have arrived for one timeout. Unless it is asked to stop at quiescence,
-        the wait continues past it.
+        Nodes with heartbeats are quiescent only in a deadlock. They have settled once all agree on
+        a leader and only heartbeats have arrived for one timeout. Unless it is asked to stop at
+        quiescence, the wait continues past it.
 
         Returns:
             quiescent or settled; horizon; due at `until`; self-crashed at a crash point.
@@ -239,8 +262,11 @@ class QuiescenceWait:
         self.check_alive(now, reading)
         may_stop = self.until_quiescent and not nodes.self_crashed
         is_quiet = may_stop and self.is_quiescent(now, reading)
+        is_deadlock = may_stop and detector.is_deadlocked(reading)
         if nodes.self_crashed:  # perhaps noticed only while waiting for the markers
             return StopReason.SELF_CRASHED
+        if is_deadlock:
+            return StopReason.QUIESCENT
         if is_quiet:
             self.record_duration()
             return StopReason.SETTLED if self.settle_time else StopReason.QUIESCENT

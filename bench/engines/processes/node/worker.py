@@ -60,7 +60,7 @@ class Worker(SuspectingLoop):
             case NodeCommand.COLLECT:
                 self.measure_usage()
             case NodeCommand.MARKER:
-                pass
+                self.words[shm.HELD] = len(self.delayed.held)
             case _:
                 assert_never(command)
         self.words[shm.ACK] = sequence
