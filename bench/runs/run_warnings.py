@@ -15,7 +15,7 @@ from bench.trial.fault_log import count_most_down
 from bench.trial.faults.spec import read_fault
 from bench.trial.parameter_units import split_parameters
 from bench.trial.resolve import find_variant
-from bench.trial.row import Row, SystemTrial, Trial
+from bench.trial.row import DEADLOCK, Row, SystemTrial, Trial
 from bench.trial.scenario import Scenario
 
 MAX_NAMED = 3  # algorithms or faults in one line
@@ -33,6 +33,8 @@ def explain_horizon(row: Row, scenario: Scenario) -> str | None:
         needed = row.n - scenario.node_class.model.spares(row.n)
         why = f"fewer than {needed} of {row.n} nodes are alive, so no leader can be elected"
         return f"{row.algorithm}, n={row.n}, {row.fault}: no quorum: {why}"
+    if row.is_deadlock:
+        return f"{row.algorithm}, n={row.n}, {row.fault}: {DEADLOCK}"
     if row.stop != StopReason.HORIZON:
         return None
     if read_fault(row.fault).is_final and count_most_down(row.fault_log) == len(scenario.live):
@@ -72,10 +74,11 @@ def describe_failure(row: Row) -> str:
     if row.stop == StopReason.HORIZON:
         progress = f"{pluralize(row.messages, 'message')} in {pluralize(row.epochs, 'election')}"
         return f"it does not end: {progress} when the horizon stopped the trial"
+    stuck = DEADLOCK if row.is_deadlock else "nothing more happens"
     if row.verdict == TrialVerdict.SPLIT:
-        return "nothing more happens, and not all have the same live leader"
+        return f"{stuck}, and not all have the same live leader"
     if row.verdict == TrialVerdict.NO_LEADER:
-        return "nothing more happens, and no live node leads"
+        return f"{stuck}, and no live node leads"
     messages = pluralize(row.in_flight, "message is", "messages are")
     return f"{messages} still in flight, and {row.unaccounted} unaccounted for"
 
@@ -139,7 +142,9 @@ class RunWarnings:
             self.indirect.add((row.fault, row.n))
         if row.cut_shape and not row.is_broken:
             return  # the summary counts its outcome
-        if row.stop == StopReason.HORIZON or row.no_quorum:
+        # Within the model, a deadlock is reported as a failure instead
+        is_excused_deadlock = row.is_deadlock and not row.is_broken
+        if row.stop == StopReason.HORIZON or row.no_quorum or is_excused_deadlock:
             kind = (row.algorithm, row.n, row.fault)
             self.unfinished.setdefault(kind, (row, planned.scenario))
 

@@ -248,6 +248,9 @@ def observation_end(execution: Execution, scenario: Scenario) -> int:
     if scenario.own_heartbeat is not None and execution.stop == StopReason.SETTLED:
         # Messages after the agreement would add served time, and so reward whoever sends them
         last = max((since for _, _, since in execution.monitor.leaders.values()), default=last)
+    if scenario.own_heartbeat is not None and execution.stop == StopReason.QUIESCENT:
+        # A deadlock lasts, and must not score better than nodes that try until the horizon
+        last = execution.counted_from + int(scenario.horizon * 1e9)
     ends = [execution.counted_from, last, *(fired.time for fired in execution.fired)]
     plan = scenario.plan
     # A plan that waits for a leader never starts without one

@@ -54,6 +54,7 @@ CLASSES = ("election", "announcement", "detector")
 # Prefixes of the error of a trial that the machine disturbed
 CLOCK_SET = "the clock of this machine was set"
 DISTURBANCES = (CLOCK_SET, MACHINE_STALLED)
+DEADLOCK = "deadlock: no timer is set, no message is in flight"
 
 
 # -- the columns ---------------------------------------------------------------------------------
@@ -221,6 +222,12 @@ class Trial(Row, kw_only=True):
     leaders: int | None = None  # how many led at the end; a paused node does not
     # Not one column, but one for each node property: the leader's values by `leader_column`
     leader_values: dict[str, float] = {}
+
+    @property
+    def is_deadlock(self) -> bool:
+        """Return whether nodes with their own heartbeats fell silent without an agreed leader."""
+        has_heartbeats = self.max_timeout_s is not None
+        return has_heartbeats and self.stop == StopReason.QUIESCENT and not self.is_elected
 
     @property
     def unaccounted(self) -> int:
