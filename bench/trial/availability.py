@@ -242,15 +242,17 @@ def list_changes(monitor: Monitor, faults: Iterable[FiredFault]) -> Iterator[Cha
             yield since, position, current
 
 
+def ends_in_deadlock(execution: Execution, scenario: Scenario) -> bool:
+    """Return whether nodes with their own heartbeats fell silent without an agreed leader."""
+    return scenario.own_heartbeat is not None and execution.stop == StopReason.QUIESCENT
+
+
 def observation_end(execution: Execution, scenario: Scenario) -> int:
     """Return when the trial ended (ns), which may be long after its last event."""
     last = execution.end
     if scenario.own_heartbeat is not None and execution.stop == StopReason.SETTLED:
         # Messages after the agreement would add served time, and so reward whoever sends them
         last = max((since for _, _, since in execution.monitor.leaders.values()), default=last)
-    if scenario.own_heartbeat is not None and execution.stop == StopReason.QUIESCENT:
-        # A deadlock lasts, and must not score better than nodes that try until the horizon
-        last = execution.counted_from + int(scenario.horizon * 1e9)
     ends = [execution.counted_from, last, *(fired.time for fired in execution.fired)]
     plan = scenario.plan
     # A plan that waits for a leader never starts without one
@@ -324,6 +326,9 @@ def measure_availability(execution: Execution, scenario: Scenario) -> Availabili
         succession.is_serving = since is not None
     else:
         served, succession = replay(execution, scenario, execution.counted_from, end)
+    if ends_in_deadlock(execution, scenario) and not succession.is_serving:
+        # Its downtime lasts, and must not score better than nodes that try until the horizon
+        observed = max(observed, int(scenario.horizon * 1e9))
     return Availability(
         observed_s=observed / 1e9,
         availability=served / observed if observed else None,

@@ -5,7 +5,12 @@ from itertools import groupby, pairwise
 from typing import NamedTuple
 
 from algorithms.model import Position
-from bench.trial.availability import ClusterState, elects_by_majority, group_changes
+from bench.trial.availability import (
+    ClusterState,
+    elects_by_majority,
+    ends_in_deadlock,
+    group_changes,
+)
 from bench.trial.execution_record import FOREVER, EventKind, Execution, FiredFault, StoredWord
 from bench.trial.faults.cut_shapes import leaves_majority, read_links
 from bench.trial.scenario import Scenario
@@ -123,7 +128,12 @@ def measure_cut_outcome(execution: Execution, scenario: Scenario) -> CutOutcome 
     history = _list_leaderships(execution, scenario)
     # With two leaders in one term, a quorum has protected nothing
     has_quorum = elects_by_majority(scenario) and not execution.monitor.violations
-    return classify_cut(history, cut.time, heal.time, scenario.heartbeats.timeout, has_quorum)
+    outcome = classify_cut(history, cut.time, heal.time, scenario.heartbeats.timeout, has_quorum)
+    # Leaders that step down into a deadlock do not keep changing
+    is_stuck = ends_in_deadlock(execution, scenario) and execution.end <= heal.time
+    if is_stuck and outcome == CutOutcome.KEEPS_CHANGING:
+        return CutOutcome.NO_LEADER
+    return outcome
 
 
 def _list_leaderships(execution: Execution, scenario: Scenario) -> Iterator[Leadership]:

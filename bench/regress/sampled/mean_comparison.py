@@ -40,7 +40,7 @@ Counts = dict[str, float]  # of one trial: those of `observe_trial`, and the det
 # The details of a trial are no part of the checksum, which must stay that of older baselines
 DETAIL = "#"
 # If it did not terminate: after how many messages a limit stopped it, or 0 if it raised an
-# exception or reached the horizon
+# exception, deadlocked or reached the horizon
 UNFINISHED = "#unfinished"
 VIOLATED = "#violated"  # 1 if it had two leaders within the model
 UPTIME = "#uptime"  # if heartbeats are counted in a window: the fraction of it with a leader

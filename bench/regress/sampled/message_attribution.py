@@ -10,7 +10,7 @@ from algorithms.model import Key, Message, Node, Port, Position
 from bench.engines.simulate.state import ON_NEWS, ON_START, ON_SUSPECT, ON_TIMEOUT, ON_TRUST
 from bench.regress.oracle.checked_simulation import CheckedSimulation
 from bench.regress.sampled.payload import PAYLOAD, encode_payload
-from bench.trial.availability import measure_availability, measure_uptime
+from bench.trial.availability import ends_in_deadlock, measure_availability, measure_uptime
 from bench.trial.execution_record import COMPLETE, StopReason, TrialVerdict
 from bench.trial.failure_detector import Heartbeat, Suspicion
 from bench.trial.row import compute_outcome, is_within_model
@@ -140,7 +140,9 @@ class CauseCountingSimulation(CheckedSimulation):
         for (kind, event), number in self.causes.items():
             counts[f"{kind} after {event}"] = number
         counts["failed"] = 0 if verdict == TrialVerdict.ELECTED else 1
-        return counts, execution.stop in COMPLETE
+        # A deadlock sends few messages and has an endless downtime, which would distort the means
+        is_deadlock = ends_in_deadlock(execution, self.scenario)
+        return counts, execution.stop in COMPLETE and not is_deadlock
 
     # -- after the trial ---------------------------------------------------------------------------
 

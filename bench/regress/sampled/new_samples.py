@@ -18,9 +18,10 @@ from bench.regress.sampled.mean_comparison import (
     make_sample,
     make_simulation,
 )
+from bench.trial.availability import ends_in_deadlock
 from bench.trial.execution_record import StopReason
 from bench.trial.failure_detector import Detector
-from bench.trial.row import was_disconnected
+from bench.trial.row import DEADLOCK, was_disconnected
 from bench.trial.scenario import find_algorithm, is_program
 
 # Work is counted in simulated messages, so that every machine runs the same trials
@@ -102,6 +103,8 @@ def explain_failure(case: SampledCase) -> str:
         reason = f"the algorithm raises {execution.error}"
     elif was_disconnected(execution, scenario):
         reason = "the fault disconnects the graph"
+    elif ends_in_deadlock(execution, scenario):
+        reason = DEADLOCK
     elif execution.stop == StopReason.HORIZON:
         limits = f"{scenario.limit:,} events or {scenario.horizon / scenario.delta:,.0f} δ"
         reason = f"an election takes more than {limits}"

@@ -50,7 +50,7 @@ def test_a_quorum_is_more_than_half(algorithm, n, dead, quorum, has_fault) -> No
         history.follow(10 * (node + 1), leader=0, nodes=[node])
         served_ms = 100 - 10 * quorum if node + 1 >= quorum else 0
         ending = (100 - served_ms) / 1e3, served_ms > 0
-        assert history.measure() == Availability(0.1, served_ms / 100, 0, 0, False, None, *ending)
+        assert history.measure(stop="horizon") == Availability(0.1, served_ms / 100, 0, 0, False, None, *ending)
 
 
 @pytest.mark.parametrize("has_fault", [False, True], ids=["shortcut", "replay"])
@@ -120,7 +120,7 @@ def test_a_leader_whose_followers_crashed_does_not_serve() -> None:
     history = History()
     history.inject(10, "crash", 1)
     history.inject(40, "crash", 2)
-    assert history.measure().availability == 0.4
+    assert history.measure(stop="horizon").availability == 0.4
 
 
 @pytest.mark.parametrize(
@@ -186,7 +186,7 @@ def test_a_rival_that_claimed_to_lead_before_the_fault_takes_office_with_its_quo
 def test_a_leader_that_steps_down_without_a_successor_lost_office() -> None:
     history = History()
     history.follow(20, leader=None, nodes=[0])
-    assert history.measure() == Availability(0.1, 0.2, 0, 1, False, None, 0.08, False)
+    assert history.measure(stop="horizon") == Availability(0.1, 0.2, 0, 1, False, None, 0.08, False)
 
 
 def test_a_leader_with_just_a_quorum_is_not_excused() -> None:

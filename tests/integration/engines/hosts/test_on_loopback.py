@@ -15,6 +15,7 @@ from bench.trial.execution_record import StopReason
 from tests import ROOT
 from tests.helpers.commands import COMMAND, bench
 from tests.helpers.dask_cluster import AS_HOST, Machines, await_workers
+from tests.helpers.deadlocks import DEADLOCKS, LAST_BEAT, check_deadlock, check_last_heartbeat
 from tests.helpers.host_trials import open_pool, run_trial
 from tests.helpers.process_trials import LEASE, check_drift, scene
 from tests.helpers.run_rows import rows
@@ -63,6 +64,13 @@ def check_trials(address):
         assert "planted" in failed.error
         faults = "pause:leader,for=30ms+partition:halves,for=30ms"
         run_trial(pool, scene("chang_roberts", faults, 5, detector="heartbeat"))
+
+
+def test_a_deadlock_ends_the_trial(cluster):
+    address, _ = cluster
+    with open_pool(address, DEADLOCKS.algorithm, LAST_BEAT.algorithm) as pool:
+        check_deadlock(pool)
+        check_last_heartbeat(pool)
 
 
 def check_timeline(address):
