@@ -44,6 +44,7 @@ KIND_COLOURS = ("#0072B2", "#D55E00", "#009E73", "#CC79A7", "#E69F00", "#56B4E9"
 INK = "#222222"
 CRASH_COLOUR = "#B00020"
 MARK_STYLES = {  # by keys of `MARK_TEXTS`
+    "wrong": MarkStyle("o", 21, "none", CRASH_COLOUR, "safety violation"),
     "crash": MarkStyle("X", 11, CRASH_COLOUR, "none", "crash"),
     "recover": MarkStyle("^", 9, "#117733", "none", "recovers"),
     "leads": MarkStyle("*", 14, "#FFC20A", INK, "elects itself"),
@@ -54,7 +55,7 @@ MARK_STYLES = {  # by keys of `MARK_TEXTS`
     "start": MarkStyle("o", 7, INK, "none", "starts"),
     "receive": MarkStyle("o", 3.5, INK, "none", ""),
 }
-PROMINENT_MARKS = ("crash", "recover", "leads")  # never drawn too small to be seen
+PROMINENT_MARKS = ("wrong", "crash", "recover", "leads")  # never drawn too small to be seen
 LEADER_COLOUR = "#FFE08A"
 PAUSED_COLOUR = "#999999"
 BAND_COLOURS = {"set-up": "#F0F0F0", "cut": "#F6D9D5"}
@@ -115,6 +116,8 @@ def draw_space_time(diagram: DiagramData) -> Figure:
     _draw_marks(axis, diagram.marks, layout)
     _draw_labels(axis, diagram.marks, layout)
     _draw_notes(axis, diagram.notes, layout)
+    if diagram.failure:
+        _draw_failure(axis, *diagram.failure, layout)
     _set_axes(axis, diagram, layout)
 
     figure.legend(
@@ -141,7 +144,8 @@ def _lay_out(diagram: DiagramData, labels: Sequence[str]) -> DiagramLayout:
 
     unit = 0.62 if diagram.unit == "step" else 0.3  # inches
     widest = 14 + 0.35 * max(0, count - 16)
-    across = clamp(unit * end, 6.4, widest)
+    title = 0.095 * len(diagram.title) - 1  # it also has the room of the names and the margin
+    across = clamp(max(unit * end, title), 6.4, widest)
     names = 0.075 * max(map(len, diagram.lanes))
     if lane <= NARROW_LANE:
         names *= 0.8  # they are written smaller
@@ -157,7 +161,9 @@ def _lay_out(diagram: DiagramData, labels: Sequence[str]) -> DiagramLayout:
     head = 0.4
     if diagram.subtitle:
         head += 0.18
-    if diagram.notes:
+    if diagram.failure:  # it stands above the row of the notes
+        head += 0.45
+    elif diagram.notes:
         head += 0.2
     down = lane * (count + 0.2)
     return DiagramLayout(
@@ -183,6 +189,8 @@ def _axis_end(diagram: DiagramData) -> float:
     times += [time for time, _ in diagram.notes]
     times += [span.end - 1 for span in diagram.spans]
     times += [time for time, _ in diagram.ticks]
+    if diagram.failure:
+        times.append(diagram.failure[0])
     return max(times, default=1) + 1
 
 
@@ -382,7 +390,7 @@ def _draw_marks(axis: Axes, marks: Sequence[Mark], layout: DiagramLayout) -> Non
             style.colour,
             marker=style.marker,
             edgecolors=style.edge,
-            linewidths=0.8 * layout.scale,
+            linewidths=1.8 if kind == "wrong" else 0.8 * layout.scale,
             zorder=4,
         )
 
@@ -437,3 +445,21 @@ def _draw_notes(axis: Axes, notes: Iterable[tuple[float, str]], layout: DiagramL
                 va="bottom",
             )
             free = time + (0.1 + 0.06 * len(text)) / layout.inch[0]
+
+
+def _draw_failure(axis: Axes, time: float, text: str, layout: DiagramLayout) -> None:
+    """Draw a line through all lanes at a failure, with its words on top and inside the figure."""
+    top = 1 + 0.22 / layout.down
+    axis.axvline(time, ymax=top, color=CRASH_COLOUR, linewidth=1.2, clip_on=False, zorder=1.8)
+    half = min(0.036 * len(text) / layout.across, 0.5)  # as a fraction of the time axis
+    axis.text(
+        clamp(time / layout.end, half, 1 - half),
+        top,
+        text,
+        transform=axis.transAxes,
+        size=8.5,
+        weight="bold",
+        color=CRASH_COLOUR,
+        ha="center",
+        va="bottom",
+    )

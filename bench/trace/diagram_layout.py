@@ -13,6 +13,7 @@ from statistics import median
 import msgspec
 
 from algorithms.model import Id, Position
+from bench.trace.narration import describe_without_heartbeats
 from bench.trial.events import Event, Log, Span
 from bench.trial.execution_record import EventKind
 from bench.trial.format_names_and_units import (
@@ -21,9 +22,11 @@ from bench.trial.format_names_and_units import (
     fault_label,
     format_ms,
 )
+from bench.trial.row import DEADLOCK
 
 # The label of each kind of mark on a lane; earlier kinds have priority when space is short
 MARK_TEXTS = {
+    "wrong": "",
     EventKind.CRASH: "crash",
     EventKind.RECOVER: "recovers",
     "leads": "elects {leader}",
@@ -83,6 +86,7 @@ class DiagramData(msgspec.Struct, kw_only=True):
     ticks: Sequence[tuple[float, str]] = ()  # time and label
     # Time and text of the notes above the lanes: elections and partitions
     notes: Sequence[tuple[float, str]] = ()
+    failure: tuple[float, str] | None = None  # time and text of the first violation, or a deadlock
     unit: str = "step"  # what the time axis counts
     kinds: Sequence[str] = ()  # of messages; their order gives them their colours
 
@@ -96,8 +100,13 @@ def make_diagram_data(log: Log) -> DiagramData:
     """Return the content of a trial's space-time diagram, without heartbeats."""
     scenario = log.scenario
     events = log.non_heartbeat_events
+    if not log.timeless:  # over seconds, the timers of heartbeats would crowd out all else
+        events = [event for event, _ in describe_without_heartbeats(log)]
     last = log.events[-1].time if log.events else 0
     moments = {0, *(event.time for event in events), log.counted_from, log.began, last}
+    spans = log.spans
+    # A real process leads again only once it has caught up with a pause, which is no event
+    moments.update(int(time) for span in spans for time in (span.begin, span.end))
     places, silences = compress_time_axis(sorted(moments))
     end = max(places.values()) + 1
 
@@ -117,19 +126,31 @@ def make_diagram_data(log: Log) -> DiagramData:
     else:
         unit = f"{log.clock} (not to scale: short gaps stretched, idle periods shortened)"
         ticks = _time_ticks(places, log.began)
+    wrong = [Mark(event.node, places[event.time], "wrong") for event, _ in log.wrong_events]
     return DiagramData(
         lanes=[f"{node}{own}" for own in scenario.ids],
-        marks=_list_marks(events, scenario.ids, places),
+        marks=[*_list_marks(events, scenario.ids, places), *wrong],
         arrows=_list_arrows(events, places),
         title=", ".join(about),
         subtitle=subtitle,
-        spans=_place_spans(log.spans, places, last, end),
+        spans=_place_spans(spans, places, last, end),
         bands=[*silences, *_list_bands(log, places, end)],
         ticks=ticks,
         notes=_list_notes(log, events, places),
+        failure=_find_failure(log, places),
         kinds=list(log.classes),
         unit=unit,
     )
+
+
+def _find_failure(log: Log, places: TimePositions) -> tuple[float, str] | None:
+    """Return the x coordinate and the words of the first violation, or else of a deadlock."""
+    if log.wrong_steps:
+        event, words = log.wrong_events[0]
+        return places[event.time], words
+    if log.is_deadlock and not log.left_out:
+        return max(places.values()), DEADLOCK
+    return None
 
 
 def compress_time_axis(moments: Sequence[int]) -> tuple[dict[int, float], list[Band]]:

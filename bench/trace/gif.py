@@ -118,7 +118,13 @@ def draw_step(axis: Axes, playback: Playback, places: Sequence[Point], step: int
     counts = f"{sum(flight.counts for flight in sent)} of {all_messages} messages"
     axis.text(-1.34, 1.43, playback.title, weight="bold", size=10, va="top")
     axis.text(1.34, 1.43, counts, size=8.5, color=GREY, ha="right", va="top")
-    said = textwrap.fill(text, 62, max_lines=2)
+    # A long trial skips steps, so the first violation stays in view
+    wrong = next((done for done in playback.steps[:step] if done.mark == "wrong"), None)
+    if wrong is not None:
+        words = textwrap.fill(wrong.text.rpartition("\n")[2], 32)
+        box = {"facecolor": WHITE, "edgecolor": CRASH_COLOUR}
+        axis.text(0, 0, words, size=9, color=CRASH_COLOUR, ha="center", va="center", bbox=box)
+    said = textwrap.fill(text.partition("\n")[0], 62, max_lines=2)
     axis.text(-1.34, -1.35, said, size=9.5, va="top", linespacing=1.3)
 
 

@@ -5,9 +5,10 @@ Descriptions name a node by its id. Positions appear only in code and in options
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import chain
 
 from algorithms.model import Id, Position
-from bench.trial.events import EVENT_TEMPLATES, MESSAGE_EVENTS, REACTION_EVENTS, Event
+from bench.trial.events import EVENT_TEMPLATES, MESSAGE_EVENTS, REACTION_EVENTS, Event, Log
 from bench.trial.execution_record import EventKind
 from bench.trial.network.link_sets import format_links
 
@@ -74,6 +75,22 @@ def group_steps(described: Iterable[DescribedEvent]) -> list[list[DescribedEvent
                 continue
         moments.append([(event, words)])
     return moments
+
+
+def describe_without_heartbeats(log: Log) -> list[DescribedEvent]:
+    """Describe a trial's events. If it has heartbeats, omit them and timers that do no more."""
+    steps = group_steps(describe_events(log.non_heartbeat_events, log.scenario.ids))
+    if log.heartbeats:
+        steps = [step for step in steps if step[-1][0].what != EventKind.TIMER]
+    return list(chain.from_iterable(steps))
+
+
+def group_violations(log: Log) -> dict[int, list[str]]:
+    """Return the words that mark violations, by the `id` of their event."""
+    found = dict[int, list[str]]()
+    for event, words in log.wrong_events:
+        found.setdefault(id(event), []).append(words)
+    return found
 
 
 def format_step(moment: Iterable[DescribedEvent]) -> str:

@@ -9,7 +9,13 @@ import msgspec
 from algorithms import ALGORITHMS
 from algorithms.model import Id, Position
 from bench.engines.base.node_state_history import replay_states
-from bench.trace.narration import DescribedEvent, describe_events, format_step, group_steps
+from bench.trace.narration import (
+    DescribedEvent,
+    describe_events,
+    format_step,
+    group_steps,
+    group_violations,
+)
 from bench.trace.playback_schema import (
     Flight,
     LinkCut,
@@ -73,6 +79,7 @@ class PlaybackBuilder:
     def __init__(self, log: Log) -> None:
         self.log = log
         self.ids = log.scenario.ids
+        self.violations = group_violations(log)
 
         # What is shown
         self.steps = list[PlaybackStep]()
@@ -219,6 +226,10 @@ class PlaybackBuilder:
         self.shown[number] = len(self.steps)
         for event, _ in moment:
             self.apply_event(event, step, before)
+            for words in self.violations.get(id(event), ()):
+                step.text += f"\n{words}"
+                step.mark = "wrong"
+                self.note_jump("violation")
 
         if self.has_no_effect(moment, number):
             step.mark = "swallowed"

@@ -44,7 +44,8 @@ class PlaybackStep(msgspec.Struct, array_like=True):
     state: str = ""  # `down`, `paused`, or an empty string
     # Its variables that have new values; None if they are not known
     changes: dict[str, str] | None = {}
-    # `swallowed` if a message had no effect, `wait` for a long idle period, or an empty string
+    # `swallowed` if a message had no effect, `wait` for a long idle period, `wrong` for a
+    # violation, which further lines of `text` describe, or an empty string
     mark: str = ""
 
 

@@ -1,6 +1,5 @@
 """Print one trial as text, or write it to a file in any supported format."""
 
-from itertools import chain
 from pathlib import Path
 
 import click
@@ -9,9 +8,9 @@ from bench._support.atomic_write import replace_file
 from bench._support.plural import pluralize
 from bench.errors import BadInputError
 from bench.trace.exports import format_perfetto, format_shiviz
-from bench.trace.narration import describe_events, group_steps
+from bench.trace.narration import describe_without_heartbeats, group_violations
 from bench.trial.events import LINK_EVENTS, MESSAGE_EVENTS, Log
-from bench.trial.execution_record import EventKind
+from bench.trial.row import DEADLOCK
 
 SUFFIXES = {
     ".txt": "text",
@@ -38,15 +37,14 @@ def format_trace(log: Log) -> str:
     what = f"{log.label or scenario.algorithm}, n={scenario.n}, {scenario.fault}, {log.engine}"
     counts = f"{pluralize(log.messages, 'message')}, {pluralize(log.violations, 'violation')}"
     lines = [f"{what}, seed {scenario.seed}: {end}, {counts}"]
-    steps = group_steps(describe_events(log.non_heartbeat_events, scenario.ids))
     if hidden := len(log.heartbeats):
         lines.append(f"{hidden} heartbeats are not shown, nor timers without another effect")
-        steps = [step for step in steps if step[-1][0].what != EventKind.TIMER]
     lines.append(f"{log.clock:>20}")
 
     names = [f"node {identity}" for identity in scenario.ids]
     width = max(map(len, names))
-    for event, words in chain.from_iterable(steps):
+    violations = group_violations(log)
+    for event, words in describe_without_heartbeats(log):
         time = (event.time - log.began) / 1e6
         name = ""
         if event.node >= 0 and event.what not in LINK_EVENTS:
@@ -56,9 +54,20 @@ def format_trace(log: Log) -> str:
             source, number = event.message
             which = f"  [{scenario.ids[source]}#{number}]"
         lines.append(f"{time:14.6f}  {name:{width}}  {words}{which}")
+        lines += [f"{'':14}  {wrong}" for wrong in violations.get(id(event), ())]
+    return "\n".join([*lines, *_list_closing_lines(log)]) + "\n"
+
+
+def _list_closing_lines(log: Log) -> list[str]:
+    """Return the lines below the events: what the log lacks, and a deadlock."""
+    lines = []
     if log.left_out:
         lines.append(f"{log.left_out} later events were not kept")
-    return "\n".join(lines) + "\n"
+    if unmarked := log.violations - len(log.wrong_steps):
+        lines.append(f"this log does not have the step of {pluralize(unmarked, 'violation')}")
+    if log.is_deadlock:
+        lines.append(DEADLOCK)
+    return lines
 
 
 def show(log: Log, out: Path | None) -> None:

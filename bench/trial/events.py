@@ -7,14 +7,14 @@ this module and no engine.
 
 Format history
     1  first version; `work` came later, and is 0 in older logs. So did `links`, which
-       `_add_links` works out for them
+       `_add_links` works out for them. Older logs count their violations, but lack `wrong_steps`
 """
 
 import gzip
 import io
 import zlib
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from itertools import islice
 from typing import Any
 
@@ -22,7 +22,15 @@ import msgspec
 
 from algorithms.model import Id, Message, Position
 from bench._support.plural import pluralize
-from bench.trial.execution_record import EventKind, Execution, FiredFault, classify, name_kinds
+from bench.trial.execution_record import (
+    Conflict,
+    EventKind,
+    Execution,
+    FiredFault,
+    Monitor,
+    classify,
+    name_kinds,
+)
 from bench.trial.faults.catalogue import partition_of
 from bench.trial.faults.partitions import resolve_links
 from bench.trial.faults.plan import Cut, Leader
@@ -121,6 +129,13 @@ class State(msgspec.Struct, array_like=True):
     timers: dict[str, int] = {}
 
 
+class WrongStep(msgspec.Struct):
+    """The step at which a violation of the safety property begins."""
+
+    event: int  # its index in the log
+    text: str  # what is violated, with nodes named by their ids
+
+
 class Log(msgspec.Struct, kw_only=True):
     """A trial's scenario, its outcome, and its events in order."""
 
@@ -143,6 +158,8 @@ class Log(msgspec.Struct, kw_only=True):
     label: str | None = None  # that a user's algorithm or a named variant declares
     # Whether a node that elects 0 follows a leader that it cannot name; older logs do not say
     is_implicit: bool = False
+    is_deadlock: bool = False  # as of the row
+    wrong_steps: list[WrongStep] = []  # one for each violation whose event was kept, in order
     # State changes by event index, or None if they were not computed
     states: dict[int, State] | None = None
     events: list[Event] = []
@@ -160,6 +177,8 @@ class Log(msgspec.Struct, kw_only=True):
         words = [self.verdict.replace("_", " ")]
         if self.leader:
             words = [f"elected {self.leader}"]
+        if self.is_deadlock:
+            words.append("deadlock")
         if self.classes:  # messages of real systems cannot be seen
             words.append(pluralize(self.messages, "message"))
         if self.violations:
@@ -167,6 +186,11 @@ class Log(msgspec.Struct, kw_only=True):
         if self.left_out:
             words.append(f"{self.left_out:,} later events not shown")
         return ", ".join(words)
+
+    @property
+    def wrong_events(self) -> list[tuple[Event, str]]:
+        """Return each event at which a violation begins, with the words that mark it."""
+        return [(self.events[it.event], f"WRONG: {it.text}") for it in self.wrong_steps]
 
     @property
     def clock(self) -> str:
@@ -272,11 +296,45 @@ def describe_message(name: str, kind: type[Message], body: bytes, size: int) -> 
     return name + str(msg).removeprefix(kind.__name__)
 
 
+def locate_violations(events: Sequence[Event], monitor: Monitor) -> list[WrongStep]:
+    """Return the step of each violation that `events` include; both must be on one clock."""
+    conflicts = monitor.list_conflicts()
+    if not conflicts:
+        return []
+    # The events with which a node may begin to act as leader, by node and time of their effect
+    starts = dict[tuple[Position, int], int]()
+    for index, event in enumerate(events):
+        wins = event.what == EventKind.ELECT and event.leader == monitor.ids[event.node]
+        if wins or event.what == EventKind.RESUME:
+            starts[event.node, event.time + event.work] = index
+    steps = []
+    for conflict in conflicts:
+        keys = [(it.position, conflict.time) for it in (conflict.earlier, conflict.later)]
+        if found := [starts[key] for key in keys if key in starts]:
+            index = max(found)  # both may win in the same instant
+            steps.append(WrongStep(index, describe_conflict(conflict, events[index], monitor)))
+    return sorted(steps, key=lambda step: step.event)
+
+
+def describe_conflict(conflict: Conflict, event: Event, monitor: Monitor) -> str:
+    """Say what an event at one of two leaders violates, in the words of `verify`."""
+    other = conflict.earlier if event.node == conflict.later.position else conflict.later
+    own = monitor.ids[event.node]
+    rival = monitor.ids[other.position]
+    acts = "resumes as leader" if event.what == EventKind.RESUME else f"elects {own}"
+    if monitor.model.safety == "lease":
+        return f"two leaders at the same time: node {own} {acts} while node {rival} still leads"
+    term, _ = other.key
+    election = f"election {term}" if term else "it"
+    return f"two leaders in one election: node {own} {acts}, but node {rival} has won {election}"
+
+
 def make_log(events: Iterable[Event], execution: Execution, row: Trial, scenario: Scenario) -> Log:
     """Build a trial's log of at most `MAX_EVENTS`, with times from its first event."""
     rest = iter(events)
     kept = list(islice(rest, MAX_EVENTS))
     left_out = sum(1 for _ in rest)
+    wrong_steps = locate_violations(kept, execution.monitor)
     first = kept[0].time if kept else 0
     for event in kept:
         event.time -= first
@@ -300,6 +358,8 @@ def make_log(events: Iterable[Event], execution: Execution, row: Trial, scenario
         left_out=left_out + execution.log_lost,
         label=own_label(scenario.algorithm, scenario.parameters),
         is_implicit=scenario.node_class.model.election == "implicit",
+        is_deadlock=row.is_deadlock,
+        wrong_steps=wrong_steps,
         events=kept,
     )
 
@@ -340,9 +400,18 @@ def decode_events(data: bytes) -> Log:
         if event.what not in EVENT_TEMPLATES or not names_nodes:
             what = "an event is unknown, or names a node that does not exist"
             raise ValueError(f"it is damaged: {what}")
+    _check_wrong_steps(log)
     if "links" not in str(fields.get("fields")):
         _add_links(log)
     return log
+
+
+def _check_wrong_steps(log: Log) -> None:
+    """Raise ValueError unless each violation names an event that can begin one."""
+    for step in log.wrong_steps:
+        exists = 0 <= step.event < len(log.events)
+        if not exists or log.events[step.event].what not in (EventKind.ELECT, EventKind.RESUME):
+            raise ValueError("it is damaged: a violation names no event of a leader")
 
 
 def _add_links(log: Log) -> None:

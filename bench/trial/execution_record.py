@@ -7,6 +7,7 @@ from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterator, Sequence
 from enum import StrEnum, auto
 from itertools import pairwise
+from operator import attrgetter
 from typing import Any
 
 import msgspec
@@ -132,6 +133,14 @@ class PauseInterval(msgspec.Struct):
     position: Position
     begin: int
     end: int = FOREVER
+
+
+class Conflict(msgspec.Struct):
+    """Two leadership intervals that violate the safety property from `time` on."""
+
+    time: int
+    earlier: LeadershipInterval
+    later: LeadershipInterval
 
 
 Span = LeadershipInterval | PauseInterval
@@ -305,39 +314,53 @@ class Monitor:
 
     @property
     def violations(self) -> int:
-        """Count the nodes that led a key that another node also led.
+        """Count the nodes that led a key that another node also led."""
+        return sum(1 for _ in self.find_violators())
 
-        `Model.safety` says which of these cases count. A lease is one key, whatever the term.
+    def list_conflicts(self) -> list[Conflict]:
+        """Return how each of the `violations` began, in order of time."""
+        by_time = attrgetter("time")
+        first = []
+        for one, rivals in self.find_violators():
+            conflicts = (self.find_conflict(one, other) for other in rivals)
+            first.append(min(filter(None, conflicts), key=by_time))
+        return sorted(first, key=by_time)
+
+    def find_violators(self) -> Iterator[tuple[LeadershipInterval, list[LeadershipInterval]]]:
+        """Yield each interval that conflicts with a rival at a lower position, and those rivals.
+
+        `Model.safety` says which cases count. A lease is one key, whatever the term.
         """
         if self.model.safety == "eventual":
-            return 0
+            return
         by_key = defaultdict[ElectionKey | None, list[LeadershipInterval]](list)
         for interval in self.intervals:
             key = None if self.model.safety == "lease" else interval.key
             by_key[key].append(interval)
-        found = 0
         for rivals in by_key.values():
             for one in rivals:
                 before = [other for other in rivals if other.position < one.position]
-                found += any(self.conflicts(one, other) for other in before)
-        return found
+                if any(self.find_conflict(one, other) for other in before):
+                    yield one, before
 
-    def conflicts(self, one: LeadershipInterval, other: LeadershipInterval) -> bool:
-        """Return whether two nodes' intervals for one key violate the safety property."""
-        return self.model.safety == "ever" or self.act_together(one, other)
+    def find_conflict(self, one: LeadershipInterval, other: LeadershipInterval) -> Conflict | None:
+        """Return how two nodes' intervals for one key violate the safety property, if they do."""
+        earlier, later = (one, other) if one.begin < other.begin else (other, one)
+        time = later.begin if self.model.safety == "ever" else self.find_overlap(one, other)
+        return None if time is None else Conflict(time, earlier, later)
 
-    def act_together(self, one: LeadershipInterval, other: LeadershipInterval) -> bool:
-        """Return whether two intervals overlap at a time when neither node is paused."""
+    def find_overlap(self, one: LeadershipInterval, other: LeadershipInterval) -> int | None:
+        """Return when two intervals first overlap while neither node is paused, if they do."""
         if one.end <= other.begin or other.end <= one.begin:
-            return False
+            return None
         begin = max(one.begin, other.begin)
         end = min(one.end, other.end)
         for pause in self.pauses:
             if pause.position in (one.position, other.position) and pause.begin <= begin:
                 if end <= pause.end:
-                    return False
+                    return None
                 begin = max(begin, pause.end)
-        return True
+        return begin
 
 
 def count_leaders(
