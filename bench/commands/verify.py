@@ -53,6 +53,11 @@ budget_option = partial(one_option, default="0")
 @property_option("Fix the values of a node property, as in run.  [default: every order, with ties]")
 @budget_option("--draws", default="1", help="Vary the first N random numbers of each node.")
 @one_option("--hunt", metavar="N", help="Try N random executions instead of searching all.")
+@one_option(
+    "--timelines",
+    metavar="N",
+    help="Then simulate N random timelines of faults; 0 for none.  [default: 5000]",
+)
 @one_option("-s", "--seed", default="1", help="Seed of all randomness.")
 @one_option("--epochs", help="Search up to N terms.  [default: 2 with --late-timers]")
 @one_option(
@@ -85,11 +90,11 @@ def verify(name: str | None, engine: str | None, as_json: TextIO | None, **given
     """
     if given["replay"] is not None:
         end_print_limit()  # one execution is short, and prints are how a user debugs it
+    typed = [option for option in given if was_typed(option)]
     if name is not None:
         from bench.trial.loader.infer_class_name import add_class_name
         from bench.verify.conformance.main import run_conformance
 
-        typed = [option for option in given if was_typed(option)]
         if typed:
             flag = typed[0].replace("_", "-")
             raise BadInputError(f"--{flag}: --conformance makes its own elections; leave it out")
@@ -100,4 +105,4 @@ def verify(name: str | None, engine: str | None, as_json: TextIO | None, **given
     from bench.verify.main import run_verify
     from bench.verify.options import parse_verify_options
 
-    sys.exit(run_verify(parse_verify_options(given), as_json=as_json))
+    sys.exit(run_verify(parse_verify_options(given | {"typed": typed}), as_json=as_json))

@@ -1,14 +1,12 @@
 """Run `verify`: model-check a small system, or take random walks through a larger one.
 
-A counterexample is printed step by step.
+A counterexample is printed step by step. If there is none, timelines of faults follow.
 """
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from itertools import product
-from pathlib import Path
-from textwrap import fill
-from typing import Any, NamedTuple, TextIO
+from typing import Any, TextIO
 
 import click
 import msgspec
@@ -16,7 +14,7 @@ import msgspec
 from algorithms.model import Id
 from algorithms.parameter import declared_properties
 from bench._support.plural import pluralize
-from bench._support.verdict import Decision, Verdict
+from bench._support.verdict import Decision
 from bench.engines.extremes.searched_ids import arrange_ids
 from bench.errors import BadInputError, reading
 from bench.regress.oracle.checked_simulation import DECLARE_IDS
@@ -40,30 +38,17 @@ from bench.verify.explorer.search import SearchResult
 from bench.verify.model_check import MAX_MEMORY, NEVER_ELECTS, SearchSummary, model_check
 from bench.verify.model_variations import Variation
 from bench.verify.options import VerifyOptions, choose_arrangements, command_for, make_system
+from bench.verify.output import INDENT, Write, draw_counterexample, fold
 from bench.verify.property_orders import describe_values, find_varied, list_value_choices
-from bench.verify.replay_walk_shrink import Walk, find_by_random_walks, follow_schedule
+from bench.verify.replay_walk_shrink import find_by_random_walks, follow_schedule
 from bench.verify.rerun import CANNOT_RERUN, list_crash_free
 from bench.verify.simulation_checks import FailedElection
+from bench.verify.size_result import SizeResult, summarize
 from bench.verify.small_graphs import list_graphs, searches_every_graph
+from bench.verify.timeline_step import search_timelines
 from bench.verify.violation import Violation
 
-LINE_WIDTH = 80  # of the output; commands to copy are never folded
-INDENT = "      "  # of all lines about a system but the first
-WORST_FIRST = (Decision.FAIL, Decision.INCONCLUSIVE, Decision.PASS)
-ONLY_SAMPLED = "only sampled"  # in a PASS, before what the search did not exhaust
-EXHAUSTIVE = "exhaustive up to term"  # in a PASS, before the last term that was searched
-SAFETY_ONLY = "liveness was not checked"
-Write = Callable[[str], None]
-
-
-class SizeResult(NamedTuple):
-    """The result for one algorithm at one size."""
-
-    outcome: Decision
-    reason: str
-    replay: str | None = None  # the command that reproduces a violation
-    rerun: str | None = None  # what goes wrong when the suite reruns it after a crash
-    last_term: int | None = None  # up to which a PASS is exhaustive, if a term bounded the search
+SAFETY_ONLY = "liveness was not model-checked"
 
 
 def run_verify(
@@ -77,40 +62,43 @@ def run_verify(
     findings = dict[str, SizeResult]()
     systems = list[dict[str, object]]()
     for algorithm, n in product(options.algorithms, options.nodes):
-        found = examine_size(options, algorithm, n, write)
+        found = verify_size(options, algorithm, n, write)
         findings[f"{algorithm} n={n}"] = found
-        verdict = Verdict(found.outcome, found.reason).as_json()
-        details = {"replay": found.replay, "rerun": found.rerun, "last_term": found.last_term}
-        systems.append({"algorithm": algorithm, "n": n, **verdict, **details})
-    return conclude(note_failed_reruns(summarize(findings), findings), as_json, systems=systems)
+        systems.append({"algorithm": algorithm, "n": n, **found.as_json()})
+    return conclude(summarize(findings), as_json, systems=systems)
 
 
-def note_failed_reruns(verdict: Verdict, findings: Mapping[str, SizeResult]) -> Verdict:
-    """Add to a verdict which systems were judged without crashes, and why."""
-    notes = [
-        f"{name} was judged without crashes, since {CANNOT_RERUN}: {found.rerun}"
-        for name, found in findings.items()
-        if found.rerun
-    ]
-    return Verdict(verdict.outcome, "; ".join([verdict.reason, *notes]))
+def verify_size(options: VerifyOptions, algorithm: str, n: int, write: Write) -> SizeResult:
+    """Examine `n` nodes, search timelines unless that fails, and print the results and limits."""
+    covered = set(options.covered)
+    main_lines = list[str]()
+    timeline_lines = list[str]()
+    found = examine_size(options, algorithm, n, main_lines.append)
+    if found.outcome != Decision.FAIL:
+        ids = next(arrange_nodes(options, algorithm, n))
+        found = search_timelines(options, algorithm, ids, found, timeline_lines.append)
+    if found.timeline and options.schedule is None:
+        # They would call an algorithm safe that has just failed
+        main_lines.clear()
+        options.covered.intersection_update(covered)
+    for line in (*main_lines, *timeline_lines):
+        write(line)
+    for limit in found.limits:
+        write(f"limit: {limit}")
+    return found
 
 
-def summarize(findings: Mapping[str, SizeResult]) -> Verdict:
-    """Return the verdict on all systems, with the reason of the first that is worst."""
-    name = min(findings, key=lambda name: WORST_FIRST.index(findings[name].outcome))
-    outcome, reason, *_ = findings[name]
-    if len(findings) == 1:
-        return Verdict(outcome, reason)
-    if outcome == Decision.PASS:
-        systems = f"{len(findings)} systems, each with the faults listed for it"
-        for term in sorted({found.last_term for found in findings.values() if found.last_term}):
-            bounded = [name for name, found in findings.items() if found.last_term == term]
-            systems += f"; {EXHAUSTIVE} {term}: {', '.join(bounded)}"
-        if sampled := [name for name, found in findings.items() if ONLY_SAMPLED in found.reason]:
-            systems += f"; in part {ONLY_SAMPLED}: {', '.join(sampled)}"
-        return Verdict(outcome, f"no violation within the model in {systems}")
-    alike = sum(found.outcome == outcome for found in findings.values())
-    return Verdict(outcome, f"{alike} of {len(findings)} systems, first {name}: {reason}")
+def arrange_nodes(options: VerifyOptions, algorithm: str, n: int) -> Iterator[tuple[Id, ...]]:
+    """Yield the ids by position, for each arrangement that the options ask for."""
+    node_class = find_algorithm(algorithm)
+    is_fixed = len(find_varied(options, algorithm)) < len(declared_properties(node_class))
+    with reading("--ids"):
+        policy = options.ids
+        if policy in EXTREMES:
+            policy = ",".join(map(str, arrange_ids(policy, algorithm, n, options.seed)))
+        yield from choose_arrangements(
+            node_class, n, policy, options.seed, options.initiators, is_fixed
+        )
 
 
 def examine_size(options: VerifyOptions, algorithm: str, n: int, write: Write) -> SizeResult:
@@ -121,27 +109,18 @@ def examine_size(options: VerifyOptions, algorithm: str, n: int, write: Write) -
     elif options.walks:
         examine = walk_randomly
 
-    node_class = find_algorithm(algorithm)
-    is_fixed = len(find_varied(options, algorithm)) < len(declared_properties(node_class))
-    with reading("--ids"):
-        policy = options.ids
-        if policy in EXTREMES:
-            policy = ",".join(map(str, arrange_ids(policy, algorithm, n, options.seed)))
-        found = choose_arrangements(
-            node_class, n, policy, options.seed, options.initiators, is_fixed
-        )
-        arrangements = list(found)
-    finding = examine(options, algorithm, arrangements, write)
-    spares = node_class.model.spares(n)
+    finding = examine(options, algorithm, list(arrange_nodes(options, algorithm, n)), write)
+    spares = find_algorithm(algorithm).model.spares(n)
     if finding.outcome != Decision.PASS or options.crashes <= spares:
         return finding
     why = f"with -n {n}, {algorithm} tolerates {pluralize(spares, 'crashed node')}"
     # One crash is the default, which the user may not have asked for
     if not spares and (options.recoveries or options.crashes > 1):
-        return SizeResult(
-            Decision.INCONCLUSIVE, f"no node crashed or recovered: {why}; use more nodes"
+        gap = SizeResult(
+            Decision.INCONCLUSIVE, "no node crashed or recovered", states=finding.states
         )
-    return finding._replace(reason=f"{finding.reason}; {why}, so no more were down")
+        return gap.with_limits(f"{why}; use more nodes")
+    return finding.with_limits(f"{why}, so the model checker took no more down")
 
 
 # -- searching -----------------------------------------------------------------------------------
@@ -170,7 +149,11 @@ def search_arrangements(
         # That counterexample ended the search, and says nothing about the algorithm's own model
         on_time = msgspec.structs.replace(options, late=False, epochs=0)
         within = search_arrangements(on_time, algorithm, arrangements, write)
-        return finding if within.outcome == Decision.PASS else within
+        if within.outcome != Decision.PASS:
+            return within
+        return within._replace(
+            reason=f"{within.reason} within the model", replay=finding.replay
+        ).with_limits(*finding.limits)
     if isinstance(result, FailedElection):
         return report_failed_election(result, write)
     system = result.system
@@ -179,10 +162,12 @@ def search_arrangements(
         return SizeResult(Decision.FAIL, NEVER_ELECTS)
     gap = describe_search(options, system, result, write)
     gap = gap or report_unreached(options, system, result.reached, write)
+    states = sum(found.states for _, found in result.results)
     if gap:
-        return SizeResult(Decision.INCONCLUSIVE, gap)
-    reason = describe_pass(result, describe_inputs(options, system))
-    return SizeResult(Decision.PASS, reason, last_term=result.last_term)
+        return SizeResult(Decision.INCONCLUSIVE, gap, states=states)
+    reason = f"no violation in all {states:,} states of {system.n} nodes"
+    limits = (*report_inputs(options, system, write), *list_limits(result))
+    return SizeResult(Decision.PASS, reason, None, None, result.last_term, limits, states)
 
 
 def blame_large_ids(violation: Violation, finding: SizeResult) -> SizeResult:
@@ -197,15 +182,20 @@ def blame_large_ids(violation: Violation, finding: SizeResult) -> SizeResult:
     return finding._replace(outcome=outcome, reason=reason)
 
 
-def describe_inputs(options: VerifyOptions, system: StateSpace) -> str:
-    """Say which graphs, orders of ids and values a PASS covers, unless there was no choice."""
+def report_inputs(options: VerifyOptions, system: StateSpace, write: Write) -> list[str]:
+    """Report which inputs were all tried, and return the limits on the others."""
     model = system.model
-    words = " on one graph" if model.is_on_graph else ""
+    inputs = dict[str, bool]()  # whether each is complete
     if searches_every_graph(model, system.n, options.topology):
-        words = " on every tree" if model.topology == "tree" else " on every connected graph"
+        inputs["every tree" if model.topology == "tree" else "every connected graph"] = True
+    elif model.is_on_graph:
+        inputs["only one graph"] = False
     if model.identity == "unique" and (options.ids != "all" or options.walks):
-        words += f", with only the ids {','.join(map(str, system.ids))}"
-    return words + describe_values(options, system.scenario.algorithm, system.n)
+        inputs[f"only the ids {','.join(map(str, system.ids))}"] = False
+    inputs |= describe_values(options, system.scenario.algorithm, system.n)
+    for words in filter(inputs.get, inputs):
+        write(fold(f"{INDENT}covered: {words}"))
+    return [words for words, is_complete in inputs.items() if not is_complete]
 
 
 def judge_without_crashes(
@@ -230,7 +220,9 @@ def judge_without_crashes(
         report_counterexample(failure, write)
     else:
         report_failed_election(failure, write)
-    own = findings[0]
+    own = findings[0].with_limits(f"{CANNOT_RERUN}: {failure.what}")
+    if own.outcome == Decision.PASS:
+        own = own._replace(reason=f"{own.reason} without crashes")
     return own._replace(replay=failure.again, rerun=failure.what)
 
 
@@ -242,21 +234,19 @@ def report_failed_election(failed: FailedElection, write: Write) -> SizeResult:
     return SizeResult(Decision.FAIL, reason, failed.again)
 
 
-def describe_pass(summary: SearchSummary, inputs: str = "") -> str:
-    """Describe what a PASS covers, and which combinations of faults it does not."""
-    states = sum(found.states for _, found in summary.results)
-    reason = f"no violation in all {states:,} states of {summary.system.n} nodes{inputs}"
+def list_limits(summary: SearchSummary) -> Iterator[str]:
+    """Yield the combinations of faults, properties and terms that a PASS does not cover."""
     if summary.further:
-        reason += ", nor with further faults, added one kind at a time"
+        yield "the model checker added further faults one kind at a time"
     if gap := describe_liveness_gap(summary.system):
-        reason += f"; {gap}"
+        yield gap
     if summary.last_term is not None:
-        reason += f"; {EXHAUSTIVE} {summary.last_term}"
+        terms = f"exhaustive up to term {summary.last_term}"
         if summary.walked_term > summary.last_term:
-            reason += f", random walks up to term {summary.walked_term}"
-    if summary.sampled:
-        reason += f"; {ONLY_SAMPLED}: {', '.join(summary.sampled)}"
-    return reason
+            terms += f", random walks up to term {summary.walked_term}"
+        yield terms
+    for words in summary.sampled:
+        yield f"only sampled: {words}"
 
 
 def describe_liveness_gap(system: StateSpace) -> str | None:
@@ -269,7 +259,8 @@ def describe_liveness_gap(system: StateSpace) -> str | None:
         return SAFETY_ONLY
     if not omits_early_timers(system):
         return None
-    return f"liveness only without {'late messages' if system.rules.is_lease else 'early timers'}"
+    untimely = "late messages" if system.rules.is_lease else "early timers"
+    return f"liveness was model-checked only without {untimely}"
 
 
 def describe_search(
@@ -421,17 +412,6 @@ def report_coverage(
         write(covered)
 
 
-def fold(text: str) -> str:
-    """Wrap a sentence to the width of a terminal."""
-    return fill(
-        text,
-        LINE_WIDTH,
-        subsequent_indent=INDENT,
-        break_long_words=False,
-        break_on_hyphens=False,
-    )
-
-
 # -- single executions ---------------------------------------------------------------------------
 
 
@@ -454,7 +434,7 @@ def walk_randomly(
         write(fold(f"{format_heading(system)}: {reason}"))
     else:
         report_coverage(options, "covered: a sample of", system, write)
-        return judge_walks(reason + describe_inputs(options, system), system)
+        return judge_walks(reason, system).with_limits(*report_inputs(options, system, write))
     found = f"seed {seed}, execution {number}, shrunk to {pluralize(len(walk.steps), 'step')}"
     violation = Violation(Variation("", options), system, walk)
     if violation.is_in_rerun:
@@ -466,11 +446,12 @@ def judge_walks(reason: str, system: StateSpace) -> SizeResult:
     """Return the result of walks that found no violation."""
     if "elect" not in system.nodes.reached:
         return SizeResult(Decision.INCONCLUSIVE, f"{reason}, but none of them elected a leader")
+    passed = SizeResult(Decision.PASS, reason)
     if describe_liveness_gap(system) == SAFETY_ONLY:
-        reason += f"; {SAFETY_ONLY}"
-    elif system.rules.has_heartbeats:  # no execution ends
-        reason += "; liveness only where a walk returned to an earlier state"
-    return SizeResult(Decision.PASS, reason)
+        return passed.with_limits(SAFETY_ONLY)
+    if system.rules.has_heartbeats:  # no execution ends
+        return passed.with_limits("liveness only where a walk returned to an earlier state")
+    return passed
 
 
 def replay_schedule(
@@ -506,15 +487,10 @@ def report_counterexample(violation: Violation, write: Write, found: str = "") -
     says = f"{format_heading(system)}: {violation.what}{found}"
     if variation.words:
         says += f", with {variation.words}"
-    stem = options.out / name_counterexample(options, system)
     trace = format_counterexample(walk, system.ids)
     command = violation.again
-    # Files come first, because a reader such as `head` may end the command once it prints
-    try:
-        drawn = save_counterexample(walk, system, stem, f"{trace}\n\n{command}\n")
-    except OSError as error:
-        reason = f"cannot write to {str(options.out)!r} ({error.strerror})"
-        drawn = [f"not drawn: {reason}; choose a directory with --out"]
+    log = make_counterexample_log(walk, system)
+    drawn = draw_counterexample(options, log, f"{trace}\n\n{command}\n")
     write(says)
     if not violation.is_within_model:
         why = "the algorithm's model is synchronous, and here timers may be late"
@@ -523,30 +499,5 @@ def report_counterexample(violation: Violation, write: Write, found: str = "") -
     write(f"\n{INDENT}".join((trace, *drawn, f"again: {command}", f"play it: {played}")))
     if violation.is_within_model:
         return SizeResult(Decision.FAIL, violation.what, command)
-    return SizeResult(Decision.PASS, f"the counterexample is outside the model: {why}", command)
-
-
-def name_counterexample(options: VerifyOptions, system: StateSpace) -> str:
-    """Return a unique stem for the files of a counterexample."""
-    _, _, algorithm = system.scenario.algorithm.rpartition(":")
-    name = f"{Path(algorithm).name}-n{system.n}"
-    if name in options.written:
-        name += f"-{len(options.written) + 1}"
-    options.written.add(name)
-    return name
-
-
-def save_counterexample(walk: Walk, system: StateSpace, stem: Path, text: str) -> list[str]:
-    """Write a counterexample as text, as a diagram, and as a page to step through.
-
-    Returns the lines that name the last two.
-    """
-    from bench.trace.print_or_export import save
-
-    stem.parent.mkdir(parents=True, exist_ok=True)
-    stem.with_suffix(".txt").write_text(text, encoding="utf-8")
-    counterexample = make_counterexample_log(walk, system)
-    drawn = {".svg": "drawn", ".html": "to step through"}
-    for suffix in drawn:
-        save(counterexample, stem.with_suffix(suffix))
-    return [f"{meaning}: {stem}{suffix}" for suffix, meaning in drawn.items()]
+    passed = SizeResult(Decision.PASS, "no violation within the model", command)
+    return passed.with_limits("the counterexample above is outside the model")

@@ -62,6 +62,8 @@ class VerifyOptions(Scope, kw_only=True):
     limit: int = SEARCH_LIMIT  # states after which a search is given up
     walks: int = 0  # how many random walks to take instead of a search; 0 means search
     schedule: str | None = None  # steps to replay instead
+    timelines: int | None = 0  # how many to search afterwards; None leaves it to `choose_count`
+    typed: frozenset[str] = frozenset()  # the options that the user gave; they limit the timelines
     out: Path = Path("results/witness")  # directory of counterexamples
     written: set[str] = set()  # names of the counterexamples so far: each has its own files
     covered: set[str] = set()  # the coverage reports so far: each is printed once
@@ -111,6 +113,8 @@ def parse_verify_options(given: Mapping[str, Any]) -> VerifyOptions:
         limit=limit,
         walks=walks,
         schedule=given["replay"],
+        timelines=parse_timelines(given),
+        typed=frozenset(given.get("typed", given)),
         out=Path(given["out"]),
         **numbers,
     )
@@ -145,6 +149,14 @@ def parse_sizes(value: Any) -> tuple[int, ...]:
         room = f"the model checker has room for {MAX_VERIFIED_NODES:,}"
         raise BadInputError(f"--nodes: {max(nodes):,} nodes are too many; {room}")
     return nodes
+
+
+def parse_timelines(given: Mapping[str, Any]) -> int | None:
+    """Parse `--timelines`. Without it, only a search is followed by timelines."""
+    if given.get("timelines") is not None:
+        return parse_int("timelines", given["timelines"], 0)
+    is_search = given["hunt"] is None and given["replay"] is None
+    return None if is_search else 0
 
 
 def refuse_contradictions(options: VerifyOptions, has_limit: bool) -> None:
@@ -271,6 +283,21 @@ def vary_delays(options: VerifyOptions) -> VerifyOptions:
     return options
 
 
+def make_scenario(options: VerifyOptions, algorithm: str, ids: Sequence[Id]) -> Scenario:
+    """Return the scenario of a search in which nodes have these ids."""
+    return Scenario(
+        algorithm=algorithm,
+        parameters=options.parameters.get(algorithm, {}),
+        topology=DEFAULT_GRAPH if options.topology == EVERY_GRAPH else options.topology,
+        ids=ids,
+        initiators="all" if options.initiators == "any" else options.initiators,
+        seed=trial_seed(options.seed, len(ids), 0),
+        delta=1.0,
+        horizon=1.0,
+        properties=place_values(options, algorithm, ids) or UNSET,
+    )
+
+
 def make_system(options: VerifyOptions, algorithm: str, ids: Sequence[Id]) -> StateSpace:
     """Build the state space of an algorithm in which nodes have these ids."""
     anyone = options.initiators == "any"
@@ -278,17 +305,7 @@ def make_system(options: VerifyOptions, algorithm: str, ids: Sequence[Id]) -> St
         options = msgspec.structs.replace(options, delays=ANY_DELAY)
     elif options.walks:
         options = vary_delays(options)
-    scenario = Scenario(
-        algorithm=algorithm,
-        parameters=options.parameters.get(algorithm, {}),
-        topology=DEFAULT_GRAPH if options.topology == EVERY_GRAPH else options.topology,
-        ids=ids,
-        initiators="all" if anyone else options.initiators,
-        seed=trial_seed(options.seed, len(ids), 0),
-        delta=1.0,
-        horizon=1.0,
-        properties=place_values(options, algorithm, ids) or UNSET,
-    )
+    scenario = make_scenario(options, algorithm, ids)
     try:
         check_ids(algorithm, ids)
         system = StateSpace(scenario, options, anyone)

@@ -59,14 +59,14 @@ def list_orders(n: int) -> list[Levels]:
     return sorted(unequal, key=lambda levels: -len(set(levels)))
 
 
-def describe_values(options: VerifyOptions, algorithm: str, n: int) -> str:
-    """Say which values of the declared properties a PASS covers, after a comma."""
+def describe_values(options: VerifyOptions, algorithm: str, n: int) -> dict[str, bool]:
+    """Map the words for the property values that a PASS covers to whether they stand for all."""
     varied = find_varied(options, algorithm)
-    words = ""
+    covered = {}
     if varied:
         is_every = n <= MAX_EVERY_ORDER_NODES and len(varied) == 1 and not options.walks
-        which = "every order" if is_every else "some orders"
-        words += f", with {which} of {' and '.join(varied)}, with ties and without"
+        which = "every order" if is_every else "only some orders"
+        covered[f"{which} of {' and '.join(varied)}, with ties and without"] = is_every
     if fixed := [it for it in declared_properties(find_algorithm(algorithm)) if it not in varied]:
-        words += f", with only the given values of {' and '.join(fixed)}"
-    return words
+        covered[f"only the given values of {' and '.join(fixed)}"] = False
+    return covered

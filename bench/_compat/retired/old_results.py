@@ -7,7 +7,7 @@ from bench._support.verdict import Decision
 from bench.regress.verdict_output import EXIT_CODES
 
 if TYPE_CHECKING:
-    from bench.verify.main import SizeResult
+    from bench.verify.size_result import SizeResult
 
 
 def or_empty(text: str | None) -> str:

@@ -1,18 +1,19 @@
 """Keep the old arguments of the functions of `verify`, most of which returned an exit code."""
 
 from collections.abc import Container, Iterable, Sequence
+from pathlib import Path
 from typing import Any
 
 from bench.regress.verdict_output import EXIT_CODES
 from bench.verify import main
 from bench.verify.conformance.grade_submissions import grade_algorithm
 from bench.verify.conformance.main import find_first_failure
+from bench.verify.counterexample import make_counterexample_log
 from bench.verify.describe_search_limits import SAMPLE_WALKS
 from bench.verify.explorer import fair_cycles
 from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.explorer.model.states import Move, SystemState
 from bench.verify.explorer.search import SearchResult, is_violating
-from bench.verify.main import Write
 from bench.verify.model_check import (
     ModelCheckResult,
     SearchSummary,
@@ -21,6 +22,7 @@ from bench.verify.model_check import (
 )
 from bench.verify.model_variations import Variation
 from bench.verify.options import VerifyOptions
+from bench.verify.output import Write, choose_stem, save_files
 from bench.verify.replay_walk_shrink import Walk
 from bench.verify.simulation_checks import FailedElection, find_failed_election
 from bench.verify.violation import Violation, replay_violation
@@ -116,3 +118,13 @@ def is_fair(system: StateSpace, states: Iterable[SystemState], moves: Iterable[M
 
 def check(algorithm: str, engine: str) -> str:
     return grade_algorithm(algorithm, engine, find_first_failure) or ""
+
+
+def name_counterexample(options: VerifyOptions, system: StateSpace) -> str:
+    """Return a unique stem for the files of a counterexample."""
+    return choose_stem(options, system.scenario)
+
+
+def save_counterexample(walk: Walk, system: StateSpace, stem: Path, text: str) -> list[str]:
+    """Write the files of a counterexample, and return the lines that name them."""
+    return save_files(make_counterexample_log(walk, system), stem, text)

@@ -3,7 +3,7 @@
 import os
 import signal
 from collections import Counter, deque
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Generator, Sequence
 from contextlib import suppress
 from multiprocessing.connection import wait
 from traceback import format_exc
@@ -52,7 +52,9 @@ def make_batches(tasks: Sequence[Task], workers: int) -> list[Sequence[Task]]:
     return [tasks[first : first + size] for first in range(0, len(tasks), size)]
 
 
-def map_in_order(work: Callable[[Task], TaskResult], tasks: Sequence[Task]) -> Iterator[TaskResult]:
+def map_in_order(
+    work: Callable[[Task], TaskResult], tasks: Sequence[Task]
+) -> Generator[TaskResult, None, None]:
     """Apply `work` to each task on all cores, and yield the results in order.
 
     If a worker is killed, for example by the OOM killer, its batch is retried, for at most

@@ -1,0 +1,70 @@
+"""Hold what `verify` found for one algorithm and size, and make the last line of such results."""
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from bench._support.plural import pluralize
+from bench._support.verdict import Decision, Verdict
+
+WORST_FIRST = (Decision.FAIL, Decision.INCONCLUSIVE, Decision.PASS)
+
+
+class SizeResult(NamedTuple):
+    """The result for one algorithm at one size."""
+
+    outcome: Decision
+    reason: str  # of an INCONCLUSIVE, advice may follow after a semicolon
+    replay: str | None = None  # the command that reproduces a violation
+    rerun: str | None = None  # what goes wrong when the suite reruns it after a crash
+    last_term: int | None = None  # up to which a PASS is exhaustive, if a term bounded the search
+    limits: tuple[str, ...] = ()  # of what it covers
+    states: int = 0  # of a main search that found no violation
+    timelines: int = 0  # that were simulated within the model
+    timeline: Mapping[str, object] | None = None  # that fails, as `--json` has it
+
+    @property
+    def verdict(self) -> Verdict:
+        """Return its last line, which counts the states and the timelines."""
+        counts = format_counts(self.states, self.timelines)
+        reason = self.reason
+        if self.outcome == Decision.PASS and self.timelines:
+            reason += f", nor in {pluralize(self.timelines, 'timeline')}"
+        elif self.outcome == Decision.FAIL and counts:
+            reason += f" (found after {counts})"
+        elif self.outcome == Decision.INCONCLUSIVE and self.states:
+            gap, _, _ = reason.partition("; ")  # the advice is printed above
+            reason = f"{gap} (no violation in {counts})"
+        return Verdict(self.outcome, reason)
+
+    def with_limits(self, *limits: str) -> "SizeResult":
+        return self._replace(limits=(*self.limits, *limits))
+
+    def as_json(self) -> dict[str, object]:
+        details = self._asdict()
+        del details["outcome"], details["reason"]
+        if self.outcome == Decision.INCONCLUSIVE:
+            details["limits"] = (self.reason, *self.limits)
+        return {**self.verdict.as_json(), **details}
+
+
+def format_counts(states: int, timelines: int) -> str:
+    """Format the counts that are not 0, as in `12 states and 5,000 timelines`."""
+    counts = {"state": states, "timeline": timelines}
+    return " and ".join(pluralize(count, noun) for noun, count in counts.items() if count)
+
+
+def summarize(findings: Mapping[str, SizeResult]) -> Verdict:
+    """Return the verdict on all systems, with the reason of the first that is worst."""
+    name = min(findings, key=lambda name: WORST_FIRST.index(findings[name].outcome))
+    outcome, reason = findings[name].verdict
+    if len(findings) == 1:
+        return Verdict(outcome, reason)
+    if outcome == Decision.PASS:
+        reason = f"no violation within the model in {len(findings)} systems"
+        states = sum(found.states for found in findings.values())
+        timelines = sum(found.timelines for found in findings.values())
+        if counts := format_counts(states, timelines):
+            reason += f" ({counts})"
+        return Verdict(outcome, reason)
+    alike = sum(found.outcome == outcome for found in findings.values())
+    return Verdict(outcome, f"{alike} of {len(findings)} systems, first {name}: {reason}")

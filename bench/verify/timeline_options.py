@@ -1,0 +1,107 @@
+"""Set up the search of timelines from the options of `verify`."""
+
+from collections.abc import Iterator
+from contextlib import suppress
+from random import Random
+
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from algorithms.model import Id
+from bench.errors import BadInputError
+from bench.trial.network.topology import format_links
+from bench.trial.parameter_units import resolve_units
+from bench.trial.resolve import is_program
+from bench.trial.scenario import Scenario, find_algorithm
+from bench.verify.model_variations import has_own_recovery
+from bench.verify.options import VerifyOptions, make_scenario, make_system
+from bench.verify.property_orders import list_value_choices
+from bench.verify.small_graphs import DEFAULT_GRAPH, list_graphs
+from bench.verify.timelines.coverage import LATE, Budgets
+from bench.verify.timelines.search import DELTA, USUAL_LATENCY, TimelineSearch
+from bench.verify.timelines.timeline import CUTS, TAKES_DOWN, Kind
+
+DEFAULT_TIMELINES = 5000
+PROGRAM_TIMELINES = 500  # each event of a program is a round trip through pipes
+FURTHER_SIZES = (4, 5)
+CLUSTERS_PER_SIZE = 60  # random combinations of ids, graph and property values
+# The faults that each option limits, if the user has typed it
+LIMITED_KINDS = {
+    "crashes": TAKES_DOWN,
+    "recoveries": (Kind.RESTART,),
+    "losses": (Kind.LOSS,),
+    "duplicates": (Kind.DUPLICATION,),
+    "isolations": CUTS,
+    "early_timers": (Kind.PAUSE, *LATE),
+}
+
+
+def choose_count(options: VerifyOptions, algorithm: str, n: int) -> tuple[int, str | None]:
+    """Return how many timelines to search, and why that is fewer than usual, if it is."""
+    if options.timelines is not None:
+        return options.timelines, None
+    count = DEFAULT_TIMELINES
+    why = None
+    if is_program(algorithm):
+        count = PROGRAM_TIMELINES
+        why = "a program is slower to simulate"
+    if n > max(FURTHER_SIZES):
+        # Heartbeats grow with the number of links
+        count = count * max(FURTHER_SIZES) ** 2 // n**2
+        why = f"{n} nodes are slower to simulate"
+    return count, why
+
+
+def make_search(options: VerifyOptions, algorithm: str, ids: tuple[Id, ...]) -> TimelineSearch:
+    """Return the search that follows a main search, whose first arrangement had these ids."""
+    clusters = {len(ids): list(draw_clusters(options, algorithm, ids))}
+    if not options.typed & {"nodes", "ids"}:
+        for n in FURTHER_SIZES:
+            # A graph, a list of values or the range of ids may fit only one size
+            with suppress(BadInputError):
+                clusters[n] = list(draw_clusters(options, algorithm, tuple(range(1, n + 1))))
+    return TimelineSearch(clusters, choose_budgets(options, algorithm, ids), options.seed)
+
+
+def choose_budgets(options: VerifyOptions, algorithm: str, ids: tuple[Id, ...]) -> Budgets:
+    budgets = dict[tuple[Kind, ...], int]()
+    if not has_own_recovery(make_system(options, algorithm, ids)):
+        budgets[LIMITED_KINDS["recoveries"]] = 0  # its model is crash-stop
+    if "losses" in options.typed and not options.losses:
+        budgets[CUTS] = 0  # they lose messages, too
+    for option, kinds in LIMITED_KINDS.items():
+        if option in options.typed:
+            budgets[kinds] = getattr(options, option)
+    return budgets
+
+
+def draw_clusters(
+    options: VerifyOptions, algorithm: str, ids: tuple[Id, ...]
+) -> Iterator[Scenario]:
+    """Yield the plainest cluster with these ids, and then random ones that the options allow."""
+    n = len(ids)
+    rng = Random(f"{options.seed}/clusters/{n}")
+    graphs = list_graphs(find_algorithm(algorithm).model, n, options.topology)
+    choices = list_value_choices(options, algorithm, n)
+    yield to_real_time(make_system(choices[0], algorithm, ids).scenario)
+    for _ in range(CLUSTERS_PER_SIZE):
+        chosen = replace(rng.choice(choices), topology=rng.choice(graphs))
+        order = tuple(rng.sample(ids, n)) if options.ids == "all" else ids
+        yield to_real_time(make_scenario(chosen, algorithm, order))
+
+
+def to_real_time(abstract: Scenario) -> Scenario:
+    """Return a scenario of the model checker as `run` would make it, with real times."""
+    topology = abstract.topology
+    if given := abstract.given_graph:
+        topology = format_links(given.links)  # without its delays, as in the main search
+    is_routed = abstract.node_class.model.is_on_graph and topology != DEFAULT_GRAPH
+    declared = abstract.node_class.parameters
+    return replace(
+        abstract,
+        parameters=resolve_units(declared, abstract.parameters, abstract.delta),
+        topology=topology,
+        routed=is_routed or UNSET,
+        delta=DELTA,
+        latency=USUAL_LATENCY,
+    )

@@ -1,0 +1,84 @@
+"""Run the last step of `verify`: search timelines of faults, and print what that found."""
+
+from collections.abc import Iterator
+
+from algorithms.model import Id
+from bench._support.plural import pluralize
+from bench._support.verdict import Decision
+from bench.engines.base.node_state_history import replay_states
+from bench.engines.simulate.engine import SimulateEngine
+from bench.regress.oracle.checked_simulation import replay_command
+from bench.trial.scenario import find_variant
+from bench.verify.options import VerifyOptions
+from bench.verify.output import INDENT, Write, draw_counterexample, fold
+from bench.verify.size_result import SizeResult
+from bench.verify.timeline_options import choose_count, make_search
+from bench.verify.timelines.coverage import list_kinds
+from bench.verify.timelines.search import TimelineSearch
+from bench.verify.timelines.shrink import shrink
+from bench.verify.timelines.timeline import Kind
+from bench.verify.timelines.trial import Outcome, TimelineTrial
+from bench.verify.timelines.wording import describe_failure, describe_timeline
+
+ON_PROCESSES = "with -e processes in place of -e simulate, it runs on real processes"
+
+
+def search_timelines(
+    options: VerifyOptions, algorithm: str, ids: tuple[Id, ...], found: SizeResult, write: Write
+) -> SizeResult:
+    """Search timelines, and add the result to what the main search has `found` with these ids."""
+    if options.timelines == 0:
+        return found
+    if find_variant(algorithm, options.parameters.get(algorithm, {})).model.failures == "none":
+        why = 'no timelines: with failures="none", the algorithm handles no fault itself'
+        return found.with_limits(why) if options.timelines else found
+    count, why_fewer = choose_count(options, algorithm, len(ids))
+    if why_fewer:
+        found = found.with_limits(f"fewer timelines, since {why_fewer} (--timelines)")
+    if not count:
+        return found
+    search = make_search(options, algorithm, ids)
+    if not search.kinds:
+        return found.with_limits("no timelines: the model and the options allow no fault")
+
+    outcomes, failed = search.run(count)
+    outside = outcomes[Outcome.OUTSIDE_MODEL]
+    within = outcomes.total() - outside
+    if failed:
+        failure = report_timeline(options, shrink(search, failed), write)
+        return failure._replace(states=found.states, timelines=within)
+    head = f"{algorithm}  n={','.join(map(str, search.sizes))}"
+    timelines = pluralize(within, "random timeline")
+    write(fold(f"{head}: no violation in {timelines} (seed {options.seed})"))
+    write(fold(f"{INDENT}with {', '.join(search.kinds)}"))
+    return found._replace(timelines=within).with_limits(*list_limits(options, search, outside))
+
+
+def list_limits(options: VerifyOptions, search: TimelineSearch, outside: int) -> Iterator[str]:
+    """Yield what the timelines left out; so many of them were `outside` the model."""
+    if outside:
+        yield f"not counted: {pluralize(outside, 'timeline')} that left the algorithm's model"
+    is_crash_stop = Kind.CRASH in search.kinds and Kind.RESTART not in search.kinds
+    may_restart = Kind.RESTART in list_kinds(search.smallest, {})
+    if is_crash_stop and may_restart and "recoveries" not in options.typed:
+        yield "no node restarts in a timeline, since no on_recover is known (--recoveries)"
+
+
+def report_timeline(options: VerifyOptions, trial: TimelineTrial, write: Write) -> SizeResult:
+    """Print and draw a timeline that fails, with the command that repeats it."""
+    scenario = trial.make_scenario()
+    engine = SimulateEngine()
+    execution, events = engine.play(scenario)
+    row, log = engine.describe(scenario, execution, events)
+    log.states = replay_states(log)
+    what, details = describe_failure(trial, row, log)
+    steps = describe_timeline(trial, execution)
+    command = replay_command(scenario, engine.name)
+
+    lines = [f"{number:4}  {step}" for number, step in enumerate(steps, 1)]
+    story = "\n".join([*lines, f"{INDENT}WRONG: {details}"])
+    drawn = draw_counterexample(options, log, f"{story}\n\n{command}\n")
+    write(f"{scenario.algorithm}  n={scenario.n}  ids {row.ids}: {what}, in this timeline")
+    write(f"\n{INDENT}".join((story, *drawn, f"again: {command}", ON_PROCESSES)))
+    timeline = {"n": scenario.n, "seed": trial.seed, "faults": scenario.fault, "steps": steps}
+    return SizeResult(Decision.FAIL, what, command, timeline=timeline | {"violation": details})

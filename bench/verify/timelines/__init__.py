@@ -1,0 +1,1 @@
+"""Draw random timelines of faults, simulate them, and shrink the first that fails."""
