@@ -3,21 +3,24 @@
 import random
 from itertools import product
 
-import msgspec
+from msgspec.structs import replace
 
 from bench.regress.oracle.checked_simulation import blame_algorithm, raise_nonconforming
 from bench.regress.oracle.random_scenarios import DRAWN_SIZES, draw_scenarios
 from bench.regress.oracle.theorem_check import Runner, delta_of
-from bench.trial.failure_detector import Detector, parse_detector
-from bench.trial.faults.parser import parse_joined
-from bench.trial.faults.planner import is_covered
-from bench.trial.resolve import parse_parameters
-from bench.trial.scenario import allows_recovery, find_algorithm
+from bench.trial.failure_detector import Detector
+from bench.trial.scenario import Scenario, find_algorithm
 from bench.verify.conformance.invariants import make_check_scenario, reruns_last, run_and_check
+from bench.verify.timelines.coverage import Budgets, list_detectors
+from bench.verify.timelines.generator import TimelineGenerator
+from bench.verify.timelines.timeline import Kind, measure_length, to_faults
+from bench.verify.timelines.timeouts import get_heartbeat_timeout
 
 CRASH_TRIALS = 400  # simulated trials with crashes at random times
 LOSSY_TRIALS = 400  # simulated trials with message loss, recoveries, pauses and partitions
 REAL_TRIALS = 30  # of each of these two kinds, on real processes
+FIRST_ELECTIONS = 0.15  # the fraction of the second kind in which a link fault hits the first one
+MAX_TIMELINE_TIMEOUTS = 5  # longer timelines are left to `verify`, since they take more time
 REAL_HOP = 0.0002  # seconds for a hop between real processes, far below the bound delta
 
 
@@ -75,60 +78,30 @@ def check_adversity(algorithm: str, engine: Runner) -> None:
     Messages are lost and duplicated; nodes are paused, partitioned and restarted. Some restart
     within the same election, where they might repeat what they forgot, such as a vote.
     """
-    delta = delta_of(algorithm, engine.name)
-    hop = delta if engine.deterministic else REAL_HOP
     count = LOSSY_TRIALS if engine.deterministic else REAL_TRIALS
-    model = find_algorithm(algorithm).model
-    detectors = [str(parse_detector(Detector.HEARTBEAT, delta))]
-    if model.pulse is not None or model.start == "all":
-        detectors = [Detector.PERFECT]
-    elif model.failures == "none":
-        # Without a false suspicion no rerun helps, and the algorithm must repeat what was lost
-        detectors.append(Detector.PERFECT)
-    faults = list_tolerated_faults(algorithm, delta, hop)
     drawn = draw_scenarios(algorithm, count, 11, engine.name, (3, 4, 5), ("none",))
-    scenarios = []
-    for scenario, detector in product(drawn, detectors):
-        chosen = random.Random(scenario.seed).choice(faults)
-        faulty = msgspec.structs.replace(
-            scenario,
-            dead=(),
-            initiators="all",
-            faults=parse_joined(chosen),
-            detector=detector,
-        )
-        is_lasting = chosen.startswith("leader-crash")
-        if not (is_lasting and faulty.may_disconnect(crashes=1)):
-            scenarios.append(faulty)
-    for scenario in reruns_last(scenarios):
+    for scenario in reruns_last(map(add_timeline, drawn)):
         run_and_check(engine, scenario)
 
 
-def list_tolerated_faults(algorithm: str, delta: float, hop: float) -> list[str]:
-    """Return the faults that an algorithm for lossy channels must survive, as text.
+def add_timeline(scenario: Scenario) -> Scenario:
+    """Give a scenario a random timeline, as `verify` draws them, and a detector that suits it."""
+    rng = random.Random(scenario.seed)
+    hits_first_election = rng.random() < FIRST_ELECTIONS
+    detector = rng.choice(list_detectors(scenario))
+    if hits_first_election and scenario.node_class.model.failures == "none":
+        # Without a false suspicion no rerun helps, and the algorithm must repeat what was lost
+        detector = Detector.PERFECT
+    cluster = replace(scenario, dead=(), initiators="all", detector=detector)
 
-    Each lasts for one hop, or long enough for a dead leader to be detected. `delta` and `hop` are
-    in seconds.
-    """
-    node_class = find_algorithm(algorithm)
-    long = 20 * delta
-    if node_class.model.pulse is not None:
-        long = 2 * node_class.model.pulse.timeout(parse_parameters(node_class, {})) * delta
-
-    cuts = ("leader-alone", "halves", "bridge", "one-way", "minority")
-    faults = [f"partition:{cut},for={format_fault_duration(long)}" for cut in cuts]
-    faults.append(f"pause:leader,for={format_fault_duration(long)}")
-    faults.append(f"leader-crash+slow:node=0,factor={1e3 * delta:g}")
-    faults += ["loss:0.1", "duplicate:0.2", "reorder:0.2", "leader-crash+loss:0.05"]
-    faults += [f"crash-recover:after={format_fault_duration(time)}" for time in (hop, long)]
-    faults += [f"rolling:every={format_fault_duration(time)}+loss:0.05" for time in (hop, long)]
-    for time in (hop, long / 10):
-        span = min(8 * long, 100 * time)  # for twenty crashes or so
-        faults.append(f"churn:rate={0.2 / time:g},for={format_fault_duration(span)}")
-    if not allows_recovery(node_class):
-        faults = [it for it in faults if not it.startswith(("crash-recover", "rolling", "churn"))]
-    model = node_class.model
-    return [it for it in faults if is_covered(parse_joined(it), model.timing, model.channels)]
+    # A graph that falls apart is outside every model
+    budgets: Budgets = {(Kind.CRASH,): 0 if cluster.may_disconnect(crashes=1) else 1}
+    generator = TimelineGenerator(cluster, get_heartbeat_timeout(cluster), budgets)
+    draw = generator.draw_steady if hits_first_election else generator.draw
+    timeline = draw(rng)
+    while measure_length(timeline) > MAX_TIMELINE_TIMEOUTS * generator.timeout:
+        timeline = draw(rng)
+    return replace(cluster, faults=to_faults(timeline, cluster.delta))
 
 
 def format_fault_duration(time: float) -> str:

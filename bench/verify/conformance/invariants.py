@@ -17,7 +17,7 @@ from bench.regress.oracle.theorem_check import (
     schedule_dependent_kinds,
 )
 from bench.trial.execution_record import Execution, StopReason, TrialVerdict
-from bench.trial.row import KindCount, Trial, may_fail, was_disconnected
+from bench.trial.row import DEADLOCK, KindCount, Trial, may_fail, was_disconnected
 from bench.trial.scenario import Scenario, trial_seed
 from bench.verify.rerun import is_rerun
 
@@ -90,10 +90,14 @@ def check_row(row: Trial, scenario: Scenario, engine: str) -> None:
     if may_fail(node_class, row.verdict):
         expected["verdict"] = TrialVerdict.NO_LEADER
         expected["faults_fired"] = row.faults_fired
+    if scenario.plan.is_timeline:
+        del expected["faults_fired"]  # another fault may have taken its node down
     for name, right in expected.items():
         found = getattr(row, name)
         if found != right:
             what = f"{name} is {found!r}, not {right!r}"
+            if name == "stop" and row.is_deadlock:
+                what = DEADLOCK
             hint = "elect the same live leader in every live node"
             raise_nonconforming(what, hint, scenario, engine)
 
