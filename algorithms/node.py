@@ -353,7 +353,8 @@ class Node:
     def set_timer(self, name: str, delay: float) -> None:
         """Ask for `on_timeout(name)` after `delay` (in delta)."""
         delay = checked_delay(name, delay)
-        self.armed |= {name}
+        if name not in self.armed:
+            self.armed |= {name}
         self.effects.append(SetTimer(name, delay))
 
     def cancel_timer(self, *names: str) -> None:

@@ -225,6 +225,9 @@ class Reaction(NamedTuple):
     trusts: list[Position]  # that it trusts again
 
 
+NO_REACTION = Reaction([], [], [])  # to nearly every heartbeat; never change it
+
+
 class HeartbeatDetector:
     """The failure detector of one node. All times are in ns.
 
@@ -322,21 +325,25 @@ class HeartbeatDetector:
         # The leader may not know yet that it leads; until then only its successor watches it
         if leader not in self.heard:
             leader = None
-        watched = set[Position]()
+        watched: set[Position] = set()  # `set[Position]()` would take ten times as long
         for other in (self.neighbour(-1), leader):
             if other is not None and other != self.position and other not in self.suspected:
                 watched.add(other)
-        self.heard = {other: self.heard.get(other, now) for other in watched}
-        for other, last in list(self.heard.items()):
+        heard = self.heard
+        self.heard = {}
+        for other in watched:
+            last = self.heard[other] = heard.get(other, now)
             if now - last > self.timeout:
                 self.suspect(other, reaction)
                 self.broadcast(Suspicion(other), reaction, but=other)
 
     def hear(self, source: Position, msg: Message, now: int) -> Reaction:
         """Handle a message from another node's detector."""
-        reaction = Reaction([], [], [])
         self.heard[source] = now
         noticed = source in self.suspected
+        if not noticed and type(msg) is Heartbeat:
+            return NO_REACTION
+        reaction = Reaction([], [], [])
         if noticed:
             self.trust(source, reaction)
         if not isinstance(msg, Suspicion):

@@ -66,7 +66,7 @@ def list_limits(options: VerifyOptions, search: TimelineSearch, outside: int) ->
 
 def report_timeline(options: VerifyOptions, trial: TimelineTrial, write: Write) -> SizeResult:
     """Print and draw a timeline that fails, with the command that repeats it."""
-    scenario = trial.make_scenario()
+    scenario = trial.make_failing_scenario()
     engine = SimulateEngine()
     execution, events = engine.play(scenario)
     row, log = engine.describe(scenario, execution, events)

@@ -34,7 +34,13 @@ from bench.engines.simulate.state import (
     SimulationState,
 )
 from bench.trial.execution_record import name_kinds
-from bench.trial.failure_detector import Heartbeat, HeartbeatDetector, Reaction, Suspicion
+from bench.trial.failure_detector import (
+    NO_REACTION,
+    Heartbeat,
+    HeartbeatDetector,
+    Reaction,
+    Suspicion,
+)
 from bench.trial.faults.network_state import NetworkState, SenderFaults
 from bench.trial.faults.plan import CrashPoint, LinkFaults
 from bench.trial.idle_traffic import IdleTraffic
@@ -73,6 +79,18 @@ class OutgoingLinks(dict[Position, LinkRandomness]):
         return self[source]
 
 
+class Senders(dict[Position, SenderFaults]):
+    """The part of one state of the network that concerns each sender, created on first use."""
+
+    def __init__(self, network: NetworkState, usual: LinkFaults) -> None:
+        self.network = network
+        self.usual = usual
+
+    def __missing__(self, source: Position) -> SenderFaults:
+        self[source] = SenderFaults(source, self.network, self.usual)
+        return self[source]
+
+
 class FaultModel:
     """The link faults, node faults and failure detectors of one simulated trial.
 
@@ -100,7 +118,12 @@ class FaultModel:
         # Events that wait for each paused node, in order
         self.paused: dict[Position, list[QueuedEvent]] = {}
         self.network: NetworkState = ()
-        self.senders: dict[Position, SenderFaults] = {}  # their parts of it, on first use
+        self.senders = Senders(self.network, self.link_faults)
+        # Whether a message needs more than the usual delay even if no timed fault is on its link
+        plan = state.plan
+        self.checks_every_link = bool(
+            plan.rates or plan.crash_point or state.matrix or scenario.cpu
+        )
         # When each slow node will have handled its queued messages (ns)
         self.busy_until: dict[Position, int] = defaultdict(int)
         self.served: set[int] = set()  # events that were already deferred at a slow node
@@ -123,6 +146,11 @@ class FaultModel:
         self.link_faults = plan.link_faults
         self.crash_point = plan.crash_point
         self.last_change = now
+
+    def set_network(self, network: NetworkState) -> None:
+        """Replace the timed faults on the links."""
+        self.network = network
+        self.senders = Senders(network, self.link_faults)
 
     # -- events ------------------------------------------------------------------------------------
 
@@ -208,8 +236,8 @@ class FaultModel:
 
     # -- sends -------------------------------------------------------------------------------------
 
-    # Takes separate arguments, because an object for each message would cost time
-    def transmit(  # noqa: PLR0913
+    # Takes separate arguments, because an object for each message would cost time, as would calls
+    def transmit(  # noqa: C901, PLR0912, PLR0913
         self,
         now: int,
         source: Position,
@@ -230,19 +258,17 @@ class FaultModel:
                 self.trigger_crash_point(now, source)
                 return False
             is_fatal = True
-        size = len(self.state.encode(msg))
-        if self.cpu is not None:
-            self.send_time = self.cpu.send(size)
 
         state = self.state
         kind = type(msg)
+        size = len(state.encode(msg))
         tally: Any = state.tallies[kind, size]
         tally[0] += 1
         if kind is state.drawn:
             state.note_draw(source, msg)
-        if kind in state.periodic_kinds and self.is_on_timer:
-            self.last_beat[source] = now
         if kind in state.background_kinds:
+            if self.is_on_timer and kind in state.periodic_kinds:
+                self.last_beat[source] = now
             # Its tally is a number: one sent before the measured interval does not count in it
             tally = 1 if self.began else 0
             if self.idle is not None:
@@ -252,10 +278,25 @@ class FaultModel:
             if not self.is_retry_in_vain(target):
                 self.last_change = now
 
-        self.send_over_link((now, source, target, port, key, depth, msg, tally))
-        if is_fatal:
-            self.trigger_crash_point(now, source)
-        return not is_fatal
+        if self.checks_every_link or (self.network and target in self.senders[source].faulty):
+            if self.cpu is not None:
+                self.send_time = self.cpu.send(size)
+            self.send_over_link((now, source, target, port, key, depth, msg, tally))
+            if is_fatal:
+                self.trigger_crash_point(now, source)
+            return not is_fatal
+
+        # What is left of `schedule_arrival` on a healthy link. The calls took 4% of a timeline
+        time = now + state.delay()
+        link = source * self.n + target
+        if time < state.arrivals[link]:
+            time = state.arrivals[link]
+        state.arrivals[link] = time
+        state.order = order = state.order + 1
+        heappush(state.heap, (time, order, target, source, port, key, depth, msg, tally, now))
+        if len(state.heap) > state.max_in_flight:
+            state.runaway = True
+        return True
 
     def is_retry_in_vain(self, target: Position) -> bool:
         """Return whether messages to a node may go on forever, and so must not prolong the trial.
@@ -293,9 +334,7 @@ class FaultModel:
         faults = self.link_faults
         is_cut = False
         if self.network:
-            own = self.senders.get(source)
-            if own is None:
-                own = self.senders[source] = SenderFaults(source, self.network, faults)
+            own = self.senders[source]
             is_cut = target in own.down
             faults = own.degraded.get(target, faults)
         if is_cut or (faults.loss and self.links[source].rng.random() < faults.loss):
@@ -366,8 +405,8 @@ class FaultModel:
         reaction = detector.tick(now, followed, leader_id)
         self.state.schedule(position, ON_TICK, time=detector.due)
         self.apply_reaction(now, position, node, reaction)
-        if now - self.last_change > detector.timeout:
-            # The system is idle, so the node may act on its existing suspicions
+        if followed in detector.suspected and now - self.last_change > detector.timeout:
+            # The system is idle, so the node may act on its earlier suspicion of the leader
             suspected = detector.suspected
             for victim in choose_suspicions(self.scenario, position, node.leader, suspected):
                 self.state.schedule(position, ON_SUSPECT, victim, time=now)
@@ -379,13 +418,12 @@ class FaultModel:
         node = self.state.nodes[position]
         assert node is not None
         reaction = self.detectors[position].hear(source, msg, now)
-        self.apply_reaction(now, position, node, reaction, source)
-        survives = self.state.nodes[position] is node
-        if not (survives and isinstance(msg, Heartbeat) and msg.leader):
-            return
-        if isinstance(node, Reelection):
+        if reaction is not NO_REACTION:
+            self.apply_reaction(now, position, node, reaction, source)
+        if type(msg) is Heartbeat and msg.leader and isinstance(node, Reelection):
+            survives = self.state.nodes[position] is node
             is_news = key != node.key or node.leader is None
-            if is_news:
+            if survives and is_news:
                 news = source, key, msg.leader
                 self.state.schedule(position, ON_NEWS, news, time=now)
 

@@ -106,6 +106,7 @@ class RecordingFaultModel(FaultModel):
         super().__init__(recording, recording.crash_at_send)
         self.recording = recording
         self.crashes_only = crashes_only
+        self.checks_every_link = True  # so that `send_over_link` sees every message
         self.sequences: dict[Position, int] = defaultdict(int)
         # The sequence number of a message, by its time, source, target, port and identity
         self.sequence_by_message: dict[tuple[Any, ...], int] = {}

@@ -10,6 +10,7 @@ import math
 import random
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import cached_property
 from typing import Any, NamedTuple, TypeVar
 
 import msgspec
@@ -104,7 +105,7 @@ INTERACTIVE_PARTITIONS = {"cut": "leader-alone", "halves": "halves"}  # keys of 
 ENDS = {"crash": "recover", "pause": "resume", "cut": "heal"}  # what ends each in the fault log
 
 
-class fault(msgspec.Struct):  # noqa: N801 (a decorator)
+class fault(msgspec.Struct, dict=True):  # noqa: N801 (a decorator)
     """A kind of fault; creating one adds it to the catalogue."""
 
     # How to write it, with placeholders in capitals. Parameters outside of brackets must be given,
@@ -140,7 +141,7 @@ class fault(msgspec.Struct):  # noqa: N801 (a decorator)
         self.meaning = " ".join((effects.__doc__ or "").split())
         return effects
 
-    @property
+    @cached_property
     def parameters(self) -> dict[str, list[str]]:
         """Return the words and capitalised placeholders that each parameter accepts.
 

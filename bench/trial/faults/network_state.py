@@ -25,11 +25,12 @@ class SenderFaults:
     Attributes:
         down: the nodes that it cannot reach.
         degraded: the faults of each link that has more than the `usual` ones, by its target.
+        faulty: the targets of both.
     """
 
     def __init__(self, source: Position, state: NetworkState, usual: LinkFaults) -> None:
-        self.down = set[Position]()
-        self.degraded = dict[Position, LinkFaults]()
+        self.down: set[Position] = set()
+        self.degraded: dict[Position, LinkFaults] = {}
         for faulty in state:
             targets = targets_of(source, faulty.links)
             if isinstance(faulty.action, Cut):
@@ -40,6 +41,7 @@ class SenderFaults:
             for target in targets:
                 earlier = self.degraded.get(target)
                 self.degraded[target] = _combine(earlier, added) if earlier else alone
+        self.faulty = self.down.union(self.degraded) if self.degraded else self.down
 
 
 def _combine(faults: LinkFaults, added: LinkFaults) -> LinkFaults:

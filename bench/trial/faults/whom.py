@@ -89,7 +89,7 @@ class Roles(NamedTuple):
     def select(self, words: Iterable[str]) -> list[Position]:
         """Return the nodes that some words name, each once; a role without a holder names none."""
         holders = self.holders
-        found = list[Position]()
+        found: list[Position] = []
         for word in words:
             if word == ALL:
                 found += self.members

@@ -39,6 +39,7 @@ MATRICES = Path(__file__).parent / "latencies"
 
 
 @lru_cache(maxsize=1024)  # each trial parses the same few texts, here and in `is_model`
+@lru_cache(maxsize=4096)
 def seconds(text: str) -> float:
     """Parse a duration such as `5ms`, `1.5s`, `200us` or `1m30s` into seconds.
 
@@ -134,6 +135,7 @@ _measurements: dict[str, Measurement] = {}
 
 
 @lru_cache(maxsize=1024)
+@lru_cache(maxsize=4096)
 def is_model(text: str) -> bool:
     """Return whether a latency is written as a model, and not as the name of a measurement."""
     pattern = rf"0?|\s*({NUMBER_AND_UNIT})+|(uniform|exp|lognormal):.*"

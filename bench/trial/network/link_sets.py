@@ -43,7 +43,7 @@ def between(
 
 def targets_of(source: Position, links: Iterable[LinkGroup]) -> set[Position]:
     """Return the nodes to which one of the links leads from `source`."""
-    found = set[Position]()
+    found: set[Position] = set()
     for group in links:
         if _contains(group.sources, source):
             found.update(_list_positions(group.targets))

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from bench.engines.simulate.run_trial import Simulate
 from bench.regress.oracle.theorem_check import measure_trial
 from bench.trial.execution_record import StopReason
-from bench.trial.row import Trial
+from bench.trial.row import compute_outcome, is_within_model
 from bench.trial.scenario import Scenario, trial_seed
 from bench.verify.timelines.timeline import (
     TICKS_PER_DELTA,
@@ -26,7 +26,8 @@ class Outcome(Enum):
     OUTSIDE_MODEL = auto()  # so that it could not fail, as on a graph that fell apart
     UNSAFE = auto()
     RAISES = auto()
-    NO_RECOVERY = auto()
+    STUCK = auto()  # nothing more happens, and the nodes do not agree on a leader
+    ENDLESS = auto()  # they are still busy at the horizon
 
     @property
     def is_failure(self) -> bool:
@@ -51,20 +52,34 @@ class TimelineTrial(NamedTuple):
             horizon=round(horizon * cluster.delta) + 1,
         )
 
-    def simulate(self, recovery_timeouts: int) -> Trial:
-        scenario = self.make_scenario(recovery_timeouts)
-        row, _ = measure_trial(Simulate().run(scenario), scenario, Simulate.name)
-        return row
-
     def judge(self) -> Outcome:
         """Simulate the trial. It fails where `run` exits with 1, unless more time would help."""
-        row = self.simulate(RECOVERY_TIMEOUTS)
-        if not row.is_broken:
-            return Outcome.PASSED if row.within_model else Outcome.OUTSIDE_MODEL
-        if row.error:
-            return Outcome.RAISES
-        if row.violations:
-            return Outcome.UNSAFE
-        if row.stop == StopReason.HORIZON and not self.simulate(LONG_RECOVERY_TIMEOUTS).is_broken:
-            return Outcome.PASSED
-        return Outcome.NO_RECOVERY
+        outcome = simulate(self.make_scenario())
+        if outcome != Outcome.ENDLESS:
+            return outcome
+        return simulate(self.make_scenario(LONG_RECOVERY_TIMEOUTS))
+
+    def make_failing_scenario(self) -> Scenario:
+        """Return the scenario with the shorter horizon, unless the failure needs the longer."""
+        short = self.make_scenario()
+        if simulate(short) == self.judge():
+            return short
+        return self.make_scenario(LONG_RECOVERY_TIMEOUTS)
+
+
+def simulate(scenario: Scenario) -> Outcome:
+    """Simulate a scenario up to its horizon."""
+    execution = Simulate().run(scenario)
+    if execution.error:
+        return Outcome.RAISES
+    if not is_within_model(scenario.node_class.model, execution, scenario):
+        return Outcome.OUTSIDE_MODEL
+    if execution.monitor.violations:
+        return Outcome.UNSAFE
+    # Only a failed election gets a row: for all, a search would take 1.15 times as long
+    if compute_outcome(execution, scenario.ids).leader is not None:
+        return Outcome.PASSED
+    row, _ = measure_trial(execution, scenario, Simulate.name)
+    if not row.is_broken:
+        return Outcome.PASSED
+    return Outcome.ENDLESS if row.stop == StopReason.HORIZON else Outcome.STUCK
