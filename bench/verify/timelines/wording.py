@@ -4,7 +4,6 @@ from collections.abc import Iterator, Sequence
 from typing import assert_never
 
 from algorithms.model import Position
-from bench._support.plural import pluralize
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.events import Log
 from bench.trial.execution_record import Execution, StopReason
@@ -115,9 +114,8 @@ def describe_failure(trial: TimelineTrial, row: Trial, log: Log) -> tuple[str, s
     views = "; ".join(describe_views(execution, scenario))
     if execution.stop != StopReason.HORIZON:
         return "deadlock without an agreed leader", f"nothing more happens, and {views}"
-    elections = pluralize(len(execution.monitor.epochs), "election")
-    waited = f"after {execution.end / 1e9:,.0f} s and {elections}"
-    return "the election does not end", f"{waited}, {views}"
+    waited = f"{execution.end / 1e9:,.0f} s"
+    return f"the election does not end within {waited}", f"the nodes are still busy, and {views}"
 
 
 def describe_views(execution: Execution, scenario: Scenario) -> Iterator[str]:
