@@ -264,8 +264,8 @@ def test_foreign_and_unwritable_directories_are_refused(tmp_path: Path) -> None:
 
 def test_a_counterexample_that_cannot_be_drawn_is_printed_all_the_same(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
-    words = ("verify", "-a", "bully", "-n", "2", "--late-timers", "-o", str(tmp_path / "file" / "below"))
-    said = bench(*words).stdout
+    words = ("verify", "-a", "bully", "-n", "2", "--late-timers", "--timelines", "0")
+    said = bench(*words, "-o", str(tmp_path / "file" / "below")).stdout
     assert "WRONG: " in said
     assert "not drawn: cannot write to " in said
     assert "--replay '" in said
@@ -433,7 +433,7 @@ def test_a_deleted_directory_is_named(tmp_path: Path) -> None:
 
 @pytest.mark.nightly
 def test_a_counterexample_is_drawn_although_nobody_reads_to_the_end(tmp_path: Path) -> None:
-    words = ("verify", "-a", "bully", "-n", "2", "--late-timers", "-o", str(tmp_path))
+    words = ("verify", "-a", "bully", "-n", "2", "--late-timers", "--timelines", "0", "-o", str(tmp_path))
     with subprocess.Popen([*COMMAND, *words], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, cwd=ROOT) as done:
         assert done.stdout is not None
         assert b"two leaders" in done.stdout.readline()

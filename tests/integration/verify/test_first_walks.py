@@ -15,9 +15,10 @@ from bench.play.game import Game
 from bench.verify import first_walks, model_check
 from bench.verify.explorer import search
 from bench.verify.explorer.enumerate_moves import StateSpace
-from bench.verify.main import SizeResult, examine_size, summarize
+from bench.verify.main import examine_size, run_verify
 from bench.verify.options import VerifyOptions, make_system
 from bench.verify.replay_walk_shrink import Walk, find_by_random_walks, follow_schedule, shrink
+from bench.verify.size_result import SizeResult
 from bench.verify.violation import Violation
 from tests import ROOT
 from tests.helpers.commands import bench
@@ -46,7 +47,7 @@ def examine(algorithm: str, n: int, out: Path, **given: Any) -> SizeResult:
 
 def verify(words: str, out: Path, code: int) -> dict[str, Any]:
     """Run `verify`, and return its JSON object for the only system."""
-    done = bench("verify", *shlex.split(words), "--json", "-o", str(out), code=code)
+    done = bench("verify", *shlex.split(words), "--timelines", "0", "--json", "-o", str(out), code=code)
     (system,) = json.loads(done.stdout)["systems"]
     return dict(system)
 
@@ -93,13 +94,16 @@ def test_a_small_system_or_limit_gets_few_steps(
 def test_a_pass_without_a_bound_names_no_term(tmp_path: Path) -> None:
     found = examine("chang_roberts", 2, tmp_path)
     assert (found.outcome, found.last_term) == (Decision.PASS, None)
-    assert "term" not in found.reason
+    assert not any("term" in text for text in (found.reason, *found.limits))
 
 
 def test_a_pass_of_several_systems_names_their_last_terms() -> None:
-    terms = {"raft n=2": 2, "raft n=3": 1, "ring n=3": None}
-    findings = {name: SizeResult(Decision.PASS, "", last_term=term) for name, term in terms.items()}
-    assert summarize(findings).reason.endswith("; exhaustive up to term 1: raft n=3; exhaustive up to term 2: raft n=2")
+    said = list[str]()
+    options = VerifyOptions(algorithms=(f"{BUGS}:Claims", "ring"), nodes=(2,), crashes=0)
+    assert run_verify(options, said.append) == 0
+    claims, ring = "\n".join(said).split("\nring  n=2", maxsplit=1)
+    assert "\nlimit: exhaustive up to term 2" in claims
+    assert "up to term" not in ring
 
 
 def read_progress() -> str:
@@ -180,15 +184,16 @@ def test_the_counterexample_of_a_walk_is_short_and_can_be_played(seed: int) -> N
 @pytest.mark.nightly
 def test_walks_keep_to_the_terms_that_the_user_gave(tmp_path: Path) -> None:
     found = verify(f"-a {OLD_GRANTS} --crashes 0 --epochs 1", tmp_path, code=0)
-    assert found["reason"].endswith("; exhaustive up to term 1")
+    assert found["limits"][-1] == "exhaustive up to term 1"
 
 
 @pytest.mark.nightly
 def test_a_pass_says_where_it_has_not_checked_liveness(tmp_path: Path) -> None:
-    assert "liveness only without early timers" in examine("raft", 2, tmp_path).reason
-    assert "liveness was not checked" in examine("raft", 2, tmp_path, late=True, epochs=1).reason
-    assert "liveness only where a walk returned" in examine("raft", 2, tmp_path, walks=1).reason
-    assert "liveness" not in examine("bully", 2, tmp_path).reason
+    assert "liveness was model-checked only without early timers" in examine("raft", 2, tmp_path).limits
+    assert "liveness was not model-checked" in examine("raft", 2, tmp_path, late=True, epochs=1).limits
+    assert "liveness only where a walk returned to an earlier state" in examine("raft", 2, tmp_path, walks=1).limits
+    checked = examine("bully", 2, tmp_path)
+    assert not any("liveness" in text for text in (checked.reason, *checked.limits))
 
 
 @pytest.mark.nightly
@@ -207,5 +212,5 @@ def test_walks_mix_early_timers_with_heartbeats() -> None:
 @pytest.mark.parametrize(("n", "term"), [(2, 2), (3, 1)])
 def test_a_pass_names_its_last_term(n: int, term: int, tmp_path: Path) -> None:
     found = verify(f"-a {BUGS}:Claims -n {n}", tmp_path, code=0)
-    assert f"; exhaustive up to term {term}, random walks up to term 3" in found["reason"]
+    assert f"exhaustive up to term {term}, random walks up to term 3" in found["limits"]
     assert found["last_term"] == term

@@ -16,10 +16,11 @@ from bench.verify.counterexample import format_counterexample, make_counterexamp
 from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.explorer.model.isolation import Isolation
 from bench.verify.explorer.search import search
-from bench.verify.main import SizeResult, examine_size
+from bench.verify.main import examine_size
 from bench.verify.model_variations import list_variations
 from bench.verify.options import VerifyOptions, make_system
 from bench.verify.replay_walk_shrink import follow_schedule
+from bench.verify.size_result import SizeResult
 from tests.helpers.commands import bench
 from tests.helpers.process_trials import LEASE
 
@@ -49,7 +50,7 @@ def examine(algorithm: str, out: Path, hold: float | None = None, **given: Any) 
 
 
 def test_a_holder_that_outstays_its_lease_fails_and_replays(tmp_path: Path) -> None:
-    words = ["-a", STORE, "--crashes", "0", "--param", f"{STORE}.hold=100"]
+    words = ["-a", STORE, "--crashes", "0", "--param", f"{STORE}.hold=100", "--timelines", "0"]
     found = json.loads(bench("verify", *words, "--json", "-o", str(tmp_path), code=1).stdout)
     _, _, again = found["systems"][0]["replay"].partition(" verify ")
     assert "--isolations 1" in again
@@ -63,7 +64,7 @@ def test_a_pass_says_that_a_node_was_isolated(tmp_path: Path) -> None:
     assert found.outcome == Decision.PASS
     assert "searched separately: a lost or duplicated message, an isolated node" in said
     found, said = examine(STORE, tmp_path, isolations=1)
-    assert (found.outcome, "liveness was not checked" in found.reason) == (Decision.PASS, True)
+    assert (found.outcome, "liveness was not model-checked" in found.limits) == (Decision.PASS, True)
     assert "up to 1 node isolated from any step on" in said
 
 
@@ -182,7 +183,7 @@ def test_the_example_is_safe_up_to_its_lease(hold: int | None, tmp_path: Path) -
     found, said = examine(LEASE, tmp_path, hold, crashes=1)
     assert found.outcome == Decision.PASS
     assert "an isolated node with the shortest random delays" in said
-    assert "isolated" not in found.reason  # so none of that was only sampled
+    assert not any("isolated" in limit for limit in found.limits)  # so none of that was only sampled
 
 
 @pytest.mark.nightly

@@ -23,9 +23,11 @@ NOT_ALWAYS_RERUN = ("ack_ring",)
 
 def verify(algorithm: object, out: Path, *options: str, code: int = 0) -> dict[str, Any]:
     """Return the result of `verify` for one system."""
-    done = bench("verify", "-a", str(algorithm), *options, "-o", str(out), "--json", code=code)
+    done = bench("verify", "-a", str(algorithm), *options, "--timelines", "0", "-o", str(out), "--json", code=code)
     (system,) = json.loads(done.stdout)["systems"]
-    assert (CANNOT_RERUN in done.stderr.splitlines()[-1]) == bool(system["rerun"])
+    *lines, verdict = done.stderr.splitlines()
+    assert (f"limit: {CANNOT_RERUN}: {system['rerun']}" in lines) == bool(system["rerun"])
+    assert (CANNOT_RERUN in done.stderr) == verdict.endswith("without crashes") == bool(system["rerun"])
     return system
 
 
@@ -33,7 +35,7 @@ def verify(algorithm: object, out: Path, *options: str, code: int = 0) -> dict[s
 def test_a_correct_algorithm_passes_verify(name: str, tmp_path: Path) -> None:
     system = verify(USER_ALGORITHMS[name], tmp_path)
     assert system["rerun"] is None
-    assert ("only sampled: other ids" in system["reason"]) == (name in ("auction", "census", "hash_tree"))
+    assert ("only sampled: other ids" in system["limits"]) == (name in ("auction", "census", "hash_tree"))
 
 
 @pytest.mark.parametrize(

@@ -25,7 +25,7 @@ OPTIONS = VerifyOptions(algorithms=(), nodes=(3,), crashes=0)
 
 def verify(name, folder, **changes):
     options = replace(OPTIONS, out=folder, written=set(), covered=set(), **changes)
-    return examine_size(options, f"{HOME}:{name}", 3, lambda line: None)
+    return examine_size(options, f"{HOME}:{name}", 3, print)
 
 
 def test_three_nodes_get_each_of_their_13_orders():
@@ -128,7 +128,8 @@ def test_a_bug_in_one_order_is_found_also_if_the_user_gives_the_values(tmp_path)
 
 
 @pytest.mark.nightly
-def test_a_pass_says_which_values_it_covers(tmp_path):
-    assert verify("Fittest", tmp_path).reason.endswith("with every order of battery, with ties and without")
+def test_a_pass_says_which_values_it_covers(tmp_path, capsys):
+    assert verify("Fittest", tmp_path).outcome == "PASS"
+    assert "covered: every order of battery, with ties and without\n" in capsys.readouterr().out
     fixed = verify("WrongOnTies", tmp_path, properties="battery=1/2/3")
-    assert (fixed.replay, fixed.reason.endswith("only the given values of battery")) == (None, True)
+    assert (fixed.replay, fixed.limits) == (None, ("only the given values of battery",))

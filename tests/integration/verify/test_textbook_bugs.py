@@ -35,6 +35,11 @@ BUGS = {
 }
 
 
+def verify(*words: str, out: Path, code: int = 0) -> str:
+    """Run `verify` with only the model checker, and return its output."""
+    return bench("verify", *words, "--timelines", "0", "-o", str(out), code=code).stdout
+
+
 @pytest.mark.parametrize("budget", ["recoveries", "losses", "duplicates"])
 def test_early_timers_are_searched_with_what_was_asked_for(budget: str) -> None:
     options = VerifyOptions(algorithms=("raft",), nodes=(3,), **{budget: 2})
@@ -54,13 +59,14 @@ def test_no_variation_has_options_that_its_replay_would_refuse() -> None:
 
 @pytest.mark.parametrize(
     ("recoveries", "outcome", "says"),
-    [(0, "PASS", "tolerates 0 crashed nodes"), (1, "INCONCLUSIVE", "no node crashed")],
+    [(0, "PASS", "no violation"), (1, "INCONCLUSIVE", "no node crashed")],
 )
 def test_a_fault_that_could_not_happen_is_not_passed(recoveries: int, outcome: str, says: str) -> None:
     options = VerifyOptions(algorithms=("raft",), nodes=(2,), recoveries=recoveries, walks=1, ids="random")
     finding = examine_size(options, "raft", 2, print)
     assert finding.outcome == outcome
     assert says in finding.reason
+    assert any("tolerates 0 crashed nodes" in limit for limit in finding.limits)
 
 
 def test_a_handler_that_no_engine_calls_is_not_passed(tmp_path: Path) -> None:
@@ -75,7 +81,7 @@ def test_a_handler_that_no_engine_calls_is_not_passed(tmp_path: Path) -> None:
 @pytest.mark.nightly
 @pytest.mark.parametrize(("command", "says"), BUGS.items())
 def test_a_textbook_bug_fails_and_is_replayed(command: str, says: str, tmp_path: Path) -> None:
-    found = json.loads(bench("verify", "-a", *command.split(), "-o", str(tmp_path), "--json", code=1).stdout)
+    found = json.loads(verify("-a", *command.split(), "--json", out=tmp_path, code=1))
     assert says in found["reason"]
     replay = shlex.split(found["systems"][0]["replay"])
     assert says in bench(*replay[replay.index("verify") :], "-o", str(tmp_path), code=1).stdout
@@ -84,22 +90,20 @@ def test_a_textbook_bug_fails_and_is_replayed(command: str, says: str, tmp_path:
 @pytest.mark.nightly
 def test_a_counterexample_outside_the_model_hides_none_within_it(tmp_path: Path) -> None:
     wrong = f"{KNOWN}/bully.py:RestartsAsLeader"
-    said = bench("verify", "-a", wrong, "--recoveries", "1", "--late-timers", "-o", str(tmp_path), code=1).stdout
+    said = verify("-a", wrong, "--recoveries", "1", "--late-timers", out=tmp_path, code=1)
     assert "this is outside the model" in said
 
 
 @pytest.mark.nightly
-def test_the_last_line_says_what_was_not_combined(tmp_path: Path) -> None:
-    last = bench("verify", "-a", "raft", "--limit", "5000", "-o", str(tmp_path)).stdout.splitlines()[-1]
-    assert "added one kind at a time" in last
-    assert "only sampled: timers at any time in 1 election (--crashes 1)" in last.replace(
-        "a crash and a recovery, ", ""
-    )
+def test_the_limits_say_what_was_not_combined(tmp_path: Path) -> None:
+    lines = verify("-a", "raft", "--limit", "5000", out=tmp_path).splitlines()
+    assert "limit: the model checker added further faults one kind at a time" in lines
+    assert "limit: only sampled: timers at any time in 1 election (--crashes 1)" in lines
 
 
 @pytest.mark.nightly
 def test_the_correct_raft_passes_with_a_recovery(tmp_path: Path) -> None:
-    said = bench("verify", "-a", "raft", "--recoveries", "1", "-o", str(tmp_path)).stdout
+    said = verify("-a", "raft", "--recoveries", "1", out=tmp_path)
     assert "timers at any time in 1 election (--crashes 1 --recoveries 1)" in " ".join(said.split())
     assert said.count("only sampled") == 1
-    assert said.endswith("only sampled: other ids\n")
+    assert said.splitlines()[-2] == "limit: only sampled: other ids"

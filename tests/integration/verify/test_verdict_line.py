@@ -6,9 +6,8 @@ from typing import Any
 
 import pytest
 
-from bench._support.verdict import Decision
-from bench.verify.main import SizeResult, summarize
 from tests.helpers.commands import bench
+from tests.helpers.user_algorithms import USER_ALGORITHMS
 
 
 def run_json(*words: str, code: int) -> dict[str, Any]:
@@ -23,7 +22,7 @@ def run_json(*words: str, code: int) -> dict[str, Any]:
     ("options", "code", "verdict", "each"),
     [
         ("-a ring -n 2", 0, "PASS", ["PASS"]),
-        ("-a bully -n 2 --late-timers", 0, "PASS", ["PASS"]),  # a counterexample outside the model
+        ("-a bully -n 2 --late-timers --timelines 0", 0, "PASS", ["PASS"]),  # a counterexample outside the model
         ("-a ring -n 2 --hunt 2", 0, "PASS", ["PASS"]),
         ("-a ring -n 2,3 --limit 500", 3, "INCONCLUSIVE", ["PASS", "INCONCLUSIVE"]),
         ("-a ring,tests.helpers.nodes:Raises --limit 500", 1, "FAIL", ["INCONCLUSIVE", "FAIL"]),
@@ -49,9 +48,6 @@ def test_regress_lists_its_cases() -> None:
     assert bench("regress", "--show", "ring all n=2", "--json", code=2).stdout == ""
 
 
-def test_a_pass_of_several_systems_names_those_that_were_only_sampled():
-    findings = {
-        "mine n=2": SizeResult(Decision.PASS, "no violation"),
-        "mine n=3": SizeResult(Decision.PASS, "no violation; only sampled: ids"),
-    }
-    assert summarize(findings).reason.endswith("; in part only sampled: mine n=3")
+def test_a_pass_of_several_systems_names_those_that_were_only_sampled() -> None:
+    found = run_json("verify", "-a", f"chang_roberts,{USER_ALGORITHMS['census']}", "-n", "2", code=0)
+    assert ["only sampled: other ids" in system["limits"] for system in found["systems"]] == [False, True]

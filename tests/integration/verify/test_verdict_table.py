@@ -28,7 +28,7 @@ CELLS = [(algorithm, options) for algorithm, row in read_table().items() for opt
 @parametrize(("algorithm", "options"), SAMPLE, nightly=CELLS)
 def test_the_verdict_is_that_of_the_table(algorithm: str, options: str, tmp_path: Path) -> None:
     expected, _, own_options = read_table()[algorithm][options].partition(" with `")
-    words = f"{options} {own_options}".split()
+    words = f"{options} {own_options} --timelines 0".split()
     done = run_command("election-bench", "verify", "-a", algorithm, *words, "-o", str(tmp_path))
     verdict = VERDICTS[done.returncode]
     if verdict == "pass" and any(tmp_path.glob("*.txt")):

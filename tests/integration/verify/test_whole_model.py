@@ -23,7 +23,7 @@ EXPONENTIAL = ("(self.id - 1) * self.n", "2**self.id * self.n - 2 * self.n")
 
 
 def examine(name, folder, n=3, **options):
-    return examine_size(VerifyOptions(algorithms=(name,), nodes=(n,), out=folder, **options), name, n, lambda _: None)
+    return examine_size(VerifyOptions(algorithms=(name,), nodes=(n,), out=folder, **options), name, n, print)
 
 
 # OEIS A001349 and A000055
@@ -72,23 +72,28 @@ def test_an_exception_of_the_suite_is_not_the_algorithms(tmp_path, monkeypatch, 
     assert capsys.readouterr().out == "ERROR: the harness failed in b.py\n"
 
 
+def is_lasting_crash(fault):
+    return fault.name == "crash" and "for=" not in str(fault)
+
+
 def test_no_lasting_crash_of_conformance_disconnects_the_graph(tmp_path, monkeypatch):
     scenarios = []
     monkeypatch.setattr(fault_checks, "run_and_check", lambda _, scenario: scenarios.append(scenario))
     fault_checks.check_adversity(write_edited(tmp_path, "stp"), CheckedSimulator())
-    crashes = [scenario for scenario in scenarios if scenario.fault.startswith("leader-crash")]
+    crashes = [scenario for scenario in scenarios if any(map(is_lasting_crash, scenario.faults))]
     assert crashes
     assert not any(scenario.is_disconnected([victim]) for scenario in crashes for victim in scenario.live)
 
 
 @pytest.mark.nightly
-def test_an_algorithm_for_trees_fails_on_the_triangle_unless_it_declares_them(tmp_path):
+def test_an_algorithm_for_trees_fails_on_the_triangle_unless_it_declares_them(tmp_path, capsys):
     declared = examine(write_edited(tmp_path, "saturation"), tmp_path, crashes=0)
-    assert (declared.outcome, declared.reason.endswith("on every tree")) == ("PASS", True)
+    assert (declared.outcome, declared.limits) == ("PASS", ())
+    assert "covered: every tree\n" in capsys.readouterr().out
     fixed = examine(write_edited(tmp_path, "saturation"), tmp_path, crashes=0, ids="ascending")
-    assert fixed.reason.endswith("with only the ids 1,2,3")
+    assert fixed.limits == ("only the ids 1,2,3",)
     name = write_edited(tmp_path / "any", "saturation", 'Model("tree"', 'Model("any"')
-    assert examine(name, tmp_path, crashes=0, topology="grid").reason.endswith("on one graph")
+    assert examine(name, tmp_path, crashes=0, topology="grid").limits == ("only one graph",)
     assert examine(name, tmp_path, crashes=0, walks=3).outcome == "FAIL"
     failed = examine(name, tmp_path, crashes=0)
     assert failed.outcome == "FAIL"
@@ -105,4 +110,5 @@ def test_an_algorithm_for_trees_fails_on_the_triangle_unless_it_declares_them(tm
 def test_ids_keep_to_the_declared_range(tmp_path, declaration, outcome, says):
     name = write_edited(tmp_path, "time_slice", ', max_id="n"', declaration, *EXPONENTIAL)
     found = examine(name, tmp_path, crashes=0)
-    assert (found.outcome, says in found.reason) == (outcome, True)
+    assert found.outcome == outcome
+    assert says in (found.limits if outcome == "PASS" else found.reason)

@@ -51,7 +51,8 @@ COMMANDS = {  # which names each takes
     ("run", "--dry-run", "-n", "1", "-f", "none", "-a"): known_names(),
     ("run", "--dry-run", "-n", "5", "-e", "simulate", "-a"): known_names(),
     ("trace", "-n", "3", "-e", "simulate", "-a"): [*ALGORITHMS],
-    ("verify", "-n", "2", "--limit", "1000", "-a"): [*ALGORITHMS],
+    ("verify", "-n", "2", "--limit", "1000", "--timelines", "0", "-a"): [*ALGORITHMS],
+    ("verify", "-n", "2", "--limit", "1000", "--timelines", "20", "-a"): [*ALGORITHMS],
     ("regress", "-q", "-a"): [],  # what it takes is measured by its own tests
 }
 

@@ -78,7 +78,10 @@ class Verdict(NamedTuple):
 @contextmanager
 def without_drawings(walks: list[Walk]) -> Iterator[None]:
     """Keep executions instead of drawing them."""
-    with patch.object(verify, "save_counterexample", lambda walk, *_: walks.append(walk) or []):
+    with (
+        patch.object(verify, "make_counterexample_log", lambda walk, _: walks.append(walk)),
+        patch.object(verify, "draw_counterexample", lambda *_: []),
+    ):
         yield
 
 
@@ -93,6 +96,7 @@ def ask_verify(case: Case, initiators: str = "any") -> Verdict:
         recoveries=case.recoveries,
         initiators=initiators,
         limit=MOST_STATES,
+        timelines=0,
     )
     with without_drawings(walks):
         code = verify.run_verify(question, said.append)
@@ -351,7 +355,7 @@ def write_way(found: Found) -> str:
 
 def write_case(case: Case) -> str:
     """The command that lets `verify` judge a case."""
-    command = f"election-bench verify -a {Path(case.algorithm)} -n {case.n} --crashes {case.crashes}"
+    command = f"election-bench verify -a {Path(case.algorithm)} -n {case.n} --crashes {case.crashes} --timelines 0"
     if case.recoveries:
         command += f" --recoveries {case.recoveries}"
     return command

@@ -37,7 +37,7 @@ def measure_suite(words: str, source: Path) -> float:
 def verify_and_spin(nodes: int) -> MeasurementPair:
     """Measure the CPU time in which `verify` and Spin search all elections of Chang–Roberts on one ring."""
     ids = ",".join(map(str, (1, *range(nodes, 1, -1))))
-    words = f"verify -a chang_roberts -n {nodes} --crashes 0 --initiators all --ids {ids}"
+    words = f"verify -a chang_roberts -n {nodes} --crashes 0 --initiators all --ids {ids} --timelines 0"
     with TemporaryDirectory() as name:
         folder = Path(name)
         try:

@@ -44,8 +44,10 @@ def test_messages_after_the_agreement_do_not_raise_the_availability(tmp_path: Pa
 
 
 def test_a_search_of_a_program_that_counts_ticks_ends_inconclusive(tmp_path: Path) -> None:
-    done = bench("verify", "-a", make_program(tmp_path, "ticking"), "--recoveries", "1", cwd=tmp_path, code=3)
-    assert "`state`" in done.stdout.splitlines()[-1]
+    path = make_program(tmp_path, "ticking")
+    done = bench("verify", "-a", path, "--recoveries", "1", "--timelines", "0", cwd=tmp_path, code=3)
+    assert "the program keeps its own state" in done.stdout.splitlines()[-1]
+    assert "put `state` in its answers" in " ".join(done.stdout.split())
 
 
 def test_a_trace_shows_only_the_ticks_that_start_an_election(tmp_path: Path) -> None:

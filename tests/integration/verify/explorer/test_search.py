@@ -477,6 +477,9 @@ def test_a_violation_ends_with_1_and_bad_input_with_2(tmp_path: Path) -> None:
             ("-a", "omega", "--early-timers", "1", "--late-timers"),
             "--early-timers: all timers may be early already",
         ),
+        (("-a", "bully", "--timelines", "x"), "--timelines: "),
+        (("-a", "bully", "--timelines", "-1"), "--timelines: "),
+        (("--conformance", "bully", "--timelines", "5"), "--timelines: --conformance makes its own elections"),
         (("--conformance", "bully", "-n", "4"), "--nodes: --conformance makes its own elections"),
     ):
         assert bench("verify", *words, code=2).stderr.startswith(f"election-bench: {says}")
