@@ -1,6 +1,7 @@
 """Check an algorithm with nodes that are down or crash, and with lossy channels."""
 
 import random
+from collections.abc import Iterator
 from itertools import product
 
 from msgspec.structs import replace
@@ -13,7 +14,14 @@ from bench.trial.scenario import Scenario, find_algorithm
 from bench.verify.conformance.invariants import make_check_scenario, reruns_last, run_and_check
 from bench.verify.timelines.coverage import Budgets, list_detectors
 from bench.verify.timelines.generator import TimelineGenerator
-from bench.verify.timelines.timeline import Kind, measure_length, to_faults
+from bench.verify.timelines.timeline import (
+    RATES,
+    Kind,
+    TimedFault,
+    Timeline,
+    measure_length,
+    to_faults,
+)
 from bench.verify.timelines.timeouts import get_heartbeat_timeout
 
 CRASH_TRIALS = 400  # simulated trials with crashes at random times
@@ -79,29 +87,46 @@ def check_adversity(algorithm: str, engine: Runner) -> None:
     within the same election, where they might repeat what they forgot, such as a vote.
     """
     count = LOSSY_TRIALS if engine.deterministic else REAL_TRIALS
-    drawn = draw_scenarios(algorithm, count, 11, engine.name, (3, 4, 5), ("none",))
-    for scenario in reruns_last(map(add_timeline, drawn)):
+    scenarios = []
+    for drawn in draw_scenarios(algorithm, count, 11, engine.name, (3, 4, 5), ("none",)):
+        scenarios += add_timelines(replace(drawn, dead=(), initiators="all"))
+    for scenario in reruns_last(scenarios):
         run_and_check(engine, scenario)
 
 
-def add_timeline(scenario: Scenario) -> Scenario:
-    """Give a scenario a random timeline, as `verify` draws them, and a detector that suits it."""
-    rng = random.Random(scenario.seed)
-    hits_first_election = rng.random() < FIRST_ELECTIONS
-    detector = rng.choice(list_detectors(scenario))
-    if hits_first_election and scenario.node_class.model.failures == "none":
-        # Without a false suspicion no rerun helps, and the algorithm must repeat what was lost
-        detector = Detector.PERFECT
-    cluster = replace(scenario, dead=(), initiators="all", detector=detector)
+def add_timelines(cluster: Scenario) -> Iterator[Scenario]:
+    """Yield a scenario with a random detector and a timeline, as `verify` draws them.
 
+    An algorithm that the suite reruns also gets one with the perfect detector. Without a false
+    suspicion no rerun helps, and it must repeat what was lost.
+    """
+    rng = random.Random(cluster.seed)
+    hits_first_election = rng.random() < FIRST_ELECTIONS
     # A graph that falls apart is outside every model
-    budgets: Budgets = {(Kind.CRASH,): 0 if cluster.may_disconnect(crashes=1) else 1}
-    generator = TimelineGenerator(cluster, get_heartbeat_timeout(cluster), budgets)
-    draw = generator.draw_steady if hits_first_election else generator.draw
-    timeline = draw(rng)
-    while measure_length(timeline) > MAX_TIMELINE_TIMEOUTS * generator.timeout:
-        timeline = draw(rng)
-    return replace(cluster, faults=to_faults(timeline, cluster.delta))
+    most_crashes = 0 if cluster.may_disconnect(crashes=1) else 1
+
+    def add(detector: str, steady: Timeline = (), excluded: tuple[Kind, ...] = ()) -> Scenario:
+        own = replace(cluster, detector=detector)
+        budgets: Budgets = {(Kind.CRASH,): most_crashes, excluded: 0}
+        generator = TimelineGenerator(own, get_heartbeat_timeout(own), budgets)
+        timeline = generator.draw_steady(rng) if hits_first_election else draw_short(generator, rng)
+        return replace(own, faults=to_faults(steady + timeline, own.delta))
+
+    yield add(rng.choice(list_detectors(cluster)))
+    if cluster.node_class.model.failures != "none" or cluster.own_heartbeat:
+        return
+    if hits_first_election:
+        yield add(Detector.PERFECT)
+    else:
+        yield add(Detector.PERFECT, (TimedFault(Kind.LOSS, amount=10),), (*RATES, Kind.SLOW))
+
+
+def draw_short(generator: TimelineGenerator, rng: random.Random) -> Timeline:
+    """Draw timelines until one is short enough."""
+    while True:
+        timeline = generator.draw(rng)
+        if measure_length(timeline) <= MAX_TIMELINE_TIMEOUTS * generator.timeout:
+            return timeline
 
 
 def format_fault_duration(time: float) -> str:
