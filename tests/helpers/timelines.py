@@ -15,8 +15,15 @@ from bench.trial.execution_record import FOREVER, EventKind, Execution, FiredFau
 from bench.trial.network.link_sets import Link, list_links
 from bench.trial.row import Trial, make_row
 from bench.trial.scenario import Scenario
+from bench.verify.timelines.generator import TimelineGenerator
+from bench.verify.timelines.timeline import TICKS_PER_DELTA, to_fault
 
-NODES = ("leader", "f1", "f2", "0", "1", "4")
+# Parts of the grammar that the generator of `verify` leaves out
+OTHER_FORMS = (
+    *("cut:f1/f2-4", "cut:leader-f1,flap=200ms", "cut:chained", "partition:majority"),
+    *("loss:1,on=leader/f1", "loss:0.3,on=f2-to-all", "duplicate:0.5,on=0", "reorder:0.5,on=f1"),
+    *("crash:all", "crash:leader/f1", "pause:all"),
+)
 # While 0 is paused and 1 is down, one cut of theirs begins and another heals. A third lasts throughout
 MISSED_CHANGES = (
     "cut:0-2/1-2,at=0s,for=400ms+cut:3-4,at=0s,for=1500ms+pause:0,at=200ms,for=500ms"
@@ -65,28 +72,18 @@ def observe_timeline(testbed: Testbed, fault: str, algorithm: str = "raft") -> P
 
 
 def draw_timeline(seed: int) -> str:
-    """Draw a cut and up to four more faults for five nodes. All end, and their times often coincide."""
+    """Draw a timeline for five nodes as `verify` does, and add a cut and another form of fault.
+
+    All faults end, and their times are whole tenths of a second, so that they often coincide.
+    """
     rng = random.Random(seed)
-    faults = [f"cut:{draw_links(rng)}", *(draw_action(rng) for _ in range(rng.randint(1, 4)))]
+    generator = TimelineGenerator(plan_timeline("none"), 2 / TICKS_PER_DELTA, {})  # a timeout of two ticks
+    drawn = [it for it in generator.draw(rng) if it.length][:3]
+    faults = [str(to_fault(it, 0.1 * TICKS_PER_DELTA)) for it in drawn]
+    for form in (rng.choice(OTHER_FORMS[:4]), rng.choice(OTHER_FORMS)):
+        faults.append(f"{form}{rng.choice(['', ',at=0s', ',at=200ms'])},for={rng.choice([200, 600])}ms")
     rng.shuffle(faults)
-    timed = []
-    for fault in faults:
-        start = rng.choice(["", ",at=0s", ",at=100ms", ",at=200ms", ",at=400ms"])
-        timed.append(f"{fault}{start},for={rng.choice([100, 200, 300, 600])}ms")
-    return "+".join(timed)
-
-
-def draw_links(rng: random.Random) -> str:
-    a, b, c = rng.sample(NODES, 3)
-    return rng.choice([a, f"{a}/{b}", f"{a}-{b}", f"{a}-to-{b}", f"{a}-to-all", f"{a}/{b}-{c}"])
-
-
-def draw_action(rng: random.Random) -> str:
-    nodes = rng.choice([*NODES, "all", "leader/f1", "0/1"])
-    links = draw_links(rng)
-    rate = rng.choice(["loss:1", "loss:0.3", "delay:80ms", "duplicate:0.5", "reorder:0.5"])
-    cut = rng.choice([f"cut:{links}", f"cut:{links},flap=200ms", "partition:majority", "cut:chained"])
-    return rng.choice([f"crash:{nodes}", f"pause:{nodes}", f"{rate},on={links}", cut])
+    return "+".join(faults)
 
 
 class Outage(NamedTuple):
