@@ -55,7 +55,11 @@ def diagnose_nontermination(scenario: Scenario) -> str | None:
         return None
     goes_on = total > MIN_EVIDENCE and last > 0.9e9 * horizon
     cause = explain_runaway(simulation, total, recent)
-    return cause or explain_repetition(simulation, total if goes_on else 0, recent)
+    cause = cause or explain_repetition(simulation, total if goes_on else 0, recent)
+    had_time = scenario.plan.length < scenario.horizon
+    if not cause and had_time and scenario.heartbeats and simulation.agreed_leader() is None:
+        return f"nodes do not agree on a leader, even in a simulation of {horizon:.4g} s"
+    return cause
 
 
 def explain_repetition(
