@@ -83,8 +83,9 @@ budget_option = partial(one_option, default="0")
 def verify(name: str | None, engine: str | None, as_json: TextIO | None, **given: Any) -> None:
     """Model-check that an algorithm never has two leaders, and ends every execution with one.
 
-    A violation is printed and drawn as a short counterexample. The last line is PASS (exit code
-    0), FAIL (1) or INCONCLUSIVE (3), with the reason.
+    If it handles failures itself, random timelines of faults follow. A violation is printed and
+    drawn as a short counterexample. The last line is PASS (exit code 0), FAIL (1) or
+    INCONCLUSIVE (3), with the reason.
 
     Example: election-bench verify -a chang_roberts -n 4 --crashes 1
     """

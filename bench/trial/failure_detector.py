@@ -15,6 +15,9 @@ them all: see `ProbingDetector`. With `direct`, no suspicion is passed on: see `
 A restarted node announces its crash, so every crash is detected, however short. When a node trusts
 its predecessor again, it reports which nodes between the two are down, because the predecessor may
 have missed that.
+
+A suspicion is passed on only once. So a node that is down or isolated at that moment may never
+suspect a crashed node that it does not watch itself. `direct` has no such gap.
 """
 
 import math

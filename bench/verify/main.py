@@ -73,16 +73,18 @@ def verify_size(options: VerifyOptions, algorithm: str, n: int, write: Write) ->
     covered = set(options.covered)
     main_lines = list[str]()
     timeline_lines = list[str]()
-    found = examine_size(options, algorithm, n, main_lines.append)
-    if found.outcome != Decision.FAIL:
-        ids = next(arrange_nodes(options, algorithm, n))
-        found = search_timelines(options, algorithm, ids, found, timeline_lines.append)
-    if found.timeline and options.schedule is None:
-        # They would call an algorithm safe that has just failed
-        main_lines.clear()
-        options.covered.intersection_update(covered)
-    for line in (*main_lines, *timeline_lines):
-        write(line)
+    try:
+        found = examine_size(options, algorithm, n, main_lines.append)
+        if found.outcome != Decision.FAIL:
+            ids = next(arrange_nodes(options, algorithm, n))
+            found = search_timelines(options, algorithm, ids, found, timeline_lines.append)
+        if found.timeline and options.schedule is None:
+            # They would call an algorithm safe that has just failed
+            main_lines.clear()
+            options.covered.intersection_update(covered)
+    finally:  # Ctrl-C must not cost a finished search
+        for line in (*main_lines, *timeline_lines):
+            write(line)
     for limit in found.limits:
         write(f"limit: {limit}")
     return found
@@ -305,8 +307,8 @@ def describe_truncation(
     if found.out_of_memory:
         return f"stopped at {MAX_MEMORY / 1e9:g} GB of memory; use fewer nodes or --hunt"
     if not found.exhausted and never_recurs:
-        why = "the program keeps its own state, so each tick or heartbeat leads to a new one"
-        return f"{why}; put `state` in its answers, or test it with run"
+        why = "the program keeps its own state, so no state recurs"
+        return f"{why}; put `state` in its answers"
     if not found.exhausted:
         advice = "use fewer nodes or crashes, a higher --limit, or --hunt"
         return f"stopped after {options.limit:,} states; {advice}"

@@ -8,7 +8,7 @@ It ends with 1 if a ratio that once held is lost.
 
 import sys
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -31,9 +31,12 @@ from bench.commands.calibrate.reference_programs import compile_c, measure_comma
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.processes.measure_hop_bound import BURST, HOP_ALGORITHM, make_fault_free_scenario, observe
 from bench.engines.simulate.run_trial import Simulate
+from bench.regress.oracle.theorem_check import measure_trial
 from bench.trial.external.node import load_program
 from bench.trial.ids_initiators_seed import shuffle_ids
 from bench.trial.scenario import Scenario
+from bench.verify.options import VerifyOptions
+from bench.verify.timeline_options import make_search
 from tests.tools.studies.perf_spin import verify_and_spin
 
 PROGRAMS = Path(__file__).parents[3] / "bench" / "docs" / "programs"
@@ -86,6 +89,23 @@ def program_and_python(n: int) -> MeasurementPair:
         yield partial(run, program), partial(run, HOP_ALGORITHM)
 
 
+def search_and_trials(algorithm: str, count: int = 5000) -> MeasurementPair:
+    """A timeline of `verify` on all cores, and the same as a trial with its row in this process."""
+    search = make_search(VerifyOptions(algorithms=(algorithm,), nodes=(3,)), algorithm, (1, 2, 3))
+
+    def run_trials() -> None:
+        for number in range(count):
+            scenario = search.draw(number).make_scenario()
+            measure_trial(Simulate().run(scenario), scenario, Simulate.name)
+
+    def time_each(work: Callable[[], object]) -> float:
+        began = time.monotonic()
+        work()
+        return (time.monotonic() - began) / count
+
+    yield partial(time_each, partial(search.run, count)), partial(time_each, run_trials)
+
+
 def memory_and_limit() -> MeasurementPair:
     """The peak memory of a simulation of a million nodes."""
     yield lambda: measure_command(*SIMULATOR, "simulate", "1000000")[2], lambda: 1e9
@@ -128,6 +148,9 @@ ROWS = speed.SPEED_ROWS | {
 ROWS["verify and spin"] = SpeedRow(
     "CPU time of verify, Chang-Roberts, n = 7, 400,000 steps", "Spin", partial(verify_and_spin, 7), 3, "s", 12
 )
+ROWS["timelines"] = SpeedRow(
+    "verify, a timeline of Raft", "its trial in one process", partial(search_and_trials, "raft"), 5, "ms", 1.5, True
+)
 INTRODUCTION = """# Speed
 
 What the suite itself costs, against other programs and against limits of the machine.
@@ -142,6 +165,8 @@ NOTES = {
     "calls its handler, and writes three log records and the counters, which must survive a SIGKILL.",
     "trials": "a trial mostly waits for processes to wake, so this ratio varies widely from run to run.",
     "simulator": "without faults. The simulator also keeps each link in order, and counts bytes, causal depth and leaders.",
+    "timelines": "the wall time of the 5,000 default timelines on all cores, with the start of the workers, divided by "
+    "their number. The other side draws and simulates the same timelines, and makes a row of each.",
 }
 WARMTH = """Warm C pipes pass on one message without a pause, so the processor's caches still hold what each process needs.
 Before a cold round every process works on memory of its own, as nodes do in an election, and must fetch its data again."""
