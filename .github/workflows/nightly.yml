@@ -32,6 +32,7 @@ jobs:
           - services_locks
           - services_try
           - services_verdicts
+          - timelines
           - tools
           - verdicts
           - verify

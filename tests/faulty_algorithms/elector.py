@@ -174,3 +174,31 @@ class ResignsWithoutTimer(Elector):
 
     def resign(self):
         self.step_down()
+
+
+class RestsAfterResigning(Elector):
+    """Correct, but slow: where `ResignsWithoutTimer` deadlocks, it waits for 100 timeouts."""
+
+    def on_timeout(self, name):
+        super().on_timeout(name)
+        if name == "quorum" and self.role == "follower":
+            self.set_timer("election", 100 * LONG + self.rng.uniform(SHORT, LONG))
+
+
+class FailsAmongFive(Elector):
+    """It needs no fault to fail."""
+
+    def on_won(self, port, msg):
+        assert self.n < 5
+        super().on_won(port, msg)
+
+
+class FailsInOldAge(Elector):
+    """It needs no fault to fail, only time."""
+
+    beats = 0
+
+    def on_beat(self, port, msg):
+        self.beats += 1
+        assert self.beats < 40
+        super().on_beat(port, msg)

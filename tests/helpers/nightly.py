@@ -25,6 +25,7 @@ AREAS = {
     "services_locks": ["services"],
     "services_try": ["services/probe"],
     "services_verdicts": ["services/probe/test_effects.py", "services/probe/test_pairs.py"],
+    "timelines": ["verify/test_timelines.py"],
     "tools": ["tools", "tune"],
     "verdicts": ["verify/test_verdict_table.py"],
     "verify": ["verify"],
