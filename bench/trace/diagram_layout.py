@@ -15,7 +15,7 @@ import msgspec
 from algorithms.model import Id, Position
 from bench.trace.narration import describe_without_heartbeats
 from bench.trial.events import Event, Log, Span
-from bench.trial.execution_record import EventKind
+from bench.trial.execution_record import FOREVER, EventKind
 from bench.trial.format_names_and_units import (
     ENGINE_LABELS,
     algorithm_label,
@@ -104,9 +104,10 @@ def make_diagram_data(log: Log) -> DiagramData:
         events = [event for event, _ in describe_without_heartbeats(log)]
     last = log.events[-1].time if log.events else 0
     moments = {0, *(event.time for event in events), log.counted_from, log.began, last}
-    spans = log.spans
+    spans = log.list_spans(FOREVER)
     # A real process leads again only once it has caught up with a pause, which is no event
     moments.update(int(time) for span in spans for time in (span.begin, span.end))
+    moments.discard(FOREVER)
     places, silences = compress_time_axis(sorted(moments))
     end = max(places.values()) + 1
 
@@ -133,7 +134,7 @@ def make_diagram_data(log: Log) -> DiagramData:
         arrows=_list_arrows(events, places),
         title=", ".join(about),
         subtitle=subtitle,
-        spans=_place_spans(spans, places, last, end),
+        spans=_place_spans(spans, places, end),
         bands=[*silences, *_list_bands(log, places, end)],
         ticks=ticks,
         notes=_list_notes(log, events, places),
@@ -238,15 +239,14 @@ def _list_arrows(events: Sequence[Event], places: TimePositions) -> list[Arrow]:
 def _place_spans(
     spans: Iterable[Span],
     places: TimePositions,
-    last: int,
     end: float,
 ) -> list[Span]:
-    """Map the spans to x coordinates; those that last until the `last` event run to `end`."""
+    """Map the spans to x coordinates; the open ones run to `end`."""
     placed = []
     for span in spans:
         begin = places[int(span.begin)]
         until = end
-        if span.end < last:
+        if span.end < FOREVER:
             until = places[int(span.end)]
         placed.append(Span(span.position, begin, until, span.kind))
     return placed

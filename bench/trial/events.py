@@ -233,12 +233,15 @@ class Log(msgspec.Struct, kw_only=True):
 
     # Splitting it would hide the list of events that begin and end a span
     @property
-    def spans(self) -> list[Span]:  # noqa: C901
-        """Return when each node led, was paused or was down; open spans end with the log.
+    def spans(self) -> list[Span]:
+        """Return when each node led, was paused or was down; open spans end with the log."""
+        return self.list_spans(self.events[-1].time if self.events else 0)
+
+    def list_spans(self, last: int) -> list[Span]:  # noqa: C901
+        """Return the spans, of which the open ones end at the time `last` (ns).
 
         A paused node does not lead. It leads again once it has caught up, if it still can.
         """
-        last = self.events[-1].time if self.events else 0
         found: list[Span] = []
         current: dict[tuple[Position, str], Span] = {}
 
