@@ -75,7 +75,7 @@ def explain_repetition(
         kinds = " and ".join(kind for kind, _ in counts.most_common(2))
         _, before = recent[0]
         more = elections - before
-        if more:
+        if more > 0:  # the count starts again after the set-up
             in_last = f"in the last {len(recent):,} messages ({kinds})"
             return f"endless split votes: {more:,} more elections {in_last}"
         return f"messages keep circulating: {kinds}, {total:,} so far in one election"

@@ -132,7 +132,7 @@ def explain_no_leader(results: Results) -> str:
         return f"{nobody}: no majority was left alive"
     if (trials["stop"] == StopReason.HORIZON).all():
         why = "all reached the horizon before quiescence"
-        return f"{nobody}: {why}; allow more time with --horizon, or take fewer nodes"
+        return f"{nobody}: {why}; if they are only slow, allow more time with --horizon"
     ends: dict[str, str] = {
         TrialVerdict.NO_LEADER: "elected no leader",
         TrialVerdict.SPLIT: "ended in disagreement",
