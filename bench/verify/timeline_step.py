@@ -2,12 +2,15 @@
 
 from collections.abc import Iterator
 
+from msgspec.structs import replace
+
 from algorithms.model import Id
 from bench._support.plural import pluralize
 from bench._support.verdict import Decision
 from bench.engines.base.node_state_history import replay_states
 from bench.engines.simulate.engine import SimulateEngine
 from bench.regress.oracle.checked_simulation import replay_command
+from bench.trial.execution_record import StopReason
 from bench.trial.scenario import find_variant
 from bench.verify.options import VerifyOptions
 from bench.verify.output import INDENT, Write, draw_counterexample, fold
@@ -20,7 +23,8 @@ from bench.verify.timelines.timeline import Kind
 from bench.verify.timelines.trial import Outcome, TimelineTrial
 from bench.verify.timelines.wording import describe_failure, describe_timeline
 
-ON_PROCESSES = "with -e processes in place of -e simulate, it runs on real processes"
+ON_PROCESSES = "-e processes in place of -e simulate tries it on real processes"
+DRAWN_TIMEOUTS = 2  # after the last fault of an election that does not end
 
 
 def search_timelines(
@@ -51,17 +55,30 @@ def search_timelines(
     timelines = pluralize(within, "random timeline")
     write(fold(f"{head}: no violation in {timelines} (seed {options.seed})"))
     write(fold(f"{INDENT}with {', '.join(search.kinds)}"))
+    if others := [kind for kind in Kind if kind not in (*search.kinds, Kind.NONE)]:
+        write(fold(f"{INDENT}excluded by the model or the options: {', '.join(others)}"))
     return found._replace(timelines=within).with_limits(*list_limits(options, search, outside))
 
 
 def list_limits(options: VerifyOptions, search: TimelineSearch, outside: int) -> Iterator[str]:
     """Yield what the timelines left out; so many of them were `outside` the model."""
     if outside:
-        yield f"not counted: {pluralize(outside, 'timeline')} that left the algorithm's model"
+        timelines = pluralize(outside, "more timeline")
+        yield f"not counted: {timelines} outside the model, as when {give_example(search)}"
     is_crash_stop = Kind.CRASH in search.kinds and Kind.RESTART not in search.kinds
     may_restart = Kind.RESTART in list_kinds(search.smallest, {})
     if is_crash_stop and may_restart and "recoveries" not in options.typed:
-        yield "no node restarts in a timeline, since no on_recover is known (--recoveries)"
+        yield "no node restarts in a timeline, since no on_recover is known (--recoveries 3)"
+
+
+def give_example(search: TimelineSearch) -> str:
+    """Say how a timeline of covered faults usually breaks the assumptions of the model."""
+    model = search.smallest.node_class.model
+    if model.is_on_graph:
+        return "the graph falls apart"
+    if model.timing == "synchronous" and model.pulse is None:
+        return "a live node is suspected"
+    return "links stay too lossy or slow to elect"
 
 
 def report_timeline(options: VerifyOptions, trial: TimelineTrial, write: Write) -> SizeResult:
@@ -70,8 +87,15 @@ def report_timeline(options: VerifyOptions, trial: TimelineTrial, write: Write) 
     engine = SimulateEngine()
     execution, events = engine.play(scenario)
     row, log = engine.describe(scenario, execution, events)
-    log.states = replay_states(log)
     what, details = describe_failure(trial, row, log)
+    if row.stop == StopReason.HORIZON and not row.violations:
+        # Endless retries would crowd the faults out of the diagram
+        shown = execution.counted_from / 1e9 + trial.make_scenario(DRAWN_TIMEOUTS).horizon
+        start = replace(scenario, horizon=shown)
+        _, log = engine.describe(start, *engine.play(start))
+    if not (row.violations or row.is_deadlock):  # the diagram marks those itself
+        log.verdict = f"{what}: {details}"
+    log.states = replay_states(log)
     steps = describe_timeline(trial, execution)
     command = replay_command(scenario, engine.name)
 
@@ -79,6 +103,9 @@ def report_timeline(options: VerifyOptions, trial: TimelineTrial, write: Write) 
     story = "\n".join([*lines, f"{INDENT}WRONG: {details}"])
     drawn = draw_counterexample(options, log, f"{story}\n\n{command}\n")
     write(f"{scenario.algorithm}  n={scenario.n}  ids {row.ids}: {what}, in this timeline")
-    write(f"\n{INDENT}".join((story, *drawn, f"again: {command}", ON_PROCESSES)))
+    write(f"\n{INDENT}".join((story, *drawn, f"again: {command}")))
+    if any(fault.whom.positions for fault in scenario.faults):
+        write(f"{INDENT}-f counts nodes from 0, so its 0 is node {scenario.ids[0]}")
+    write(f"{INDENT}{ON_PROCESSES}")
     timeline = {"n": scenario.n, "seed": trial.seed, "faults": scenario.fault, "steps": steps}
     return SizeResult(Decision.FAIL, what, command, timeline=timeline | {"violation": details})

@@ -113,9 +113,11 @@ def describe_failure(trial: TimelineTrial, row: Trial, log: Log) -> tuple[str, s
     execution = Simulate().run(scenario)
     views = "; ".join(describe_views(execution, scenario))
     if execution.stop != StopReason.HORIZON:
-        return "deadlock without an agreed leader", f"nothing more happens, and {views}"
+        has_leader = execution.monitor.count_acting() > 0
+        what = "nodes never agree on a leader" if has_leader else "no node leads"
+        return f"deadlock: {what}", f"{views}; no timer is set, and no message is in flight"
     waited = f"{execution.end / 1e9:,.0f} s"
-    return f"the election does not end within {waited}", f"the nodes are still busy, and {views}"
+    return f"the election does not end within {waited}", f"by then, {views}"
 
 
 def describe_views(execution: Execution, scenario: Scenario) -> Iterator[str]:
