@@ -432,7 +432,7 @@ def walk_randomly(
         number, walk = find_by_random_walks(system, options.walks, seed)
         if walk is not None:
             break
-        reason = f"no violation in {options.walks:,} random walks (seed {seed})"
+        reason = f"no violation in {pluralize(options.walks, 'random walk')} (seed {seed})"
         write(fold(f"{format_heading(system)}: {reason}"))
     else:
         report_coverage(options, "covered: a sample of", system, write)

@@ -93,6 +93,9 @@ def parse_verify_options(given: Mapping[str, Any]) -> VerifyOptions:
     if given["limit"]:
         limit = parse_int("limit", given["limit"], 1)
     ids = given["ids"]
+    typed = frozenset(given.get("typed", given))
+    if ids == "all":
+        typed -= {"ids"}  # it limits nothing
     walks = 0
     if given["hunt"] is not None:
         walks = parse_int("hunt", given["hunt"], 1)
@@ -114,7 +117,7 @@ def parse_verify_options(given: Mapping[str, Any]) -> VerifyOptions:
         walks=walks,
         schedule=given["replay"],
         timelines=parse_timelines(given),
-        typed=frozenset(given.get("typed", given)),
+        typed=typed,
         out=Path(given["out"]),
         **numbers,
     )

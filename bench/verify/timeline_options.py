@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from algorithms.model import Id
 from bench.errors import BadInputError
+from bench.trial.external.node import ProgramNode
 from bench.trial.network.topology import format_links
 from bench.trial.parameter_units import resolve_units
 from bench.trial.resolve import is_program
@@ -60,7 +61,11 @@ def make_search(options: VerifyOptions, algorithm: str, ids: tuple[Id, ...]) -> 
             # A graph, a list of values or the range of ids may fit only one size
             with suppress(BadInputError):
                 clusters[n] = list(draw_clusters(options, algorithm, tuple(range(1, n + 1))))
-    return TimelineSearch(clusters, choose_budgets(options, algorithm, ids), options.seed)
+    budgets = choose_budgets(options, algorithm, ids)
+    node_class = find_algorithm(algorithm)
+    if issubclass(node_class, ProgramNode):
+        node_class.program.stop_recalling()
+    return TimelineSearch(clusters, budgets, options.seed)
 
 
 def choose_budgets(options: VerifyOptions, algorithm: str, ids: tuple[Id, ...]) -> Budgets:
@@ -86,7 +91,7 @@ def draw_clusters(
     yield to_real_time(make_system(choices[0], algorithm, ids).scenario)
     for _ in range(CLUSTERS_PER_SIZE):
         chosen = replace(rng.choice(choices), topology=rng.choice(graphs))
-        order = tuple(rng.sample(ids, n)) if options.ids == "all" else ids
+        order = ids if "ids" in options.typed else tuple(rng.sample(ids, n))
         yield to_real_time(make_scenario(chosen, algorithm, order))
 
 

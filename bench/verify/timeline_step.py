@@ -10,7 +10,7 @@ from bench._support.verdict import Decision
 from bench.engines.base.node_state_history import replay_states
 from bench.engines.simulate.engine import SimulateEngine
 from bench.regress.oracle.checked_simulation import replay_command
-from bench.trial.execution_record import StopReason
+from bench.trial.execution_record import Execution, StopReason
 from bench.trial.scenario import find_variant
 from bench.verify.options import VerifyOptions
 from bench.verify.output import INDENT, Write, draw_counterexample, fold
@@ -37,13 +37,13 @@ def search_timelines(
         why = 'no timelines: with failures="none", the algorithm handles no fault itself'
         return found.with_limits(why) if options.timelines else found
     count, why_fewer = choose_count(options, algorithm, len(ids))
-    if why_fewer:
-        found = found.with_limits(f"fewer timelines, since {why_fewer} (--timelines)")
     if not count:
-        return found
+        return found.with_limits(f"no timelines, since {why_fewer} (--timelines)")
     search = make_search(options, algorithm, ids)
     if not search.kinds:
         return found.with_limits("no timelines: the model and the options allow no fault")
+    if why_fewer:
+        found = found.with_limits(f"fewer timelines, since {why_fewer} (--timelines)")
 
     outcomes, failed = search.run(count)
     outside = outcomes[Outcome.OUTSIDE_MODEL]
@@ -65,6 +65,8 @@ def list_limits(options: VerifyOptions, search: TimelineSearch, outside: int) ->
     if outside:
         timelines = pluralize(outside, "more timeline")
         yield f"not counted: {timelines} outside the model, as when {give_example(search)}"
+    if search.longest_timer > max(search.timeouts):
+        yield f"a timeline's faults may end before a timer of {search.longest_timer:,.0f} delta"
     is_crash_stop = Kind.CRASH in search.kinds and Kind.RESTART not in search.kinds
     may_restart = Kind.RESTART in list_kinds(search.smallest, {})
     if is_crash_stop and may_restart and "recoveries" not in options.typed:
@@ -88,24 +90,34 @@ def report_timeline(options: VerifyOptions, trial: TimelineTrial, write: Write) 
     execution, events = engine.play(scenario)
     row, log = engine.describe(scenario, execution, events)
     what, details = describe_failure(trial, row, log)
-    if row.stop == StopReason.HORIZON and not row.violations:
-        # Endless retries would crowd the faults out of the diagram
-        shown = execution.counted_from / 1e9 + trial.make_scenario(DRAWN_TIMEOUTS).horizon
-        start = replace(scenario, horizon=shown)
-        _, log = engine.describe(start, *engine.play(start))
-    if not (row.violations or row.is_deadlock):  # the diagram marks those itself
-        log.verdict = f"{what}: {details}"
+    shown = replace(scenario, horizon=choose_drawn_horizon(trial, execution) or scenario.horizon)
+    _, log = engine.describe(shown, *engine.play(shown))
+    if not log.is_deadlock:  # which the diagram says itself
+        log.verdict = what
     log.states = replay_states(log)
     steps = describe_timeline(trial, execution)
     command = replay_command(scenario, engine.name)
 
     lines = [f"{number:4}  {step}" for number, step in enumerate(steps, 1)]
+    if row.false_suspicions:
+        lines.append(f"{INDENT}the failure detector, which uses heartbeats, suspects a live node")
     story = "\n".join([*lines, f"{INDENT}WRONG: {details}"])
     drawn = draw_counterexample(options, log, f"{story}\n\n{command}\n")
     write(f"{scenario.algorithm}  n={scenario.n}  ids {row.ids}: {what}, in this timeline")
     write(f"\n{INDENT}".join((story, *drawn, f"again: {command}")))
+    if row.stop == StopReason.HORIZON and not row.violations:
+        write(f"{INDENT}that command shows the first {scenario.horizon:,.0f} s")
     if any(fault.whom.positions for fault in scenario.faults):
         write(f"{INDENT}-f counts nodes from 0, so its 0 is node {scenario.ids[0]}")
     write(f"{INDENT}{ON_PROCESSES}")
     timeline = {"n": scenario.n, "seed": trial.seed, "faults": scenario.fault, "steps": steps}
     return SizeResult(Decision.FAIL, what, command, timeline=timeline | {"violation": details})
+
+
+def choose_drawn_horizon(trial: TimelineTrial, execution: Execution) -> float | None:
+    """Return after how many seconds further events would only crowd the diagram, if they would."""
+    if conflicts := execution.monitor.list_conflicts():
+        return conflicts[0].time / 1e9 + trial.cluster.delta
+    if execution.stop == StopReason.HORIZON:
+        return execution.counted_from / 1e9 + trial.make_scenario(DRAWN_TIMEOUTS).horizon
+    return None

@@ -107,6 +107,16 @@ class DeclaredProgram:
             process.fail(f"declared {quote(line)}, which differs from what it declared before,")
         return process
 
+    def stop_recalling(self) -> None:
+        """Let new nodes have places of their own again, after a search that copied nodes.
+
+        Otherwise the time of a simulation grows with the square of its events.
+        """
+        if self.recalls and self.process is not None:
+            self.process.end()  # so that no copy frees a place that a new node has
+            self.process = None
+        self.recalls = False
+
     def interpret(self, answer: bytes) -> Any:
         """Decode the effects and the state in a reply."""
         try:

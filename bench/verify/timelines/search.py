@@ -16,7 +16,7 @@ from bench.trial.scenario import Scenario
 from bench.verify.timelines.coverage import Budgets, list_detectors
 from bench.verify.timelines.generator import TimelineGenerator
 from bench.verify.timelines.timeline import Kind
-from bench.verify.timelines.timeouts import find_timeouts
+from bench.verify.timelines.timeouts import MAX_TIMER, find_longest_timer, get_heartbeat_timeout
 from bench.verify.timelines.trial import Outcome, TimelineTrial
 
 # Real processes keep to these times, so they can repeat a finding
@@ -40,7 +40,9 @@ class TimelineSearch:
         self.sizes = list(clusters)
         self.smallest = clusters[self.sizes[0]][0]
         self.detectors = list_detectors(self.smallest)
-        self.timeouts = find_timeouts(clusters[self.sizes[-1]][0])
+        self.longest_timer = find_longest_timer(clusters[self.sizes[-1]][0])
+        usual = get_heartbeat_timeout(self.smallest)
+        self.timeouts = (usual, min(self.longest_timer, MAX_TIMER * usual))
         self.generators = dict[tuple[int, str, float], TimelineGenerator]()
         for n, detector, timeout in product(self.sizes, self.detectors, self.timeouts):
             cluster = replace(clusters[n][0], detector=detector)

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from msgspec.structs import replace
 
 from bench._support.progress_clock import note_progress
+from bench.regress.oracle.checked_simulation import replay_command
 from bench.trial.network.latency import seconds
 from bench.verify.timelines.search import USUAL_LATENCY, TimelineSearch
 from bench.verify.timelines.timeline import Kind, TimedFault, Timeline, measure_length
@@ -20,11 +21,15 @@ REAL_OVERHEAD = 0.0005  # seconds
 
 def shrink(search: TimelineSearch, trial: TimelineTrial) -> TimelineTrial:
     """Return a trial with the same outcome, from which no single fault can be removed."""
-    note_progress("shrinking a timeline that fails")
     shrinker = Shrinker(search, trial.judge())
-    while better := next(shrinker.list_better(trial), None):
+    while True:
+        # Whoever cannot wait for the end still gets a finding
+        command = replay_command(trial.make_scenario(), "simulate")
+        note_progress(f"shrinking this timeline, which fails: {command}")
+        better = next(shrinker.list_better(trial), None)
+        if better is None:
+            return trial
         trial = better
-    return trial
 
 
 class Shrinker:

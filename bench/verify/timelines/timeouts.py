@@ -11,7 +11,9 @@ from bench.engines.simulate.simulation import Simulation
 from bench.trial.failure_detector import choose_times
 from bench.trial.faults.parser import parse_joined
 from bench.trial.scenario import Scenario
+from bench.verify.timelines.trial import name_timeline
 
+DOWN_TIMEOUTS = 4
 MAX_TIMER = 20  # in heartbeat timeouts; a longer timer would make every trial slow
 
 
@@ -33,15 +35,18 @@ def get_heartbeat_timeout(scenario: Scenario) -> float:
     return timing.timeout / scenario.delta
 
 
-def find_timeouts(scenario: Scenario) -> tuple[float, float]:
-    """Return the heartbeat timeout, and the longest timeout of a failover, both in δ.
+def find_longest_timer(scenario: Scenario) -> float:
+    """Return the longest timeout (in δ) of a failover and a restart.
 
-    An algorithm need not declare its other timers, so a simulation looks for them.
+    An algorithm need not declare its timers, so a simulation looks for them.
     """
     timeout = get_heartbeat_timeout(scenario)
-    may_crash = scenario.n > 2 and not undetectable_crash_reason(scenario.node_class)
-    faults = parse_joined("leader-crash" if may_crash else "none")
-    failover = replace(scenario, faults=faults, horizon=2 * MAX_TIMER * timeout * scenario.delta)
+    fault = "none"
+    if scenario.n > 1 and not undetectable_crash_reason(scenario.node_class):
+        fault = f"crash:leader,for={DOWN_TIMEOUTS * timeout * scenario.delta:f}s"
+    horizon = 2 * MAX_TIMER * timeout * scenario.delta
+    failover = replace(scenario, faults=parse_joined(fault), horizon=horizon)
     delays = [timeout]
-    run_simulation(failover, partial(TimerProbe, delays))
-    return timeout, min(max(delays), MAX_TIMER * timeout)
+    with name_timeline(failover):
+        run_simulation(failover, partial(TimerProbe, delays))
+    return max(delays)

@@ -1,11 +1,15 @@
 """Simulate a timeline, and say whether and how the algorithm fails in it."""
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from enum import Enum, auto
 from typing import NamedTuple
 
 from msgspec.structs import replace
 
 from bench.engines.simulate.run_trial import Simulate
+from bench.errors import BadInputError
+from bench.regress.oracle.checked_simulation import replay_command
 from bench.regress.oracle.theorem_check import measure_trial
 from bench.trial.execution_record import StopReason
 from bench.trial.row import compute_outcome, is_within_model
@@ -69,7 +73,8 @@ class TimelineTrial(NamedTuple):
 
 def simulate(scenario: Scenario) -> Outcome:
     """Simulate a scenario up to its horizon."""
-    execution = Simulate().run(scenario)
+    with name_timeline(scenario):
+        execution = Simulate().run(scenario)
     if execution.error:
         return Outcome.RAISES
     if not is_within_model(scenario.node_class.model, execution, scenario):
@@ -83,3 +88,13 @@ def simulate(scenario: Scenario) -> Outcome:
     if not row.is_broken:
         return Outcome.PASSED
     return Outcome.ENDLESS if row.stop == StopReason.HORIZON else Outcome.STUCK
+
+
+@contextmanager
+def name_timeline(scenario: Scenario) -> Iterator[None]:
+    """Say which trial repeats an error that ends the command, such as a handler that hangs."""
+    try:
+        yield
+    except BadInputError as error:
+        command = replay_command(scenario, Simulate.name)
+        raise BadInputError(f"{error}; it happened in this timeline: {command}") from None

@@ -1,10 +1,11 @@
 """Say in words what the faults of a timeline did, and what went wrong. Nodes go by their ids."""
 
+import re
 from collections.abc import Iterator, Sequence
 from typing import assert_never
 
 from algorithms.model import Position
-from bench.engines.simulate.run_trial import Simulate
+from bench.engines.simulate.run_trial import make_simulation
 from bench.trial.events import Log
 from bench.trial.execution_record import Execution, StopReason
 from bench.trial.faults.whom import ALL, LEADER, parse_whom
@@ -104,19 +105,22 @@ class FaultWording:
 def describe_failure(trial: TimelineTrial, row: Trial, log: Log) -> tuple[str, str]:
     """Return what went wrong in a few words, and the details."""
     if row.error:
-        return "a node fails", row.error
+        return "the code of a node fails", re.sub(r"node \d+ \(id (\d+)\)", r"node \1", row.error)
     if row.violations:
         step = next((it.text for it in log.wrong_steps), "two leaders: later than the log reaches")
         what, _, details = step.partition(": ")
         return what, details
     scenario = trial.make_scenario(LONG_RECOVERY_TIMEOUTS)
-    execution = Simulate().run(scenario)
+    simulation = make_simulation(scenario)
+    execution = simulation.run()
     views = "; ".join(describe_views(execution, scenario))
     if execution.stop != StopReason.HORIZON:
         has_leader = execution.monitor.count_acting() > 0
         what = "nodes never agree on a leader" if has_leader else "no node leads"
-        return f"deadlock: {what}", f"{views}; no timer is set, and no message is in flight"
-    waited = f"{execution.end / 1e9:,.0f} s"
+        return f"deadlock: {what}", f"{views}; none has set a timer or has a message in flight"
+    if simulation.runaway:
+        return "messages or timers multiply without end", f"so far, {views}"
+    waited = f"{scenario.horizon:,.0f} s"
     return f"the election does not end within {waited}", f"by then, {views}"
 
 

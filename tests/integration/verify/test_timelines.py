@@ -1,6 +1,7 @@
 """`verify` searches timelines of faults, shrinks the first that fails, and prints the command that repeats it."""
 
 import json
+import re
 import shlex
 from collections import Counter
 from pathlib import Path
@@ -10,17 +11,20 @@ from msgspec.structs import replace
 
 import bench.api as api
 from algorithms import ALGORITHMS
+from bench.engines.simulate.engine import SimulateEngine
 from bench.engines.simulate.recording import record
 from bench.engines.simulate.run_trial import Simulate
 from bench.regress.oracle.checked_simulation import replay_command
 from bench.regress.oracle.theorem_check import measure_trial
 from bench.runs.run_warnings import explain_horizon
+from bench.trace.diagram_layout import make_diagram_data
 from bench.trial.fault_log import count_most_down
 from bench.trial.faults.parser import parse_joined
 from bench.trial.loader.infer_class_name import add_class_name
-from bench.verify.options import VerifyOptions
+from bench.verify.explorer.search import explore
+from bench.verify.options import VerifyOptions, make_system
 from bench.verify.timeline_options import choose_count, make_search
-from bench.verify.timelines.shrink import shrink, substitute
+from bench.verify.timelines.shrink import LATE_STARTS, Shrinker, shrink, substitute
 from bench.verify.timelines.timeline import CUTS, TAKES_DOWN, Kind, TimedFault
 from bench.verify.timelines.trial import Outcome, TimelineTrial, simulate
 from bench.verify.timelines.wording import describe_timeline
@@ -166,6 +170,15 @@ def test_the_shortcut_for_healthy_links_changes_no_row(algorithm):
         assert measure_trial(execution, scenario, "simulate")[0] == make_row(scenario)
 
 
+def test_a_finding_survives_the_timing_of_real_processes():
+    search = search_of(DEADLOCKS)
+    shrinker = Shrinker(search, Outcome.STUCK)
+    # The cut heals just before the second leader resigns
+    faults = (TimedFault(Kind.ISOLATION, ("leader",), 0, 4000), TimedFault(Kind.CRASH, ("1",), 3000))
+    edge = TimelineTrial(search.smallest, faults, 1284, max(search.timeouts))
+    assert shrinker.count_repeats(edge) < shrinker.count_repeats(shrink(search, edge)) == len(LATE_STARTS)
+
+
 def test_a_slow_recovery_is_no_deadlock():
     stuck = find(DEADLOCKS)
     slow = stuck._replace(cluster=replace(stuck.cluster, algorithm=f"{ELECTORS}:RestsAfterResigning"))
@@ -299,9 +312,38 @@ def test_when_timelines_are_searched(words, count):
     assert system["timelines"] == count
 
 
+def test_all_ids_limit_no_size():
+    _, lines = verify("omega", "--ids", "all", "--hunt", "1", "--timelines", "5")
+    assert any(line.startswith("omega  n=3,4,5: no violation in 5") for line in lines)
+
+
+def test_a_timer_that_outlasts_the_faults_is_a_limit():
+    words = ("--param", "zookeeper_fle.finalize_wait=150", "--hunt", "1", "--timelines", "1")
+    system, _ = verify("zookeeper_fle", *words)
+    assert any("a timer of 150 delta" in limit for limit in system["limits"])
+
+
+def test_an_exception_names_its_node_by_id(tmp_path):
+    words = ("--replay", "0!", "--timelines", "50", "-o", str(tmp_path))
+    system, _ = verify(f"{ELECTORS}:FailsAmongFive", *words, code=1)
+    assert (system["timeline"]["faults"], system["timeline"]["steps"]) == ("none", ["no fault is needed"])
+    assert re.search(r"node \d raised AssertionError", system["timeline"]["violation"])
+
+
+def test_the_diagram_ends_a_leadership_at_the_deadlock():
+    scenario = find(DEADLOCKS).make_scenario()
+    _, log = SimulateEngine().describe(scenario, *record(scenario))
+    last = max(place for place, event in enumerate(log.events) if event.what == "elect")
+    del log.events[last + 1 :]  # so that the leader steps down in the last event
+    diagram = make_diagram_data(log)
+    assert max(span.end for span in diagram.spans if span.kind == "leads") == diagram.failure[0]
+
+
 def test_a_program_gets_fewer_timelines_which_find_its_bug(tmp_path):
     program = make_program(tmp_path, "ticking-lease")
     count, why = choose_count(VerifyOptions(algorithms=(program,), nodes=(3,), timelines=None), program, 3)
     assert (count, "program" in why) == (500, True)
+    explore(make_system(VerifyOptions(algorithms=(program,), nodes=(3,)), program, (1, 2, 3)), 5)
     _, failed = search_of(program).run(count)
+    assert not failed.cluster.node_class.program.recalls  # which would replay all earlier events before each
     assert failed.judge() == Outcome.UNSAFE
