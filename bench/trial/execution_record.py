@@ -6,7 +6,6 @@ Times are in ns of one clock: CLOCK_MONOTONIC on real processes, virtual time in
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterator, Sequence
 from enum import StrEnum, auto
-from functools import lru_cache
 from itertools import pairwise
 from operator import attrgetter
 from typing import Any
@@ -452,7 +451,6 @@ def kinds_of(node_class: type[Node]) -> list[type[Message]]:
     return [*node_class.messages, Newer, Heartbeat, Suspicion]
 
 
-@lru_cache(maxsize=64)
 def name_kinds(node_class: type[Node]) -> dict[type[Message], str]:
     """Return the name of each message kind.
 
@@ -466,7 +464,6 @@ def name_kinds(node_class: type[Node]) -> dict[type[Message], str]:
     return names
 
 
-@lru_cache(maxsize=1024)
 def classify(message: type[Message]) -> str:
     """Return the class of a message kind: one of `CLASSES`."""
     if message in (Heartbeat, Suspicion) or issubclass(message, Periodic):

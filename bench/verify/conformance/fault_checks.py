@@ -87,7 +87,7 @@ def check_adversity(algorithm: str, engine: Runner) -> None:
     within the same election, where they might repeat what they forgot, such as a vote.
     """
     count = LOSSY_TRIALS if engine.deterministic else REAL_TRIALS
-    scenarios = []
+    scenarios = list[Scenario]()
     for drawn in draw_scenarios(algorithm, count, 11, engine.name, (3, 4, 5), ("none",)):
         scenarios += add_timelines(replace(drawn, dead=(), initiators="all"))
     for scenario in reruns_last(scenarios):
