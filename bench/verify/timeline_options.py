@@ -105,6 +105,9 @@ def to_real_time(abstract: Scenario) -> Scenario:
     return replace(
         abstract,
         parameters=resolve_units(declared, abstract.parameters, abstract.delta),
+        # Otherwise the suite keeps suspicions from some nodes, which may then follow a deposed
+        # leader forever
+        initiators="all",
         topology=topology,
         routed=is_routed or UNSET,
         delta=DELTA,

@@ -28,7 +28,7 @@ BURST_LENGTHS = (5, 11)
 MAX_TIMEOUTS = 5  # for which a fault lasts
 # Probabilities of a timeline
 STEADY = 0.1  # a link fault is in force throughout; alone, it hits the first election
-FURTHER_CRASH = 0.4  # with fewer nodes, one that the other faults have left stuck is missed
+FURTHER_CRASH = 0.4  # so that a majority needs a node that the other faults have left stuck
 FIRST_OUTLASTS = 0.4  # the first fault lasts until all others have begun
 # Probabilities of a fault
 SHORT = 0.15  # it ends before a timeout can notice it

@@ -126,6 +126,10 @@ def test_sizes_vary_unless_they_are_given(typed, sizes):
     assert sorted({it.cluster.n for it in draw("raft", **typed)}) == sizes
 
 
+def test_no_suspicion_is_kept_from_a_node():
+    assert {it.cluster.initiators for it in draw("paxos", 20, initiators="one")} == {"all"}
+
+
 def test_graphs_vary_unless_one_is_given():
     assert len({it.cluster.topology for it in draw(STP)}) > 10
     assert {(it.cluster.n, it.cluster.topology) for it in draw(STP, topology="0-1/1-2")} == {(3, "0-1/1-2")}
