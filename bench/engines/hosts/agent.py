@@ -8,7 +8,7 @@ import os
 import socket
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
 from multiprocessing.connection import Connection
 from typing import assert_never
@@ -27,6 +27,7 @@ from bench.engines.hosts.protocol import (
     Connect,
     FlushLinks,
     HostFailure,
+    KillAll,
     Load,
     ProcessAction,
     ReadClock,
@@ -105,6 +106,12 @@ class HostGroup(LocalNodes):
     def kill(self, position: Position) -> None:
         with self.frame_lock.hold(position):
             super().kill(position)
+
+    def kill_all(self) -> None:
+        with ExitStack() as locks:
+            for position in self.pids:
+                locks.enter_context(self.frame_lock.hold(position))
+            super().kill_all()
 
     def pause(self, position: Position) -> None:
         with self.frame_lock.hold(position):
@@ -194,6 +201,8 @@ class HostGroup(LocalNodes):
                 self.generation = generation  # also if this host has missed a trial
             case Act(action, position):
                 self.act(action, position, planned)
+            case KillAll():
+                self.kill_all()
             case Command(command, to, armed, number, flags):
                 own = tuple(position for position in to if position in self.pids)
                 self.send_command(command, own, armed, number, flags)

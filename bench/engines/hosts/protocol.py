@@ -51,6 +51,10 @@ class Act(msgspec.Struct, tag=True):
     position: Position
 
 
+class KillAll(msgspec.Struct, tag=True):
+    """End the trial, as `Nodes.kill_all` does."""
+
+
 class Command(msgspec.Struct, tag=True):
     """Send a command to nodes, as `Nodes.send_command` does."""
 
@@ -82,7 +86,7 @@ class CheckAlive(msgspec.Struct, tag=True):
     """Abort the trial if a node has failed or exited."""
 
 
-Step = Load | Act | Command | WriteNetwork | AwaitAcks | FlushLinks | CheckAlive
+Step = Load | Act | KillAll | Command | WriteNetwork | AwaitAcks | FlushLinks | CheckAlive
 
 
 class Moment(msgspec.Struct):

@@ -16,6 +16,7 @@ from bench.engines.hosts.protocol import (
     CheckAlive,
     Command,
     FlushLinks,
+    KillAll,
     Load,
     Moment,
     ProcessAction,
@@ -124,6 +125,11 @@ class RemoteNodes(Nodes):
         self.add(Act(ProcessAction.KILL, position))
         del self.pids[position]
         self.paused.discard(position)
+
+    def kill_all(self) -> None:
+        self.add(KillAll())
+        self.pids.clear()
+        self.paused.clear()
 
     def restart(self, position: Position) -> None:
         self.add(Act(ProcessAction.RESTART, position))

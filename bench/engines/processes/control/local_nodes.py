@@ -185,6 +185,13 @@ class LocalNodes(Nodes):
         self.mark_dead(position)
         self.stalls.tick()
 
+    def kill_all(self) -> None:
+        # A process takes far longer to die than to stop, and the others would run meanwhile
+        for pid in self.pids.values():
+            os.kill(pid, signal.SIGSTOP)
+        for position in tuple(self.pids):
+            self.kill(position)
+
     def mark_dead(self, position: Position) -> None:
         """Note that a node is dead."""
         del self.pids[position]

@@ -59,6 +59,10 @@ class Nodes(ABC):
         """SIGKILL a node, and wait until it is gone."""
 
     @abstractmethod
+    def kill_all(self) -> None:
+        """Kill all nodes together, so that none takes the end of the trial for a crash."""
+
+    @abstractmethod
     def restart(self, position: Position) -> None:
         """Start a dead node again."""
 

@@ -72,9 +72,8 @@ class TrialRunner:
             elif isinstance(stuck, ExternalKillError) or error.startswith(OUT_OF_MEMORY):
                 stop = StopReason.KILLED
         alive = set(self.pids)
-        if stop not in COMPLETE:  # kill all nodes, so that nothing changes while it is read
-            for position in alive:
-                self.nodes.kill(position)
+        if stop not in COMPLETE:  # so that nothing changes while it is read
+            self.nodes.kill_all()
         seen = self.observe(stop, error, alive)
         is_stalled = stalls.longest > self.nodes.max_stall
         if is_stalled and user is None and stop != StopReason.HANGS:
@@ -86,9 +85,10 @@ class TrialRunner:
         """Run the trial and return its stop reason, or raise TrialAbortedError."""
         self.nodes.load(self.scenario)
         stop = self.end(self.injector.run(user))
-        for position in tuple(self.paused):
-            self.resume(position)
+        # At the horizon a paused node stays paused, since all that it did now would be in the row
         if stop in COMPLETE:
+            for position in tuple(self.paused):
+                self.resume(position)
             self.nodes.run_command(NodeCommand.COLLECT, self.live)
         return stop
 

@@ -9,6 +9,7 @@ from unittest.mock import patch
 
 import psutil
 import pytest
+from msgspec.structs import replace
 
 from bench.engines.base.run_on_dask import Cluster
 from bench.trial.execution_record import StopReason
@@ -71,6 +72,15 @@ def test_a_deadlock_ends_the_trial(cluster):
     with open_pool(address, DEADLOCKS.algorithm, LAST_BEAT.algorithm) as pool:
         check_deadlock(pool)
         check_last_heartbeat(pool)
+
+
+@pytest.mark.timing(reason="a successor must win before the horizon")
+def test_a_paused_leader_stays_paused_at_the_horizon_and_the_next_trial_runs(cluster):
+    address, _ = cluster
+    with open_pool(address, "bully") as pool:
+        execution = pool.run(replace(scene("bully", "pause:leader,for=9s", 3, "heartbeat"), horizon=2))
+        assert (execution.stop, len(execution.fired), execution.monitor.count_acting()) == (StopReason.HORIZON, 1, 1)
+        run_trial(pool, scene("bully", "leader-crash", 3))
 
 
 def check_timeline(address):
