@@ -24,6 +24,7 @@ from bench.trial.events import Log
 
 FRAMES_PER_STEP = 5
 MAX_FRAMES = 400  # a longer trial skips steps
+MAX_TITLE = 42  # characters that fit beside the count of messages
 FRAME_MS = 140
 LAST_FRAME_MS = 4000
 WHITE = "#FFFFFF"
@@ -116,7 +117,8 @@ def draw_step(axis: Axes, playback: Playback, places: Sequence[Point], step: int
 
     all_messages = sum(flight.counts for flight in playback.flights)
     counts = f"{sum(flight.counts for flight in sent)} of {all_messages} messages"
-    axis.text(-1.34, 1.43, playback.title, weight="bold", size=10, va="top")
+    title = textwrap.shorten(playback.title, MAX_TITLE, placeholder=" …")
+    axis.text(-1.34, 1.43, title, weight="bold", size=10, va="top")
     axis.text(1.34, 1.43, counts, size=8.5, color=GREY, ha="right", va="top")
     # A long trial skips steps, so the first violation stays in view
     wrong = next((done for done in playback.steps[:step] if done.mark == "wrong"), None)

@@ -231,12 +231,12 @@ class Log(msgspec.Struct, kw_only=True):
                 found.append(event)
         return found
 
-    # Splitting it would hide the list of events that begin and end a span
     @property
     def spans(self) -> list[Span]:
         """Return when each node led, was paused or was down; open spans end with the log."""
         return self.list_spans(self.events[-1].time if self.events else 0)
 
+    # Splitting it would hide the list of events that begin and end a span
     def list_spans(self, last: int) -> list[Span]:  # noqa: C901
         """Return the spans, of which the open ones end at the time `last` (ns).
 

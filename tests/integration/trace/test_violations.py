@@ -130,6 +130,12 @@ def test_the_player_and_the_gif_mark_the_step(log):
         assert any("WRONG" in it.get_text() for it in axis.texts) == (shown >= number)
 
 
+def test_the_title_of_a_gif_has_no_room_for_a_timeline(log):
+    axis = Figure().subplots()
+    draw_step(axis, make_playback(log), place_nodes(3), 1)
+    assert "ForgetsVote, 3 nodes, …" in [it.get_text() for it in axis.texts]
+
+
 def test_an_older_log_opens_without_its_algorithm(log):
     head, _, events = gzip.decompress(encode_events(log)).partition(b"\n")
     fields = json.loads(head)
