@@ -1,4 +1,4 @@
-"""A correct majority election, and three variants whose bugs need several faults to show."""
+"""A correct majority election, and variants whose bugs need several faults to show."""
 
 from election_bench import Announcement, Message, Model, Node, Periodic, Pulse
 
@@ -174,6 +174,13 @@ class ResignsWithoutTimer(Elector):
 
     def resign(self):
         self.step_down()
+
+
+class CountsVotesTwice(Elector):
+    """Counts grants and not voters, so a duplicate lets two of four nodes elect a leader."""
+
+    def on_grant(self, port, msg):
+        super().on_grant((port, len(self.votes)), msg)
 
 
 class RestsAfterResigning(Elector):

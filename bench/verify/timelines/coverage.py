@@ -3,7 +3,11 @@
 from collections.abc import Mapping
 from functools import cache
 
-from bench.engines.base.validate_grid import may_remove_node, undetectable_crash_reason
+from bench.engines.base.validate_grid import (
+    may_remove_node,
+    needs_perfect_detector,
+    undetectable_crash_reason,
+)
 from bench.trial.failure_detector import DIRECT, PROBE_ALL, Detector, DirectTiming
 from bench.trial.faults.parser import Fault
 from bench.trial.faults.planner import is_covered
@@ -29,9 +33,9 @@ LATE = (Kind.DELAY, Kind.REORDERING, Kind.SLOW)
 
 def list_detectors(scenario: Scenario) -> tuple[str, ...]:
     """List the failure detectors that the algorithm of a scenario can run with."""
-    model = scenario.node_class.model
-    # Heartbeats tell the nodes of a crash at different times, so they would not start together
-    if model.pulse or model.start == "all" or undetectable_crash_reason(scenario.node_class):
+    node_class = scenario.node_class
+    model = node_class.model
+    if model.pulse or needs_perfect_detector(model) or undetectable_crash_reason(node_class):
         return (Detector.PERFECT,)
     return DETECTORS
 

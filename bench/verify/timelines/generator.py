@@ -18,6 +18,7 @@ from bench.verify.timelines.timeline import (
     TimedFault,
     Timeline,
     count_most_down,
+    measure_length,
 )
 
 WEIGHTS = {Kind.RESTART: 5, Kind.ISOLATION: 6, Kind.PAUSE: 2, Kind.LINK: 2, Kind.ONE_WAY: 2}
@@ -28,6 +29,7 @@ BURST_LENGTHS = (5, 11)
 MAX_TIMEOUTS = 5  # for which a fault lasts
 # Probabilities of a timeline
 STEADY = 0.1  # a link fault is in force throughout; alone, it hits the first election
+ALL_TWICE = 0.1  # every message is duplicated while the other faults last
 FURTHER_CRASH = 0.4  # so that a majority needs a node that the other faults have left stuck
 FIRST_OUTLASTS = 0.4  # the first fault lasts until all others have begun
 # Probabilities of a fault
@@ -80,7 +82,12 @@ class TimelineGenerator:
         kinds = rng.choices(self.kinds, weights, k=KINDS_PER_TIMELINE)
         shapes = [self.draw_sequence, self.draw_burst, self.draw_rolling]
         (draw,) = rng.choices(shapes, SHAPE_WEIGHTS)
-        yield from draw(rng, kinds)
+        faults = tuple(draw(rng, kinds))
+        yield from faults
+        if rng.random() < ALL_TWICE:
+            # A duplicate does harm only in an election, which the other faults bring about
+            length = measure_length(faults) + math.ceil(self.timeout)
+            yield TimedFault(Kind.DUPLICATION, at=0, length=length, amount=100)
 
     # -- when --------------------------------------------------------------------------------------
 
