@@ -59,7 +59,7 @@ def format_trace(log: Log) -> str:
 
 
 def _list_closing_lines(log: Log) -> list[str]:
-    """Return the lines below the events: what the log lacks, and a deadlock."""
+    """Return the lines below the events: what the log lacks, and a deadlock or an error."""
     lines = []
     if log.left_out:
         lines.append(f"{log.left_out} later events were not kept")
@@ -67,6 +67,8 @@ def _list_closing_lines(log: Log) -> list[str]:
         lines.append(f"this log does not have the step of {pluralize(unmarked, 'violation')}")
     if log.is_deadlock:
         lines.append(DEADLOCK)
+    if log.error:
+        lines.append(f"the trial ended with an error: {log.error}")
     return lines
 
 

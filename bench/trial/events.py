@@ -12,6 +12,7 @@ Format history
 
 import gzip
 import io
+import re
 import zlib
 from collections import Counter
 from collections.abc import Iterable, Sequence
@@ -159,6 +160,7 @@ class Log(msgspec.Struct, kw_only=True):
     # Whether a node that elects 0 follows a leader that it cannot name; older logs do not say
     is_implicit: bool = False
     is_deadlock: bool = False  # as of the row
+    error: str = ""  # that ended the trial, with its node named by id
     wrong_steps: list[WrongStep] = []  # one for each violation whose event was kept, in order
     # State changes by event index, or None if they were not computed
     states: dict[int, State] | None = None
@@ -177,6 +179,8 @@ class Log(msgspec.Struct, kw_only=True):
         words = [self.verdict.replace("_", " ")]
         if self.leader:
             words = [f"elected {self.leader}"]
+        if self.error:
+            words = [self.short_error]
         if self.is_deadlock:
             words.append("deadlock")
         if self.classes:  # messages of real systems cannot be seen
@@ -186,6 +190,11 @@ class Log(msgspec.Struct, kw_only=True):
         if self.left_out:
             words.append(f"{self.left_out:,} later events not shown")
         return ", ".join(words)
+
+    @property
+    def short_error(self) -> str:
+        """Return the error without its details, as in `node 2 raised IndexError`."""
+        return re.split(r": |\n", self.error)[0]
 
     @property
     def wrong_events(self) -> list[tuple[Event, str]]:
@@ -332,6 +341,12 @@ def describe_conflict(conflict: Conflict, event: Event, monitor: Monitor) -> str
     return f"two leaders in one election: node {own} {acts}, but node {rival} has won {election}"
 
 
+def describe_error(error: str, scenario: Scenario) -> str:
+    """Return the error of a row in the words of a log, which names a node only by its id."""
+    by_id = re.sub(r"node \d+ \(id (\d+)\)", r"node \1", error, count=1)
+    return by_id.removeprefix(f"{scenario.algorithm}: ")
+
+
 def make_log(events: Iterable[Event], execution: Execution, row: Trial, scenario: Scenario) -> Log:
     """Build a trial's log of at most `MAX_EVENTS`, with times from its first event."""
     rest = iter(events)
@@ -362,6 +377,7 @@ def make_log(events: Iterable[Event], execution: Execution, row: Trial, scenario
         label=own_label(scenario.algorithm, scenario.parameters),
         is_implicit=scenario.node_class.model.election == "implicit",
         is_deadlock=row.is_deadlock,
+        error=describe_error(row.error, scenario),
         wrong_steps=wrong_steps,
         events=kept,
     )

@@ -61,8 +61,10 @@ def run_verify(
     """
     findings = dict[str, SizeResult]()
     systems = list[dict[str, object]]()
-    for algorithm, n in product(options.algorithms, options.nodes):
-        found = verify_size(options, algorithm, n, write)
+    for algorithm, size in product(options.algorithms, options.nodes):
+        found = verify_size(options, algorithm, size, write)
+        # A timeline may fail only with more nodes than the main search had
+        n = found.timeline["n"] if found.timeline else size
         findings[f"{algorithm} n={n}"] = found
         systems.append({"algorithm": algorithm, "n": n, **found.as_json()})
     return conclude(summarize(findings), as_json, systems=systems)
@@ -167,7 +169,7 @@ def search_arrangements(
     states = sum(found.states for _, found in result.results)
     if gap:
         return SizeResult(Decision.INCONCLUSIVE, gap, states=states)
-    reason = f"no violation in all {states:,} states of {system.n} nodes"
+    reason = f"no violation in all {states:,} states of {pluralize(system.n, 'node')}"
     limits = (*report_inputs(options, system, write), *list_limits(result))
     return SizeResult(Decision.PASS, reason, None, None, result.last_term, limits, states)
 
@@ -193,7 +195,7 @@ def report_inputs(options: VerifyOptions, system: StateSpace, write: Write) -> l
     elif model.is_on_graph:
         inputs["only one graph"] = False
     if model.identity == "unique" and (options.ids != "all" or options.walks):
-        inputs[f"only the ids {','.join(map(str, system.ids))}"] = False
+        inputs[f"the model checker had only the ids {','.join(map(str, system.ids))}"] = False
     inputs |= describe_values(options, system.scenario.algorithm, system.n)
     for words in filter(inputs.get, inputs):
         write(fold(f"{INDENT}covered: {words}"))

@@ -54,7 +54,7 @@ def search_timelines(
     head = f"{algorithm}  n={','.join(map(str, search.sizes))}"
     timelines = pluralize(within, "random timeline")
     write(fold(f"{head}: no violation in {timelines} (seed {options.seed})"))
-    write(fold(f"{INDENT}with {', '.join(search.kinds)}"))
+    write(fold(f"{INDENT}drawn from: {', '.join(search.kinds)}"))
     if others := [kind for kind in Kind if kind not in (*search.kinds, Kind.NONE)]:
         write(fold(f"{INDENT}excluded by the model or the options: {', '.join(others)}"))
     return found._replace(timelines=within).with_limits(*list_limits(options, search, outside))

@@ -1,6 +1,5 @@
 """Say in words what the faults of a timeline did, and what went wrong. Nodes go by their ids."""
 
-import re
 from collections.abc import Iterator, Sequence
 from typing import assert_never
 
@@ -105,7 +104,7 @@ class FaultWording:
 def describe_failure(trial: TimelineTrial, row: Trial, log: Log) -> tuple[str, str]:
     """Return what went wrong in a few words, and the details."""
     if row.error:
-        return "the code of a node fails", re.sub(r"node \d+ \(id (\d+)\)", r"node \1", row.error)
+        return log.short_error, log.error
     if row.violations:
         step = next((it.text for it in log.wrong_steps), "two leaders: later than the log reaches")
         what, _, details = step.partition(": ")

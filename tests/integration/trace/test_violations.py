@@ -2,6 +2,7 @@
 
 import gzip
 import json
+import re
 
 import pytest
 from election_bench import Node
@@ -158,3 +159,9 @@ def test_every_view_names_a_deadlock():
     assert format_trace(log).splitlines()[-1] == DEADLOCK
     assert "deadlock" in make_playback(log).steps[-1].text
     check_visible(log, DEADLOCK)
+
+
+def test_the_text_and_the_player_name_an_exception():
+    log = decode_events(encode_events(trace(scene("tests.faulty_algorithms.elector:FailsAmongFive", 5, "none", 0.05))))
+    assert re.search(r"error: node \d raised AssertionError.*elector.py, line", format_trace(log).splitlines()[-1])
+    assert "raised AssertionError" in make_playback(log).steps[-1].text

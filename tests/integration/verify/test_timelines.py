@@ -7,6 +7,7 @@ from collections import Counter
 from pathlib import Path
 
 import pytest
+from election_bench import Model, Node
 from msgspec.structs import replace
 
 import bench.api as api
@@ -144,6 +145,27 @@ def test_times_scale_with_the_timeouts(algorithm, name):
     assert measure_longest("80") == pytest.approx(4 * measure_longest("20"), rel=0.1)
 
 
+class NeverTrustsAgain(Node):
+    """Follows the highest node that it does not suspect, but has no `on_trust`."""
+
+    model = Model(
+        "complete", "partially synchronous", "reliable", "crash", knows=("neighbours",), safety="eventual", start="all"
+    )
+    messages = ()
+
+    def on_start(self):
+        self.elect(max({self.id, *self.ports} - set(self.suspected)))
+
+    def on_suspect(self, port):
+        self.on_start()
+
+
+def test_nodes_that_start_together_are_falsely_suspected_too():
+    algorithm = f"{__name__}:NeverTrustsAgain"
+    assert Kind.PAUSE in search_of(algorithm).kinds
+    assert find(algorithm).judge() == Outcome.STUCK
+
+
 def test_a_detector_that_may_miss_a_crash_gets_only_restarts():
     trials = draw("paxos")
     assert len({it.cluster.detector for it in trials}) == 4
@@ -205,6 +227,11 @@ def test_the_search_finds_a_bug_and_every_fault_that_remains_is_needed(bug, seed
     assert search.allows(small)
     for place in range(len(small.timeline)):
         assert small._replace(timeline=substitute(small.timeline, place)).judge() != failed.judge()
+
+
+def test_duplicates_meet_the_election_that_other_faults_cause():
+    trial = find(f"{ELECTORS}:CountsVotesTwice")
+    assert (trial.judge(), Kind.DUPLICATION in list_kinds([trial])) == (Outcome.UNSAFE, True)
 
 
 @parametrize("count", [100], nightly=[5000])
@@ -332,6 +359,8 @@ def test_an_exception_names_its_node_by_id(tmp_path):
     system, _ = verify(f"{ELECTORS}:FailsAmongFive", *words, code=1)
     assert (system["timeline"]["faults"], system["timeline"]["steps"]) == ("none", ["no fault is needed"])
     assert re.search(r"node \d raised AssertionError", system["timeline"]["violation"])
+    assert re.match(r"node \d raised AssertionError", system["reason"])
+    assert system["n"] == 5  # although the main search had three nodes
 
 
 def test_the_diagram_ends_a_leadership_at_the_deadlock():

@@ -91,7 +91,7 @@ def test_an_algorithm_for_trees_fails_on_the_triangle_unless_it_declares_them(tm
     assert (declared.outcome, declared.limits) == ("PASS", ())
     assert "covered: every tree\n" in capsys.readouterr().out
     fixed = examine(write_edited(tmp_path, "saturation"), tmp_path, crashes=0, ids="ascending")
-    assert fixed.limits == ("only the ids 1,2,3",)
+    assert fixed.limits == ("the model checker had only the ids 1,2,3",)
     name = write_edited(tmp_path / "any", "saturation", 'Model("tree"', 'Model("any"')
     assert examine(name, tmp_path, crashes=0, topology="grid").limits == ("only one graph",)
     assert examine(name, tmp_path, crashes=0, walks=3).outcome == "FAIL"
