@@ -295,6 +295,8 @@ def _list_notes(
                 entered.add(event.term)
             case EventKind.CUT | EventKind.DEGRADE:
                 notes.append((places[event.time], event.text.partition(",for")[0]))
-            case EventKind.HEAL | EventKind.RESTORE:
+            case EventKind.HEAL:
                 notes.append((places[event.time], "healed"))
+            case EventKind.RESTORE:
+                notes.append((places[event.time], f"end of {event.text.partition(',')[0]}"))
     return notes

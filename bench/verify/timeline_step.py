@@ -1,5 +1,6 @@
 """Run the last step of `verify`: search timelines of faults, and print what that found."""
 
+from collections import Counter
 from collections.abc import Iterator
 
 from msgspec.structs import replace
@@ -9,6 +10,7 @@ from bench._support.plural import pluralize
 from bench._support.verdict import Decision
 from bench.engines.base.node_state_history import replay_states
 from bench.engines.simulate.engine import SimulateEngine
+from bench.engines.simulate.state import MAX_IN_FLIGHT
 from bench.regress.oracle.checked_simulation import replay_command
 from bench.trial.execution_record import Execution, StopReason
 from bench.trial.scenario import find_variant
@@ -46,8 +48,7 @@ def search_timelines(
         found = found.with_limits(f"fewer timelines, since {why_fewer} (--timelines)")
 
     outcomes, failed = search.run(count)
-    outside = outcomes[Outcome.OUTSIDE_MODEL]
-    within = outcomes.total() - outside
+    within = outcomes.total() - outcomes[Outcome.OUTSIDE_MODEL] - outcomes[Outcome.FLOODED]
     if failed:
         failure = report_timeline(options, shrink(search, failed), write)
         return failure._replace(states=found.states, timelines=within)
@@ -57,12 +58,17 @@ def search_timelines(
     write(fold(f"{INDENT}drawn from: {', '.join(search.kinds)}"))
     if others := [kind for kind in Kind if kind not in (*search.kinds, Kind.NONE)]:
         write(fold(f"{INDENT}excluded by the model or the options: {', '.join(others)}"))
-    return found._replace(timelines=within).with_limits(*list_limits(options, search, outside))
+    return found._replace(timelines=within).with_limits(*list_limits(options, search, outcomes))
 
 
-def list_limits(options: VerifyOptions, search: TimelineSearch, outside: int) -> Iterator[str]:
-    """Yield what the timelines left out; so many of them were `outside` the model."""
-    if outside:
+def list_limits(
+    options: VerifyOptions, search: TimelineSearch, outcomes: Counter[Outcome]
+) -> Iterator[str]:
+    """Yield what the timelines left out."""
+    if flooded := outcomes[Outcome.FLOODED]:
+        why = f"duplicates multiplied to over {MAX_IN_FLIGHT:,} messages in flight"
+        yield f"not counted: {pluralize(flooded, 'more timeline')} in which {why}"
+    if outside := outcomes[Outcome.OUTSIDE_MODEL]:
         timelines = pluralize(outside, "more timeline")
         yield f"not counted: {timelines} outside the model, as when {give_example(search)}"
     if search.longest_timer > max(search.timeouts):
@@ -99,6 +105,8 @@ def report_timeline(options: VerifyOptions, trial: TimelineTrial, write: Write) 
     command = replay_command(scenario, engine.name)
 
     lines = [f"{number:4}  {step}" for number, step in enumerate(steps, 1)]
+    if any(fault.at is not None for fault in trial.timeline):
+        lines.insert(0, f"{INDENT}once the first leader is established:")
     if row.false_suspicions:
         lines.append(f"{INDENT}the failure detector, which uses heartbeats, suspects a live node")
     story = "\n".join([*lines, f"{INDENT}WRONG: {details}"])
@@ -107,8 +115,9 @@ def report_timeline(options: VerifyOptions, trial: TimelineTrial, write: Write) 
     write(f"\n{INDENT}".join((story, *drawn, f"again: {command}")))
     if row.stop == StopReason.HORIZON and not row.violations:
         write(f"{INDENT}that command shows the first {scenario.horizon:,.0f} s")
-    if any(fault.whom.positions for fault in scenario.faults):
-        write(f"{INDENT}-f counts nodes from 0, so its 0 is node {scenario.ids[0]}")
+    if named := [it for fault in scenario.faults for it in fault.whom.positions]:
+        example = f"its {named[0]} is node {scenario.ids[named[0]]}"
+        write(f"{INDENT}-f counts nodes from 0, so {example}")
     write(f"{INDENT}{ON_PROCESSES}")
     timeline = {"n": scenario.n, "seed": trial.seed, "faults": scenario.fault, "steps": steps}
     return SizeResult(Decision.FAIL, what, command, timeline=timeline | {"violation": details})

@@ -192,6 +192,24 @@ class RestsAfterResigning(Elector):
             self.set_timer("election", 100 * LONG + self.rng.uniform(SHORT, LONG))
 
 
+class News(Message, frozen=True):
+    hops: int
+
+
+class PassesNewsOn(Elector):
+    """Correct, but its news makes 16 hops, and each may double it."""
+
+    messages = (*Elector.messages, News)
+
+    def on_won(self, port, msg):
+        super().on_won(port, msg)
+        self.send(port, News(16))
+
+    def on_news(self, port, msg):
+        if msg.hops:
+            self.send(port, News(msg.hops - 1))
+
+
 class FailsAmongFive(Elector):
     """It needs no fault to fail."""
 

@@ -29,7 +29,6 @@ BURST_LENGTHS = (5, 11)
 MAX_TIMEOUTS = 5  # for which a fault lasts
 # Probabilities of a timeline
 STEADY = 0.1  # a link fault is in force throughout; alone, it hits the first election
-ALL_TWICE = 0.1  # every message is duplicated while the other faults last
 FURTHER_CRASH = 0.4  # so that a majority needs a node that the other faults have left stuck
 FIRST_OUTLASTS = 0.4  # the first fault lasts until all others have begun
 # Probabilities of a fault
@@ -62,6 +61,16 @@ class TimelineGenerator:
                 timeline += (fault,)
         return tuple(sorted(timeline, key=lambda fault: fault.at or 0))
 
+    def add_duplicates(self, timeline: Timeline) -> Timeline:
+        """Duplicate every message while the timed faults last, if that is allowed.
+
+        A duplicate does harm only in an election, and other faults must bring that about.
+        """
+        length = measure_length(timeline) + math.ceil(self.timeout)
+        doubled = (TimedFault(Kind.DUPLICATION, at=0, length=length, amount=100), *timeline)
+        is_timed = any(fault.at is not None for fault in timeline)
+        return doubled if is_timed and self.allows(doubled) else timeline
+
     def allows(self, timeline: Timeline) -> bool:
         """Return whether a timeline keeps to the kinds and budgets, and leaves enough nodes up."""
         if any(it.at is not None and it.kind not in self.kinds for it in timeline):
@@ -82,12 +91,7 @@ class TimelineGenerator:
         kinds = rng.choices(self.kinds, weights, k=KINDS_PER_TIMELINE)
         shapes = [self.draw_sequence, self.draw_burst, self.draw_rolling]
         (draw,) = rng.choices(shapes, SHAPE_WEIGHTS)
-        faults = tuple(draw(rng, kinds))
-        yield from faults
-        if rng.random() < ALL_TWICE:
-            # A duplicate does harm only in an election, which the other faults bring about
-            length = measure_length(faults) + math.ceil(self.timeout)
-            yield TimedFault(Kind.DUPLICATION, at=0, length=length, amount=100)
+        yield from draw(rng, kinds)
 
     # -- when --------------------------------------------------------------------------------------
 

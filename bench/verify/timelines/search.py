@@ -23,6 +23,7 @@ from bench.verify.timelines.trial import Outcome, TimelineTrial
 DELTA = 0.05  # seconds
 USUAL_LATENCY = "20ms"
 LATENCIES = (USUAL_LATENCY, USUAL_LATENCY, "2ms", "40ms")
+DUPLICATES_EVERY = 10  # timelines; such a one takes 1.4 times as long
 
 
 class TimelineSearch:
@@ -63,7 +64,10 @@ class TimelineSearch:
         detector = rng.choice(self.detectors)
         latency = rng.choice(LATENCIES)
         cluster = replace(rng.choice(self.clusters[n]), detector=detector, latency=latency)
-        timeline = self.generators[n, detector, rng.choice(self.timeouts)].draw(rng)
+        generator = self.generators[n, detector, rng.choice(self.timeouts)]
+        timeline = generator.draw(rng)
+        if number % DUPLICATES_EVERY == DUPLICATES_EVERY - 1:
+            timeline = generator.add_duplicates(timeline)
         return TimelineTrial(cluster, timeline, rng.randrange(SEEDS), max(self.timeouts))
 
     def allows(self, trial: TimelineTrial) -> bool:

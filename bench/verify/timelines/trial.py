@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from bench.engines.simulate.run_trial import Simulate
+from bench.engines.simulate.run_trial import Simulate, make_simulation
 from bench.errors import BadInputError
 from bench.regress.oracle.checked_simulation import replay_command
 from bench.regress.oracle.theorem_check import measure_trial
@@ -28,6 +28,7 @@ LONG_RECOVERY_TIMEOUTS = 1000  # the same, before it is said not to recover
 class Outcome(Enum):
     PASSED = auto()
     OUTSIDE_MODEL = auto()  # so that it could not fail, as on a graph that fell apart
+    FLOODED = auto()  # by duplicates, until the simulator gave up; the flood may be finite
     UNSAFE = auto()
     RAISES = auto()
     STUCK = auto()  # nothing more happens, and the nodes do not agree on a leader
@@ -35,7 +36,7 @@ class Outcome(Enum):
 
     @property
     def is_failure(self) -> bool:
-        return self not in (Outcome.PASSED, Outcome.OUTSIDE_MODEL)
+        return self not in (Outcome.PASSED, Outcome.OUTSIDE_MODEL, Outcome.FLOODED)
 
 
 class TimelineTrial(NamedTuple):
@@ -57,7 +58,7 @@ class TimelineTrial(NamedTuple):
         )
 
     def judge(self) -> Outcome:
-        """Simulate the trial. It fails where `run` exits with 1, unless more time would help."""
+        """Simulate the trial. It fails where `run` exits with 1, unless it was only cut short."""
         outcome = simulate(self.make_scenario())
         if outcome != Outcome.ENDLESS:
             return outcome
@@ -87,7 +88,17 @@ def simulate(scenario: Scenario) -> Outcome:
     row, _ = measure_trial(execution, scenario, Simulate.name)
     if not row.is_broken:
         return Outcome.PASSED
+    if row.duplicated and is_flooded(scenario):
+        return Outcome.FLOODED
     return Outcome.ENDLESS if row.stop == StopReason.HORIZON else Outcome.STUCK
+
+
+def is_flooded(scenario: Scenario) -> bool:
+    """Return whether a simulation stops because too many messages are in flight."""
+    simulation = make_simulation(scenario)
+    simulation.run()
+    queued = len(simulation.heap) + len(simulation.fault_model.queued())
+    return queued > simulation.max_in_flight
 
 
 @contextmanager

@@ -94,7 +94,8 @@ class FaultWording:
         if position in leaders:
             return f"{'the' if len(leaders) == 1 else 'a'} leader ({node})"
         follows = position == fired.position and fired.role == "follower"
-        return f"a follower ({node})" if follows else node
+        # Only the role of the first node is known, and the others would sound like leaders
+        return f"a follower ({node})" if follows and len(self.whom.nodes) < 2 else node
 
     def format_ticks(self, ticks: int | None) -> str:
         seconds = (ticks or 0) * self.cluster.delta / TICKS_PER_DELTA
@@ -118,8 +119,10 @@ def describe_failure(trial: TimelineTrial, row: Trial, log: Log) -> tuple[str, s
         what = "nodes never agree on a leader" if has_leader else "no node leads"
         return f"deadlock: {what}", f"{views}; none has set a timer or has a message in flight"
     if simulation.runaway:
-        return "messages or timers multiply without end", f"so far, {views}"
+        return "messages or timers multiply until the simulator gives up", f"so far, {views}"
     waited = f"{scenario.horizon:,.0f} s"
+    if simulation.agreed_leader() is not None:
+        views += "; but a timer is still set, or messages other than heartbeats go on"
     return f"the election does not end within {waited}", f"by then, {views}"
 
 

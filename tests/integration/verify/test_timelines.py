@@ -212,6 +212,12 @@ def test_a_slow_recovery_is_no_deadlock():
     assert (stuck.judge(), slow.judge()) == (Outcome.STUCK, Outcome.PASSED)
 
 
+def test_a_flood_of_duplicates_is_a_limit_and_no_failure():
+    system, _ = verify(f"{ELECTORS}:PassesNewsOn", "--replay", "0!", "--timelines", "30")
+    (flooded,) = re.findall(r"(\d+) more timelines? in which duplicates multiplied", str(system["limits"]))
+    assert system["timelines"] == 30 - int(flooded)
+
+
 def test_run_advises_no_more_time_to_nodes_that_never_agree():
     scenario = find(f"{KNOWN_BUGS}/lease.py:LeadsAfterLosingTheLease").make_scenario()
     assert "nodes do not agree on a leader, even in" in explain_horizon(make_row(scenario), scenario)
