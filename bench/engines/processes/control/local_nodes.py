@@ -189,8 +189,7 @@ class LocalNodes(Nodes):
         # A process takes far longer to die than to stop, and the others would run meanwhile
         for pid in self.pids.values():
             os.kill(pid, signal.SIGSTOP)
-        for position in tuple(self.pids):
-            self.kill(position)
+        super().kill_all()
 
     def mark_dead(self, position: Position) -> None:
         """Note that a node is dead."""

@@ -58,9 +58,10 @@ class Nodes(ABC):
     def kill(self, position: Position) -> None:
         """SIGKILL a node, and wait until it is gone."""
 
-    @abstractmethod
     def kill_all(self) -> None:
-        """Kill all nodes together, so that none takes the end of the trial for a crash."""
+        """Kill all nodes at the end of a trial. None should get to take that for a crash."""
+        for position in tuple(self.pids):
+            self.kill(position)
 
     @abstractmethod
     def restart(self, position: Position) -> None:
