@@ -312,7 +312,11 @@ class QuiescenceWait:
 
     def has_settled(self, now: float) -> bool:
         """Return whether nodes with heartbeats have agreed on a leader for long enough."""
-        return now - self.changed >= self.settle_time and self.detector.agreed_leader() is not None
+        if self.seen is None or now - self.changed < self.settle_time:
+            return False
+        # A node may have won since the last reading, and the trial would then end before that
+        _, leaders = self.seen
+        return self.detector.agreed_leader() is not None and self.detector.leader_ids() == leaders
 
     def record_duration(self) -> None:
         """Record how long the wait took and when the last change happened."""
