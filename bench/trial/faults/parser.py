@@ -4,12 +4,12 @@ import random
 import re
 from collections.abc import Callable, Mapping
 from functools import cache
-from typing import Any
+from typing import Any, NoReturn
 
 import msgspec
 
 from bench.errors import ElectionBenchError
-from bench.trial.faults.catalogue import CRASH_TIMINGS, FAULTS, fault, list_forms
+from bench.trial.faults.catalogue import CRASH_TIMINGS, FAULTS, WHEN, fault, list_forms
 from bench.trial.faults.cut_shapes import EVERY
 from bench.trial.faults.plan import SIDES, Leader, NamedNodes, NodeAt, Target
 from bench.trial.faults.whom import ALL, LEADER, Whom, parse_whom
@@ -17,6 +17,7 @@ from bench.trial.network.latency import is_model, make_link_sampler, seconds
 from bench.trial.network.partial_connectivity import PATTERNS
 
 LINK_FAULTS = ("delay", "loss", "drift", "duplicate", "reorder", "slow", "write")
+LEADER_CRASHES = ("leader-crash", "crash-recover")  # short forms of `crash:leader`
 
 
 class WhomError(ElectionBenchError, ValueError):
@@ -153,6 +154,20 @@ PLACEHOLDERS: dict[str, tuple[Read, Accepts]] = {
     "TIME": (seconds, lambda value: True),
     "WHOM": (str, lambda it: parse_whom(it).words),
 }
+# The same in words, where the meaning of the fault does not say it
+ACCEPTED = {
+    "DRIFT": "at least 0 and below 1, as in 0.1 or 10%",
+    "FACTOR": "a number above 0, and at most 1000000",
+    "FRACTION": "from 0 to 1, as in 0.1 or 10%",
+    "K": "a whole number of at least 1",
+    "LATENCY": "a duration with a unit, or a distribution, as in 5ms or uniform:1ms:9ms",
+    "PERIOD": "a duration with a unit, from 1ms to a day, as in 500ms or 30s",
+    "POSITION": "a whole number, counted from 0",
+    "PROBABILITY": "above 0 and at most 1, as in 0.1 or 10%",
+    "RATE": "a number above 0, and at most 1000",
+    "SHARE": "above 0 and at most 1, as in 0.1 or 10%",
+    "TIME": "a duration with a unit, of at most a day, as in 500ms or 30s",
+}
 
 
 @cache
@@ -179,6 +194,8 @@ def read_value(name: str, key: str, text: str, keys: tuple[str, ...] = ()) -> An
 def parse_fault(text: str) -> Fault:
     """Parse one fault, such as `crash:random=2,within=5ms` or `pause:leader,for=200ms`."""
     name, _, rest = text.partition(":")
+    if "," in name:
+        refuse_comma(text)
     words = rest.split(",") if rest else []
     has_timing = "when" in get_fault(name).parameters
     pairs = [split_parameter(word, has_timing) for word in words]
@@ -190,6 +207,8 @@ def parse_fault(text: str) -> Fault:
     parameters: dict[str, str] = {}
     for word, (key, value) in zip(words, pairs, strict=True):
         if key not in known:
+            if name in LEADER_CRASHES and key in ("at", "for"):
+                write = f"write crash:leader{WHEN}, as in crash:leader,{word}"
             raise ValueError(f"{name} does not take {word!r}; {write}")
         if key in parameters:
             raise ValueError(f"{text!r} gives {key or name} twice; {write}")
@@ -198,13 +217,25 @@ def parse_fault(text: str) -> Fault:
         except WhomError as error:
             raise ValueError(f"{name} cannot take {word!r}: {error}") from None
         except ValueError:
-            raise ValueError(f"{name} cannot take {word!r}; {write}") from None
+            reason = describe_placeholder(known[key][-1])
+            raise ValueError(f"{name} cannot take {word!r}{reason}; {write}") from None
         parameters[key] = value
     if kind.default is not None and "" not in parameters:
         parameters = {"": kind.default} | parameters
     if not is_complete(kind.syntax, parameters):
         raise ValueError(f"{text!r} lacks a parameter or has one too many; {write}")
     return Fault(name, parameters)
+
+
+def refuse_comma(text: str) -> NoReturn:
+    """Raise ValueError for a fault that has a comma after its name, such as `pause,for=1s`."""
+    meant = parse_fault(text.replace(",", ":", 1))  # any other mistake is reported first
+    raise ValueError(f"{text!r} needs a colon after its name; write {meant}")
+
+
+def describe_placeholder(word: str) -> str:
+    """Return a clause that says what a placeholder accepts, or an empty string."""
+    return f": {word} is {ACCEPTED[word]}" if word in ACCEPTED else ""
 
 
 def split_parameter(word: str, has_timing: bool) -> tuple[str, str]:
