@@ -41,7 +41,7 @@ from bench.trial.failure_detector import Detector, parse_detector
 from bench.trial.faults.parser import Faults, list_steady_delays, parse_joined
 from bench.trial.faults.planner import with_default_duration
 from bench.trial.ids_initiators_seed import EXTREMES
-from bench.trial.network.latency import seconds
+from bench.trial.network.latency import read_matrix, seconds
 from bench.trial.parameter_units import max_delta, resolve_units
 from bench.trial.resolve import find_variant, parse_parameters
 from bench.trial.row import Trial, make_row
@@ -140,7 +140,9 @@ class AlgorithmEngine(Engine):
         is_auto = grid.delta == "auto"
         has_paths = takes_paths(grid, algorithm)
         delays = list_steady_delays(parse_joined(fault))
-        adds_delays = is_auto and delays not in ([], [grid.latency])
+        # Projections have their matrix among the faults, too, and it delays a message only once
+        repeats_matrix = delays == [grid.latency] and read_matrix(grid.latency)
+        adds_delays = is_auto and delays and not repeats_matrix
         if self.takes_latency and not grid.latency and (has_paths or adds_delays):
             # The default delay stays that of one link, although δ grows below
             grid = msgspec.structs.replace(grid, latency=f"uniform:0ms:{delta * 1e3:g}ms")

@@ -43,7 +43,7 @@ def _has_timely_links(scenario: Scenario) -> bool:
     steady = scenario.plan.link_faults
     if steady.slow or steady.write or steady.reorder or scenario.cpu or scenario.routed:
         return False
-    delays = [it for it in (scenario.latency, steady.delay) if it not in ("", "0")]
+    delays = [it for it in (scenario.latency, *steady.delays) if it not in ("", "0")]
     return scenario.bound_delays(delays) <= scenario.delta
 
 

@@ -75,7 +75,7 @@ def has_delay(scenario: Scenario) -> bool:
 def constant_delay(scenario: Scenario) -> float:
     """Return the seconds by which every message is delayed; 0 if that is random."""
     delay = 0.0
-    for latency in (scenario.latency, scenario.plan.link_faults.delay):
+    for latency in (scenario.latency, *scenario.plan.link_faults.delays):
         with suppress(ValueError):
             delay += seconds(latency)
     return delay

@@ -42,7 +42,7 @@ from bench.trial.failure_detector import (
     Suspicion,
 )
 from bench.trial.faults.network_state import NetworkState, SenderFaults
-from bench.trial.faults.plan import CrashPoint, LinkFaults
+from bench.trial.faults.plan import MAX_REORDER_DELAY, CrashPoint, LinkFaults
 from bench.trial.idle_traffic import IdleTraffic
 from bench.trial.scenario import Scenario
 
@@ -64,7 +64,7 @@ class LinkRandomness:
         self.spikes = {it: scenario.sample_delay(it, scenario.delta, self.rng) for it in spikes}
 
     def draw_spikes(self, spikes: tuple[str, ...], source: Position, target: Position) -> int:
-        """Draw the ns that some timed delays add to one message."""
+        """Draw the ns that some further delays add to one message."""
         return sum(self.spikes[spike](source, target) for spike in spikes)
 
 
@@ -136,6 +136,7 @@ class FaultModel:
         self.max_detector_hop = 0  # ns
         self.idle = IdleTraffic() if scenario.heartbeats and scenario.is_undisturbed else None
         self.overtaken = 0  # how many messages overtook another one on their link
+        self.latest_arrivals: dict[int, int] = defaultdict(int)  # by link, under `reorder` (ns)
         self.cpu: CpuScheduler | None = None  # only in the measured interval, with `--cores`
         self.send_time = 0  # CPU time from the event until the current message leaves (ns)
 
@@ -349,7 +350,8 @@ class FaultModel:
         """Schedule the arrival of a message, in FIFO order unless it is reordered."""
         now, source, target, port, key, depth, msg, tally = message
         state = self.state
-        time = now + self.send_time + state.delay()
+        hop = state.delay()
+        time = now + self.send_time + hop
         if state.matrix:
             time += state.matrix(source, target)
         if faults.delay:
@@ -358,24 +360,38 @@ class FaultModel:
             time += self.links[source].draw_spikes(faults.spikes, source, target)
         if self.saved:
             time += int(faults.write * 1e9)
-        if faults.reorder and self.scenario.latency:
-            # Only the default latency varies enough by itself for messages to overtake others
-            rng = self.links[source].rng
-            if rng.random() < faults.reorder:
-                time += int(rng.random() * 2 * state.delta)  # at most as on real processes
         link = source * self.n + target
-        last = state.arrivals[link]
-        if time >= last:
+        if time < state.arrivals[link]:
+            time = state.arrivals[link]
+        hold = self.draw_hold(source, hop, faults.reorder) if faults.reorder else None
+        if hold is None:
             state.arrivals[link] = time
-        elif faults.reorder and self.links[source].rng.random() < faults.reorder:
-            self.overtaken += 1
         else:
-            time = last
+            time += hold  # and later messages do not wait for this one
+        if faults.reorder:
+            self.note_arrival(link, time)
         state.order = order = state.order + 1
         heap = state.heap
         heappush(heap, (time, order, target, source, port, key, depth, msg, tally, now))
         if len(heap) > state.max_in_flight:
             state.runaway = True  # duplicates can multiply if an algorithm forwards them
+
+    def draw_hold(self, source: Position, hop: int, rate: float) -> int | None:
+        """Return the ns that a reordered message is held up, or None if it keeps its place."""
+        delta = self.state.delta
+        if not self.scenario.latency:
+            # The default latency is uniform up to delta. Its slowest hops are late enough to be
+            # overtaken, and without a further delay a synchronous algorithm stays within its model
+            return 0 if hop > (1 - rate) * delta else None
+        rng = self.links[source].rng
+        return int(rng.uniform(1, MAX_REORDER_DELAY) * delta) if rng.random() < rate else None
+
+    def note_arrival(self, link: int, time: int) -> None:
+        """Count a message that arrives at `time` (ns), before an earlier one on its link."""
+        if time < self.latest_arrivals[link]:
+            self.overtaken += 1
+        else:
+            self.latest_arrivals[link] = time
 
     # -- detectors ---------------------------------------------------------------------------------
 

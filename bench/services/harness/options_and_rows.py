@@ -309,7 +309,7 @@ def list_partitions(scenario: Scenario) -> list[Cut]:
 
 def worker_key(scenario: Scenario) -> tuple[str, dict[str, str], int, str, int]:
     """Return what all trials of a worker share: system, settings, namespaces, latency, seed."""
-    delay = make_request(scenario).plan.link_faults.delay
+    delay = "+".join(make_request(scenario).plan.link_faults.delays)
     return scenario.algorithm, scenario.parameters, count_namespaces(scenario), delay, scenario.seed
 
 

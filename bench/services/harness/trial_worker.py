@@ -423,14 +423,14 @@ class TrialWorker(Supervisor):
     Parameters:
         parameters: parsed settings of the recipe and its backend; missing ones have their default.
         namespaces: how many servers get a network namespace, so that they can be partitioned.
-        latency: the delay between them, in the syntax of `make_link_sampler`; empty for no delay.
+        latency: the delay between them, in the syntax of `forward_packets`; empty for no delay.
     """
 
     def __init__(
         self, name: str, parameters: dict[str, Any], namespaces: int = 0, latency: str = ""
     ) -> None:
         self.name = name
-        files = collect_measurements([latency])
+        files = collect_measurements(latency.split("+"))
         open_fixture = partial(Fixture, name, parameters, namespaces, latency=latency, files=files)
         super().__init__(partial(run_trials, open_fixture, environment=dict(os.environ)))
 

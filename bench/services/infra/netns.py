@@ -71,7 +71,7 @@ class VirtualNetwork:
 
     Parameters:
         n: number of servers.
-        latency: the delay between two of them, in the syntax of `make_link_sampler`; empty for no
+        latency: the delay between two of them, in the syntax of `forward_packets`; empty for no
             delay.
 
     Raises:

@@ -55,11 +55,12 @@ def forward_packets(devices: Sequence[int], first: int, latency: str, cut: memor
     Parameters:
         devices: the servers' TUN devices.
         first: the last byte of the first server's address.
-        latency: the delay of a packet, in the syntax of `make_link_sampler`.
+        latency: the delay of a packet, in the syntax of `make_link_sampler`; `+` adds several.
         cut: for each link, by sender and then receiver, whether it drops packets.
     """
     n = len(devices)
-    sample = make_link_sampler(latency, 0.001, random.Random(0))
+    rng = random.Random(0)
+    samplers = [make_link_sampler(part, 0.001, rng) for part in latency.split("+")]
     pending: list[DelayedPacket] = []
     # for each link, the arrival time of its last packet, which none may overtake
     last = defaultdict[int, int](int)
@@ -77,7 +78,8 @@ def forward_packets(devices: Sequence[int], first: int, latency: str, cut: memor
             # The kernel also sends IPv6 neighbour discovery
             is_plain = packet[0] >> 4 == 4
             if is_plain and 0 <= sink < n and not cut[link]:
-                last[link] = max(last[link], now + sample(source, sink))
+                delay = sum(sample(source, sink) for sample in samplers)
+                last[link] = max(last[link], now + delay)
                 number += 1
                 heappush(pending, DelayedPacket(last[link], number, sink, packet))
         while pending and pending[0].due <= now:

@@ -420,7 +420,7 @@ fault(
 fault("duplicate:PROBABILITY", "each message arrives twice with this probability", covers="lossy")
 fault(
     "reorder:PROBABILITY",
-    "each message is reordered on its link with this probability",
+    "each message is held up with this probability, so that the next ones on its link overtake it",
     covers="unordered",
 )
 

@@ -37,23 +37,8 @@ class SenderFaults:
                 self.down |= targets
                 continue
             added = faulty.action.faults
-            alone = _combine(usual, added)
+            alone = usual.combine(added)
             for target in targets:
                 earlier = self.degraded.get(target)
-                self.degraded[target] = _combine(earlier, added) if earlier else alone
+                self.degraded[target] = earlier.combine(added) if earlier else alone
         self.faulty = self.down.union(self.degraded) if self.degraded else self.down
-
-
-def _combine(faults: LinkFaults, added: LinkFaults) -> LinkFaults:
-    """Return the effect of two faults on one link: they are independent, and delays add up."""
-    return msgspec.structs.replace(
-        faults,
-        loss=_either(faults.loss, added.loss),
-        duplicate=_either(faults.duplicate, added.duplicate),
-        reorder=_either(faults.reorder, added.reorder),
-        spikes=faults.spikes + added.spikes,
-    )
-
-
-def _either(one: float, other: float) -> float:
-    return one + other - one * other

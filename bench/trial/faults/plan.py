@@ -17,6 +17,7 @@ from algorithms.model import Position
 from bench.trial.faults.whom import ALL, LEADER
 
 NO_NODE = -3  # recorded as the position of an injection that hit no node
+MAX_REORDER_DELAY = 2  # a reordered message is held up for between one and so many delta
 PARTITIONS = ("majority", "minority", "halves", "leader-alone", "bridge", "one-way")
 SIDES = ("first", "next", "spread")  # which nodes stay with the leader; see `partitions.py`
 # Partitions that are not in `PARTITIONS`
@@ -68,7 +69,29 @@ class LinkFaults(msgspec.Struct, frozen=True):
     delay: str = ""  # a latency model that is added to each hop, or an empty string
     write: float = 0.0  # how long a `Save` delays later messages of the same event, in seconds
     slow: dict[Position, float] = {}  # how late each message is handled, in seconds, by position
-    spikes: tuple[str, ...] = ()  # further latency models, of timed or targeted delays
+    spikes: tuple[str, ...] = ()  # the latency models of further delays, and of all timed ones
+
+    @property
+    def delays(self) -> tuple[str, ...]:
+        """Return all latency models that are added to each hop."""
+        return (self.delay, *self.spikes) if self.delay else self.spikes
+
+    def combine(self, added: "LinkFaults") -> "LinkFaults":
+        """Return the effect of two faults on one link: they are independent, and delays add up."""
+        return LinkFaults(
+            loss=either(self.loss, added.loss),
+            duplicate=either(self.duplicate, added.duplicate),
+            reorder=either(self.reorder, added.reorder),
+            delay=self.delay or added.delay,
+            write=added.write or self.write,
+            slow=self.slow | added.slow,
+            spikes=self.spikes + (added.delays if self.delay else added.spikes),
+        )
+
+
+def either(one: float, other: float) -> float:
+    """Return the probability that at least one of two independent events happens."""
+    return one + other - one * other
 
 
 class OnTarget(msgspec.Struct, frozen=True, tag=str.lower):
@@ -290,6 +313,7 @@ class Plan(msgspec.Struct, frozen=True, dict=True):
 
     @cached_property
     def spikes(self) -> list[str]:
-        """Return the latency models of the timed or targeted delays."""
+        """Return the latency models of all delays except the first steady one."""
         actions = [it.action for it in self.injections if isinstance(it.action, Degrade)]
-        return [spike for action in actions for spike in action.faults.spikes]
+        timed = [spike for action in actions for spike in action.faults.spikes]
+        return [*self.link_faults.spikes, *timed]

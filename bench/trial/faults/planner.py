@@ -2,7 +2,6 @@
 
 import random
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Any
 
 import msgspec
 
@@ -45,7 +44,8 @@ def make_plan(  # noqa: PLR0913
 
     by_fault: list[list[Injection]] = []
     crash_point: CrashPoint | None = None
-    link_faults: dict[str, Any] = {"slow": {}}
+    link_faults = LinkFaults()
+    drift = 0.0
     rates: list[str] = []
     for one in faults:
         injections: list[Injection] = []
@@ -56,18 +56,17 @@ def make_plan(  # noqa: PLR0913
                     injections.append(effect)
                 case CrashPoint():
                     crash_point = effect
+                case {"drift": drift}:
+                    rates.append(str(one))
                 case _:
-                    # Each of several faults may slow down a node of its own
-                    slow = link_faults["slow"] | effect.get("slow", {})
-                    link_faults |= effect | {"slow": slow}
+                    link_faults = link_faults.combine(LinkFaults(**effect))
                     rates.append(str(one))
         by_fault.append(injections)
 
-    drift = link_faults.pop("drift", 0.0)
     in_order = sorted(sequence_leader_faults(by_fault), key=lambda injection: injection.at)
     return Plan(
         injections=tuple(in_order),
-        link_faults=LinkFaults(**link_faults),
+        link_faults=link_faults,
         crash_point=crash_point,
         rates=tuple(rates),
         settled=any(one.form.settled for one in faults),

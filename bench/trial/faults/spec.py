@@ -7,13 +7,23 @@ import math
 import random
 from collections.abc import Collection
 from dataclasses import dataclass, field
-from functools import cache, cached_property
+from functools import cache, cached_property, reduce
 from typing import NamedTuple
 
 from bench.trial.faults.catalogue import INTERACTIVE_PARTITIONS, FaultContext
 from bench.trial.faults.parser import Fault, Faults, format_joined, list_steady_delays, parse_joined
 from bench.trial.faults.partitions import resolve_links
-from bench.trial.faults.plan import Action, Crash, Cut, Injection, Leave, NamedNodes, Pause
+from bench.trial.faults.plan import (
+    Action,
+    Crash,
+    Cut,
+    Degrade,
+    Injection,
+    Leave,
+    NamedNodes,
+    Pause,
+    either,
+)
 from bench.trial.faults.whom import ALL, LEADER, Roles, parse_whom
 from bench.trial.network.latency import seconds
 from bench.trial.network.link_sets import list_links
@@ -117,7 +127,8 @@ class FaultSpec:
     @property
     def loss(self) -> float:
         """Return the fraction of messages that it drops at random throughout the trial."""
-        return next((float(it.values[""]) for it in self.link_faults if it.name == "loss"), 0.0)
+        rates = (float(it.values[""]) for it in self.link_faults if it.name == "loss")
+        return reduce(either, rates, 0.0)
 
     @property
     def drift(self) -> float:
@@ -151,7 +162,8 @@ class FaultSpec:
     @cached_property
     def undelayed(self) -> str:
         """Return its text without a constant link delay."""
-        is_constant = any(it.name == "delay" and _read_values(it) for it in self.link_faults)
+        delays = [it for it in self.link_faults if it.name == "delay"]
+        is_constant = delays and all(map(_read_values, delays))
         return self.split_delay()[0] if is_constant else self.text
 
     def split_delay(self) -> tuple[str, str]:
@@ -221,6 +233,12 @@ class FaultSpec:
         """Return whether it cuts links and heals them, so that the nodes run on."""
         cuts = any(isinstance(action, Cut) for action in self.actions)
         return cuts and "power-loss" not in self.names
+
+    @cached_property
+    def impairs_links(self) -> bool:
+        """Return whether links begin to lose or delay messages during the trial."""
+        added = (action.faults for action in self.actions if isinstance(action, Degrade))
+        return any(faults.loss or faults.spikes for faults in added)
 
     @property
     def disables_target(self) -> bool:

@@ -11,11 +11,9 @@ from collections import deque
 from algorithms.model import Position
 from bench.engines.processes.ipc import pipe_frames
 from bench.trial.faults.network_state import NetworkState, SenderFaults
-from bench.trial.faults.plan import Degrade, LinkFaults
+from bench.trial.faults.plan import MAX_REORDER_DELAY, Degrade, LinkFaults
 from bench.trial.network.latency import LinkSampler
 from bench.trial.scenario import Scenario
-
-MAX_REORDER_DELAY = 2  # in delta: the longest that a message is held up
 
 
 class Transport:
@@ -60,7 +58,7 @@ class Transport:
         self.write_delay = int(link_faults.write * 1e9)  # of messages after a `Save`
         has_latency = self.scenario.latency not in ("", "0")
         has_extra_delay = link_faults.delay not in ("", "0")
-        is_held_up = bool(link_faults.write or link_faults.reorder)
+        is_held_up = bool(link_faults.write or link_faults.reorder or link_faults.spikes)
         # Known from the start, so that the random numbers are seeded once, and links stay FIFO
         plan = self.scenario.plan
         degrades = any(isinstance(it.action, Degrade) for it in plan.injections)
@@ -114,17 +112,12 @@ class Transport:
         link_faults = self.links.degraded.get(peer, self.link_faults)
         for spike in link_faults.spikes:
             due += self.spikes[spike](self.position, peer)
-        if self.draw_reorder(link_faults.reorder):
-            due += int(self.rng.random() * MAX_REORDER_DELAY * self.scenario.delta * 1e9)
-        last = self.last_due.get(peer, 0)
-        if due <= last and self.draw_reorder(link_faults.reorder):
-            return due
-        self.last_due[peer] = max(due, last + 1)
-        return self.last_due[peer]
-
-    def draw_reorder(self, reorder: float) -> bool:
-        """Draw whether a message is held up or, as in the simulator, may overtake one that is."""
-        return reorder > 0 and self.rng.random() < reorder
+        due = max(due, self.last_due.get(peer, 0) + 1)
+        if link_faults.reorder and self.rng.random() < link_faults.reorder:
+            # Later messages do not wait for this one
+            return due + int(self.rng.uniform(1, MAX_REORDER_DELAY) * self.scenario.delta * 1e9)
+        self.last_due[peer] = due
+        return due
 
     def transmit(self, peer: Position, frame: bytes) -> None:
         """Write a frame, or queue it behind others for the same inbox."""
