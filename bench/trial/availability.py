@@ -23,6 +23,7 @@ from bench.trial.execution_record import (
     StopReason,
 )
 from bench.trial.faults.plan import Rest
+from bench.trial.faults.spec import read_fault
 from bench.trial.network.link_sets import peers_of
 from bench.trial.scenario import Scenario
 
@@ -64,6 +65,9 @@ class ClusterState:
         self.down = set(scenario.dead)
         self.paused = set[Position]()
         self.cuts: list[FiredFault] = []
+        # Each timed loss or delay so far, and when those that have ended did so (ns)
+        self.impairments: list[FiredFault] = []
+        self.restored = dict[str, int]()
         self.lost_peers = dict[Position, set[Position]]()  # caches `unreachable`
 
     def apply(self, change: Change) -> None:
@@ -100,6 +104,10 @@ class ClusterState:
                 if healed:
                     self.cuts.remove(healed[0])
                 self.lost_peers.clear()
+            case EventKind.DEGRADE if read_fault(fired.name).impairs_links:
+                self.impairments.append(fired)
+            case EventKind.RESTORE:
+                self.restored[fired.name] = fired.time
 
     def unreachable(self, leader: Position) -> set[Position]:
         """Return the nodes whose link to a leader is down in either direction."""
@@ -116,6 +124,19 @@ class ClusterState:
         """Return whether a node is up and linked to a quorum of nodes that are up."""
         linked = self.scenario.n - len(self.down | self.unreachable(leader))
         return leader not in self.down and linked >= self.quorum
+
+    def impaired_since(self, leader: Position, recent: int) -> int | None:
+        """Return when a loss or delay left a node without sound links to a quorum, or None.
+
+        Faults that ended before `recent` do not count. Times are in ns.
+        """
+        absent = self.down | self.unreachable(leader)
+        for fired in self.impairments:
+            if self.restored.get(fired.name, FOREVER) >= recent:
+                absent |= peers_of(leader, fired.links)
+                if self.scenario.n - len(absent) < self.quorum:
+                    return fired.time
+        return None
 
     def serves(self, leader: Position) -> bool:
         """Return whether a leader can act, and a quorum follows it."""
@@ -140,22 +161,27 @@ class Succession:
         is_deposed: whether the incumbent has lost office.
         is_excused: whether it has crashed or lost its links to a quorum since it last served.
         disabled_at: when that happened, or when it was paused.
+        impaired_at: when the loss or delay began under which it stopped serving.
+        failover, link_failover: the first time from each of those two until a successor.
         series: the times of the latest spurious elections that came in quick succession.
     """
 
     def __init__(self, begin: int, timeout: int) -> None:
         self.begin = begin
+        self.timeout = timeout
         self.short_tenure = LIVELOCK_TIMEOUTS * timeout
         self.incumbent: LeadershipInterval | None = None
         self.is_serving = False
         self.is_deposed = False
         self.is_excused = False
         self.disabled_at: int | None = None
+        self.impaired_at: int | None = None
         self.series: list[int] = []
         self.changes = 0
         self.spurious = 0
         self.livelock = False
         self.failover: int | None = None
+        self.link_failover: int | None = None
 
     def observe(self, time: int, state: ClusterState, serving: LeadershipInterval | None) -> None:
         """Take note of the state after all changes of one instant."""
@@ -179,6 +205,9 @@ class Succession:
             self.is_excused = True
         if self.disabled_at is None and (self.is_excused or leader in state.paused):
             self.disabled_at = time
+        if self.impaired_at is None and state.impairments:
+            # Followers give up on a leader up to a timeout after its links have failed
+            self.impaired_at = state.impaired_since(leader, time - self.timeout)
 
     def depose(self, time: int, incumbent: LeadershipInterval) -> None:
         """Record that the incumbent lost office, and whether that was spurious."""
@@ -199,13 +228,21 @@ class Succession:
             self.changes += 1
         is_successor = self.is_deposed or self.incumbent is None
         if is_successor and self.disabled_at is not None and self.failover is None:
-            # A rival that claimed to lead before the fault takes office with its quorum
-            took_office = serving.begin if serving.begin >= self.disabled_at else time
-            self.failover = took_office - self.disabled_at
+            self.failover = measure_failover(self.disabled_at, serving, time)
+        if is_successor and self.impaired_at is not None and self.link_failover is None:
+            self.link_failover = measure_failover(self.impaired_at, serving, time)
         self.incumbent = serving
         self.is_deposed = False
         self.is_excused = False
         self.disabled_at = None
+        self.impaired_at = None
+
+
+def measure_failover(fault: int, successor: LeadershipInterval, serves_from: int) -> int:
+    """Return the time from a fault until a successor took office; all times are in ns."""
+    # A rival that claimed to lead before the fault takes office with its quorum
+    took_office = successor.begin if successor.begin >= fault else serves_from
+    return took_office - fault
 
 
 def elects_by_majority(scenario: Scenario) -> bool:
@@ -329,13 +366,15 @@ def measure_availability(execution: Execution, scenario: Scenario) -> Availabili
     if ends_in_deadlock(execution, scenario) and not succession.is_serving:
         # Its downtime lasts, and must not score better than nodes that try until the horizon
         observed = max(observed, int(scenario.horizon * 1e9))
+    # A crash on lossy links is timed from the crash, even if the loss deposed a leader before it
+    failover = succession.link_failover if succession.failover is None else succession.failover
     return Availability(
         observed_s=observed / 1e9,
         availability=served / observed if observed else None,
         leader_changes=succession.changes,
         spurious_elections=succession.spurious,
         livelock=succession.livelock,
-        failover_s=None if succession.failover is None else succession.failover / 1e9,
+        failover_s=None if failover is None else failover / 1e9,
         downtime_s=(observed - served) / 1e9,
         serves_at_end=succession.is_serving,
     )

@@ -7,6 +7,7 @@ from bench.engines.simulate.run_trial import Simulate
 from bench.trial.availability import Availability, measure_availability, replay
 from bench.trial.execution_record import StopReason
 from bench.trial.faults.parser import parse_joined
+from bench.trial.network.link_sets import between
 from bench.trial.row import Trial, make_row
 from bench.trial.scenario import Scenario
 from tests.helpers import histories
@@ -274,3 +275,41 @@ def test_loss_causes_spurious_elections() -> None:
     assert simulate(lossy).spurious_elections > 0
     lossless = msgspec.structs.replace(lossy, faults=parse_joined("observe:for=300ms"))
     assert simulate(lossless).spurious_elections == 0
+
+
+LOSSY_LEADER = "loss:0.9,on=leader,for=1s"
+
+
+@pytest.mark.parametrize(
+    ("fault", "peers", "restored", "failover"),
+    [
+        (LOSSY_LEADER, [1, 2], None, 0.05),
+        ("delay:1s,on=leader", [1, 2], None, 0.05),
+        (LOSSY_LEADER, [1, 2], 59, 0.05),  # the followers have already missed its heartbeats
+        (LOSSY_LEADER, [1, 2], 20, None),
+        ("loss:0.9,on=leader-f1", [1], None, None),  # as under a cut, it is still linked to a quorum
+        ("loss:0,on=leader", [1, 2], None, None),
+        ("duplicate:0.9,on=leader", [1, 2], None, None),
+    ],
+)
+def test_a_failover_runs_from_the_start_of_a_link_fault(fault, peers, restored, failover) -> None:
+    history = History(fault=fault)
+    history.inject(10, "degrade", 0, links=between([0], peers))
+    if restored:
+        history.inject(restored, "restore", 0)
+    history.elect(60, leader=1, voters=[1, 2])
+    assert history.measure().failover_s == failover
+
+
+def test_a_crash_on_lossy_links_is_timed_from_the_crash() -> None:
+    history = History(fault=LOSSY_LEADER)
+    history.inject(10, "degrade", 0, links=between([0], [1, 2]))
+    history.elect(60, leader=1, voters=[0, 1, 2])
+    history.inject(70, "crash", 1)
+    history.elect(90, leader=2, voters=[0, 2])
+    assert history.measure().failover_s == 0.02
+
+
+def test_nearly_total_loss_has_the_failover_time_of_a_cut() -> None:
+    cut, lossy = (simulate(make_scenario(fault=f"loss:{rate},on=leader,for=100ms")) for rate in (1, 0.999))
+    assert lossy.failover_s == cut.failover_s > 0
