@@ -12,14 +12,14 @@ from bench.trial.network.latency import (
 )
 
 DEFAULT_PLANS = tuple(parse_faults("none,leader-crash"))
-# A trial has room for one of each
-SINGLE_FAULTS = {"crash-at", "delay", "drift", "duplicate", "loss", "reorder", "slow", "write"}
+# A trial has room for one of each. Losses, delays and the like add up instead
+SINGLE_FAULTS = {"crash-at", "drift", "slow", "winner-crash", "write"}
 
 
 def read_faults(options: Options, chosen: bool = False) -> list[Faults]:
     """Return the fault plans, each extended by `--loss`, by default that of a measured network.
 
-    It replaces a fault of the same name, unless the user has `chosen` that.
+    It replaces a plan's own loss, unless the user has `chosen` that: then both apply.
     """
     loss = options.get("loss")
     link_faults = [loss] if loss else []
@@ -31,44 +31,51 @@ def read_faults(options: Options, chosen: bool = False) -> list[Faults]:
         has_loss = "loss" in options or any(it.name == "loss" and it.is_steady for it in plan)
         if measured and measured.loss and not has_loss:
             added.insert(0, parse_fault(f"loss:{measured.loss:.3g}"))
-        if chosen:
-            check_compatible((*plan, *added))
-        replaced = [fault.form for fault in added]
+        replaced = [] if chosen else [fault.form for fault in added]
         # `none:for=10s` stays, because it says how long the trial lasts
-        others = [it for it in plan if it.form not in replaced and it != Fault("none")]
+        void = [Fault("none"), *(earlier for earlier, _ in list_conflicts(plan))]
+        others = [it for it in plan if it.form not in replaced and it not in void]
         plans.append((*others, *added) or plan)
     return plans
 
 
+def list_conflicts(faults: Faults) -> list[tuple[Fault, Fault]]:
+    """Return each fault that a trial has no room for, with the later one that takes its place."""
+    singles = [fault for fault in faults if fault.name in SINGLE_FAULTS]
+    last = {_name_slot(fault): fault for fault in singles}
+    pairs = [(fault, last[_name_slot(fault)]) for fault in singles]
+    return [(earlier, later) for earlier, later in pairs if earlier.values != later.values]
+
+
+def _name_slot(fault: Fault) -> object:
+    """Return what two of the `SINGLE_FAULTS` share if they exclude each other."""
+    if fault.name == "slow":
+        return fault.values["node"]  # each node may be slow by a factor of its own
+    return "crash-at" if fault.name == "winner-crash" else fault.name
+
+
+def describe_conflict(earlier: Fault, later: Fault) -> str:
+    return f"a trial cannot have both {earlier} and {later}"
+
+
+def describe_inapplicable(plan: Faults, kinds: Collection[str]) -> str | None:
+    """Say what a fault plan applies to, or return None if that is one of these kinds of target."""
+    possible = applicable_kinds(plan)
+    if any(kind in possible for kind in kinds):
+        return None
+    if not possible:
+        return f"{format_joined(plan)} applies to nothing, because its parts have different targets"
+    return f"{format_joined(plan)} applies to {' and '.join(possible)} only"
+
+
 def check_compatible(faults: Faults) -> None:
     """Refuse two faults of which a trial would apply only one."""
-    if {"crash-at", "winner-crash"} <= {fault.name for fault in faults}:
-        raise BadInputError(
-            "--faults: a trial cannot have both crash-at and winner-crash; give one"
-        )
-    seen = dict[tuple[str, object], Fault]()
-    for fault in faults:
-        if fault.name not in SINGLE_FAULTS or fault.form.is_second_form:
-            continue
-        # Each node may be slow by a factor of its own
-        node = fault.values["node"] if fault.name == "slow" else None
-        other = seen.setdefault((fault.name, node), fault)
-        if other.values != fault.values:
-            option = " or --loss" if fault.name == "loss" else ""
-            both = f"a trial cannot have both {other} and {fault}"
-            raise BadInputError(f"--faults{option}: {both}; leave one out")
+    if conflicts := list_conflicts(faults):
+        raise BadInputError(f"--faults: {describe_conflict(*conflicts[0])}; leave one out")
 
 
 def check_faults_apply(plans: Iterable[Faults], kinds: Collection[str]) -> None:
     """Check that each fault plan applies to at least one of these kinds of target."""
     for plan in plans:
-        possible = applicable_kinds(plan)
-        if any(kind in possible for kind in kinds):
-            continue
-        only = (
-            f"{' and '.join(possible)} only"
-            if possible
-            else "nothing, because its parts have different targets"
-        )
-        see = format_command("list", "faults")
-        raise BadInputError(f"--faults: {format_joined(plan)} applies to {only}; see: {see}")
+        if problem := describe_inapplicable(plan, kinds):
+            raise BadInputError(f"--faults: {problem}; see: {format_command('list', 'faults')}")

@@ -15,12 +15,13 @@ from bench.runs.engine_registry import (
     get_engine,
     select_engine,
 )
-from bench.runs.fault_plans import check_faults_apply, read_faults
+from bench.runs.fault_plans import check_compatible, check_faults_apply, read_faults
 from bench.runs.parse_options import (
     is_algorithm,
     known_names,
 )
 from bench.runs.plan.parameter_sweep import expand_sweeps
+from bench.runs.profiles import ADDS_LOSS
 from bench.trial.faults.catalogue import KINDS
 from bench.trial.faults.planner import applicable_kinds
 from bench.trial.network.topology import count_nodes
@@ -29,7 +30,7 @@ from bench.trial.resolve import is_users_code
 # A key that no flag or profile has. By default, it holds for a grid that names no detector
 ADAPT_DETECTOR: Final = "adapt_detector"
 # The options that every engine accepts
-COMMON_OPTIONS = {ADAPT_DETECTOR, *list_options(Engines.ALL)}
+COMMON_OPTIONS = {ADAPT_DETECTOR, ADDS_LOSS, *list_options(Engines.ALL)}
 COMMON_OPTIONS |= {name for name, it in RUN_OPTIONS.items() if it.is_ignored_elsewhere}
 # Each with an example for the error message
 REQUIRED_OPTIONS = {"algorithms": "bully,ring", "nodes": "4,8"}
@@ -48,8 +49,10 @@ def build_grids(options: Options, profile: str, chosen: bool) -> list[Settings]:
     names = options["algorithms"]
     groups = group_names(names, get_engine(options.get("engine", DEFAULT_ENGINE)))
     check_supported(options, names[0], [engine for engine, _ in groups])
-    plans = read_faults(options, chosen=chosen)
+    plans = read_faults(options, chosen=chosen or options.get(ADDS_LOSS, False))
     if chosen:
+        for plan in options.get("faults", ()):
+            check_compatible(plan)
         check_faults_apply(plans, [kind for _, kind in groups])
 
     assignments = name_owners(options.get("param", ()), names)

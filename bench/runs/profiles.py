@@ -8,7 +8,7 @@ import os
 from collections.abc import Iterable, Mapping, Sequence
 from difflib import get_close_matches
 from pathlib import Path
-from typing import Annotated, Any
+from typing import Annotated, Any, Final
 
 import msgspec
 
@@ -45,6 +45,8 @@ FEWER_TRIALS = "fewer_trials"
 FIRST_ELECTION_HEARTBEATS = "first_election_heartbeats"
 SECTION = "section"
 BRIEF = "brief"
+# A key that no flag or profile has. A profile's `loss` adds to its faults, unlike the flag
+ADDS_LOSS: Final = "adds_loss"
 # The keys that no flag has: two divide one grid into several, and two arrange the report
 PROFILE_KEYS = {
     FEWER_TRIALS: Option(dict, dict[str, Annotated[int, msgspec.Meta(ge=1)]], "{ ring = 5 }"),
@@ -62,12 +64,17 @@ def list_profiles() -> list[str]:
     return sorted(profile.stem for profile in PROFILES.glob("*.toml"))
 
 
+def is_users_profile(name: str) -> bool:
+    """Return whether a profile is named by the path of its file, and so is not built in."""
+    return bool(os.path.dirname(name)) or name.endswith(".toml")
+
+
 def read_profile(name: str) -> dict[str, Any]:
     """Read a TOML profile, whose keys are the long options of `run`.
 
     `name` is a built-in profile or a path.
     """
-    is_path = os.path.dirname(name) or name.endswith(".toml")
+    is_path = is_users_profile(name)
     path = Path(name) if is_path else PROFILES / f"{name}.toml"
     try:
         options = read_toml(path)
@@ -144,17 +151,12 @@ def check_known(options: Iterable[str], where: str, known: Mapping[str, Option] 
 def apply_flags(profile: Table, flags: Mapping[str, Any]) -> Table:
     """Return a profile in which each flag has replaced its option in every grid."""
     top = without_also(profile)
-    further = profile.get("also", [])
     if flags.keys() & {"nodes", "faults"}:
-        further = []
         top.pop(BRIEF, None)  # such a run asks one question, and the terminal answers all of it
-    if "engine" in flags:
-        further = [table for table in further if "engine" not in table]
     if flags.get("project"):  # a projection starts from bare pipes, and from one grid
         top = {name: value for name, value in top.items() if name not in ("latency", FEWER_TRIALS)}
 
-    # A flag that repeats the value at the top leaves a further grid its own
-    repeated = {name for name, value in flags.items() if value == top.get(name)} - {"trials"}
+    repeated = list_repeated(top, flags)
     changes = {name: value for name, value in flags.items() if name not in repeated}
     if "trials" in flags:
         changes[FEWER_TRIALS] = {}
@@ -162,13 +164,31 @@ def apply_flags(profile: Table, flags: Mapping[str, Any]) -> Table:
         changes[FIRST_ELECTION_HEARTBEATS] = True  # no other trial could use that detector
 
     tables: list[Table] = []
-    for own in ({}, *further):
+    for own in ({}, *select_further(profile, flags).values()):
         table = top | own
         stored = _select_parameters(table, changes.get("algorithms"))
         typed = parse_assignments(flags.get("param", ()))
+        if "loss" in table and "loss" not in changes:
+            table[ADDS_LOSS] = True
         table |= changes
         tables.append(table | {"param": _merge_parameters(stored, typed, table)})
     return tables[0] | {"also": tables[1:]}
+
+
+def select_further(profile: Table, flags: Mapping[str, Any]) -> dict[int, Table]:
+    """Return the tables under `[[also]]` that still run with these flags, numbered from 1."""
+    if flags.keys() & {"nodes", "faults"}:
+        return {}
+    further = dict(enumerate(profile.get("also", []), start=1))
+    if "engine" in flags:
+        return {number: table for number, table in further.items() if "engine" not in table}
+    return further
+
+
+def list_repeated(top: Table, flags: Mapping[str, Any]) -> list[str]:
+    """Return the flags that repeat the value at the top, and so leave a further grid its own."""
+    always_apply = ("trials", "param")
+    return [name for name, it in flags.items() if it == top.get(name) and name not in always_apply]
 
 
 def complete_without_profile(flags: Mapping[str, Any]) -> Table:

@@ -32,7 +32,9 @@ from bench.runs.plan.divide_grids import drop_repeated_cells, limit_trials
 from bench.runs.plan.parameter_sweep import names_detector
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.plan.value_sweep import expand_options
+from bench.runs.profile_notes import list_profile_notes
 from bench.runs.profiles import (
+    ADDS_LOSS,
     BRIEF,
     FEWER_TRIALS,
     SECTION,
@@ -74,6 +76,9 @@ def choose_settings(options: dict[str, Any], profile: str, spread: bool = False)
     if settings.project and "project" in options:
         check_projectable(settings)
     Schedule(settings, {}).check_possible()
+    if profile:
+        for note in list_profile_notes(profile, options):
+            print(f"election-bench: {note}", file=sys.stderr)
     if "param" in options and not profile and settings.profile == "default":
         note_dropped_parameters(settings, options)
     if not HAS_FORK and "engine" not in options:
@@ -186,9 +191,11 @@ def parse_table(table: Table) -> Iterator[Options]:
     """Yield the options for each combination of a table's values."""
     table = dict(table)
     is_default = table.pop(ADAPT_DETECTOR, "detector" not in table)
+    adds_loss = table.pop(ADDS_LOSS, False)
     for combination in expand_options(table):
         parsed = parse_options(combination)
         parsed[ADAPT_DETECTOR] = is_default and not names_detector(parsed.get("param", ()))
+        parsed[ADDS_LOSS] = adds_loss
         yield parsed
 
 

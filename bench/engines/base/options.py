@@ -47,6 +47,7 @@ class Options(TypedDict, total=False):
     dead: tuple[int, ...]
     topology: str
     detector: tuple[str, ...]  # likewise each detector
+    adds_loss: bool  # whether `loss` adds to that of a fault, and does not replace it
     adapt_detector: bool  # no flag: whether `choose_detector` may replace a detector
     latency: str
     loss: Fault | None

@@ -1,0 +1,66 @@
+"""A run says where it does less than its profile or its flags seem to ask for."""
+
+import pytest
+
+from bench.runs.settings import choose_settings
+
+TOP = 'engine = "simulate"\nalgorithms = ["raft"]\nnodes = [3]\nlatency = "10ms"\n'
+SLOW_GRID = '[[also]]\nnodes = [4]\n[[also]]\nnodes = [5]\nlatency = "80ms"'
+
+
+@pytest.fixture
+def choose(tmp_path, capsys):
+    """Return a function that returns the settings of a profile, and the lines that they print."""
+
+    def choose_with(text, **flags):
+        profile = tmp_path / "mine.toml"
+        profile.write_text(TOP + text)
+        return choose_settings(flags, str(profile)), capsys.readouterr().err.splitlines()
+
+    return choose_with
+
+
+@pytest.mark.parametrize("where", ["", "[[also]]\n"])
+def test_a_fault_that_cannot_apply_is_named_once(choose, where):
+    _, (line,) = choose(f'{where}faults = ["leader-crash", "leader-leave"]\n{SLOW_GRID}')
+    assert line.endswith("left out: leader-leave applies to recipes and systems only")
+
+
+def test_a_built_in_profile_leaves_faults_out_in_silence(capsys):
+    settings = choose_settings({"algorithms": "raft", "engine": "simulate"}, "systems")
+    assert "leader-leave" not in settings.faults
+    assert capsys.readouterr().err == ""
+
+
+@pytest.mark.parametrize(
+    ("earlier", "later"),
+    [
+        ("write:1ms", "write:2ms"),
+        ("drift:0.1", "drift:0.2"),
+        ("slow:node=1,factor=2", "slow:node=1,factor=3"),
+        ("crash-at:any", "winner-crash"),
+    ],
+)
+def test_a_fault_that_another_overrides_is_named_and_not_stored(choose, earlier, later):
+    settings, (line,) = choose(f'faults = "{earlier}+{later}"')
+    assert settings.faults == (later,)
+    assert f"{earlier} is left out" in line
+
+
+def test_a_grid_that_keeps_its_own_value_is_named(choose):
+    settings, (line,) = choose(SLOW_GRID, latency="10ms")
+    assert [grid.latency for grid in settings.grids] == ["10ms", "10ms", "80ms"]
+    assert '[[also]] number 2 keeps latency = "80ms"' in line
+
+
+@pytest.mark.parametrize("flags", [{"latency": "11ms"}, {"latency": "10ms", "nodes": "7"}])
+def test_a_flag_that_holds_in_all_grids_needs_no_line(choose, flags):
+    settings, lines = choose(SLOW_GRID, **flags)
+    assert {grid.latency for grid in settings.grids} == {flags["latency"]}
+    assert lines == []
+
+
+def test_the_flag_for_loss_names_the_loss_that_it_overrides(choose):
+    settings, (line,) = choose('faults = "leader-crash+loss:0.3"', loss="0.01")
+    assert settings.faults == ("leader-crash+loss:0.01",)
+    assert "--loss replaces the profile's loss:0.3" in line
