@@ -1,4 +1,4 @@
-"""Say which stored trials ran under a rule for faults that schema 7 corrected.
+"""Say which stored trials ran under a rule for faults that a later schema corrected.
 
 Those rules no longer exist, so such a trial cannot be repeated, and is not pooled with newer ones.
 """
@@ -6,25 +6,49 @@ Those rules no longer exist, so such a trial cannot be repeated, and is not pool
 from collections.abc import Iterable
 from functools import cache
 from itertools import permutations
+from typing import NamedTuple
 
 from bench.trial.execution_record import StopReason
-from bench.trial.faults.parser import Fault
+from bench.trial.faults.parser import Fault, list_steady_delays
 from bench.trial.faults.plan import Crash, Cut, Leave
 from bench.trial.faults.spec import FaultSpec, read_fault
-from bench.trial.row import Row, SystemTrial
+from bench.trial.row import Row, SystemTrial, list_cells
 
-CORRECTED_SCHEMA = 7
 SLOW_ANSWER_S = 2.5  # a shorter pause of a real server was taken for one
 # These crash nodes at any time, wherever they stand in the text
 EARLY_CRASHES = ("crash", "crash-at", "winner-crash", "churn")
 
 
+class StoredTrial(NamedTuple):
+    """What the corrections depend on, from the columns of a row."""
+
+    fault: str
+    link_delay: str
+    stop: str
+    has_processes: bool  # unless it was simulated
+    is_real: bool  # a real system or a recipe
+    has_requests: bool  # as only a recipe has
+    no_quorum: bool
+    lacks_failover: bool  # whether its leader was replaced, but it has no failover time
+
+
 def correction_of(row: Row) -> str | None:
     """Return what has been corrected since a trial ran, or None if it would run the same today."""
-    if row.schema >= CORRECTED_SCHEMA:
+    later = [describe for schema, describe in CORRECTIONS.items() if schema > row.schema]
+    if not later:
         return None
-    is_system = isinstance(row, SystemTrial) and row.requests is None  # a recipe counts them
-    return describe_correction(row.fault, row.wall_s is not None, row.stop, is_system)
+    cells = list_cells(row)
+    trial = StoredTrial(
+        fault=row.fault,
+        link_delay=cells.get("link_delay", ""),
+        stop=row.stop,
+        has_processes=row.wall_s is not None,
+        is_real=isinstance(row, SystemTrial),
+        has_requests=cells.get("requests") is not None,
+        no_quorum=cells.get("no_quorum", False),
+        lacks_failover=bool(cells.get("leader_changes")) and row.failover_s is None,
+    )
+    return next(filter(None, (describe(trial) for describe in later)), None)
 
 
 def list_corrections(rows: Iterable[Row]) -> list[str]:
@@ -35,21 +59,19 @@ def list_corrections(rows: Iterable[Row]) -> list[str]:
 
 
 @cache
-def describe_correction(
-    fault: str, has_processes: bool, stop: str, is_system: bool = False
-) -> str | None:
-    """Do the same for an older trial with these columns; it `has_processes` unless simulated."""
-    spec = read_fault(fault)
+def _corrected_in_schema_7(trial: StoredTrial) -> str | None:
+    spec = read_fault(trial.fault)
+    is_system = trial.is_real and not trial.has_requests
     cuts = [part for part in spec.parts if _does(part, Cut) or part.name == "service-cut"]
     pauses = spec.pauses or "random-pauses" in spec.names
     is_disturbed = len(cuts) > 1 or pauses or any(map(_restarts, spec.parts))
-    ran_out = stop == StopReason.HORIZON
+    ran_out = trial.stop == StopReason.HORIZON
     is_transient = (cuts or pauses or "false-suspicion" in spec.names) and not spec.loss
     is_short_pause = spec.pauses and spec.interruption_s < SLOW_ANSWER_S
     has_turns = len(spec.actions) > 2 or "cascade" in spec.names
     rules = {
         "a cut now takes its roles from the live nodes, and keeps its links": _cuts_late(spec),
-        "a link that is down now stays down": cuts and is_disturbed and has_processes,
+        "a link that is down now stays down": cuts and is_disturbed and trial.has_processes,
         "a node that never resumes now counts as down": spec.never_resumes,
         "no model covers a cut without an end": any(map(_is_endless_strike, cuts)),
         "the horizon now covers all faults": ran_out and has_turns,
@@ -57,6 +79,29 @@ def describe_correction(
         "a briefly paused server no longer counts as leading": is_system and is_short_pause,
     }
     return next((words for words, applies in rules.items() if applies), None)
+
+
+@cache
+def _corrected_in_schema_8(trial: StoredTrial) -> str | None:
+    spec = read_fault(trial.fault)
+    steady = [part.name for part in spec.link_faults]
+    is_repeated = any(steady.count(name) > 1 for name in ("loss", "delay", "duplicate"))
+    repeats_latency = list_steady_delays(spec.parts) == [trial.link_delay]
+    is_untimed = spec.impairs_links and trial.lacks_failover
+    ran_out = trial.stop == StopReason.HORIZON and not trial.no_quorum
+    has_nodes = trial.has_processes and not trial.is_real
+    rules = {
+        "reorder now has the rate that was asked for": "reorder" in spec.names,
+        "two link faults of one kind now both apply": is_repeated,
+        "a delay that equals --latency now raises δ": repeats_latency,
+        "a failover under a link fault now has a time": is_untimed,
+        "the shutdown at the horizon no longer counts": ran_out and has_nodes,
+    }
+    return next((words for words, applies in rules.items() if applies), None)
+
+
+# By the first schema without the old rules, what says which of them a trial ran under
+CORRECTIONS = {7: _corrected_in_schema_7, 8: _corrected_in_schema_8}
 
 
 def _cuts_late(spec: FaultSpec) -> bool:

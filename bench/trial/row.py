@@ -16,6 +16,7 @@ Schema history
     6  link_delay, which `fault` held on real processes; the rules that `Scenario.old_rules` names
     7  a fault may name nodes, a start and a length; the rules that `corrected_faults.py` names;
        cut_outcome and cut_shape
+    8  further rules of `corrected_faults.py`, mostly for link faults; failover_s under those
 """
 
 from collections.abc import Iterable, Sequence
@@ -48,7 +49,7 @@ from bench.trial.properties import leader_column
 from bench.trial.scenario import Scenario, allows_recovery
 from bench.trial.stabilization import ends_with_faulty_links, has_stabilized
 
-SCHEMA = 7
+SCHEMA = 8
 NEW_RULES_SCHEMA = 6  # what is older ran under `Scenario.old_rules`
 CLASSES = ("election", "announcement", "detector")
 # Prefixes of the error of a trial that the machine disturbed
@@ -98,7 +99,8 @@ class Row(msgspec.Struct, kw_only=True):
     quiet_s: float | None = None  # from there until no message is in flight
     leaderless_s: float  # time without a node that can act as leader: a paused one cannot
     overlap_s: float  # time with two or more
-    # From the fault that first disabled the leader until its successor took office
+    # From the fault that first disabled the leader, or else from the loss or delay under which it
+    # was replaced, until its successor took office
     failover_s: float | None = None
     wall_s: float | None = None  # cost of the trial, and up to `ctx_switches` of its nodes alone
     cpu_s: float | None = None

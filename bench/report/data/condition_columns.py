@@ -23,7 +23,7 @@ from bench.report.data.old_network import OLD_NETWORK, mark_beside_newer
 from bench.run_options import CONDITION_OPTIONS
 from bench.runs.row_conditions import format_condition, name_initiator
 from bench.runs.storage.manifest import Manifest
-from bench.trial.corrected_faults import CORRECTED_SCHEMA, describe_correction
+from bench.trial.corrected_faults import CORRECTIONS, StoredTrial
 from bench.trial.ids_initiators_seed import SPREAD
 from bench.trial.network.topology import names_graph, shorten
 from bench.trial.row import OPTION_COLUMNS
@@ -68,20 +68,30 @@ def add_conditions(trials: pd.DataFrame, manifest: Manifest) -> None:
     is_routed &= (trials["topology"] == DEFAULTS.topology) & (trials["overlay"] == "")
     trials["routing"] = is_routed.map({True: "over the graph", False: ""})
 
-    newer_faults = trials.loc[trials["schema"] >= CORRECTED_SCHEMA, "fault_spec"].unique()
-    is_apart = mark_corrected(trials) & trials["fault_spec"].isin(newer_faults)
-    trials["rules"] = is_apart.map({True: f"before schema {CORRECTED_SCHEMA}", False: ""})
+    trials["rules"] = ""
+    for schema in reversed(CORRECTIONS):  # a trial is named after its earliest correction
+        newer_faults = trials.loc[trials["schema"] >= schema, "fault_spec"].unique()
+        is_apart = mark_corrected(trials, schema) & trials["fault_spec"].isin(newer_faults)
+        trials["rules"] = trials["rules"].mask(is_apart, f"before schema {schema}")
     trials["rules"] = trials["rules"].mask(mark_beside_newer(trials, manifest), OLD_NETWORK)
 
 
-def mark_corrected(trials: pd.DataFrame) -> "pd.Series[bool]":
-    """Mark the older trials of each cell in which one ran under a rule that has been corrected."""
+def mark_corrected(trials: pd.DataFrame, schema: int) -> "pd.Series[bool]":
+    """Mark the older trials of each cell in which one ran under a rule that `schema` corrected."""
     cell = ["algorithm", "parameters", "n", "fault_spec", "engine"]
-    older = trials.loc[trials["schema"] < CORRECTED_SCHEMA, [*cell, "stop", "wall_s"]]
-    is_system = (trials["real"] & trials["requests"].isna())[older.index]
-    reasons = map(
-        describe_correction, older["fault_spec"], older["wall_s"].notna(), older["stop"], is_system
+    older = trials[trials["schema"] < schema]
+    stored = map(
+        StoredTrial,
+        older["fault_spec"],
+        older["link_delay"],
+        older["stop"],
+        older["wall_s"].notna(),
+        older["real"],
+        older["requests"].notna(),
+        older["no_quorum"].fillna(False),
+        (older["leader_changes"].fillna(0) > 0) & older["failover_s"].isna(),
     )
+    reasons = map(CORRECTIONS[schema], stored)
     marks = pd.Series(list(map(bool, reasons)), older.index, dtype=bool)
     in_cell = marks.groupby([older[column] for column in cell]).transform("any")
     return in_cell.reindex(trials.index, fill_value=False)

@@ -2,7 +2,7 @@
 
 Schema 6 corrected what the suite does in some trials: see `Scenario.old_rules`. Real processes also
 got a link delay that belongs to the network, and a pause that ends when its node has caught up.
-Schema 7 corrected some combinations of faults: see `corrected_faults.py`.
+Schemas 7 and 8 corrected some faults: see `corrected_faults.py`.
 Faults on single links got another default detector: see `detector_choice.py`.
 """
 

@@ -38,7 +38,7 @@ from bench.report.diff.changed_rules import (
     select_restated,
 )
 from bench.run_options import CONDITION_OPTIONS, name_flag
-from bench.trial.corrected_faults import CORRECTED_SCHEMA
+from bench.trial.corrected_faults import CORRECTIONS
 from bench.trial.execution_record import StopReason
 from bench.trial.failure_detector import Detector
 from bench.trial.faults.spec import read_fault
@@ -260,8 +260,9 @@ def find_affected(before: Results, after: Results) -> set[CellKey]:
     for run in (before, after):
         cells |= find_cells(select_restated(run))
     for older, newer in ((before.trials, after.trials), (after.trials, before.trials)):
-        corrected = find_cells(older[mark_corrected(older)])
-        cells |= corrected & find_cells(newer[newer["schema"] >= CORRECTED_SCHEMA])
+        for schema in CORRECTIONS:
+            corrected = find_cells(older[mark_corrected(older, schema)])
+            cells |= corrected & find_cells(newer[newer["schema"] >= schema])
     for old, new in ((before, after), (after, before)):
         outdated = find_cells(old.trials[mark_old_network(old.trials, old.metadata, new.metadata)])
         cells |= outdated & find_cells(new.trials[~mark_old_network(new.trials, new.metadata)])

@@ -92,7 +92,7 @@ def a_leader_crashes() -> tuple[Columns, Columns]:
         max_hop=7 * MS,
     )
     return asdict(row), {
-        "schema": 7,
+        "schema": 8,
         "link_delay": "20ms",
         "run": "written",
         "trial": 7,

@@ -40,7 +40,8 @@ def test_a_run_of_an_earlier_version_is_finished_without_a_row_less(old_run, mis
     assert [(row.trial, row.seed, row.messages, row.leader) for row in now] == [
         (row.trial, row.seed, row.messages, row.leader) for row in rows
     ]
-    assert [row.leaders for row in now] == [None] * (8 - missing) + [1] * missing
+    assert [row.leaders for row in now] == [1 if row.schema >= 8 else None for row in now]
+    assert [row.schema for row in now[8 - missing :]] == [SCHEMA] * missing
     assert read_kinds(old_run) == kinds
     assert read_manifest(old_run)["schema"] == SCHEMA
 
