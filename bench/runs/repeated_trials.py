@@ -20,6 +20,7 @@ from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.row_conditions import format_condition, name_initiator
 from bench.runs.storage.manifest import Manifest
 from bench.trial.corrected_faults import correction_of
+from bench.trial.ids_initiators_seed import NAMED_INITIATORS
 from bench.trial.row import GRID_COLUMNS, OPTION_COLUMNS, Row, SystemTrial, Trial, list_cells
 
 # Columns in which equal simulations of two runs may differ
@@ -69,9 +70,9 @@ def list_keys(part: Part) -> list[Hashable]:
 def list_conditions(row: Row, grid: Settings) -> tuple[str, ...]:
     """Return the conditions that set the cell of a trial apart, but need not change its row."""
     names = [name for name in OPTION_COLUMNS if name not in RESOLVED_OPTIONS]
-    initiator = name_initiator(
-        grid.initiators, grid.ids, row.topology, row.detector, row.faults_planned
-    )
+    initiator = name_initiator(grid.initiators, grid.ids, row.topology, row.faults_planned)
+    if grid.initiators in NAMED_INITIATORS:
+        initiator = grid.initiators  # a random node is sometimes the lowest
     return initiator, *(format_condition(grid, name) for name in names)
 
 

@@ -1,7 +1,6 @@
 """Name the conditions of a trial, alike when it is stored, merged and loaded."""
 
 from bench.engines.base.interface import Settings
-from bench.trial.failure_detector import Detector
 from bench.trial.ids_initiators_seed import SPREAD
 from bench.trial.network.topology import names_graph
 from bench.trial.parameter_units import normalize_value
@@ -13,13 +12,11 @@ def format_condition(grid: Settings, option: str) -> str:
     return normalize_value(text) if option == "horizon" else text
 
 
-def name_initiator(initiators: str, ids: str, topology: str, detector: str, faults: int) -> str:
+def name_initiator(initiators: str, ids: str, topology: str, faults: int) -> str:
     """Return how a single initiator was chosen, or an empty string if `one` would do the same.
 
     `initiators` and `ids` are the options, and `faults` counts those that the trial planned.
     """
-    if faults and detector != Detector.PERFECT:
-        return ""  # every node has a timer, and so notices the fault
     if initiators in (SPREAD, "random:1"):
         # Among random ids, each of them starts a node of any rank
         return "" if ids == "random" else initiators

@@ -9,6 +9,8 @@ from algorithms.theorem import Extreme
 
 EXTREMES = ("best", "worst")  # the ids with the fewest and the most messages
 SPREAD = "spread"  # one initiator, whose rank moves evenly through the trials of a cell
+BY_ID = ("lowest", "highest")  # one initiator: the live node with that id
+NAMED_INITIATORS = ("lowest", "random", "highest")  # reports show each by its name, in this order
 
 
 def choose_initiators(
@@ -18,6 +20,8 @@ def choose_initiators(
     victim: Position | None = None,
 ) -> tuple[Position, ...]:
     """Return the positions that start, or act on the suspicion of `victim`, ascending.
+
+    `Scenario.resolve_initiators` turns the policies `BY_ID` into a position beforehand.
 
     Raises:
         ValueError: if the policy is unknown, or names a position that is dead in a first election.
@@ -30,6 +34,8 @@ def choose_initiators(
         return live
     if policy == "one":
         return (first,)
+    if policy == "random":
+        policy = "random:1"
     kind, _, count = policy.partition(":")
     if kind == "random" and count.isdigit() and int(count) > 0:
         rng = random.Random(f"{seed}/initiators")
@@ -37,8 +43,8 @@ def choose_initiators(
         return tuple(sorted(chosen))
 
     if not policy.replace(",", "").isdigit():
-        known = "all, one, spread, random:K with K >= 1, or positions such as 0,3"
-        raise ValueError(f"initiators cannot be {policy!r}; write {known}")
+        known = "all, one, lowest, random, highest, spread, random:K with K >= 1, or positions"
+        raise ValueError(f"initiators cannot be {policy!r}; write {known} such as 0,3")
     positions = {int(word) for word in policy.split(",") if word}
     foreign = sorted(positions.difference(live))
     if victim is None and foreign:

@@ -26,7 +26,7 @@ from bench.runs.parse_options import (
     read_topology,
     split_words,
 )
-from bench.trial.ids_initiators_seed import choose_ids
+from bench.trial.ids_initiators_seed import NAMED_INITIATORS, choose_ids
 from bench.trial.properties import Values, choose_values, format_properties
 from bench.trial.scenario import (
     Scenario,
@@ -186,7 +186,7 @@ def check_crashes(node_classes: Mapping[str, type[Node]]) -> None:
 
 def check_initiators(options: VerifyOptions, node_classes: Mapping[str, type[Node]]) -> None:
     """Refuse a single initiator if its crash would leave no node to start an election."""
-    if options.initiators != "one":
+    if options.initiators not in ("one", *NAMED_INITIATORS):
         return
     for name, node_class in node_classes.items():
         model = node_class.model

@@ -103,8 +103,8 @@ def choose_suspicions(
             chosen.append(place)
     if leader is None or not victims or scenario.initiators == "all":
         return chosen
-    policy, n, seed = scenario.initiators, scenario.n, scenario.seed
     known = frozenset(suspected)
+    policy, n, seed = scenario.resolve_initiators(known), scenario.n, scenario.seed
     return [it for it in chosen if position in _choose_actors(policy, n, known, seed, it)]
 
 
@@ -524,7 +524,8 @@ class FaultInjector:
             return
         if self.plan.settled:
             has_timers = self.scenario.own_heartbeat is not None  # then every node acts by itself
-            policy = "all" if has_timers else self.scenario.initiators
+            down = set(range(self.scenario.n)).difference(others)
+            policy = "all" if has_timers else self.scenario.resolve_initiators(down)
             self.initiators = choose_initiators(policy, others, self.scenario.seed, victims[0])
         if self.scenario.has_perfect_detector:
             self.cluster.suspect(victims, others)

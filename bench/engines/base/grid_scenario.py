@@ -77,7 +77,7 @@ def make_grid_scenario(  # noqa: PLR0913
         old_rules=settings.old_rules,
         properties=properties or msgspec.UNSET,
     )
-    choose_initiators(initiators, scenario.live, seed)
+    choose_initiators(scenario.resolve_initiators(settings.dead), scenario.live, seed)
     if settings.horizon != "auto":
         return scenario
     horizon = choose_horizon(scenario, settings.old_horizon)

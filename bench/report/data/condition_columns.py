@@ -24,7 +24,7 @@ from bench.run_options import CONDITION_OPTIONS
 from bench.runs.row_conditions import format_condition, name_initiator
 from bench.runs.storage.manifest import Manifest
 from bench.trial.corrected_faults import CORRECTIONS, StoredTrial
-from bench.trial.ids_initiators_seed import SPREAD
+from bench.trial.ids_initiators_seed import NAMED_INITIATORS, SPREAD
 from bench.trial.network.topology import names_graph, shorten
 from bench.trial.row import OPTION_COLUMNS
 
@@ -56,10 +56,8 @@ def add_conditions(trials: pd.DataFrame, manifest: Manifest) -> None:
 
     initiators = trials["option_initiators"]
     is_alone = (trials["starts"] == "one") | (initiators == SPREAD)
-    # Every node has a timer, and so notices a fault
-    is_detected = has_heartbeats(trials) & (trials["faults_planned"] > 0)
-    trials["initiated_by"] = initiators.mask(is_alone, "one").mask(is_detected, "all")
-    columns = ["option_initiators", "option_ids", "topology", "detector", "faults_planned"]
+    trials["initiated_by"] = initiators.mask(is_alone & ~initiators.isin(NAMED_INITIATORS), "one")
+    columns = ["option_initiators", "option_ids", "topology", "faults_planned"]
     names = map(name_initiator, *(trials[column].tolist() for column in columns))
     trials["initiator"] = pd.Series(names, trials.index, dtype="str")
 

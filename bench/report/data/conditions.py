@@ -29,6 +29,12 @@ EQUAL_AMONG["routing"] = (*ONE_CELL, "topology")
 # Two runs may differ in these. They set cells apart only where one run has several values
 LOOSE_CONDITIONS = tuple(sorted(name for name, it in CONDITION_OPTIONS.items() if it.is_loose))
 ONE_INITIATOR = "one initiator"  # in a run whose other trials have all nodes initiate
+SINGLE_INITIATORS = {  # in the order of their panels
+    "one": "one node",
+    "lowest": "the lowest id",
+    "random": "a random node",
+    "highest": "the highest id",
+}
 BARE_PIPES = "bare pipes"  # in a run whose other real processes have a link delay
 SHUFFLED = "any followers"  # under `cut:every`
 HEADING_WORDS = {
@@ -98,6 +104,11 @@ class Conditions:
             return self.spec.delay_s
         return np.nan
 
+    @property
+    def initiator_rank(self) -> int:
+        """Return where its initiators stand among others: the single ones come first."""
+        return [*SINGLE_INITIATORS, self.initiators].index(self.initiators)
+
     # -- in words --------------------------------------------------------------------------------
 
     def _join(self, fault: str) -> str:
@@ -123,7 +134,7 @@ class Conditions:
     def heading(self) -> str:
         """Return the title of a table or panel, as in `first election, one node starts`."""
         words = [fault_title(self.fault)]
-        if self.stage is Stage.FIRST_ELECTION or not self.beats:
+        if self.stage is Stage.FIRST_ELECTION or not self.beats or self.initiators != "all":
             words.append(self.describe_initiators())
         stated = (ONE_INITIATOR, f"initiators {self.initiators}")
         words += [HEADING_WORDS.get(it, it) for it in self.conditions if it not in stated]
@@ -144,8 +155,8 @@ class Conditions:
 
     def describe_initiators(self) -> str:
         verb = "start" if self.is_first else "notice"
-        if self.initiators == "one":
-            return f"one node {verb}s"
+        if self.initiators in SINGLE_INITIATORS:
+            return f"{SINGLE_INITIATORS[self.initiators]} {verb}s"
         if self.initiators in ("all", "some"):
             return f"{self.initiators} nodes {verb}"
         return f"initiators {self.initiators}"

@@ -130,7 +130,7 @@ class Results:
         overlap_anywhere: the duration of split brain, also in those trials: whether it occurred
             does not depend on the machine.
         starts: which nodes initiated the election: all, one or some.
-        initiated_by: the same as a condition: `one`, `all`, or the positions that were given.
+        initiated_by: the same as a condition: `one`, `all`, or what `--initiators` gave.
         initiator: the position or policy of a single initiator, if it is not the same as `one`.
         routing: whether heartbeats take the paths of the default graph, since it was named.
         section: where the report shows it, also if its grid names no `PageSection`.
@@ -206,7 +206,7 @@ class Results:
 
         def order(own: Conditions) -> tuple[Any, ...]:
             details = (own.delayed_fault, own.conditions, own.beats)
-            return own.stage, faults.index(own.fault), own.initiators != "one", details
+            return own.stage, faults.index(own.fault), own.initiator_rank, details
 
         return [remark(it) for it in sorted(found, key=order)]
 

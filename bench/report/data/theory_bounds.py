@@ -11,6 +11,7 @@ from bench.report.data.grouping import CellKey, Variant, own_topologies, pick
 from bench.report.data.results import Results, once
 from bench.trial.faults.spec import read_fault
 from bench.trial.format_names_and_units import BASELINE_FAULTS
+from bench.trial.ids_initiators_seed import BY_ID
 from bench.trial.parameter_units import normalize_parameters
 
 # The case of a theorem that each arrangement of the ids measures
@@ -83,7 +84,13 @@ def predict_messages(
     # If only some nodes start, there is no formula
     initiators = starts[0] if fits else "some"
     spec = results.conditions(fault).fault
-    return predict(variant.algorithm, spec, initiators, nodes, variant.parameters)
+    cases = predict(variant.algorithm, spec, initiators, nodes, variant.parameters)
+    return cases if _has_any_initiator(results, fault) else cases.assign(mean=np.nan)
+
+
+def _has_any_initiator(results: Results, fault: str) -> bool:
+    """Return whether the initiator may have any rank, as the cases of a theorem assume."""
+    return results.conditions(fault).initiators not in BY_ID
 
 
 @once
@@ -94,7 +101,7 @@ def predict_cells(results: Results) -> dict[CellKey, float]:
     for key, rows in results.cell_rows.items():
         first = rows[0]
         algorithm, parameters, n, fault, dead = key
-        case = CASES.get(ids[first])
+        case = CASES.get(ids[first]) if _has_any_initiator(results, fault) else None
         live = n - results.conditions(fault).spec.is_leader_crash
         has_formula = _has_theorem(results, algorithm, fault, parameters, dead)
         known = results.variant(algorithm).built_in

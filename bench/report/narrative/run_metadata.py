@@ -10,7 +10,7 @@ from msgspec.structs import replace
 import bench.services as services
 from bench._support.shell_commands import format_argument, format_arguments, format_invocation
 from bench.engines.base.interface import Settings
-from bench.report.data.grouping import depends_on_delta, has_heartbeats, read_schedule
+from bench.report.data.grouping import depends_on_delta, read_schedule
 from bench.report.data.results import Results
 from bench.report.narrative.hosts_network import format_busy_hosts, list_host_facts
 from bench.runs.storage.python_call import UNKNOWN_CALL
@@ -204,13 +204,10 @@ def format_heartbeats(results: Results) -> str:
 
 def list_unusual_options(results: Results, trials: pd.DataFrame) -> list[str]:
     """List the options of a whole run that change some trials, and that no title names."""
-    names = ["seed", "horizon"]
-    if has_heartbeats(trials).any():
-        names.append("initiators")
     usual = Settings(algorithms=(), nodes=())
     grids = read_schedule(results.metadata).settings.grids
     words = []
-    for name in names:
+    for name in ("seed", "horizon"):
         values = {getattr(grid, name) for grid in grids}
         if len(values) == 1 and getattr(usual, name) not in values:
             words.append(f"{name} {values.pop()}")

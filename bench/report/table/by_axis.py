@@ -302,7 +302,8 @@ class PanelMaker:
             unnamed = [axis for axis in self.panel_axes if axis.name == "n"]
         else:
             words = [] if self.x.name == "fault" else [fault_title(str(options["fault"]))]
-            if self.x.name != "initiators" and not first.beats and not is_real:
+            is_implied = first.beats and first.initiators == "all"
+            if self.x.name != "initiators" and not is_implied and not is_real:
                 words.append(first.describe_initiators())
             unnamed = [axis for axis in self.panel_axes if axis.name not in ("fault", "initiators")]
         words += [axis.describe(options[axis.name]) for axis in unnamed if axis.name in options]

@@ -8,9 +8,10 @@ import pandas as pd
 
 from algorithms.formula import Formula
 from bench._support.formula_finder import FOUND, Spread, describe_counts
-from bench.report.data.conditions import Conditions
+from bench.report.data.conditions import SINGLE_INITIATORS, Conditions
 from bench.report.data.grouping import Variant
 from bench.report.data.theory_bounds import predict
+from bench.trial.ids_initiators_seed import BY_ID
 
 # A formula's order shows at these sizes, where each order has this slope on log scales
 LARGE_SIZES = (1024, 8192)
@@ -74,15 +75,15 @@ def _proven_order(
     if known is None:
         return None
     fault = "none" if conditions.is_first else "leader-crash"
-    cases = predict(
-        variant.algorithm, fault, conditions.initiators, medians.index, variant.parameters
-    )
+    initiators = "one" if conditions.initiators in SINGLE_INITIATORS else conditions.initiators
+    cases = predict(variant.algorithm, fault, initiators, medians.index, variant.parameters)
     medians = medians[cases.index]
     if cases.empty or ((medians < cases["best"]) | (medians > cases["worst"])).any():
         return None
     reached = [case for case in ("best", "worst") if (medians == cases[case]).all()]
-    case = "mean" if conditions.has_random_ids else next(iter(reached), None)
-    bounds = getattr(known.claims, conditions.initiators)
+    is_average = conditions.has_random_ids and conditions.initiators not in BY_ID
+    case = "mean" if is_average else next(iter(reached), None)
+    bounds = getattr(known.claims, initiators)
     crashed = 0 if conditions.is_first else 1
     count = _read_formula(getattr(bounds, case), crashed) if case else None
     small, large = LARGE_SIZES

@@ -16,7 +16,7 @@ from bench.report.data.results import Results, once
 from bench.report.data.statistic import MEAN, MEDIAN
 from bench.report.data.winners import list_winner_measures
 from bench.report.table.by_axis import AxisTable, Panel, tabulate
-from bench.trial.ids_initiators_seed import EXTREMES
+from bench.trial.ids_initiators_seed import BY_ID, EXTREMES
 
 
 @once
@@ -100,6 +100,7 @@ def tabulate_by_size(results: Results, measures: Sequence[Measure]) -> AxisTable
     coordinates = find_axes(results)
     x = "n" if "n" in coordinates.axes else next(iter(coordinates.axes), "algorithm")
     # Beside the best and the worst case stands the average case, which theorems give as a mean
-    has_extremes = not set(EXTREMES).isdisjoint(coordinates.list_values("ids"))
+    cases = {*coordinates.list_values("ids"), *coordinates.list_values("initiators")}
+    has_extremes = not cases.isdisjoint((*EXTREMES, *BY_ID))
     is_mean = has_extremes and list(measures) == [MESSAGES]
     return tabulate(results, measures, x, MEAN if is_mean else MEDIAN)

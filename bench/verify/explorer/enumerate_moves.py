@@ -145,7 +145,8 @@ class StateSpace:
         scenario = self.scenario
         starters = scenario.live
         if not self.any_initiators:
-            starters = choose_initiators(scenario.initiators, scenario.live, scenario.seed)
+            policy = scenario.resolve_initiators(scenario.dead)
+            starters = choose_initiators(policy, scenario.live, scenario.seed)
         node_states = list[int]()
         for position in range(self.n):
             local = DEAD

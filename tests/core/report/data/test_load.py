@@ -88,7 +88,7 @@ CASES = {
             *trials(fault="leader-crash", detector=HEARTBEAT, initiators="0"),  # an older row
         ],
         {},
-        {"initiated_by": ["one", "one", "0,1", "all"], "option_ids": ["random"] * 4, "section": ["main"] * 4},
+        {"initiated_by": ["one", "one", "0,1", "one"], "option_ids": ["random"] * 4, "section": ["main"] * 4},
     ),
     "a single initiator": (
         trials(
