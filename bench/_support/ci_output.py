@@ -21,6 +21,8 @@ def write_junit(path: Path, suite: str, cases: Sequence[JUnitCase], notes: str =
     """Write the cases of a suite as JUnit XML, with `notes` as the suite's output."""
     root = ElementTree.Element("testsuite", name=suite, tests=str(len(cases)))
     root.set("failures", str(sum(bool(it.reasons) and not it.is_skipped for it in cases)))
+    root.set("errors", "0")  # the schema of Jenkins' xUnit plugin requires it
+    root.set("skipped", str(sum(bool(it.reasons) and it.is_skipped for it in cases)))
     for case in cases:
         element = ElementTree.SubElement(root, "testcase", classname=case.group, name=case.name)
         if case.reasons:
