@@ -102,7 +102,8 @@ def _list_spans(log: Log) -> Iterator[TraceEntry]:
         place: TraceEntry = {
             "cat": span.kind,
             "name": span.kind,
-            "id": number,
+            # A plain `id` is global, and Perfetto would show the span outside its process
+            "id2": {"local": hex(number)},
             "pid": span.position + 1,
             "tid": 1,
         }

@@ -267,7 +267,7 @@ def check_trace_events(document: bytes) -> None:
     assert trace["displayTimeUnit"] in ("ms", "ns")
     slices: dict[tuple[int, int], list[tuple[float, float]]] = defaultdict(list)
     flows: dict[str, dict[tuple[str, str, int], dict[str, Any]]] = {"s": {}, "f": {}}
-    spans: dict[tuple[str, int, int], list[dict[str, Any]]] = defaultdict(list)
+    spans: dict[tuple[str, str, int], list[dict[str, Any]]] = defaultdict(list)
     for entry in trace["traceEvents"]:
         assert {"ph", "pid", "tid", "name"} <= entry.keys()
         assert entry["ph"] == "M" or entry["ts"] >= 0
@@ -283,7 +283,8 @@ def check_trace_events(document: bytes) -> None:
                 flows[entry["ph"]][key] = entry
                 assert entry["ph"] == "s" or entry["bp"] == "e", "else it binds to the next slice"
             case "b" | "e":
-                spans[entry["cat"], entry["id"], entry["pid"]].append(entry)
+                assert "id" not in entry, "a span with a global id is shown without its node"
+                spans[entry["cat"], entry["id2"]["local"], entry["pid"]].append(entry)
             case "i":
                 assert entry["s"] == "g"
             case phase:
