@@ -21,17 +21,24 @@ from bench.trial.network.cell_reader import (
     is_unit_title,
     parse_ms,
 )
-from bench.trial.network.measurements import MAX_GRAPH_LINKS, MAX_GRAPH_NODES, GivenGraph
+from bench.trial.network.measurements import (
+    MAX_GRAPH_LINKS,
+    MAX_GRAPH_NODES,
+    UNUSED_QUANTITIES,
+    GivenGraph,
+)
 from bench.trial.network.names import fold_attribute, list_names
 
 Attributes = Mapping[Any, Any]
 Pair = tuple[int, int]  # of positions
 
 LIMIT = f"the limit is {MAX_GRAPH_NODES:,} nodes and {MAX_GRAPH_LINKS:,} links"
+DELAY_HINT = " (a one-way delay is called delay_ms)"
 # Titles that leave no doubt, without their punctuation. `latency` is used for both
 ONE_WAY_TITLE = re.compile(rf"(?:(?:link)?delay|oneway(?:delay|latency)?)(?:in)?({UNITS})?")
 ROUND_TRIP_TITLE = re.compile(rf"(?:rtt|roundtrip(?:time)?)(?:in)?({UNITS})?")
 NO_MEASURE = {"id", "key", "label", "name"}  # attributes that may look like numbers
+QUANTITY_START = re.compile(r"[-+−<>~≈]?\s*\.?\d")  # as in `50 ms`, `<1 Gbit/s` or `2%`
 # By how much the two directions of a link may differ: measurements of one thing never agree
 ONE_WAY_TOLERANCE = 0.1
 ROUND_TRIP_TOLERANCE = 0.25
@@ -113,6 +120,7 @@ def build_graph(
     complete, partial = collect_numbers(list(nodes.values()))
     if partial:
         notes.append(f"not a number on every node, so not used: {list_names(partial)}")
+    notes += describe_quantities(list(nodes.values()), proper, attribute)
     delays_ms = tuple(delays.values()) if attribute else ()
     return GivenGraph(labels, tuple(delays), delays_ms, complete, tuple(notes))
 
@@ -257,9 +265,31 @@ def describe_link_attributes(links: list[Link], delay: DelayAttribute | None) ->
         notes.append(f"the delays are {half}{delay.name!r}")
     complete, partial = collect_numbers([link.attributes for link in links])
     if unused := [name for name in (*complete, *partial) if not delay or name != delay.name]:
-        hint = "" if delay else " (a one-way delay is called delay_ms)"
+        hint = "" if delay else DELAY_HINT
         notes.append(f"link attributes not used: {list_names(unused)}{hint}")
     return notes
+
+
+def describe_quantities(
+    nodes: list[Attributes], links: list[Link], delay: DelayAttribute | None
+) -> list[str]:
+    """Name the attributes that have values such as `50 ms`, and are not the delay."""
+    of_links = list_quantities([link.attributes for link in links])
+    unused = [name for name in of_links if not delay or name != delay.name]
+    hint = DELAY_HINT if unused and not delay else ""
+    unused += list_quantities(nodes)
+    return [f"{UNUSED_QUANTITIES}: {list_names(unused)}{hint}"] if unused else []
+
+
+def list_quantities(owners: list[Attributes]) -> list[str]:
+    """List the attributes that begin with a number somewhere, but are nowhere only a number."""
+    names = list[str]()
+    for attributes in owners:
+        for name, value in attributes.items():
+            if QUANTITY_START.match(str(value).strip()) and str(name).lower() not in NO_MEASURE:
+                names.append(str(name))
+    complete, partial = collect_numbers(owners)
+    return [name for name in dict.fromkeys(names) if name not in (*complete, *partial)]
 
 
 def collect_numbers(owners: list[Attributes]) -> tuple[dict[str, tuple[float, ...]], list[str]]:

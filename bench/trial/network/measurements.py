@@ -21,6 +21,7 @@ MAX_TRIP_MS = 86_400e3
 MAX_GRAPH_NODES = 2_000
 MAX_GRAPH_LINKS = 50_000
 COORDINATES = (("lon", "lat"), ("longitude", "latitude"), ("x", "y"))  # as node attributes
+UNUSED_QUANTITIES = "not a plain number, so not used"  # begins a note on a graph
 
 
 def check_size(probes: float) -> None:
@@ -115,11 +116,12 @@ Measurement = Matrix | RoundTrips | GivenGraph
 
 
 def strip_additions(measurement: Measurement) -> Measurement:
-    """Return a measurement without the fields that earlier versions did not store."""
+    """Return a measurement without the fields and notes that earlier versions did not store."""
     if isinstance(measurement, Matrix):
         return replace(measurement, places=())
     if isinstance(measurement, GivenGraph):
-        return replace(measurement, y_points_down=UNSET)
+        notes = tuple(it for it in measurement.notes if not it.startswith(UNUSED_QUANTITIES))
+        return replace(measurement, notes=notes, y_points_down=UNSET)
     return measurement
 
 

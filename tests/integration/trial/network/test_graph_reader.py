@@ -7,6 +7,7 @@ import pytest
 
 from bench.errors import LoadError
 from bench.report.plots.drawing.graph_layout import lay_out
+from bench.runs.python_objects import make_name
 from bench.trial.network import graph_reader
 from bench.trial.network.graph import Graph
 from bench.trial.network.graph_reader import convert_graph, describe_graph, read_graph
@@ -215,6 +216,26 @@ def test_a_node_attribute_with_an_ambiguous_point_is_not_used():
 def test_a_number_that_may_be_no_delay_is_named_and_not_used(read, title):
     graph = read(CLEAN.replace("delay_ms", title))
     assert f"4 nodes, 3 links, no delays; link attributes not used: {title} " in describe_graph(graph)
+
+
+@pytest.mark.parametrize("value", ["50 ms", "50ms", "1 Gbit", "0.5%", "~1 ms", "-70 dBm", "1,200"])
+def test_a_link_attribute_with_a_unit_is_named_in_every_format(read, value):
+    graph = nx.Graph([("a", "b", {"latency": value, "label": "10 GE", "medium": "fibre"})])
+    texts = ["\n".join(write(graph)) for write in (nx.generate_gml, nx.generate_graphml, nx.generate_edgelist)]
+    texts.append(f'source,target,latency\na,b,"{value}"')
+    for given in (convert_graph(graph), *map(read, texts)):
+        assert "no delays; not a plain number, so not used: latency (a one-way" in describe_graph(given)
+
+
+def test_a_node_attribute_with_a_unit_is_named():
+    graph = make_graph()
+    nx.set_node_attributes(graph, "80%", "battery")
+    assert describe_graph(convert_graph(graph)).endswith("not a plain number, so not used: battery")
+
+
+def test_a_graph_with_units_keeps_the_name_that_stored_runs_have():
+    graph = nx.Graph([("a", "b", {"speed": "1 Gbit", "km": 3})])
+    assert make_name("net", convert_graph(graph)) == "net-1bd7380b"
 
 
 @pytest.mark.parametrize(
