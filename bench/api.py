@@ -265,7 +265,8 @@ def draw(results: Results, name: str, *, figsize: tuple[float, float] | None = N
             if figsize is not None:
                 figure.set_size_inches(*figsize)
             return figure
-    raise BadInputError(f"this run has no figure {name!r}; it has {', '.join(figures(results))}")
+    known = ", ".join(figures(results)) or "none"
+    raise BadInputError(f"this run has no figure {name!r}; it has {known}")
 
 
 def table(

@@ -38,6 +38,7 @@ from bench.report.diff.changed_rules import (
     select_restated,
 )
 from bench.run_options import CONDITION_OPTIONS, name_flag
+from bench.runs.storage.rerun_commands import format_resume
 from bench.trial.corrected_faults import CORRECTIONS
 from bench.trial.execution_record import StopReason
 from bench.trial.failure_detector import Detector
@@ -111,7 +112,12 @@ def align_runs(run: Results, other: Results, aliases: dict[str, str]) -> tuple[R
     """Return both runs with equal `CELL_COLUMNS` for equal conditions.
 
     `other` takes the spelling of `run`, and `aliases` renames its algorithms.
+
+    Raises:
+        BadInputError: if a run has no trials.
     """
+    _check_has_trials(run)
+    _check_has_trials(other)
     run, other = restate_link_delay(run, other), restate_link_delay(other, run)
     own = set(other.trials["fault_spec"].unique())
     # A spelling that both runs have is paired already
@@ -131,6 +137,16 @@ def align_runs(run: Results, other: Results, aliases: dict[str, str]) -> tuple[R
     if varied:
         runs = [_name_cells(one, varied) for one in runs]
     return runs[0], runs[1]
+
+
+def _check_has_trials(run: Results) -> None:
+    if not run.trials.empty:
+        return
+    problem = f"{run.folder.name} has no trials to compare"
+    if run.metadata.is_interrupted:
+        command = format_resume(run.folder, run.metadata)
+        problem += f", because it was interrupted; {command} finishes it"
+    raise BadInputError(problem)
 
 
 def _name_cells(run: Results, more: Iterable[str] = ()) -> Results:

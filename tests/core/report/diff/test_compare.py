@@ -2,10 +2,14 @@
 
 from dataclasses import replace
 
+import pytest
+
+from bench.errors import BadInputError
 from bench.report.diff.compare import compare_results
 from bench.report.diff.exact_counts import compare_counts
 from bench.report.diff.failures import compare_safety
 from bench.report.diff.output import judge_comparison
+from bench.report.diff.paired_cells import overlay_runs
 from tests.helpers.compared_runs import judge_latencies, times, two_runs, with_kinds
 from tests.helpers.written_runs import FAILED, KILLED, SIMULATED, run_of, trials
 
@@ -88,6 +92,15 @@ def test_a_violated_property_is_never_noise_and_another_failure_may_be(tmp_path)
 
 
 # -- what cannot be compared -----------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("compare", [compare_results, overlay_runs])
+def test_a_run_without_trials_is_named_with_the_command_that_finishes_it(tmp_path, compare) -> None:
+    whole = run_of(tmp_path / "whole", trials())
+    empty = replace(whole, folder=tmp_path / "empty", trials=whole.trials[:0], manifest={"finished": False})
+    for runs in ((whole, empty), (empty, whole), (empty, empty)):
+        with pytest.raises(BadInputError, match=r"^empty has no trials to compare, .* run --resume --out "):
+            compare(*runs)
 
 
 def test_what_keeps_a_comparison_from_passing(tmp_path) -> None:
