@@ -97,6 +97,7 @@ class Progress:
         self.began = self.started
         self.estimate = Estimate()
         self.finished = 0  # trials
+        self.shown = 0.0  # the highest `fraction` so far
         self.paces = dict[str, float]()  # the ratio of actual to expected time of each engine
         self.bar: Bar | None = None
         if sys.stderr.isatty():
@@ -188,7 +189,7 @@ class Progress:
 
     @property
     def fraction(self) -> float:
-        """Return the fraction of the time that is over.
+        """Return the fraction of the time that is over. It stands still if the estimate has grown.
 
         A count would mislead, because some trials take a thousand times as long as others.
         """
@@ -196,7 +197,9 @@ class Progress:
             return 1.0
         passed = time.monotonic() - self.started
         # A trial may take longer than all that were left should have
-        return min(passed / (self.left.until - self.started), NEARLY_DONE)
+        estimated = min(passed / (self.left.until - self.started), NEARLY_DONE)
+        self.shown = max(self.shown, estimated)
+        return self.shown
 
     def __str__(self) -> str:
         """Say how far the run is."""

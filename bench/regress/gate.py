@@ -96,7 +96,7 @@ def simulate_cases(
         WorstCaseJob(name, stored_worst_cases(label, known), search)
         for name, label in labels.items()
     ]
-    done = map_parallel(partial(run_job, budget=budget), [*labels, *worst, *looks])
+    done = run_phase("simulation jobs", partial(run_job, budget=budget), [*labels, *worst, *looks])
     for name, label in labels.items():
         for result, scenario in next(done):
             yield compare_case(result, name, label, known), scenario
@@ -116,12 +116,16 @@ def simulate_cases(
 # -- parallel jobs -------------------------------------------------------------------------------
 
 
-def map_parallel(work: Callable[[Any], Any], items: Sequence[Any]) -> Iterator[Any]:
-    """Apply `work` to each item in order, on all cores if there are several items."""
+def run_phase(what: str, work: Callable[[Any], Any], items: Sequence[Any]) -> Iterator[Any]:
+    """Apply `work` to each item. Progress counts from 0 again, so each phase has its own `what`."""
     if not items:
         return iter(())
-    done = map_in_order(work, items) if len(items) > 1 else map(work, items)
-    return count_progress(done, len(items), "simulation jobs")
+    return count_progress(map_parallel(work, items), len(items), what)
+
+
+def map_parallel(work: Callable[[Any], Any], items: Sequence[Any]) -> Iterator[Any]:
+    """Apply `work` to each item in order, on all cores if there are several items."""
+    return map_in_order(work, items) if len(items) > 1 else map(work, items)
 
 
 def run_job(
@@ -249,7 +253,8 @@ def complete_samples(
             end = min(start + TRIALS_PER_JOB, trials)
             parts.append((situation, range(start, end)))
     taken = {situation: [look] for situation, (look, _) in partial_samples.items()}
-    for (situation, _), seen in zip(parts, map_parallel(simulate_trials, parts), strict=True):
+    done = run_phase("further jobs for the cases that changed", simulate_trials, parts)
+    for (situation, _), seen in zip(parts, done, strict=True):
         taken[situation].append(seen)
     return {situation: make_sample(*seen) for situation, seen in taken.items()}
 
@@ -262,7 +267,8 @@ def check_without_baseline(
     cases = [case for name in labels if name not in stored for case in list_cases(name)]
     cases = [case for case in cases if case.n <= VARIATION_NODES and case.is_within_model]
     parts = [(case, range(INITIAL_TRIALS)) for case in cases]
-    for case, trials in zip(cases, map_parallel(simulate_trials, parts), strict=True):
+    done = run_phase("cases checked for split brain", simulate_trials, parts)
+    for case, trials in zip(cases, done, strict=True):
         result = CaseResult(labels[case.algorithm] + case.name, None, algorithm=case.algorithm)
         check_safety(result, case, make_sample(trials))
         if result.wrong:
@@ -289,7 +295,8 @@ def renew_samples(
                 result.entry = unchanged
             else:
                 jobs.append(Renewal(case, (name, case.name) in gated, unchanged))
-    for job, sample in zip(jobs, map_parallel(Renewal.run, jobs), strict=True):
+    done = run_phase("cases measured for the new baseline", Renewal.run, jobs)
+    for job, sample in zip(jobs, done, strict=True):
         result = results[labels[job.case.algorithm] + job.case.name]
         add_entry(result, job.case, sample, job.is_gated)
     return list(results.values())

@@ -11,7 +11,7 @@ from heapq import nsmallest
 from msgspec.structs import replace
 
 from bench.regress.baseline import Baseline, Entry, algorithm_label
-from bench.regress.gate import baseline_samples, map_parallel
+from bench.regress.gate import baseline_samples, run_phase
 from bench.regress.sampled.cases import VARIATION_NODES
 from bench.regress.sampled.mean_comparison import (
     ROUNDING,
@@ -49,7 +49,7 @@ def measure_traffic(stored: Baseline, label: str, algorithm: str) -> tuple[Traff
     # A crash at a message type needs its name, and unfinished trials are slow
     cases = [it for it in small if "crash-at:" not in it.fault and not samples[it].unfinished]
     parts = [(case, range(samples[case].trials)) for case in cases]
-    now = map(make_sample, map_parallel(simulate_trials, parts))
+    now = map(make_sample, run_phase("cases that pair renamed messages", simulate_trials, parts))
     return sum_traffic(samples[case] for case in cases), sum_traffic(now)
 
 

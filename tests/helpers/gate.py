@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from bench.regress import gate, main, renamed_messages, worst_cases
+from bench.regress import gate, main, worst_cases
 from bench.regress.sampled.cases import parse_case_name
 from bench.regress.sampled.grid import add_window
 from bench.trial import resolve
@@ -26,8 +26,7 @@ class SmallGate:
         monkeypatch.setattr(gate, "list_cases", list_cases)
         monkeypatch.setattr(gate, "check_cases", lambda name: ())
         monkeypatch.setattr(worst_cases, "WORST_SIZES", worst_sizes)
-        for module in (gate, renamed_messages):
-            monkeypatch.setattr(module, "map_parallel", map)
+        monkeypatch.setattr(gate, "map_parallel", map)
 
     def __call__(self, *replacements, source=LCR, update=False, because=None, exit_first=False):
         """Gate the source with pairs of old and new text, and return the exit code and the output."""

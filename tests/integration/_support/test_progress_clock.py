@@ -5,6 +5,7 @@ import threading
 import pytest
 
 from bench._support.progress_clock import count_progress, progress_by_clock
+from tests.helpers.gate import SmallGate
 from tests.helpers.waiting import wait_until
 
 
@@ -15,3 +16,12 @@ def test_a_line_comes_during_a_step(monkeypatch: pytest.MonkeyPatch, capfd: pyte
         next(count_progress("abc", 3, "cases"))
         wait_until(lambda: " s: 1 of 3 cases\n" in capfd.readouterr().err)
     assert set(threading.enumerate()) <= threads
+
+
+def test_no_count_of_the_gate_starts_again_under_the_same_name(tmp_path, monkeypatch, capsys):
+    regress = SmallGate(tmp_path, monkeypatch, capsys, ["under none n=3"])
+    notes = []
+    monkeypatch.setattr("bench._support.progress_clock.note_progress", notes.append)
+    regress(update=True)
+    phases = [note.split(" ", 3)[3] for note in notes if note.startswith("0 of ")]
+    assert len(set(phases)) == len(phases) > 1

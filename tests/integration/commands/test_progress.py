@@ -9,11 +9,12 @@ import struct
 import subprocess
 import termios
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
 from bench._support.host.info import count_cores, cpu_name
-from bench.commands.progress import forecast, format_duration
+from bench.commands.progress import Progress, forecast, format_duration
 from bench.engines.processes.engine import CPU_SECONDS_PER_NODE
 from bench.runs.plan.duration_estimate import Estimate, read_pace
 from bench.runs.plan.trial_numbering import Schedule
@@ -47,6 +48,19 @@ def test_what_is_left_is_corrected_by_what_trials_took() -> None:
     for one in planned[150:]:
         estimate.finish(one)
     assert estimate.remaining_seconds(9) == pytest.approx(0, abs=1e-6)
+
+
+def test_progress_does_not_run_backwards_when_the_estimate_grows(monkeypatch: pytest.MonkeyPatch) -> None:
+    clock = SimpleNamespace(now=0, monotonic=lambda: clock.now)
+    monkeypatch.setattr("bench.commands.progress.time", clock)
+    progress = Progress("run")
+    lines = []
+    for now, end in ((80, 100), (100, 150), (135, 150)):
+        clock.now = now
+        progress.left.until = end
+        lines.append(str(progress))
+    progress.close()
+    assert lines == ["80% done, about 20 s left", "80% done, about 50 s left", "90% done, about 15 s left"]
 
 
 def test_a_dry_run_says_what_the_run_says_and_writes_nothing(tmp_path: Path) -> None:
