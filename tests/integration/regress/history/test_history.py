@@ -102,6 +102,36 @@ def test_the_start_is_measured_although_a_merge_brought_it_in(tmp_path: Path) ->
     assert subjects() == ["base", "work", "more work", "RELEASE", "the merge"]
 
 
+@pytest.mark.parametrize(
+    ("has_moved", "span", "subjects"),
+    [
+        (False, "origin/main..HEAD", "FORK one two merge"),
+        (False, "v1..HEAD", "RELEASE fork one two merge"),
+        (False, "HEAD", "release fork one two merge"),
+        (True, "origin/main..HEAD", "fork one two OTHER merge"),
+        (True, "v1..HEAD", "RELEASE fork other FORK one two OTHER merge"),
+    ],
+)
+def test_a_pull_request_is_listed_before_its_temporary_merge(
+    tmp_path: Path, has_moved: bool, span: str, subjects: str
+) -> None:
+    git(tmp_path, "tag", "v1", commit(tmp_path, "release", {}))
+    fork = commit(tmp_path, "fork", {})
+    main = commit(tmp_path, "other", {}) if has_moved else fork
+    git(tmp_path, "update-ref", "refs/remotes/origin/main", main)
+    git(tmp_path, "checkout", "--detach", fork)
+    commit(tmp_path, "one", {})
+    head = commit(tmp_path, "two", {})
+    git(tmp_path, "checkout", "--detach", main)
+    git(tmp_path, "merge", "--no-ff", "-m", "merge", head)
+    git(tmp_path, "update-ref", "refs/remotes/pull/7/merge", "HEAD")
+    listed = [it.subject.upper() if it.is_start else it.subject for it in list_commits(tmp_path, span)]
+    assert listed == subjects.split()
+
+    git(tmp_path, "update-ref", "refs/remotes/origin/main", "HEAD")
+    assert "one" not in [it.subject for it in list_commits(tmp_path, "HEAD")], "once merged, it is one commit"
+
+
 def test_a_start_that_cannot_be_run_is_no_pass() -> None:
     start, *later = make_steps("not run,first,unchanged")
     start = start._replace(commit=start.commit._replace(is_start=True))
