@@ -129,7 +129,7 @@ def collect_entries(results: Iterable[CaseResult]) -> dict[str, Entry]:
         if result.entry is not None:
             entries[result.name] = result.entry
         elif result.messages is not None and not result.varies:
-            entries[result.name] = result.worst or result.messages
+            entries[result.name] = result.worst or int(result.messages)
     return entries
 
 

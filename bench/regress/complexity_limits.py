@@ -2,7 +2,6 @@
 
 import math
 from collections.abc import Callable, Iterator, Mapping
-from functools import cache
 from statistics import fmean
 from typing import Any, NamedTuple
 
@@ -86,18 +85,30 @@ def parse_budget(text: str) -> Budget:
 def check_scaling(algorithm: str, budget: Budget | None = None) -> Iterator[CaseResult]:
     """Check each series against the declared complexity class, and against the budget."""
     claims = claims_of(find_algorithm(algorithm))
-    measure = cache(lambda series: measure_series(algorithm, series))
     for series in list_series(algorithm):
         bounds = claims.all if series.initiators == "all" else claims.one
         declared = declared_class(bounds, series)
-        if (declared is None and budget is None) or not measure(series):
+        if declared is None and budget is None:
             continue
+        totals, stopped_size = measure_series(algorithm, series)
+        if not totals:
+            continue
+        results = list[CaseResult]()
         if declared is not None:
-            totals = measure(series)
             graphs = {n: measure_graph(make_series_scenario(algorithm, series, n)) for n in totals}
-            yield check_class(series, totals, declared, graphs)
+            results.append(check_class(series, totals, declared, graphs))
         if budget is not None:
-            yield check_budget(series, measure(series), budget)
+            results.append(check_budget(series, totals, budget))
+        for result in results:
+            if result.n == stopped_size:
+                mark_stopped(result)
+            yield result
+
+
+def mark_stopped(result: CaseResult) -> None:
+    """Say that the count of a series is only a lower bound."""
+    result.is_stopped = True
+    result.wrong = [f"{wrong}; stopped before the election ended" for wrong in result.wrong]
 
 
 def list_series(algorithm: str) -> list[Series]:
@@ -140,8 +151,11 @@ def max_series_messages(algorithm: str) -> int:
     return MAX_PROGRAM_SERIES_MESSAGES if is_program(algorithm) else MAX_SERIES_MESSAGES
 
 
-def measure_series(algorithm: str, series: Series) -> Totals:
-    """Count the messages of a series at each size, until they become too many."""
+def measure_series(algorithm: str, series: Series) -> tuple[Totals, int | None]:
+    """Count the messages of a series at each size, until they become too many.
+
+    Also return the size at which an election did not end, or None if all did.
+    """
     most = max_series_messages(algorithm)
     totals = dict[int, list[int]]()
     for n in find_algorithm(algorithm).model.possible_sizes(SCALING_SIZES):
@@ -152,12 +166,12 @@ def measure_series(algorithm: str, series: Series) -> Totals:
             execution = CheckedSimulator().run(make_series_scenario(algorithm, series, n, rep))
             totals[n].append(count_by_kind(execution).total())
             if execution.stop not in (StopReason.QUIESCENT, StopReason.SETTLED):
-                return totals
+                return totals, n
             if totals[n][-1] > SINGLE_TRIAL_FACTOR * most:
-                return totals
+                return totals, None
         if max(totals[n]) > most:
             break
-    return totals
+    return totals, None
 
 
 def make_series_scenario(algorithm: str, series: Series, n: int, rep: int = 0) -> Scenario:
@@ -198,11 +212,11 @@ def check_class(
     sizes = sorted(totals)[-FITTED_SIZES:]
     first, last = sizes[0], sizes[-1]
     name = f" within {declared.text} {series.name} n={last}"
-    result = CaseResult(name, round(fmean(totals[last])), varies=True)
+    result = CaseResult(name, round(fmean(totals[last]), 2), varies=True)
     if grows_faster({n: totals[n] for n in sizes}, order):
         small = fmean(totals[first])
         allowed = small * order(last) / order(first)
-        measured = f"{small:,.0f} at n={first} and {result.messages:,} at n={last}"
+        measured = f"{round(small, 2):,.15g} at n={first} and {result.messages:,.15g} at n={last}"
         growth = f"messages grow faster than {declared.text}: {measured}"
         result.wrong = [f"{growth}, not about {allowed:,.0f}, {series}"]
     return result

@@ -17,12 +17,13 @@ from bench.regress.sampled.grid import SERIES_SIZES
 from bench.regress.sampled.mean_comparison import (
     CountSample,
     Mean,
+    format_apart,
     format_fraction,
     sum_means,
     sum_spreads,
 )
 from bench.regress.sampled.payload import PAYLOAD
-from bench.regress.sampled.traffic import count_shown, split_both
+from bench.regress.sampled.traffic import count_shown, count_shown_payload, split_both
 from bench.regress.worst_cases import WORST_FOUND
 from bench.trial.scenario import find_algorithm
 
@@ -35,6 +36,7 @@ ELECTIONS = {  # by the name of their cases, without label and size
 }
 NO_LEADER = float("inf")  # in place of the count of an election without exactly one
 HEARTBEAT_MEASURES = (Measure.HEARTBEATS, Measure.HEARTBEAT_PAYLOAD)
+REPEATED_NOTE = 'Where the first trials repeat the baseline exactly, "now" is its stored mean.'
 Counts = dict[int, float]  # messages, by the number of nodes
 
 
@@ -68,6 +70,16 @@ def tabulate_elections(results: Sequence[CaseResult], algorithms: Iterable[str])
     columns = choose_columns(rows)
     cells = [[getattr(row, field) or "—" for field in columns] for row in rows]
     return make_table(list(columns.values()), cells)
+
+
+def list_table_notes(results: Sequence[CaseResult], algorithms: Iterable[str]) -> list[str]:
+    """List what must be said below the table of these algorithms."""
+    for name in algorithms:
+        repeated = [row.case for row in list_rows(name, results) if row.case.repeats_baseline]
+        # `--update` measures the cases of an older baseline again
+        if any(sample_now(case) is case.sample for case in repeated):
+            return [REPEATED_NOTE]
+    return []
 
 
 def choose_columns(rows: Sequence[Row]) -> dict[str, Column]:
@@ -105,7 +117,9 @@ def format_line(row: Row) -> str:
     """Format a row as in `168 messages, 336 payload bytes, 32 nodes`."""
     parts = [row.now if row.now == format_mean(NO_LEADER) else f"{row.now} messages"]
     if sample := row.case.sample:
-        parts.append(f"{format_mean(sample.counts.get(PAYLOAD, Mean()).mean)} payload bytes")
+        parts.append(
+            f"{format_mean(count_shown_payload(row.case.algorithm, sample))} payload bytes"
+        )
         if sample.failed:
             parts.append(f"{format_fraction(sample.failed)} failed")
     return ", ".join([*parts, f"{row.nodes} nodes"])
@@ -149,7 +163,7 @@ def make_row(algorithm: str, election: str, cases: Sequence[CaseResult]) -> Row 
         return row
     sampled = cases if has_class else []
     formula_before = fit(before, {it.n: it.sample_before for it in sampled})
-    formula_now = fit(now, {it.n: it.entry or it.sample for it in sampled})
+    formula_now = fit(now, {it.n: sample_now(it) for it in sampled})
     # The count of a stopped election is only a lower bound
     if any(case.is_stopped for case in cases):
         formula_now = ""
@@ -159,33 +173,50 @@ def make_row(algorithm: str, election: str, cases: Sequence[CaseResult]) -> Row 
 def make_case_row(case: CaseResult, election: str) -> Row:
     """Return the row of one case, with the measure that has got worse, or else its messages."""
     only_heartbeats = sends_only_heartbeats(find_algorithm(case.algorithm))
-    if case.measure == Measure.MESSAGES:
-        before, now = map(format_mean, count_both(case))
-    else:
-        before = format_measure(case, case.sample_before)
-        now = format_measure(case, case.entry or case.sample)
+    before, now = format_both(case)
     if case.sample and (only_heartbeats or case.measure in HEARTBEAT_MEASURES):
         election += f", {name_window(case.sample)}"
     if case.is_stopped:
         now = f"stopped at {now}"
-    elif case.remark and case.measure == Measure.MESSAGES and before not in ("", now):
+    if case.remark and case.measure == Measure.MESSAGES and before not in ("", now):
         now += f" ({case.remark})"
     return Row(escape_controls(case.algorithm), election, case, case.measure, before, now)
 
 
-def format_measure(case: CaseResult, sample: CountSample | None) -> str:
-    """Format the measure of a case in one of its samples; an empty string without one."""
-    if sample is None:
-        return ""
+def sample_now(case: CaseResult) -> CountSample | None:
+    """Return what `--update` stores, unless that counts heartbeats for another time than before."""
+    if case.entry and case.sample and case.entry.window != case.sample.window:
+        return case.sample
+    return case.entry or case.sample
+
+
+def format_both(case: CaseResult) -> tuple[str, str]:
+    """Format the measure of a case in the baseline and now; an empty string where it has none."""
+    if case.measure == Measure.MESSAGES:
+        before, now = count_both(case)
+    else:
+        before = read_measure(case, case.sample_before)
+        now = read_measure(case, sample_now(case))
+    if before is None or now is None:
+        return format_mean(before), format_mean(now)
     if case.measure == Measure.FAILED:
-        return format_fraction(sample.failed)
+        return format_apart(before, now, format_fraction, decimals=0)
+    return format_apart(before, now, format_mean, decimals=1)
+
+
+def read_measure(case: CaseResult, sample: CountSample | None) -> float | None:
+    """Return the measure of a case in one of its samples, or None without one."""
+    if sample is None:
+        return None
+    if case.measure == Measure.FAILED:
+        return sample.failed
     before = case.sample_before or sample
     _, parts = split_both(case.algorithm, before, sample)
     if case.measure == Measure.HEARTBEATS:
-        return format_mean(sum_means(parts.heartbeats))
+        return sum_means(parts.heartbeats)
     has_election = case.measure == Measure.PAYLOAD and PAYLOAD in parts.election.counts
     part = parts.election if has_election else parts.heartbeats
-    return format_mean(part.counts.get(PAYLOAD, Mean()).mean)
+    return part.counts.get(PAYLOAD, Mean()).mean
 
 
 def list_worst_rise(algorithm: str, results: Sequence[CaseResult]) -> list[Row]:
@@ -202,7 +233,7 @@ def list_worst_rise(algorithm: str, results: Sequence[CaseResult]) -> list[Row]:
 def count_both(result: CaseResult) -> tuple[float | None, float | None]:
     """Return the messages of a case in the baseline, and now."""
     if result.sample is not None:
-        now = count_election(result, result.entry or result.sample)
+        now = count_election(result, sample_now(result))
         before = count_election(result, result.sample_before)
         return before, result.messages if result.is_stopped else now
     periods = COUNTED_PERIODS if f"{HEARTBEATS_CASE} n=" in result.name else 1
@@ -226,10 +257,10 @@ def name_window(sample: CountSample) -> str:
     return f"in {sample.window / SAMPLED_DELTA:g} δ" if sample.window else "whole trial"
 
 
-def format_mean(count: float | None) -> str:
+def format_mean(count: float | None, decimals: int = 1) -> str:
     if count == NO_LEADER:
         return "failed"
-    return "" if count is None else f"{count:,.1f}".removesuffix(".0")
+    return "" if count is None else f"{round(count, decimals):,.15g}"
 
 
 def fit(counts: Counts, samples: Mapping[int, CountSample | None]) -> str:

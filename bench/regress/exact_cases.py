@@ -25,7 +25,7 @@ from bench.regress.oracle.theorem_check import (
 from bench.regress.sampled.cases import format_case_parameters
 from bench.regress.sampled.mean_comparison import (
     CountSample,
-    format_count,
+    format_apart,
     format_percent_change,
 )
 from bench.trial.execution_record import Execution, classify
@@ -53,8 +53,8 @@ class Increase(msgspec.Struct, frozen=True):
 
     def __str__(self) -> str:
         change = format_percent_change(self.before, self.now)
-        counts = f"{format_count(self.now)} sent, {format_count(self.before)} {self.reference}"
-        text = f"{self.kind}: {counts}{change}"
+        before, now = format_apart(self.before, self.now)
+        text = f"{self.kind}: {now} sent, {before} {self.reference}{change}"
         if self.cause is None:
             return text
         # Baselines store the older spelling
@@ -107,9 +107,9 @@ class CaseResult(msgspec.Struct):
 
     name: str
     # In simulation; the mean if there were several trials; None if the case no longer exists
-    messages: int | None
+    messages: float | None
     wrong: list[str] = []  # deviations from the theorem
-    before: int | None = None  # messages in the baseline; None if the case is new
+    before: float | None = None  # messages in the baseline; None if the case is new
     proven: bool = True  # whether a theorem fixes the count, and not only the baseline
     algorithm: str = ""  # as the user gave it; the case name holds only the label
     # Whether the count depends on the schedule or on random draws; then only means are compared
@@ -119,7 +119,7 @@ class CaseResult(msgspec.Struct):
     slower: str | None = None  # how its downtime has grown, which fails nothing
     when: str = ""  # description of the case
     # The mean of `messages` in the baseline, if the count varies; for display only
-    mean_before: int | None = None
+    mean_before: float | None = None
     # Counts by type that real processes must reproduce, if no theorem gives them
     counts: Counter[str] = msgspec.field(default_factory=Counter)
     increase: Increase | None = None
@@ -138,6 +138,8 @@ class CaseResult(msgspec.Struct):
     is_stopped: bool = False  # at a limit, so that it sends more than `messages`
     saves_heartbeats: bool = False  # which under a fault is not better, but outdates the baseline
     has_declared_parameters: bool = True  # False if the gate has made up a value
+    is_noise: bool = False  # whether a worst case differs from `before` only by chance
+    counts_heartbeats: bool = False  # whether its sampled `messages` are heartbeats
 
     @property
     def n(self) -> int:
@@ -146,9 +148,14 @@ class CaseResult(msgspec.Struct):
         return int(found[1]) if found else 0
 
     @property
-    def rise(self) -> int:
-        """Return how many more messages an exact case sends than in the baseline."""
-        if self.before is None or self.messages is None:
+    def repeats_baseline(self) -> bool:
+        """Return whether its first trials were those of the baseline, so that no more were run."""
+        return self.sample is not None and self.sample is self.sample_before
+
+    @property
+    def rise(self) -> float:
+        """Return how many more messages an exact or worst case sends, unless that is noise."""
+        if self.before is None or self.messages is None or self.is_noise:
             return 0
         return self.messages - self.before
 
@@ -181,9 +188,12 @@ class CaseResult(msgspec.Struct):
     @property
     def changes(self) -> list[str]:
         """Describe how its counts rose above the baseline's, or else how they fell."""
-        if self.is_stopped:
-            before = self.mean_before if self.varies else self.before
-            return [f"stopped after {self.messages:,} messages, {before:,} in the baseline"]
+        before = self.mean_before if self.varies else self.before
+        if self.is_stopped and before is not None:
+            sent = f"{self.messages:,} messages"
+            if self.remark:
+                sent += f" ({self.remark})"
+            return [f"stopped after {sent}, {before:,.15g} in the baseline"]
         if self.before is None or not self.rise:
             return self.worse or self.better
         share = format_percent_change(self.before, self.before + self.rise)

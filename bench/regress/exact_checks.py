@@ -39,7 +39,7 @@ from bench.regress.oracle.theorem_check import (
     variants,
 )
 from bench.regress.sampled.cases import format_case_parameters
-from bench.regress.sampled.mean_comparison import MAX_ENDLESS_TRIALS
+from bench.regress.sampled.mean_comparison import MAX_ENDLESS_TRIALS, format_apart
 from bench.trial.execution_record import Execution, StopReason, TrialVerdict
 from bench.trial.faults.parser import Fault, parse_joined
 from bench.trial.row import compute_outcome
@@ -111,6 +111,7 @@ def check_case(name: str, scenario: Scenario) -> CaseResult:
         varies=has_range or claims.drawn is not None,
         when=f"an election of {scenario.n} nodes in which {CASE_DESCRIPTIONS[kind]}",
         increase=increase_over_theorem(checked.sent, checked.expected),
+        is_stopped=checked.row.stop == StopReason.HORIZON,
     )
 
 
@@ -210,7 +211,7 @@ def check_mean(algorithm: str) -> Iterator[CaseResult]:
         total = count_by_kind(execution).total()
         if execution.stop == StopReason.HORIZON:
             wrong = f"stopped after {total} messages, {expected:.0f} on average by the theorem"
-            yield CaseResult(name, total, [wrong], varies=True)
+            yield CaseResult(name, total, [wrong], varies=True, is_stopped=True)
             return
         totals.append(total)
 
@@ -218,8 +219,9 @@ def check_mean(algorithm: str) -> Iterator[CaseResult]:
     error = stdev(totals) / math.sqrt(MEAN_TRIALS)
     wrongs = list[str]()
     if abs(mean - expected) > MAX_MEAN_Z_SCORE * error:
-        wrongs.append(f"{mean:.2f} over {MEAN_TRIALS} trials, {expected:.2f} by the theorem")
-    yield CaseResult(name, round(mean), wrongs, varies=True)
+        claimed, measured = format_apart(expected, mean)
+        wrongs.append(f"{measured} over {MEAN_TRIALS} trials, {claimed} by the theorem")
+    yield CaseResult(name, round(mean, 2), wrongs, varies=True)
 
 
 # -- bounds --------------------------------------------------------------------------------------
@@ -278,6 +280,7 @@ def check_elections(
     wrong += compare_with_bounds(bounds, n, totals, is_own_bound and elected == BOUND_TRIALS)
     varied = "" if pattern == Pattern.DISTINCT else f" with properties={pattern}"
     result = CaseResult(f" within bounds {starts}{varied} n={n}", max(totals), wrong, varies=True)
+    result.is_stopped = ENDLESS in failures
     if bounds.worst.limit is None:
         result.agreement = "no limit is declared"
     return result
@@ -317,9 +320,9 @@ def compare_with_bounds(
     """Describe each declared bound that the `totals` violate; the lower only if `check_least`."""
     limit = bounds.worst.limit
     if limit is not None and max(totals) > limit(n, n):
-        declared = f"at most {limit(n, n):.0f} are declared ({bounds.worst.text})"
+        declared = f"at most {math.floor(limit(n, n))} are declared ({bounds.worst.text})"
         yield f"{max(totals)} messages, {declared}"
     least = bounds.best.value
     if check_least and least is not None and min(totals) < least(n, n):
-        declared = f"at least {least(n, n):.0f} are declared ({bounds.best.text})"
+        declared = f"at least {math.ceil(least(n, n))} are declared ({bounds.best.text})"
         yield f"{min(totals)} messages, {declared}"

@@ -36,7 +36,8 @@ def group_series(results: Iterable[CaseResult]) -> dict[str, Series]:
     for result in results:
         name, _, _ = result.name.partition(" n=")
         is_single = result.when and " under " not in name
-        if result.messages is not None and result.n >= MIN_FIT_NODES and is_single:
+        has_count = result.messages is not None and not result.is_stopped
+        if has_count and result.n >= MIN_FIT_NODES and is_single:
             dead = 1 if name.endswith(ONE_DEAD) else 0
             series[name][result.n - dead] = result
     return {name: series[name] for name in sorted(series) if len(series[name]) >= MIN_SIZES}
@@ -56,7 +57,7 @@ def fit_growth(results: Sequence[CaseResult]) -> list[Growth]:
     return growths
 
 
-def counts_now(series: Series) -> dict[int, int]:
+def counts_now(series: Series) -> dict[int, float]:
     return {live: case.messages or 0 for live, case in series.items()}
 
 

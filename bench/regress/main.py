@@ -45,6 +45,8 @@ from bench.regress.output import (
     write_gate_summary,
     write_smaller_is_better,
 )
+from bench.regress.sampled.mean_comparison import CountSample
+from bench.regress.sampled.traffic import count_shown
 from bench.regress.show_side_by_side import format_side_by_side
 from bench.regress.verdict_output import conclude, note_missing_parity
 from bench.runs.engine_registry import load_algorithms
@@ -214,7 +216,10 @@ def find_missing_cases(
             continue
         name = names.get(algorithm_label(case))
         if name is not None:
-            gone.append(CaseResult(case, None, before=count_entry(entry), algorithm=name))
+            count: float = count_entry(entry)
+            if isinstance(entry, CountSample):
+                count = count_shown(name, entry)
+            gone.append(CaseResult(case, None, before=count, algorithm=name))
     return gone
 
 

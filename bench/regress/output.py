@@ -15,9 +15,20 @@ from bench._support.text_files import escape_controls
 from bench._support.text_tables import as_markdown, make_table, print_table
 from bench._support.verdict import Decision
 from bench.regress.baseline import BASELINE, Baseline, algorithm_label
-from bench.regress.election_table import ELECTIONS, name_without_size, tabulate_elections
+from bench.regress.election_table import (
+    ELECTIONS,
+    list_table_notes,
+    name_without_size,
+    tabulate_elections,
+)
 from bench.regress.exact_cases import CaseResult, Measure, Status
 from bench.regress.growth import fit_growth, show_growth
+from bench.regress.reported_counts import (
+    baseline_count,
+    current_count,
+    explain_count,
+    format_current_count,
+)
 from bench.regress.sampled.mean_comparison import format_count
 from bench.regress.show_side_by_side import list_changes
 
@@ -61,17 +72,22 @@ def format_reason(result: CaseResult, brief: bool = False) -> str:
 
 def format_agreement(result: CaseResult) -> str:
     """Describe the count of a passing case, and what it was compared with."""
+    before, now = baseline_count(result), current_count(result)
+    note = explain_count(result)
+    if now is None:
+        return note or "not counted"
     if result.agreement is not None:
         source = result.agreement
     elif result.proven:
         source = "as the theorem says"
-    elif result.varies:
+    elif result.varies and now == before:
         source = "as before"
-    elif result.before is not None:
-        source = f"{result.before} in the baseline"
+    elif before is not None:
+        source = f"{before} in the baseline"
     else:
         source = "not in the baseline"
-    return f"{result.messages} messages, {source}"
+    line = f"{now} messages, {source}"
+    return f"{line} ({note})" if note else line
 
 
 # -- all cases, on the terminal ------------------------------------------------------------------
@@ -82,7 +98,7 @@ def select_cases(results: Iterable[CaseResult], *statuses: Status) -> list[CaseR
     return sorted((it for it in results if it.status in statuses), key=severity, reverse=True)
 
 
-def severity(result: CaseResult) -> tuple[bool, bool, bool, int, int]:
+def severity(result: CaseResult) -> tuple[bool, bool, bool, int, float]:
     """Rank a case: a violation, what `--show` can print, the user's own settings, the smallest."""
     is_own = result.has_declared_parameters
     return bool(result.wrong), bool(result.when), is_own, -result.n, -(result.messages or 0)
@@ -115,8 +131,11 @@ def show_outcome(results: Sequence[CaseResult], names: Iterable[str], verbose: b
         for result in results:
             click.echo(describe_case(result))
         show_growth(fit_growth(results))
-    if table := tabulate_elections(results, dict.fromkeys([*names, *list_changed(results)])):
+    tabulated = dict.fromkeys([*names, *list_changed(results)])
+    if table := tabulate_elections(results, tabulated):
         print_table(table)
+        for note in list_table_notes(results, tabulated):
+            click.echo(note)
     failing = first_by_algorithm(results, *FAILING)
     passing = [it for it in results if it.algorithm not in {case.algorithm for case in failing}]
     for result in failing:
@@ -215,9 +234,10 @@ def case_as_json(result: CaseResult) -> dict[str, object]:
         "verdict": judge_cases([result]),
         "status": result.status,
         "reason": format_reason(result) if result.fails or result.invalid else result.left_out,
-        "messages": result.messages,
+        "messages": current_count(result),
         "baseline": baseline_count(result),
         "slower": result.slower,
+        "note": explain_count(result),
     }
 
 
@@ -227,19 +247,25 @@ def write_gate_junit(path: Path, results: Sequence[CaseResult]) -> None:
     for result in results:
         name = escape_controls(result.name)
         reasons = []
-        if judge_cases([result]) != Decision.PASS:
+        is_skipped = result.status in (Status.GONE, Status.LEFT_OUT)
+        if is_skipped or judge_cases([result]) != Decision.PASS:
             reasons = result.wrong or [format_reason(result)]
-        cases.append(JUnitCase(algorithm_label(name), name, [*map(escape_controls, reasons)]))
+        escaped = [*map(escape_controls, reasons)]
+        cases.append(JUnitCase(algorithm_label(name), name, escaped, is_skipped))
     write_junit(path, "election-bench regress", cases)
 
 
 def write_smaller_is_better(path: Path, results: Sequence[CaseResult]) -> None:
     """Write the `customSmallerIsBetter` JSON that github-action-benchmark reads."""
-    entries = [
-        {"name": result.name, "unit": "messages", "value": result.messages}
-        for result in results
-        if result.messages is not None
-    ]
+    entries = []
+    for result in results:
+        count = current_count(result)
+        if count is None:
+            continue
+        entry = {"name": result.name, "unit": "messages", "value": count}
+        if note := explain_count(result):
+            entry["extra"] = note
+        entries.append(entry)
     path.write_bytes(msgspec.json.encode(entries))
 
 
@@ -283,21 +309,17 @@ def format_headline(results: Sequence[CaseResult], baseline: Path) -> str:
             lines.append(f"Run it: {quote_markdown(first.rerun)}")
         elif first.when:
             lines.append(f"See it: {quote_markdown(format_show_command(first, baseline))}")
-    if table := tabulate_elections(results, list_changed(results)):
-        lines.append(as_markdown(table))
+    changed = list_changed(results)
+    if table := tabulate_elections(results, changed):
+        lines += [as_markdown(table), *list_table_notes(results, changed)]
     return "\n\n".join(lines)
 
 
 def tabulate_counts(results: Sequence[CaseResult]) -> str:
     """Format the counts of some cases, before and now, as a Markdown table."""
     rows = [
-        (it.name, format_count(baseline_count(it)), format_count(it.messages), format_reason(it))
+        (it.name, format_count(baseline_count(it)), format_current_count(it), format_reason(it))
         for it in results
     ]
     columns = ("case", "messages in the baseline", "messages now", "what changed")
     return as_markdown(make_table(columns, rows))
-
-
-def baseline_count(result: CaseResult) -> int | None:
-    """Return a case's total in the baseline; the mean if it varies."""
-    return result.mean_before if result.varies else result.before

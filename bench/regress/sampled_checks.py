@@ -9,7 +9,7 @@ from bench.regress.oracle.checked_simulation import replay_command
 from bench.regress.oracle.lease_trials import find_split_brain
 from bench.regress.oracle.theorem_check import sends_only_heartbeats
 from bench.regress.root_cause import find_increase
-from bench.regress.sampled.cases import SampledCase
+from bench.regress.sampled.cases import SampledCase, list_periodic_kinds
 from bench.regress.sampled.mean_comparison import (
     MAX_ENDLESS_TRIALS,
     CountSample,
@@ -58,17 +58,18 @@ def compare_sampled_case(
 
     result = CaseResult(
         label + case.name,
-        round(count_shown(case.algorithm, now)),
+        count_shown(case.algorithm, now),
         proven=False,
         algorithm=case.algorithm,
         when=str(case),
         varies=True,
-        mean_before=round(count_shown(case.algorithm, before)),
+        mean_before=count_shown(case.algorithm, before),
         sample=now if now is before else replace(now, window=case.window),
         sample_before=before,
         remark=remark,
         slower=describe_slowdown(before, now, limit),
         has_declared_parameters=case.has_declared_parameters,
+        counts_heartbeats=sends_only_heartbeats(find_algorithm(case.algorithm)),
     )
     if not setback:
         result.saves_heartbeats = have_heartbeats_fallen(old.heartbeats, new.heartbeats, limit)
@@ -191,6 +192,7 @@ def name_failure(result: CaseResult, now: CountSample) -> None:
     if now.fails_only_at_limit:
         result.is_stopped = True
         result.messages = now.stopped_after
+        result.remark = "with heartbeats" if list_periodic_kinds(result.algorithm) else None
     else:
         result.measure = Measure.FAILED
 
@@ -244,6 +246,7 @@ def add_entry(
     result.entry = sample
     if result.sample is None:
         result.sample = sample
-        result.messages = round(count_shown(case.algorithm, sample))
+        result.counts_heartbeats = sends_only_heartbeats(find_algorithm(case.algorithm))
+        result.messages = count_shown(case.algorithm, sample)
     if not result.wrong:
         check_safety(result, case, sample)

@@ -120,7 +120,12 @@ def compare_elections(scenarios: list[Scenario], baseline: Path) -> Iterator[str
     width = min(MAX_COLUMN_WIDTH, (terminal - 3) // 2)
     lefts = [f"before ({when})", *format_excerpt(then, start)]
     for left, right in zip_longest(lefts, ["now", *format_excerpt(now, start)], fillvalue=""):
-        yield f"{left[:width]:{width}}   {right[:width]}".rstrip()
+        yield f"{truncate(left, width):{width}}   {truncate(right, width)}".rstrip()
+
+
+def truncate(line: str, width: int) -> str:
+    """Cut a line to `width`, and mark that, or the first digits would pass for a whole number."""
+    return line if len(line) <= width else f"{line[: width - 3]}..."
 
 
 def run_baseline_version(

@@ -25,6 +25,7 @@ from bench.regress.complexity_limits import (
     check_budget,
     check_class,
     declared_class,
+    mark_stopped,
     max_series_messages,
 )
 from bench.regress.exact_cases import CaseResult, WorstFound, make_case_scenario
@@ -115,20 +116,23 @@ def check_worst_case(job: WorstCaseJob, initiators: str, n: int) -> CaseResult:
         search.score(stored.election)
         search.try_patterns()
         result.before = stored.messages
-        result.messages = count_beyond_chance(search, stored.messages)
+        result.messages = search.messages
+        if differs_by_chance(search, stored.messages):
+            result.is_noise = True
+            result.remark = "within noise"
     if (result.before is None or job.search) and not search.is_stopped:
         # A new search, as one that went on from the baseline would find more in unchanged code
         again = make_search(job.algorithm, initiators, n)
         again.run()
         search.score(again.found)
-    if result.before is None:
-        result.messages = search.messages
+        excuse_new_search(result, search.messages)
+    result.messages = search.messages
 
     scenario = search.found.apply_to(search.scenario)
     result.worst = WorstFound(search.messages, search.found)
+    result.is_stopped = search.is_stopped
     # Below the limit that ends every search, nobody knows if the election would have ended
-    result.is_stopped = search.is_stopped and search.limit < max_useful_messages(n)
-    if not result.is_stopped:
+    if not search.is_stopped or search.limit >= max_useful_messages(n):
         result.wrong = list(find_violations(scenario))
     result.when = f"an election of {n} nodes with {describe_election(search.found)}"
     if result.wrong:
@@ -136,17 +140,29 @@ def check_worst_case(job: WorstCaseJob, initiators: str, n: int) -> CaseResult:
     return result
 
 
-def count_beyond_chance(search: ExtremeSearch, before: int) -> int:
-    """Return the count of the worst election, or `before` if the schedule explains the difference.
+def excuse_new_search(result: CaseResult, found: int) -> None:
+    """Keep a case from getting worse only because a new search has `found` more messages.
+
+    The old code may have had that election, too.
+    """
+    if result.before is None or found == result.messages:
+        return
+    if found > result.before and not result.has_grown:
+        result.is_noise = True
+        result.remark = "found by a new search"
+
+
+def differs_by_chance(search: ExtremeSearch, before: int) -> bool:
+    """Return whether the worst count differs from `before`, and the schedule may explain that.
 
     A harmless change, such as sending in another order, draws other link delays.
     """
     if search.messages == before or search.is_stopped:
-        return search.messages
+        return False
     others = [replace(search.found, seed=seed, latency="") for seed in OTHER_SEEDS]
     counts = {count_messages(other.apply_to(search.scenario)).messages for other in others}
     is_certain = counts == {search.messages} or min(search.messages, *counts) > before
-    return search.messages if is_certain else before
+    return not is_certain
 
 
 def find_violations(scenario: Scenario) -> Iterator[str]:
@@ -202,6 +218,8 @@ def check_limits(
     if budget is not None:
         results.append(check_budget(series, totals, budget))
     for result in results:
+        if worst[result.n].messages > max_useful_messages(result.n):
+            mark_stopped(result)
         election = worst[result.n].election
         scenario = election.apply_to(make_case_scenario(algorithm, result.n))
         result.rerun = replay_command(scenario, "simulate")

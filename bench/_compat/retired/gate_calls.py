@@ -14,6 +14,7 @@ from bench.regress.baseline_identity import choose_new_labels
 from bench.regress.baseline_update import retained_entries
 from bench.regress.exact_cases import CaseResult, count_by_kind
 from bench.regress.oracle.theorem_check import arrangement_of
+from bench.regress.reported_counts import baseline_count
 from bench.regress.sampled.mean_comparison import (
     CountSample,
     compare_means,
@@ -33,7 +34,7 @@ def tabulate_counts(
     first: str, last: str, results: Sequence[CaseResult], remarks: Iterable[str]
 ) -> str:
     rows = [
-        (it.name, format_count(output.baseline_count(it)), format_count(it.messages), remark)
+        (it.name, format_count(baseline_count(it)), format_count(it.messages), remark)
         for it, remark in zip(results, remarks, strict=True)
     ]
     return as_markdown(make_table((first, "messages in the baseline", "messages now", last), rows))
@@ -58,7 +59,7 @@ def write_baseline(
     path: Path, results: list[CaseResult], baseline: dict[str, int], algorithms: tuple[str, ...]
 ) -> None:
     others = retained_entries(Baseline(dict(baseline)), choose_new_labels(algorithms, set()))
-    counts = {it.name: it.messages for it in results if it.messages is not None}
+    counts = {it.name: round(it.messages) for it in results if it.messages is not None}
     baseline_file.write_baseline(path, {**others, **counts})
 
 

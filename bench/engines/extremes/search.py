@@ -105,7 +105,8 @@ def count_messages(scenario: Scenario, limit: int | None = None) -> Count:
     except (BadInputError, HarnessError, MemoryError):
         raise
     except _MessageLimitError:
-        return Count(delivered, is_elected=False, work=delivered, is_stopped=True)
+        counted = delivered - heartbeats if delivered - heartbeats > limit else delivered
+        return Count(counted, is_elected=False, work=delivered, is_stopped=True)
     except Exception as error:
         return Count(delivered, is_elected=False, work=limit, error=name_error(error))
     sent = [number for kind, number in execution.sent.items() if classify(kind) != "detector"]

@@ -13,7 +13,7 @@ from bench.regress.baseline_identity import identify
 from bench.regress.baseline_update import collect_entries
 from bench.regress.checkout import CannotRunError, Checkout
 from bench.regress.complexity_limits import parse_budget
-from bench.regress.election_table import count_election
+from bench.regress.election_table import NO_LEADER, count_election
 from bench.regress.exact_cases import CaseResult, Status
 from bench.regress.follow_renames import Location, list_differences
 from bench.regress.gate import simulate_cases
@@ -147,9 +147,9 @@ def count_shown(algorithm: str, cases: Sequence[CaseResult]) -> dict[str, float]
         name = LABEL + SampledCase(algorithm, SHOWN_NODES, fault).name
         for case in cases:
             count = count_election(case, case.entry) if case.name == name else None
-            if count is not None:
+            if count is not None and count != NO_LEADER:
                 messages[column] = count
-    for case in cases:
-        if case.worst and case.n == SHOWN_NODES:
-            messages[WORST] = max(case.worst.messages, messages.get(WORST, 0))
+    worst = [case for case in cases if case.worst and case.n == SHOWN_NODES]
+    if worst and not any(case.is_stopped for case in worst):
+        messages[WORST] = max(case.messages or 0 for case in worst)
     return messages

@@ -9,6 +9,7 @@ from bench._support.plural import pluralize
 from bench._support.text_files import escape_controls
 from bench._support.text_tables import make_table
 from bench._support.verdict import Decision, Verdict
+from bench.regress.election_table import name_window
 from bench.regress.history.measure import COLUMNS, SHOWN_NODES, Change, Step
 from bench.regress.output import case_as_json, format_reason
 from bench.regress.sampled.mean_comparison import format_count
@@ -28,7 +29,8 @@ def tabulate(steps: Sequence[Step]) -> Table:
 
 
 def list_notes(steps: Sequence[Step], verbose: bool) -> Iterator[str]:
-    """Yield the renames, and why a commit fails or was not run."""
+    """Yield what was counted, the renames, and why a commit fails or was not run."""
+    yield from describe_windows(steps)
     for before, step in pairwise(step for step in steps if step.location):
         if before.location != step.location:
             yield f"{step.commit.short} renames {before.location} to {step.location}"
@@ -40,6 +42,16 @@ def list_notes(steps: Sequence[Step], verbose: bool) -> Iterator[str]:
         for case in failing if verbose else failing[:1]:
             reason = format_reason(case, brief=not verbose)
             yield f"{step.commit.short} is {case.status}: {case.name}: {reason}"
+
+
+def describe_windows(steps: Sequence[Step]) -> Iterator[str]:
+    """Say for how long heartbeats were counted, if the table shows them. A timeout changes that."""
+    last = None
+    for step in steps:
+        case = next((it for it in step.cases if it.name == f"under none n={SHOWN_NODES}"), None)
+        if case and case.entry and case.counts_heartbeats and case.entry.window != last:
+            last = case.entry.window
+            yield f"from {step.commit.short}, the counts are heartbeats {name_window(case.entry)}"
 
 
 def step_as_json(step: Step) -> dict[str, object]:

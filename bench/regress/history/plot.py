@@ -7,7 +7,7 @@ import matplotlib as mpl
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
-from bench.regress.history.measure import COLUMNS, Step
+from bench.regress.history.measure import COLUMNS, Change, Step
 from bench.regress.history.output import CAPTION, find_first_worse
 from bench.report.plots.drawing.style import COLOURS, MARKERS
 from bench.trace.figure_style_and_save import FIGURE_STYLE
@@ -20,6 +20,7 @@ def draw_history(steps: Sequence[Step], algorithm: str) -> Figure:
     """Draw a line for each column of the table, with a gap where a commit has no count."""
     figure = Figure(figsize=(8, 4), layout="constrained")
     axes = figure.subplots()
+    was_run = [step.change != Change.SAME_CODE for step in steps]
     for column, colour, marker in zip(COLUMNS, COLOURS, MARKERS, strict=False):
         counts = [step.messages.get(column, math.nan) for step in steps]
         if not all(map(math.isnan, counts)):
@@ -31,6 +32,7 @@ def draw_history(steps: Sequence[Step], algorithm: str) -> Figure:
                 label=column,
                 color=colour,
                 marker=marker,
+                markevery=was_run,
                 fillstyle="none",
             )
     shade_commits(axes, steps)

@@ -7,7 +7,7 @@ counts for the same seeds, so a few trials suffice; more run only where they dif
 """
 
 import math
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from itertools import chain
 from statistics import NormalDist, fmean, pstdev
 from typing import Annotated
@@ -34,6 +34,7 @@ MAX_ENDLESS_TRIALS = 3  # after this many non-terminating trials, sampling stops
 STOP_FACTOR = 10
 STOP_MARGIN_PER_PAIR = 5  # messages, times n²
 MAX_STOP_MARGIN = 5_000
+STORED_DECIMALS = 4  # of a mean
 ROUNDING = 1e-3  # means that differ by less are equal, because the baseline is rounded
 Counts = dict[str, float]  # of one trial: those of `observe_trial`, and the details below
 
@@ -130,10 +131,11 @@ class MeanChange(msgspec.Struct, frozen=True):
 
     def __str__(self) -> str:
         if self.kind == "failed":
-            now, before = format_fraction(self.now), format_fraction(self.before)
+            before, now = format_apart(self.before, self.now, format_fraction, decimals=0)
             return f"{now} of elections end without exactly one leader, {before} before"
         share = format_percent_change(self.before, self.now)
-        return f"{format_count(self.before)} -> {format_count(self.now)} {self.kind}{share}"
+        before, now = format_apart(self.before, self.now)
+        return f"{before} -> {now} {self.kind}{share}"
 
 
 def is_message_type(kind: str) -> bool:
@@ -141,14 +143,26 @@ def is_message_type(kind: str) -> bool:
     return kind not in (PAYLOAD, "failed") and " after " not in kind
 
 
-def format_count(count: float | None) -> str:
-    """Format a count, or a mean with at most two decimals."""
-    return "—" if count is None else f"{round(count, 2):.15g}"
+def format_count(count: float | None, decimals: int = 2) -> str:
+    """Format a count, or a mean with at most so many decimals."""
+    return "—" if count is None else f"{round(count, decimals):.15g}"
 
 
-def format_fraction(fraction: float) -> str:
-    """Format a fraction as a percentage, which is `0%` only for none."""
-    return f"{fraction:.1%}" if 0 < fraction < 0.01 else f"{fraction:.0%}"
+def format_fraction(fraction: float, decimals: int = 0) -> str:
+    """Format a fraction as a percentage, which is `0%` only for none, and `100%` only for all."""
+    if 0 < min(fraction, 1 - fraction) < 0.01:
+        decimals = max(decimals, 1)
+    return f"{fraction:.{decimals}%}"
+
+
+def format_apart(
+    before: float, now: float, write: Callable[[float, int], str] = format_count, decimals: int = 2
+) -> tuple[str, str]:
+    """Format two numbers with `decimals`, or with more if only those show that they differ."""
+    for more in range(decimals, STORED_DECIMALS + 1):
+        if write(before, more) != write(now, more):
+            return write(before, more), write(now, more)
+    return write(before, decimals), write(now, decimals)
 
 
 def format_percent_change(before: float, now: float) -> str:
@@ -156,7 +170,8 @@ def format_percent_change(before: float, now: float) -> str:
     if not before:
         return ""
     share = (now / before - 1) * 100
-    return f", {share:+.1f} %"
+    first_digit = -math.floor(math.log10(abs(share))) if share else 0  # its decimal place
+    return f", {share:+.{max(1, first_digit)}f} %"
 
 
 # -- taking a sample -----------------------------------------------------------------------------
@@ -227,7 +242,7 @@ def make_sample(first: list[Counts], *others: list[Counts]) -> CountSample:
 
 def average(kind: str, trials: Sequence[Counts]) -> Mean:
     numbers = [seen.get(kind, 0) for seen in trials]
-    return Mean(round(fmean(numbers), 4), round(pstdev(numbers), 4))
+    return Mean(round(fmean(numbers), STORED_DECIMALS), round(pstdev(numbers), STORED_DECIMALS))
 
 
 def compute_checksum(trials: Sequence[Counts]) -> int:

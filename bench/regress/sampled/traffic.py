@@ -128,3 +128,10 @@ def count_shown(algorithm: str, sample: CountSample) -> float:
     if sends_only_heartbeats(find_algorithm(algorithm)):
         return sum_means(sample)
     return sum_means(sample, without={*sample.periodic, *list_periodic_kinds(algorithm)})
+
+
+def count_shown_payload(algorithm: str, sample: CountSample) -> float:
+    """Return the mean payload bytes of the messages of `count_shown`, from a sample with sizes."""
+    if not sends_only_heartbeats(find_algorithm(algorithm)):
+        sample = split_traffic(sample, sample.periodic).election
+    return sample.counts.get(PAYLOAD, Mean()).mean

@@ -67,7 +67,7 @@ def test_a_class_in_links_and_diameter_is_enforced(tmp_path: Path, declared: str
     nightly=[(name, text) for text, names in MEAN_CLASSES.items() for name in names.split()],
 )
 def test_a_textbook_algorithm_is_in_its_class(name: str, declared: str) -> None:
-    totals = measure_series(name, ALL_RANDOM)
+    totals, _ = measure_series(name, ALL_RANDOM)
     assert check_class(ALL_RANDOM, totals, Formula(declared)).wrong == []
     lower = "O(√n)" if declared == "O(n log n)" else "O(n log n)"
     assert check_class(ALL_RANDOM, totals, Formula(lower)).wrong

@@ -57,6 +57,11 @@ def test_the_plot_has_a_gap_and_names_the_first_worse_commit() -> None:
     assert [text.get_text() for text in figure.legends[0].texts] == ["no fault", "not run", "first worse: c2"]
 
 
+def test_the_plot_has_no_marker_for_a_commit_that_was_skipped() -> None:
+    figure = draw_history(make_steps("first,same code,worse"), "mine.py")
+    assert figure.axes[0].lines[0].get_markevery() == [True, False, True]
+
+
 def test_a_range_begins_with_its_start_and_has_a_merge_as_one_commit(tmp_path: Path) -> None:
     commit(tmp_path, "earlier", {})
     start = commit(tmp_path, "start", {})
