@@ -156,9 +156,8 @@ RUN_OPTIONS = {
         Role.CONDITION,
         Flag(
             "--initiators",
-            "Which nodes start the election, or notice a crash: all, one, lowest or highest (by "
-            "id, among the live nodes), random, spread (one node per trial, spread evenly "
-            "from low to high ids), random:K, or positions such as 0,3.",
+            "Which nodes start, or notice a crash: all, one, the lowest or highest live id, "
+            "random, random:K, spread (one, of each rank in turn), or positions such as 0,3.",
             "list",
         ),
         Value("parse_initiators", NUMBERS, '"one"'),

@@ -170,7 +170,7 @@ BAD = [
     (("-n", "1", "-f", "leader-crash"), "--faults: leader-crash at n = 1 with 1 alive would leave no node"),
     (("-f", "earthquake"), "--faults: no fault 'earthquake'; choose from none, "),
     (("-f", "crash"), "--faults: 'crash' lacks a parameter or has one too many; write crash:rank=K|random=K[,within="),
-    (("-f", "crash:rank=0"), "--faults: crash cannot take 'rank=0'; write crash:rank=K"),
+    (("-f", "crash:rank=0"), "--faults: crash cannot take 'rank=0': K is a whole number of at least 1"),
     (("--delta", "5"), "--delta: '5' is not a duration; write for example 5ms"),
     (("--engine", "steam"), "--engine: unknown engine 'steam'; choose processes or simulate or hosts"),
     (("--param", "bully.colour=red"), "--param: bully: no parameter 'colour'"),

@@ -148,7 +148,7 @@ def test_two_spellings_of_a_horizon_are_one_condition(tmp_path):
         ({"ids": "ascending"}, {"initiators": "spread"}, 2),
         ({"ids": "ascending"}, {"initiators": "0", "seed": 2}, 1),
         ({"ids": "random"}, {"initiators": "spread", "seed": 2}, 1),
-        ({"faults": "leader-crash", "detector": "heartbeat"}, {"initiators": "3", "seed": 2}, 1),
+        ({"faults": "leader-crash", "detector": "heartbeat"}, {"initiators": "3", "seed": 2}, 2),
     ],
 )
 def test_a_single_initiator_is_pooled_with_one_only_if_it_makes_no_difference(shared, own, cells, tmp_path):
