@@ -105,10 +105,15 @@ class Baseline(msgspec.Struct):
             raise BadInputError(f"--update: {concern}; use: {command} --update")
 
 
+def schema_of(entries: Mapping[str, Entry], label: str) -> int:
+    """Return the schema of the version that wrote an algorithm's entries; 0 before schema 6."""
+    identity = entries.get(label + IDENTITY_SUFFIX)
+    return identity.schema if isinstance(identity, Identity) else 0
+
+
 def has_old_rules(entries: Mapping[str, Entry], label: str) -> bool:
     """Return whether the entries of an algorithm were measured under `Scenario.old_rules`."""
-    identity = entries.get(label + IDENTITY_SUFFIX)
-    return not isinstance(identity, Identity) or identity.schema < NEW_RULES_SCHEMA
+    return schema_of(entries, label) < NEW_RULES_SCHEMA
 
 
 def is_table_line(key: str) -> bool:

@@ -12,7 +12,7 @@ from algorithms import ALGORITHMS
 from bench._support.host.platforms import HAS_FORK
 from bench._support.host.worker_pool import map_in_order
 from bench._support.progress_clock import count_progress
-from bench.regress.baseline import Entry, algorithm_label, has_old_rules
+from bench.regress.baseline import Entry, algorithm_label, has_old_rules, schema_of
 from bench.regress.complexity_limits import Budget, check_scaling
 from bench.regress.exact_cases import CaseResult, WorstFound
 from bench.regress.exact_checks import check_cases
@@ -47,6 +47,7 @@ from bench.regress.sampled_checks import (
     withhold_praise,
 )
 from bench.regress.worst_cases import WorstCaseJob, check_worst_cases
+from bench.trial.corrected_faults import StoredTrial, describe_correction
 from bench.trial.resolve import parse_parameters
 from bench.trial.scenario import Scenario, check_ids, find_algorithm
 
@@ -199,8 +200,10 @@ def baseline_samples(
                 continue
             with suppress(ValueError):
                 situation = parse_case_name(name, case.removeprefix(label))
+                stored = StoredTrial(situation.fault)
                 situation = replace(
                     situation,
+                    correction=describe_correction(stored, schema_of(known, label)),
                     old_rules=has_old_rules(known, label),
                     has_fixed_ids=not entry.checked,
                     window=entry.window,

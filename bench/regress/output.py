@@ -181,6 +181,9 @@ def print_baseline_gaps(
 ) -> None:
     """Print why the baseline should be updated, if it could hide a regression."""
     risk = "that could hide a regression, and --update rewrites it"
+    for correction, count in Counter(it.correction for it in results if it.correction).items():
+        skipped = f"messages were not compared in {pluralize(count, 'case')}"
+        click.echo(f"{skipped}, because {correction}; --update renews {path}")
     if old := ", ".join(sorted(stored.outdated.intersection(labels.values()))):
         lacks = f"lacks many cases of {old}; --update adds them"
         click.echo(f"{path} is from an earlier version, and {lacks}")

@@ -55,6 +55,12 @@ def compare_sampled_case(
     remark = explain_difference(case, election, heartbeats, setback)
     if setback:
         election, heartbeats = select_rises(election), select_rises(heartbeats)
+    if case.correction:
+        # The suite may have moved any mean. But a correct algorithm still elects a leader
+        has_bug = are_failures_new(case, before, now)
+        election = [change for change in election if change.kind == "failed" and has_bug]
+        heartbeats = []
+        remark = f"not compared: {case.correction}"
 
     result = CaseResult(
         label + case.name,
@@ -67,7 +73,8 @@ def compare_sampled_case(
         sample=now if now is before else replace(now, window=case.window),
         sample_before=before,
         remark=remark,
-        slower=describe_slowdown(before, now, limit),
+        slower=None if case.correction else describe_slowdown(before, now, limit),
+        correction=case.correction,
         has_declared_parameters=case.has_declared_parameters,
         counts_heartbeats=sends_only_heartbeats(find_algorithm(case.algorithm)),
     )

@@ -23,19 +23,18 @@ class StoredTrial(NamedTuple):
     """What the corrections depend on, from the columns of a row."""
 
     fault: str
-    link_delay: str
-    stop: str
-    has_processes: bool  # unless it was simulated
-    is_real: bool  # a real system or a recipe
-    has_requests: bool  # as only a recipe has
-    no_quorum: bool
-    lacks_failover: bool  # whether its leader was replaced, but it has no failover time
+    link_delay: str = ""
+    stop: str = ""
+    has_processes: bool = False  # unless it was simulated
+    is_real: bool = False  # a real system or a recipe
+    has_requests: bool = False  # as only a recipe has
+    no_quorum: bool = False
+    lacks_failover: bool = False  # whether its leader was replaced, but it has no failover time
 
 
 def correction_of(row: Row) -> str | None:
     """Return what has been corrected since a trial ran, or None if it would run the same today."""
-    later = [describe for schema, describe in CORRECTIONS.items() if schema > row.schema]
-    if not later:
+    if row.schema >= max(CORRECTIONS):
         return None
     cells = list_cells(row)
     trial = StoredTrial(
@@ -48,7 +47,13 @@ def correction_of(row: Row) -> str | None:
         no_quorum=cells.get("no_quorum", False),
         lacks_failover=bool(cells.get("leader_changes")) and row.failover_s is None,
     )
-    return next(filter(None, (describe(trial) for describe in later)), None)
+    return describe_correction(trial, row.schema)
+
+
+def describe_correction(trial: StoredTrial, schema: int) -> str | None:
+    """Return the first correction that came after `schema` and concerns a trial, or None."""
+    reasons = (describe(trial) for since, describe in CORRECTIONS.items() if since > schema)
+    return next(filter(None, reasons), None)
 
 
 def list_corrections(rows: Iterable[Row]) -> list[str]:

@@ -1,0 +1,29 @@
+"""A baseline from before a correction of the suite passes unchanged code, and still finds failed elections."""
+
+import pytest
+
+from bench.regress.baseline import Identity
+from bench.regress.exact_cases import Status
+from bench.regress.gate import baseline_samples
+from bench.regress.sampled.mean_comparison import CountSample, Mean
+from bench.regress.sampled_checks import compare_sampled_case
+
+
+def make_sample(messages=10, failed=0.0):
+    return CountSample(100, {"Election": Mean(messages), "failed": Mean(failed)}, same=0, checked=10)
+
+
+@pytest.mark.parametrize(
+    ("schema", "fault", "now", "status"),
+    [
+        (7, "reorder:0.3", make_sample(20), Status.UNCHANGED),
+        (7, "reorder:0.3", make_sample(5), Status.UNCHANGED),
+        (7, "reorder:0.3", make_sample(failed=0.2), Status.WORSE),
+        (7, "delay:exp:1ms", make_sample(20), Status.WORSE),
+        (8, "reorder:0.3", make_sample(20), Status.WORSE),
+    ],
+)
+def test_only_the_counts_of_a_corrected_fault_decide_nothing(schema, fault, now, status):
+    known = {"bully is": Identity((), schema=schema), f"bully under {fault} n=6": make_sample()}
+    ((case, before),) = baseline_samples({"bully": "bully"}, known).items()
+    assert compare_sampled_case("bully", case, before, now, limit=5).status == status
