@@ -56,6 +56,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--complete", action="store_true", help="a test fails if it is skipped for want of something")
     parser.addoption("--nightly", action="store_true", help="add the tests and cases that have the mark `nightly`")
     parser.addoption("--area", choices=["all", *AREAS], help="run only the nightly tests of this job")
+    parser.addoption("--rewrite", action="store_true", help="write the transcripts again, instead of checking them")
 
 
 def is_selected(item: pytest.Item) -> bool:

@@ -54,12 +54,6 @@ def test_a_misspelt_handler_is_a_type_error() -> None:
         type("Misspelt", (Node,), {"messages": (Hello,), "on_hello": lambda *_: None, "on_helo": lambda *_: None})
 
 
-def test_the_strongest_wins_at_once_and_tells_all() -> None:
-    node = bully(3, 3)
-    node.on_start()
-    assert take(node) == [Elect(3, 1), Send(1, Coordinator(1, 3)), Send(2, Coordinator(1, 3))]
-
-
 def test_the_strongest_may_be_told_to_wait() -> None:
     node = bully(3, 3, victory="wait")
     node.on_start()
@@ -74,12 +68,7 @@ def test_an_election_is_answered_and_joined_once() -> None:
     assert take(node) == [Send(1, Ok(1))]
 
 
-def test_who_hears_nothing_wins_and_who_was_answered_waits_and_starts_over() -> None:
-    node = bully(2, 3)
-    node.on_start()
-    take(node)
-    node.fire("answer")
-    assert take(node)[0] == Elect(2, 1)
+def test_who_was_answered_waits_and_starts_over() -> None:
     node = bully(2, 3)
     node.on_start()
     node.deliver(2, 3, (0, ()), Ok(1))

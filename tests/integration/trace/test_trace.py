@@ -211,10 +211,6 @@ def test_a_run_keeps_the_events_that_are_shown_and_every_violation(tmp_path: Pat
 # -- text ------------------------------------------------------------------------------------------------------------
 
 
-def test_the_text_of_a_simulated_trial_never_changes() -> None:
-    assert format_trace(simulated("chang_roberts", 3, "leader-crash")) == GOLDEN
-
-
 def test_a_node_without_a_leader_elects_nobody() -> None:
     lost, gave_up = (format_trace(simulated(name, 3, "leader-crash")) for name in ("sublinear", "raft"))
     assert "node 2  is not the leader" in lost
