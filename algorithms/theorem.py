@@ -63,7 +63,7 @@ MIN_MAX_ID = 8  # the checks of an algorithm need this many nodes
 
 
 class Model(msgspec.Struct, frozen=True):
-    """What the theorem assumes (the facts of the docstring's `Model` line, as data).
+    """What the theorem assumes.
 
     Attributes:
         topology: a name in `bench.trial.network.topology.TOPOLOGIES`; any, which is every

@@ -1,51 +1,71 @@
-"""Ring: an `Election` message collects all ids on a unidirectional ring;
-a `Coordinator` message announces the highest.
+"""Ring: one message collects all ids on a unidirectional ring, and a second announces the highest.
 
-A node that suspects the leader sends an `Election` with its own id round the ring, and every node
-appends its id. When the list comes back to its origin, it names all live nodes. The origin turns it
-into a `Coordinator`, which goes round once more until its origin removes it. Each initiator starts
-a circulation of its own; all of them find the same maximum.
+1. A node that suspects the leader sends an `Election` with its own id to its successor.
+2. Every other node appends its id, and passes the message on.
+3. Back at its origin, the list names all live nodes. It goes round again as `Coordinator`.
+4. Every node elects the highest id of the list, and the origin removes the message.
 
-Model        unidirectional ring · asynchronous · reliable channels · no failures · unique ids · n
-             unknown
-Guarantees   all nodes elect the highest id on the ring; finishes after two circulations
-Messages     Election(origin, ids)     "these were met since origin"  O(n log n) bits
-             Coordinator(origin, ids)  "the highest of these leads"   O(n log n) bits, announcement
-Complexity   2n for each initiator, always: best 2n (one starts), worst 2n^2 (all start)
-             time 2n delta; the ids carried are cubic when all start
-Beyond the model   a crash: the token is lost with the node that holds it, or circles because its
-             origin is gone; the ring has to be closed round the dead node, and the election has to
-             start again
-References   A. Tanenbaum, Distributed Operating Systems; Tanenbaum and van Steen, Distributed
-             Systems. Deviation: the ring is closed round dead nodes before the election, not by
-             failed sends during it.
+References: A. Tanenbaum, Distributed Operating Systems; Tanenbaum and van Steen, Distributed
+Systems.
 """
 
 from algorithms.model import *
 
 
 class Election(Message, frozen=True):
-    origin: Id
+    """These are the nodes that the message has visited."""
+
+    origin: Id  # the initiator
     ids: tuple[Id, ...]
 
 
 class Coordinator(Announcement, frozen=True):
+    """The highest of these nodes leads."""
+
     origin: Id
     ids: tuple[Id, ...]
 
 
-def _messages(arrangement: Arrangement) -> dict[str, int]:
-    hops = len(arrangement.live) * len(arrangement.initiators)
-    return {"Election": hops, "Coordinator": hops}
-
-
 class Ring(Node):
+    messages = (Election, Coordinator)
+
+    def on_start(self) -> None:
+        """Start an election (step 1). If several nodes do, all find the same maximum."""
+        self.send(NEXT, Election(self.id, (self.id,)))
+
+    def on_election(self, port: Port, msg: Election) -> None:
+        """Append this node's id (step 2), or announce a list that has come back (step 3)."""
+        if self.id not in msg.ids:
+            self.send(NEXT, Election(msg.origin, (*msg.ids, self.id)))
+        else:
+            self.send(NEXT, Coordinator(msg.origin, msg.ids))
+
+    def on_coordinator(self, port: Port, msg: Coordinator) -> None:
+        """Elect the highest id, and pass the result on until it is back at its origin (step 4)."""
+        self.elect(max(msg.ids))
+        if msg.origin != self.id:
+            self.send(NEXT, msg)
+
+    # -- recovery ----------------------------------------------------------------------------------
+
+    # Beyond the model: after a crash, a message is lost with the node that held it, or circles
+    # because its origin is gone. `algorithms/reelection.py` then starts the election again.
+    #
+    # Deviation: the ring is closed round dead nodes before the election, not by failed sends
+    # during it.
+
+    # -- the theorem -------------------------------------------------------------------------------
+
+    # Model: ids are unique, and n is unknown.
     model = Model(
         topology="unidirectional ring", timing="asynchronous", channels="reliable", failures="none"
     )
-    messages = (Election, Coordinator)
+
+    # Guarantees: after two laps, all nodes have elected the highest id on the ring.
+    #
+    # Complexity: 2n messages for each initiator. If all start, the messages carry O(n³) ids.
     claims = Claims(
-        messages=_messages,
+        messages=lambda arrangement: _messages(arrangement),
         leader=lambda arrangement: max(arrangement.live_ids),
         depth=lambda arrangement: 2 * len(arrangement.live),
         all=Bounds("2n²"),
@@ -58,16 +78,8 @@ class Ring(Node):
         worst_case=lambda n: (ascending(n), everyone(n)),
     )
 
-    def on_start(self) -> None:
-        self.send(NEXT, Election(self.id, (self.id,)))
 
-    def on_election(self, port: Port, msg: Election) -> None:
-        if self.id in msg.ids:
-            self.send(NEXT, Coordinator(msg.origin, msg.ids))
-        else:
-            self.send(NEXT, Election(msg.origin, (*msg.ids, self.id)))
-
-    def on_coordinator(self, port: Port, msg: Coordinator) -> None:
-        self.elect(max(msg.ids))
-        if msg.origin != self.id:
-            self.send(NEXT, msg)
+def _messages(arrangement: Arrangement) -> dict[str, int]:
+    """Count one lap of each message for each initiator."""
+    hops = len(arrangement.live) * len(arrangement.initiators)
+    return {"Election": hops, "Coordinator": hops}

@@ -2,6 +2,7 @@
 
 import ast
 import inspect
+import re
 import sys
 import textwrap
 from collections.abc import Iterator
@@ -14,6 +15,9 @@ from bench.trial.guards.forbid_shared_state import list_own_classes
 from bench.trial.resolve import is_users_code
 from bench.trial.scenario import find_algorithm
 
+# Each opens a line of a comment or a docstring, beside the code that it describes
+LABELS = ("References", "Beyond the model", "Model", "Guarantees", "Complexity")
+# A file may instead have all of these in its module's docstring
 DOCSTRING_HEADINGS = (
     "Model",
     "Guarantees",
@@ -34,22 +38,32 @@ ENGINE_ONLY_ATTRIBUTES = {"links", "key", "circle", "place"}  # which engines ke
 def check_declaration(algorithm: str, engine: Runner) -> None:
     """Check that the class declares all that it must, without contradictions.
 
-    If a module of the suite holds a single algorithm, its docstring must have all headings in the
-    usual order.
+    If a module of the suite holds a single algorithm, it must also document it.
     """
     node_class = find_algorithm(algorithm)
     wrong = [*find_declaration_errors(node_class)]
     if hasattr(node_class, "claims"):
         wrong += find_bound_errors(node_class)
     if not is_users_code(algorithm) and is_only_algorithm_in_module(node_class):
-        text = f"\n{sys.modules[node_class.__module__].__doc__ or ''}"
-        places = [text.find(f"\n{heading}") for heading in DOCSTRING_HEADINGS]
-        if -1 in places or places != sorted(places):
-            headings = ", ".join(DOCSTRING_HEADINGS)
-            wrong.append(f"its docstring lacks one of {headings}, or has them in another order")
+        wrong += find_documentation_errors(node_class)
     if wrong:
         hint = "declare the assumptions and guarantees (algorithms/model.py)"
         raise_nonconforming(wrong[0], hint, algorithm)
+
+
+def find_documentation_errors(node_class: type[Node]) -> Iterator[str]:
+    """Yield what the file of an algorithm does not explain."""
+    module = sys.modules[node_class.__module__]
+    docstring = f"\n{module.__doc__ or ''}"
+    if all(f"\n{heading}" in docstring for heading in DOCSTRING_HEADINGS):
+        return
+    source = inspect.getsource(module)
+    for label in LABELS:
+        if not re.search(rf"^[ #]*{label}:", source, re.MULTILINE):
+            yield f"its file lacks a comment that begins with `{label}:`"
+    for message in node_class.messages:
+        if not message.__doc__:
+            yield f"its message {message.__name__} lacks a docstring"
 
 
 def is_only_algorithm_in_module(node_class: type[Node]) -> bool:
