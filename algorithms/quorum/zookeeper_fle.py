@@ -21,8 +21,8 @@ Complexity   all start: `Notification` best (n - 1)(2n - 1), mean n(n - 1)H(n), 
              1)/2; with a nodes alive, a - 1 `FollowerInfo` and n - 1 `LeaderInfo`
              time 2 delta to the last vote, the wait, and 2 delta
 Beyond the model   no majority: nodes keep looking, ever more slowly, and stop if they suspect a
-             majority; a leader without a majority leads until it suspects that many nodes, while
-             the others elect one of a later epoch
+             majority; a leader without a majority leads until it has lost that many followers,
+             while the others elect one of a later epoch
 References   FastLeaderElection.java of ZooKeeper; P. Hunt et al., USENIX ATC 2010; F. Junqueira, B.
              Reed, M. Serafini, Zab, DSN 2011. Deviations: votes may change until the wait is over,
              so if a message is late, voting alone may end with two leaders of one epoch. ZooKeeper
@@ -196,9 +196,17 @@ class ZooKeeperFLE(Replica):
 
         It is not if it is suspected, has lost its quorum, or is superseded.
         """
+        if self.leader in self.suspected or self.has_lost_quorum():
+            return False
+        return accepted <= self.epoch
+
+    def has_lost_quorum(self) -> bool:
+        """Return whether this node leads, but too few of the nodes that joined it are left.
+
+        A node that is up but has not joined does not count (`lead` in Leader.java).
+        """
         followers = len(self.followers - self.suspected)
-        deserted = self.leader == self.id and not self.is_majority(followers)
-        return self.leader not in self.suspected and not deserted and accepted <= self.epoch
+        return self.leader == self.id and not self.is_majority(followers)
 
     def learn(self, port: Port, msg: Notification) -> None:
         """Follow the leader that a node names, if a majority and the leader itself agree."""
@@ -207,7 +215,9 @@ class ZooKeeperFLE(Replica):
         agree = [one for one, its_answer in self.answers.items() if its_answer == answer]
         # Its message may arrive after its crash
         leads = msg.leader in agree and msg.leader not in self.suspected
-        if self.state == "looking" and leads and self.is_majority(len(agree)):
+        # This node is no part of that majority (`outofelection` in FastLeaderElection.java)
+        is_established = len(agree) > self.n // 2
+        if self.state == "looking" and leads and is_established:
             self.follow(msg.leader, msg.epoch)
             self.send(msg.leader, FollowerInfo(msg.epoch))
 
@@ -298,10 +308,9 @@ class ZooKeeperFLE(Replica):
 
     def on_suspect(self, port: Port) -> None:
         # A follower watches only its leader (`followLeader` in Follower.java)
-        has_lost_quorum = self.leader == self.id and self.is_stranded()
         if not self.state:
             self.look(self.epoch)
-        elif port == self.vote[1] or has_lost_quorum:
+        elif port == self.vote[1] or self.has_lost_quorum():
             self.look(self.epoch + 1)
 
     def on_trust(self, port: Port) -> None:

@@ -191,6 +191,16 @@ def judge_leading(node_class: type[Node]) -> None:
     assert Elect(5, 1) in hear(node, 2, FollowerInfo(1))
 
 
+def judge_joining(node_class: type[Node]) -> None:
+    """A node does not join a leader whose answer arrives after its crash, even if a majority names it."""
+    node = make(node_class, 1, 3)
+    node.on_recover(Accepted(1))
+    hear(node, 2, Notification(1, 1, 3, False))
+    node.suspected = frozenset({3})
+    assert hear(node, 3, Notification(1, 1, 3, False)) == []
+    assert "resend" in node.armed
+
+
 def judge_promises(node_class: type[Node]) -> None:
     """An acceptor promises only higher ballots, even after a crash, and saves its promise before it answers."""
     node = make(node_class, 1, 3)
@@ -247,7 +257,7 @@ def judge_views(node_class: type[Node]) -> None:
 
 
 JUDGES = (
-    *((ZooKeeperFLE, judge) for judge in (judge_epochs, judge_following, judge_leading)),
+    *((ZooKeeperFLE, judge) for judge in (judge_epochs, judge_following, judge_leading, judge_joining)),
     *((Paxos, judge) for judge in (judge_promises, judge_ballots, judge_preemption)),
     *((Viewstamped, judge) for judge in (judge_changes, judge_views)),
 )
@@ -276,6 +286,7 @@ ERRORS = (  # errors that counts do not show: algorithm, error, old text, new te
         ":",
         judge_leading,
     ),
+    (ZooKeeperFLE, "a dead leader is joined", " and msg.leader not in self.suspected", "", judge_joining),
     (Paxos, "a promise is not saved", "self.save(Promised(ballot))", "self.epoch = ballot", judge_promises),
     (
         Paxos,
@@ -379,3 +390,40 @@ def test_a_leader_that_is_cut_off_hears_from_no_majority_while_another_leads(nam
 def test_only_the_leader_must_reach_a_majority(algorithm: str, links: str, outcome: str) -> None:
     row, _ = trial(Simulate(), algorithm, 5, f"cut:{links},for=3s", detector="heartbeat:direct")
     assert row.cut_outcome == outcome
+
+
+# -- ZooKeeper, against its source -----------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(("n", "quorum"), [(3, 2), (4, 3), (5, 3)])
+def test_zookeeper_joins_a_leader_that_a_quorum_of_others_names(n: int, quorum: int) -> None:
+    """`outofelection` in FastLeaderElection.lookForLeader never holds the joining server itself."""
+    node = make(ZooKeeperFLE, 1, n)
+    node.on_recover(Accepted(1))
+    for port in range(n, n - quorum, -1):
+        assert node.leader is None
+        hear(node, port, Notification(1, 1, n, False))
+    assert node.leader == n
+
+
+@pytest.mark.parametrize(("joined", "leader"), [((2,), None), ((1, 2), 3)])
+def test_a_leader_of_zookeeper_counts_only_followers_that_joined(joined: tuple[int, ...], leader: int | None) -> None:
+    """Leader.lead counts the synced learners, and not the servers that are up."""
+    node = make(ZooKeeperFLE, 3, 3)
+    node.on_start()
+    hear(node, 2, Notification(1, 0, 3, True))
+    node.fire("finalize")
+    for port in joined:
+        hear(node, port, FollowerInfo(1))
+    assert node.leader == 3
+    node.suspected = frozenset({2})
+    node.on_suspect(2)
+    assert node.leader == leader
+
+
+@pytest.mark.parametrize("down", ["10ms", "1500ms"], ids=["unnoticed", "suspected"])
+def test_zookeeper_elects_again_after_a_restart_during_a_cut(down: str) -> None:
+    """f1 reaches only the leader and cannot rejoin, so the leader loses its quorum with f2."""
+    fault = f"cut:f1-f2,for=6s+crash:f1,at=200ms,for={down}+crash:f2,at=3s,for=4s"
+    row, _ = trial(Simulate(), "zookeeper_fle", 3, fault, detector="heartbeat:direct")
+    assert (row.cut_outcome, row.verdict, row.violations) == ("recovers", "elected", 0)

@@ -408,7 +408,7 @@ def test_who_is_dead_is_not_followed() -> None:
     """Two answers of a crashed leader arrive when all suspect it: no node would look for another leader any more."""
     schedule = (
         "0! 1! 2! 0<2 0<1 1<0 1<0 0<1 1<2 2<0 2<0 2<1 2<1 0@finalize 2<0 1@finalize 2<1 2@finalize 0-2 1-2 "
-        "0@resend 1<0 0<1 1<0 2<0 0<2 2<0 2<0 2<1 2x 0?2 0<2 1<0 1?2 1<2"
+        "0@resend 1<0 0<1 1<0 2<0 0<2 2<0 2<1 2x 0?2 0<2 1?2 1<2"
     )
     way = follow_schedule(make("zookeeper_fle", (1, 2, 3), 1, losses=2), schedule.split())
     assert (way.violation, way.open) == (None, True)
