@@ -16,7 +16,7 @@ PAGE = ROOT / "bench" / "docs" / "studies" / "cuts.md"
 SYSTEMS = {"etcd": "etcd", "zookeeper": "ZooKeeper"}
 CONTROLS = {
     Control.NONE: "nothing",
-    Control.DEFAULT_TICK: "the default `tickTime` of 2 s, and a cut of 150 s",
+    Control.DEFAULT_TICK: "the sample configuration's `tickTime` of 2 s, and a cut of 150 s",
     Control.BETTER_VOTE: "equal zxids, and f3 has a higher id than the leader",
     Control.SHORT_RTO: "TCP retransmits at least once a second",
 }
