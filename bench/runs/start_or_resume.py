@@ -31,7 +31,7 @@ from bench.trial.labels import (
     list_one_shot,
     list_with_pulse,
 )
-from bench.trial.loader.checksums import Checksums
+from bench.trial.loader.checksums import Checksums, canonicalize
 from bench.trial.network.latency import collect_measurements, read_file
 from bench.trial.network.measurements import GivenGraph, Measurement, is_same_network
 from bench.trial.resolve import list_origins
@@ -137,8 +137,11 @@ def resume_run(settings: Settings, folder: Path, mixed: bool = False) -> Run:
 
 def has_all_checksums(now: Checksums, before: Checksums) -> bool:
     """Return whether all files are unchanged for an older run, which had checksums of fewer."""
-    known = before.keys() & now.keys()
-    return all(set(before[name].values()) <= set(now[name].values()) for name in known)
+    for name in before.keys() & now.keys():
+        stored = set(canonicalize(before[name]).values())
+        if not stored.issubset(canonicalize(now[name]).values()):
+            return False
+    return True
 
 
 def warn_of_corrections(folder: Path) -> None:

@@ -19,6 +19,7 @@ from bench.report.table.cells import list_cells
 from bench.run_options import name_flag
 from bench.runs.code_version import CodeVersion
 from bench.trial.format_names_and_units import format_ms
+from bench.trial.loader.checksums import find_changed
 from bench.trial.network.measurements import GivenGraph, Measurement, is_same_network
 from bench.trial.network.topology import shorten
 
@@ -53,7 +54,7 @@ def list_edited(before: Results, after: Results, aliases: dict[str, str]) -> set
     """Return the users' algorithms whose files differ, by their names in the first run."""
     old, new = _pair_versions(before, after, aliases)
     users = (old.sources.keys() & new.sources.keys()) - ALGORITHMS.keys()
-    return {name for name in users if old.sources[name] != new.sources[name]}
+    return {name for name in users if find_changed({name: old.sources[name]}, new.sources)}
 
 
 def list_other_networks(before: Results, after: Results) -> list[str]:

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from algorithms import ALGORITHMS
 from bench._support.import_path import SUITE_ROOT
+from bench.trial.loader.equivalent_code import canonical_checksum
 from bench.trial.loader.origin import find_origin, hash_content, origins, read_content
 
 Checksums = Mapping[str, Mapping[str, str]]  # by algorithm and file
@@ -44,10 +45,15 @@ def has_constants(checksums: Checksums) -> bool:
     return any(EQUALS in name for names in checksums.values() for name in names)
 
 
+def canonicalize(files: Mapping[str, str]) -> dict[str, str]:
+    """Return checksums by file that are equal for versions which are known to behave alike."""
+    return {file: canonical_checksum(checksum) for file, checksum in files.items()}
+
+
 def find_changed(before: Checksums, now: Checksums) -> list[str]:
     """List the algorithm files that were changed, added or removed since `before`."""
     changed = set[str]()
     for algorithm in before.keys() & now.keys():
-        different = before[algorithm].items() ^ now[algorithm].items()
+        different = canonicalize(before[algorithm]).items() ^ canonicalize(now[algorithm]).items()
         changed.update(file for file, _ in different)
     return sorted(changed)
