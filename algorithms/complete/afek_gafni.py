@@ -7,82 +7,41 @@ that candidate is stuck. A node without an owner accepts, unless it is itself a 
 ahead. A node with an owner asks the owner first: if the owner is ahead it stays silent, otherwise
 it gives up its candidacy and yields. A candidate that has captured all others leads.
 
-Model        complete graph · asynchronous · reliable channels · no failures · unique ids, those of
-             neighbours unknown · n known through the ports
-Guarantees   exactly one leader, an initiator, but the schedule decides which; finishes in every
-             schedule
-Messages     Capture(level, id)     "be mine"                     O(log n) bits
-             Ask(level, id)         "this candidate wants me"     O(log n) bits
-             Yield(level, id)       "it may have you"             O(log n) bits
-             Accept()               "I am yours"                  O(1) bits
-             Leader(id)             "the election is over"        O(log n) bits, announcement
-Complexity   the first k nodes of candidates that reach level k are disjoint, so at most n/(k + 1)
-             get there: at most sum over k < n of n/k captures, and at most 4n H_n + n messages;
-             best 4(n - 1) if all start and one is faster than all others, 3(n - 1) if one starts
-             time O(n) delta; 2n - 1 hops if one starts
-Beyond the model   a crash: a candidate that waits for that node waits forever unless the election
-             starts again
-References   Y. Afek, E. Gafni, Time and message bounds for election in synchronous and asynchronous
-             complete networks, SIAM J. Comput. 20(2), 1991, the asynchronous one with O(n log n)
-             messages. Deviations: the announcement was added here; the first link is random, since
-             of all candidates that begin with the same node all but one are stuck there, and the n
-             log n would never show.
+References: Y. Afek, E. Gafni, Time and message bounds for election in synchronous and asynchronous
+complete networks, SIAM J. Comput. 20(2), 1991, the asynchronous one with O(n log n) messages.
 """
 
 from algorithms.model import *
 
 
 class Capture(Message, frozen=True):
+    """Be mine."""
+
     level: int
     id: Id
 
 
-class Ask(Capture, frozen=True): ...
+class Ask(Capture, frozen=True):
+    """This candidate wants me."""
 
 
-class Yield(Capture, frozen=True): ...
+class Yield(Capture, frozen=True):
+    """That candidate may have you."""
 
 
-class Accept(Message, frozen=True): ...
+class Accept(Message, frozen=True):
+    """I am yours."""
 
 
 class Leader(Announcement, frozen=True):
+    """The election is over."""
+
     id: Id
-
-
-def _ranges(arrangement: Arrangement) -> dict[str, range]:
-    """Bound the counts: every initiator tries, and every loser is captured at least once."""
-    n = len(arrangement.live)
-    starts = len(arrangement.initiators)
-    # At most n/k candidates reach level k
-    most = sum(min(starts, n // k) for k in range(1, n))
-    again = range(most - n + 2)
-    return {
-        "Capture": range(n + starts - 2, most + 1),
-        "Accept": range(n - 1, most + 1),
-        "Ask": again,
-        "Yield": again,
-    }
-
-
-_WORST = Formula("≤ 4n·Hₙ + n", lambda n, a: a + 4 * a * harmonic(a))
 
 
 class AfekGafni(Node):
     label = "Afek–Gafni"
-    model = Model(topology="complete", timing="asynchronous", channels="reliable", failures="none")
     messages = (Capture, Ask, Yield, Accept, Leader)
-    claims = Claims(
-        messages=lambda arrangement: {"Leader": len(arrangement.live) - 1},
-        ranges=_ranges,
-        all=Bounds("4(n−1)", "O(n log n)", _WORST),
-        one=Bounds("3(n−1)"),
-        time="O(n)δ",
-        epochs=lambda _: 1,
-        bits="O(log n) a message",
-        source="Afek, Gafni 1991",
-        best_case=lambda n: (ascending(n), (0,)),
-    )
 
     def init(self) -> None:
         self.level = 0
@@ -97,6 +56,8 @@ class AfekGafni(Node):
         self.asking: Port = 0
 
     def on_start(self) -> None:
+        # Deviation: the first link is random. Of all candidates that begin with the same node, all
+        # but one are stuck there, so the n log n would never show.
         self.alive = True
         self.highest = (0, self.id)
         self.first = self.rng.randrange(len(self.ports))
@@ -152,4 +113,51 @@ class AfekGafni(Node):
             self.broadcast(Leader(self.id))
 
     def on_leader(self, port: Port, msg: Leader) -> None:
+        # Deviation: the announcement was added here.
         self.elect(msg.id)
+
+    # -- recovery ----------------------------------------------------------------------------------
+
+    # Beyond the model: a candidate that waits for a crashed node waits forever, unless the election
+    # starts again.
+
+    # -- the theorem -------------------------------------------------------------------------------
+
+    # Model: ids are unique. A node knows n through its ports, but not the ids of its neighbours.
+    model = Model(topology="complete", timing="asynchronous", channels="reliable", failures="none")
+
+    # Guarantees: in every schedule, the election finishes with exactly one leader. It is an
+    # initiator, but the schedule decides which.
+    #
+    # Complexity: the first k nodes of candidates that reach level k are disjoint, so at most
+    # n/(k + 1) get there, and the sum of n/k over all k < n bounds the captures. In the best case,
+    # one candidate is faster than all others. If one node starts, the election takes 2n − 1 hops.
+    # `Accept` has only O(1) bits.
+    claims = Claims(
+        messages=lambda arrangement: {"Leader": len(arrangement.live) - 1},
+        ranges=lambda arrangement: _ranges(arrangement),
+        all=Bounds(
+            "4(n−1)", "O(n log n)", Formula("≤ 4n·Hₙ + n", lambda n, a: a + 4 * a * harmonic(a))
+        ),
+        one=Bounds("3(n−1)"),
+        time="O(n)δ",
+        epochs=lambda _: 1,
+        bits="O(log n) a message",
+        source="Afek, Gafni 1991",
+        best_case=lambda n: (ascending(n), (0,)),
+    )
+
+
+def _ranges(arrangement: Arrangement) -> dict[str, range]:
+    """Bound the counts: every initiator tries, and every loser is captured at least once."""
+    n = len(arrangement.live)
+    starts = len(arrangement.initiators)
+    # At most n/k candidates reach level k
+    most = sum(min(starts, n // k) for k in range(1, n))
+    again = range(most - n + 2)
+    return {
+        "Capture": range(n + starts - 2, most + 1),
+        "Accept": range(n - 1, most + 1),
+        "Ask": again,
+        "Yield": again,
+    }

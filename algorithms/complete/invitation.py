@@ -9,54 +9,41 @@ members, and each node that is invited accepts. The number of the new group, (ep
 is higher than those of all groups found; nodes ignore invitations to a group below their own. A
 member that loses its coordinator is a group of one again.
 
-Model        complete graph · asynchronous · reliable channels · any number of crashes, with
-             recovery, and partitions · unique ids, those of all others known (a port is the
-             neighbour's id) · any initiators
-Guarantees   one leader a group, always; a single group once no live node is suspected
-Messages     AreYouCoordinator()                  "do you coordinate?"  O(1) bits
-             Answer(epoch, coordinator, merging)  "I am in group ..."   O(log n) bits
-             Invitation(epoch, coordinator)       "come to group ..."   O(log n) bits
-             Accept(epoch)                        "I come"              O(log n) bits
-             Ready(epoch)                         "you are in; I lead"  O(log n) bits, announcement
-Complexity   one starts: (n - 1) + 4(a - 1) with a nodes alive, for any initiator; each other
-             initiator costs another n - 1 + a - 1, and nothing more if time-outs are kept;
-             otherwise groups merge more than once
-             time T + 3 delta, 4 delta if invitations are forwarded; T = 2 delta
-Beyond the model   a partition: one group and one leader on each side, which merge when it heals;
-             loss: a node that misses an answer or an announcement is left out until it suspects
-             another node
-References   H. Garcia-Molina, Elections in a Distributed Computing System, IEEE Trans. Computers
-             C-31(1), 1982, the second algorithm. Deviations: there is no regular polling: a
-             coordinator sends `AreYouCoordinator` when it starts, when it recovers, and to nodes
-             that it trusts again; a member learns from the detector, not from `AreYouThere`, that
-             its coordinator crashed, and may be invited before it acts on that. A lower group gives
-             way; in the paper both ignore each other until the next poll. A node that is left alone
-             while groups merge is invited by a node that it answered, or asks; in the paper it
-             waits and polls again. `Accept` and `Ready` are not acknowledged.
+References: H. Garcia-Molina, Elections in a Distributed Computing System, IEEE Trans. Computers
+C-31(1), 1982, the second algorithm.
 """
 
 from algorithms.model import *
 
 
-class AreYouCoordinator(Message, frozen=True): ...
+class AreYouCoordinator(Message, frozen=True):
+    """Do you coordinate a group?"""
 
 
 class Answer(Message, frozen=True):
+    """I am in this group."""
+
     epoch: int
     coordinator: Id
     merging: bool
 
 
 class Invitation(Message, frozen=True):
+    """Come to this group."""
+
     epoch: int
     coordinator: Id
 
 
 class Accept(Message, frozen=True):
+    """I come."""
+
     epoch: int
 
 
 class Ready(Announcement, frozen=True):
+    """You are in my group, and I lead."""
+
     epoch: int
 
 
@@ -66,51 +53,11 @@ class Epoch(Message, frozen=True):
     epoch: int
 
 
-def _messages(arrangement: Arrangement) -> dict[str, int]:
-    """Count each initiator's requests to all others, and the answers of the live ones."""
-    starts = len(arrangement.initiators)
-    return {
-        "AreYouCoordinator": starts * (arrangement.n - 1),
-        "Answer": starts * (len(arrangement.live) - 1),
-    }
-
-
-def _ranges(arrangement: Arrangement) -> dict[str, range]:
-    """Bound the merges. Groups merge once if timeouts are kept or one node starts.
-
-    Otherwise an initiator may make a group for its timer and for each answer, and an invitation to
-    it may be forwarded, or answered with another.
-    """
-    live = len(arrangement.live)
-    starts = len(arrangement.initiators)
-    others = live - 1
-    most = others if starts == 1 else starts * live * others
-    accepted = range(others, most + 1)
-    invited = range(others, most * min(starts, 3) + 1)
-    return {"Invitation": invited, "Accept": accepted, "Ready": accepted}
-
-
-_ALL = Formula("2n(n−1) + 3(n−1)", lambda n, a: a * (n - 1) + (a + 3) * (a - 1))
-_ONE = Formula("(n−1) + 4(n−1)", lambda n, a: n - 1 + 4 * (a - 1))
-
-
 class GarciaMolina(Node):
-    model = Model("complete", "asynchronous", "reliable", "crash", knows=("n", "neighbours"))
     messages = (AreYouCoordinator, Answer, Invitation, Accept, Ready)
     record = Epoch
     timeout: float = number(
         2, 2, "T, in delta: how long to wait for answers; T more for each rival with a higher id"
-    )
-    claims = Claims(
-        messages=_messages,
-        ranges=_ranges,
-        all=Bounds(_ALL, "O(n²)"),
-        one=Bounds(_ONE),
-        time="T + 3δ",
-        epochs=lambda _: 1,
-        bits="O(log n) a message",
-        source="Garcia-Molina 1982",
-        best_case=lambda n: (ascending(n), (0,)),
     )
 
     def init(self) -> None:
@@ -146,6 +93,8 @@ class GarciaMolina(Node):
 
     def ask(self, *ports: Port) -> None:
         """Look for other coordinators."""
+        # Deviation: there is no regular polling. A coordinator asks when it starts and when it
+        # recovers, and it asks nodes that it trusts again.
         for port in ports:
             self.send(port, AreYouCoordinator())
         if not self.merging:
@@ -153,6 +102,8 @@ class GarciaMolina(Node):
 
     def seek(self) -> None:
         """Ask all other nodes, if this one is alone and is not asking already."""
+        # Deviation: a node that is left alone while groups merge is invited by a node that it
+        # answered, or asks. In the paper, it waits and polls again.
         if self.group[1] == 0 and not self.merging:
             self.ask(*self.ports)
 
@@ -206,6 +157,8 @@ class GarciaMolina(Node):
             self.send(port, Invitation(*self.group))
 
     def on_invitation(self, port: Port, msg: Invitation) -> None:
+        # Deviation: a lower group gives way. In the paper, both ignore each other until the next
+        # poll.
         theirs = (msg.epoch, msg.coordinator)
         if theirs < self.group and self.group[1] and msg.coordinator != self.id:
             self.send(msg.coordinator, Invitation(*self.group))
@@ -237,6 +190,7 @@ class GarciaMolina(Node):
         self.cancel_timer("merge")
 
     def on_accept(self, port: Port, msg: Accept) -> None:
+        # Deviation: `Accept` and `Ready` are not acknowledged.
         if self.group == (msg.epoch, self.id):
             self.members.append(port)
             # If its group is above this one, it is back after a crash, and has left again
@@ -253,9 +207,11 @@ class GarciaMolina(Node):
         if self.group == (msg.epoch, port):
             self.elect(port, self.group_term)
 
-    # -- failures ----------------------------------------------------------------------------------
+    # -- recovery ----------------------------------------------------------------------------------
 
     def on_suspect(self, port: Port) -> None:
+        # Deviation: a member learns from the detector, not from `AreYouThere`, that its coordinator
+        # crashed, and may be invited before it acts on that.
         if port == self.group[1]:
             self.leave()
         self.seek()
@@ -274,3 +230,57 @@ class GarciaMolina(Node):
             self.epoch = record.epoch
         self.leave()
         self.ask(*self.ports)
+
+    # Beyond the model: a partition has one group and one leader on each side, which merge when it
+    # heals. If an answer or an announcement is lost, the node that misses it is left out until it
+    # suspects another node.
+
+    # -- the theorem -------------------------------------------------------------------------------
+
+    # Model: any number of nodes crash and recover, and the network may partition. Ids are unique
+    # and known to all (a port is the neighbour's id), and any nodes may start.
+    model = Model("complete", "asynchronous", "reliable", "crash", knows=("n", "neighbours"))
+
+    # Guarantees: always one leader a group, and a single group once no live node is suspected.
+    #
+    # Complexity: (n − 1) + 4(a − 1) messages for any one initiator, with a of n nodes alive. Each
+    # other initiator costs another (n − 1) + (a − 1), and nothing more if timeouts are kept;
+    # otherwise groups merge more than once. Forwarded invitations take one δ more.
+    # `AreYouCoordinator` has only O(1) bits.
+    claims = Claims(
+        messages=lambda arrangement: _messages(arrangement),
+        ranges=lambda arrangement: _ranges(arrangement),
+        all=Bounds(
+            Formula("2n(n−1) + 3(n−1)", lambda n, a: a * (n - 1) + (a + 3) * (a - 1)), "O(n²)"
+        ),
+        one=Bounds(Formula("(n−1) + 4(n−1)", lambda n, a: n - 1 + 4 * (a - 1))),
+        time="T + 3δ",
+        epochs=lambda _: 1,
+        bits="O(log n) a message",
+        source="Garcia-Molina 1982",
+        best_case=lambda n: (ascending(n), (0,)),
+    )
+
+
+def _messages(arrangement: Arrangement) -> dict[str, int]:
+    """Count each initiator's requests to all others, and the answers of the live ones."""
+    starts = len(arrangement.initiators)
+    return {
+        "AreYouCoordinator": starts * (arrangement.n - 1),
+        "Answer": starts * (len(arrangement.live) - 1),
+    }
+
+
+def _ranges(arrangement: Arrangement) -> dict[str, range]:
+    """Bound the merges. Groups merge once if timeouts are kept or one node starts.
+
+    Otherwise an initiator may make a group for its timer and for each answer, and an invitation to
+    it may be forwarded, or answered with another.
+    """
+    live = len(arrangement.live)
+    starts = len(arrangement.initiators)
+    others = live - 1
+    most = others if starts == 1 else starts * live * others
+    accepted = range(others, most + 1)
+    invited = range(others, most * min(starts, 3) + 1)
+    return {"Invitation": invited, "Accept": accepted, "Ready": accepted}

@@ -7,24 +7,8 @@ saw. Two candidates almost surely share a referee, so a candidate whose referees
 is the leader, and knows it. All other nodes know only that they are not. No node is elected if
 there is no candidate, or if two candidates drew the same highest rank.
 
-Model        complete graph · synchronous: a timer of 2 delta from the common start ends the first
-             round (one delta for the skew of the start, one for the hop), and the last answer ends
-             the second, so no synchroniser is needed · reliable channels · no failures · anonymous
-             · n known · all start at once
-Guarantees   implicit: at most one leader, always if s >= n - 1 (n <= 14), otherwise except with
-             probability about n^-4; one leader except with probability about n^-2
-Messages     Rank(value)                 "I am a candidate"                         O(log n) bits
-             Best(value)                 "the highest rank I saw", 0 for a tie      O(log n) bits
-Complexity   p = 2 ln n/n, s = 2 sqrt(n ln n) (n - 1 if that is less): exactly 2cs for c candidates,
-             mean 2nps, about 8 sqrt(n) (ln n)^1.5; best 0 (no leader), worst 2ns
-             time 4 delta, two rounds; 2 hops
-Beyond the model   a crash: no node knows whether the leader crashed, so all elect again. A node
-             that starts late is not elected: referees whose round is over answer 0. A node that
-             comes back after a crash also starts late; if it is the only one to start the next
-             election, and not a candidate, the others never hear of that election
-References   S. Kutten, G. Pandurangan, D. Peleg, P. Robinson, A. Trehan, Sublinear bounds for
-             randomized leader election, Theoret. Comput. Sci. 561, 2015. Deviations: a tie elects
-             no node; a candidate is also a referee for itself.
+References: S. Kutten, G. Pandurangan, D. Peleg, P. Robinson, A. Trehan, Sublinear bounds for
+randomized leader election, Theoret. Comput. Sci. 561, 2015.
 """
 
 from math import ceil, log, sqrt
@@ -33,10 +17,14 @@ from algorithms.model import *
 
 
 class Rank(Message, frozen=True):
+    """I am a candidate, with this rank."""
+
     value: int
 
 
 class Best(Message, frozen=True):
+    """This is the highest rank that I saw, or 0 for a tie."""
+
     value: int
 
 
@@ -50,41 +38,8 @@ def _referees(n: int) -> int:
     return min(n - 1, ceil(2 * sqrt(n * log(n))))
 
 
-def _messages(arrangement: Arrangement) -> dict[str, int]:
-    """Count each candidate's requests to s referees, and their answers."""
-    # Only candidates draw a rank
-    candidates = [draws for draws in arrangement.draws.values() if draws]
-    asked = len(candidates) * _referees(len(arrangement.live))
-    return {"Rank": asked, "Best": asked}
-
-
-_MEAN = Formula(
-    "2nps ≈ 8√n·ln^1.5 n", lambda n, a: 2 * a * _candidate_probability(a) * _referees(a)
-)
-_WORST = Formula("2ns", lambda n, a: 2 * a * _referees(a))
-
-
 class Sublinear(Node):
-    model = Model(
-        topology="complete",
-        timing="synchronous",
-        channels="reliable",
-        failures="none",
-        identity="anonymous",
-        knows=("n",),
-        start="all",
-        election="implicit",
-    )
     messages = (Rank, Best)
-    claims = Claims(
-        messages=_messages,
-        drawn=Rank,
-        all=Bounds("0", _MEAN, _WORST),
-        time="4δ",
-        epochs=lambda _: 1,
-        bits="O(log n) a message",
-        source="Kutten et al. 2015",
-    )
 
     def init(self) -> None:
         # Of a candidate; 0 for any other node
@@ -117,9 +72,10 @@ class Sublinear(Node):
     def on_timeout(self, name: str) -> None:
         """End the first round: send the highest rank to every candidate that asked."""
         self.answered = True
-        # A candidate is also a referee for itself
+        # Deviation: a candidate is also a referee for itself.
         ranks = [self.rank, *(rank for _, rank in self.asked)]
         best = max(ranks)
+        # Deviation: a tie elects no node.
         if ranks.count(best) > 1:
             best = 0
         if best != self.rank:
@@ -141,3 +97,54 @@ class Sublinear(Node):
                 self.decline()
             else:
                 self.elect(0)
+
+    # -- recovery ----------------------------------------------------------------------------------
+
+    # Beyond the model: after a crash, no node knows whether the leader crashed, so all elect again.
+    # A node that starts late is not elected: referees whose round is over answer 0. A node that
+    # comes back after a crash also starts late. If it is the only one to start the next election,
+    # and not a candidate, the others never hear of that election.
+
+    # -- the theorem -------------------------------------------------------------------------------
+
+    # Model: a timer of 2δ from the common start ends the first round: one δ for the skew of the
+    # start, and one for the hop. The last answer ends the second, so no synchroniser is needed.
+    model = Model(
+        topology="complete",
+        timing="synchronous",
+        channels="reliable",
+        failures="none",
+        identity="anonymous",
+        knows=("n",),
+        start="all",
+        election="implicit",
+    )
+
+    # Guarantees: at most one leader: always if s ≥ n − 1 (n ≤ 14), and otherwise except with a
+    # probability of about n⁻⁴. There is a leader, except with a probability of about n⁻².
+    #
+    # Complexity: exactly 2cs messages for c candidates, in two rounds and 2 hops. Here
+    # p = 2 ln(n)/n, and s = 2√(n ln n), or n − 1 if that is less. The best case has no leader.
+    claims = Claims(
+        messages=lambda arrangement: _messages(arrangement),
+        drawn=Rank,
+        all=Bounds(
+            "0",
+            Formula(
+                "2nps ≈ 8√n·ln^1.5 n", lambda n, a: 2 * a * _candidate_probability(a) * _referees(a)
+            ),
+            Formula("2ns", lambda n, a: 2 * a * _referees(a)),
+        ),
+        time="4δ",
+        epochs=lambda _: 1,
+        bits="O(log n) a message",
+        source="Kutten et al. 2015",
+    )
+
+
+def _messages(arrangement: Arrangement) -> dict[str, int]:
+    """Count each candidate's requests to s referees, and their answers."""
+    # Only candidates draw a rank
+    candidates = [draws for draws in arrangement.draws.values() if draws]
+    asked = len(candidates) * _referees(len(arrangement.live))
+    return {"Rank": asked, "Best": asked}

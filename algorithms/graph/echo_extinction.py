@@ -6,57 +6,28 @@ wave from is its father. The node forwards the wave over all other links, and se
 father once it has come from every neighbour: this is the echo. So only the highest wave comes back
 to its initiator, which leads and floods an announcement.
 
-Model        any connected graph · asynchronous · reliable channels · no failures · unique ids,
-             those of neighbours unknown · n unknown
-Guarantees   exactly one leader: the highest initiator; finishes in every schedule
-Messages     Token(id)      "a wave of id", and its echo     O(log n) bits
-             Leader(id)     "the election is over"           O(log n) bits, announcement
-Complexity   a wave crosses each of m links once in each direction: 2m for the highest, at most 2m
-             for each other initiator; with random ids a node joins at most H_n waves on average,
-             which makes 2m H_n; the announcement costs 2m - n + 1, as no node sends it back to
-             where it first came from. One starts: 4m - n + 1 exactly
-             time at most 3D delta after the highest has started
-Beyond the model   a crash: the echo never comes back; the election has to start again on the graph
-             of the survivors, which must be connected
-References   G. Tel, Introduction to Distributed Algorithms, 2nd ed., 2000, ch. 7.3; the echo is E.
-             Chang's, Echo algorithms, IEEE Trans. Software Eng. SE-8(4), 1982. Deviations: the
-             highest id wins, not the lowest; a node does not send the announcement back to the
-             neighbour it came from first.
+References: G. Tel, Introduction to Distributed Algorithms, 2nd ed., 2000, ch. 7.3; the echo is
+E. Chang's, Echo algorithms, IEEE Trans. Software Eng. SE-8(4), 1982.
 """
 
 from algorithms.model import *
 
 
 class Token(Message, frozen=True):
+    """This is the wave of this id, or its echo."""
+
     id: Id
 
 
 class Leader(Announcement, frozen=True):
+    """The election is over."""
+
     id: Id
-
-
-def _ranges(arrangement: Arrangement) -> dict[str, range]:
-    """Bound the tokens: the highest wave floods the graph; any other sends at least one."""
-    wave = 2 * arrangement.edges
-    others = len(arrangement.initiators) - 1
-    return {"Token": range(wave + others, wave + others * wave + 1)}
 
 
 class EchoExtinction(Node):
     label = "Echo with extinction"
-    model = Model(topology="any", timing="asynchronous", channels="reliable", failures="none")
     messages = (Token, Leader)
-    claims = Claims(
-        messages=lambda arrangement: {"Leader": 2 * arrangement.edges - len(arrangement.live) + 1},
-        ranges=_ranges,
-        leader=lambda arrangement: max(arrangement.initiator_ids),
-        all=Bounds("≈ 6m", "≤ 2m(Hₙ + 1)", "≤ 2m(n + 1)"),
-        one=Bounds("4m − n + 1"),
-        time="≤ 3Dδ",
-        epochs=lambda _: 1,
-        bits="O(log n) a message",
-        source="Chang 1982, Tel 2000",
-    )
 
     def init(self) -> None:
         # The highest wave that this node has seen, and the neighbour that it first came from
@@ -70,6 +41,7 @@ class EchoExtinction(Node):
         self.broadcast(Token(self.id))
 
     def on_token(self, port: Port, msg: Token) -> None:
+        # Deviation: the highest id wins, not the lowest.
         if msg.id > self.wave:
             self.wave = msg.id
             self.father = port
@@ -95,6 +67,44 @@ class EchoExtinction(Node):
                 self.send(other, msg)
 
     def on_leader(self, port: Port, msg: Leader) -> None:
+        # Deviation: the announcement does not go back to the neighbour that it first came from.
         if self.leader is None:
             self.elect(msg.id)
             self.send_on(port, msg)
+
+    # -- recovery ----------------------------------------------------------------------------------
+
+    # Beyond the model: after a crash, the echo never comes back. The election has to start again on
+    # the graph of the survivors, which must be connected.
+
+    # -- the theorem -------------------------------------------------------------------------------
+
+    # Model: the graph is connected, and ids are unique. A node knows neither n nor the ids of its
+    # neighbours.
+    model = Model(topology="any", timing="asynchronous", channels="reliable", failures="none")
+
+    # Guarantees: in every schedule, the election finishes with exactly one leader: the highest
+    # initiator.
+    #
+    # Complexity: a wave crosses each of m links once in each direction: 2m messages for the
+    # highest, and at most 2m for each other initiator. With random ids, a node joins at most Hₙ
+    # waves on average, which makes 2mHₙ. The announcement costs 2m − n + 1. The time counts from
+    # the start of the highest initiator.
+    claims = Claims(
+        messages=lambda arrangement: {"Leader": 2 * arrangement.edges - len(arrangement.live) + 1},
+        ranges=lambda arrangement: _ranges(arrangement),
+        leader=lambda arrangement: max(arrangement.initiator_ids),
+        all=Bounds("≈ 6m", "≤ 2m(Hₙ + 1)", "≤ 2m(n + 1)"),
+        one=Bounds("4m − n + 1"),
+        time="≤ 3Dδ",
+        epochs=lambda _: 1,
+        bits="O(log n) a message",
+        source="Chang 1982, Tel 2000",
+    )
+
+
+def _ranges(arrangement: Arrangement) -> dict[str, range]:
+    """Bound the tokens: the highest wave floods the graph; any other sends at least one."""
+    wave = 2 * arrangement.edges
+    others = len(arrangement.initiators) - 1
+    return {"Token": range(wave + others, wave + others * wave + 1)}

@@ -6,69 +6,24 @@ not suspected. Once all timeouts have outgrown the delays, no live node is suspe
 all trust the lowest live id. With `senders=leader` only a node that trusts itself sends, and every
 node watches only its leader: this works as well, and costs n - 1 messages a period.
 
-Model        complete graph · partially synchronous · lossy channels · any number of crashes, with
-             recovery, nothing saved · unique ids, those of all others known · any initiators
-Guarantees   eventual: from some time on all nodes trust the same live leader; no node knows when
-             that time has come
-Messages     Alive()   "I am alive" (`senders=leader`: "I lead")   O(1) bits, periodic
-Complexity   no messages for an election; but in each period, forever, n(n - 1), or n - 1 with
-             `senders=leader`
-             time: one timeout for each dead node with a lower id than the new leader
-Beyond the model   delays that grow faster than the timeouts: leaders come and go; a partition: one
-             leader on each side until it heals. The algorithm is not stable: a lower id that comes
-             back takes over from a working leader
-References   T. Chandra, V. Hadzilacos and S. Toueg, The Weakest Failure Detector for Solving
-             Consensus, J. ACM 43(4), 1996; with one sender: M. Larrea, A. Fernandez and S. Arevalo,
-             Optimal Implementation of the Weakest Failure Detector for Solving Consensus, SRDS,
-             2000. Deviations: a leader sends to all nodes, not only to higher ids, so that they
-             hear of it when it comes back; a node that is not an initiator wakes with the first
-             message that it receives.
+References: T. Chandra, V. Hadzilacos and S. Toueg, The Weakest Failure Detector for Solving
+Consensus, J. ACM 43(4), 1996; with one sender: M. Larrea, A. Fernandez and S. Arevalo, Optimal
+Implementation of the Weakest Failure Detector for Solving Consensus, SRDS, 2000.
 """
 
 from algorithms.model import *
 
 
-class Alive(Periodic, frozen=True): ...
-
-
-def _heartbeats(arrangement: Arrangement) -> int:
-    """Count one period: every live node sends to all others, or only the leader does."""
-    senders = len(arrangement.live) if arrangement.parameters["senders"] == "all" else 1
-    return senders * (arrangement.n - 1)
-
-
-_PULSE = Pulse(
-    period=lambda it: it["period"],
-    timeout=lambda it: it["period"] + it["timeout"],
-    messages=_heartbeats,
-    shortest=lambda it: it["timeout"],
-)
+class Alive(Periodic, frozen=True):
+    """I am alive. If only the leader sends, this also means that I lead."""
 
 
 class Omega(Node):
-    model = Model(
-        "complete",
-        "partially synchronous",
-        "lossy",
-        "crash",
-        knows=("neighbours",),
-        safety="eventual",
-        pulse=_PULSE,
-    )
     messages = (Alive,)
     senders: str = choice("all", "leader", meaning="which nodes say that they are alive")
     period: float = number(1, 0.1, "the heartbeat interval, in delta")
     timeout: float = number(
         3, 1, "time to wait for a heartbeat, in delta; grows by 1 after each wrong suspicion"
-    )
-    claims = Claims(
-        # All are periodic
-        messages=lambda arrangement: {},
-        leader=lambda arrangement: min(arrangement.live_ids),
-        all=Bounds(Formula("0, and n(n−1) or n−1 heartbeats a period", lambda n, a: 0)),
-        time="a timeout for each lower id that is dead",
-        bits="O(1) a message",
-        source="Chandra, Hadzilacos and Toueg 1996",
     )
 
     def init(self) -> None:
@@ -77,9 +32,6 @@ class Omega(Node):
         self.patience = dict.fromkeys(self.ports, self.timeout)
 
     def on_start(self) -> None:
-        self.begin()
-
-    def on_recover(self, record: Message | None) -> None:
         self.begin()
 
     def begin(self) -> None:
@@ -94,6 +46,8 @@ class Omega(Node):
 
     def speak(self) -> None:
         """Send a heartbeat, and schedule the next."""
+        # Deviation: a leader sends to all nodes, not only to higher ids, so that they hear of it
+        # when it comes back.
         if self.senders == "all" or self.leader == self.id:
             self.broadcast(Alive())
         self.set_timer("speak", self.period)
@@ -111,6 +65,7 @@ class Omega(Node):
                 self.watch(leader)
 
     def on_alive(self, port: Port, msg: Alive) -> None:
+        # Deviation: a node that is not an initiator wakes with the first message that it receives.
         self.begin()
         # The suspicion was wrong, so raise that node's timeout
         if port in self.suspects:
@@ -126,3 +81,52 @@ class Omega(Node):
         else:
             self.suspects.add(int(name))
             self.trust()
+
+    # -- recovery ----------------------------------------------------------------------------------
+
+    def on_recover(self, record: Message | None) -> None:
+        self.begin()
+
+    # Beyond the model: if delays grow faster than the timeouts, leaders come and go. A partition
+    # has one leader on each side until it heals.
+
+    # -- the theorem -------------------------------------------------------------------------------
+
+    # Model: any number of nodes crash, and recover with nothing saved. Ids are unique and known to
+    # all, and any nodes may start.
+    model = Model(
+        "complete",
+        "partially synchronous",
+        "lossy",
+        "crash",
+        knows=("neighbours",),
+        safety="eventual",
+        pulse=Pulse(
+            period=lambda it: it["period"],
+            timeout=lambda it: it["period"] + it["timeout"],
+            messages=lambda arrangement: _heartbeats(arrangement),
+            shortest=lambda it: it["timeout"],
+        ),
+    )
+
+    # Guarantees: from some time on, all nodes trust the same live leader. No node knows when that
+    # time has come. The algorithm is not stable: a lower id that comes back takes over from a
+    # working leader.
+    #
+    # Complexity: no messages for an election, but heartbeats forever: n(n − 1) in each period, or
+    # n − 1 with `senders=leader`.
+    claims = Claims(
+        # All are periodic
+        messages=lambda arrangement: {},
+        leader=lambda arrangement: min(arrangement.live_ids),
+        all=Bounds(Formula("0, and n(n−1) or n−1 heartbeats a period", lambda n, a: 0)),
+        time="a timeout for each lower id that is dead",
+        bits="O(1) a message",
+        source="Chandra, Hadzilacos and Toueg 1996",
+    )
+
+
+def _heartbeats(arrangement: Arrangement) -> int:
+    """Count one period: every live node sends to all others, or only the leader does."""
+    senders = len(arrangement.live) if arrangement.parameters["senders"] == "all" else 1
+    return senders * (arrangement.n - 1)

@@ -8,41 +8,30 @@ node with the promises of a majority leads, and announces that by `Accept`, the 
 phase 2. A node that meets a higher ballot gives up and waits for a random time, which doubles each
 time, so that proposers do not compete forever.
 
-Model        complete graph · partially synchronous, for liveness alone · lossy channels · crash and
-             recovery with stable storage, fewer than half down at a time · unique ids, those of all
-             others known · any initiators
-Guarantees   at most one leader a ballot, ever; a leader once a majority can talk
-Messages     Prepare(ballot)   "will you ignore lower ballots?"            O(log n) bits, as all
-             Promise(ballot)   "I will"
-             Nack(ballot)      "I have promised this higher one"
-             Accept(ballot)    "I lead", announcement
-Complexity   one proposer (n - 1) + (a - 1) + (n - 1) with a of n alive; c proposers at once c(n -
-             1) Prepare with an answer each, and n - 1 Accept for each of them that is not
-             preempted; time 3 delta
-Beyond the model   no majority: proposers keep trying, ever more slowly, and stop if they suspect a
-             majority; a leader without a majority leads until it suspects that many nodes, while
-             the others elect one with a higher ballot
-References   L. Lamport, The Part-Time Parliament, ACM TOCS 16(2), 1998; Paxos Made Simple, 2001.
-             Deviations: there is no log, so promises carry no accepted values, and an `Accept`
-             carries no value. A ballot is one number: counter * n + the rank of the id. A node that
-             has promised and hears nothing repeats its promise once before it prepares its own
-             ballot. A leader sends `Prepare` again to nodes that have not promised.
+References: L. Lamport, The Part-Time Parliament, ACM TOCS 16(2), 1998; Paxos Made Simple, 2001.
 """
 
 from algorithms.model import *
 
 
 class Prepare(Message, frozen=True):
+    """Will you ignore lower ballots?"""
+
     ballot: int
 
 
-class Promise(Prepare, frozen=True): ...
+# Deviation: there is no log, so a promise carries no accepted values, and an `Accept` no value.
+class Promise(Prepare, frozen=True):
+    """I will ignore lower ballots."""
 
 
-class Nack(Prepare, frozen=True): ...
+class Nack(Prepare, frozen=True):
+    """I have promised this higher ballot."""
 
 
 class Accept(Announcement, frozen=True):
+    """I lead."""
+
     ballot: int
 
 
@@ -52,33 +41,11 @@ class Promised(Message, frozen=True):
     epoch: int
 
 
-def _messages(arrangement: Arrangement) -> dict[str, int]:
-    """Count one proposer's requests to all others, and the answers of the live ones."""
-    others = arrangement.n - 1
-    return {"Prepare": others, "Promise": len(arrangement.live) - 1, "Accept": others}
-
-
-_ONE = Formula("3(n−1)", lambda n, a: n - 1 + a - 1 + n - 1)
-_BEST = Formula("(n−1)(2n+1)", lambda n, a: a * (n - 1) + a * (a - 1) + n - 1)
-_WORST = Formula("(n−1)(4n−1)", lambda n, a: 2 * a * (n - 1) + a * (a - 1) + (a - 1) ** 2)
-
-
 class Paxos(Replica):
     messages = (Prepare, Promise, Nack, Accept)
     record = Promised
     timeout: float = number(
         8, 8, "in delta: a node retries after 1 to 2 times this, at random; doubles with each retry"
-    )
-    claims = Claims(
-        messages=_messages,
-        exact=lambda arrangement: len(arrangement.initiators) == 1,
-        all=Bounds(_BEST, Words("between"), _WORST),
-        one=Bounds(_ONE),
-        time="3δ",
-        best_case=lambda n: (ascending(n), (0,)),
-        epochs=lambda _: 1,
-        bits="O(log n) a message",
-        source="Lamport 1998",
     )
 
     def init(self) -> None:
@@ -94,20 +61,11 @@ class Paxos(Replica):
         if not self.epoch:
             self.prepare()
 
-    def on_suspect(self, port: Port) -> None:
-        # Only the distinguished proposer must reach a majority (Paxos Made Simple, section 2.4)
-        has_lost_quorum = self.leader == self.id and self.is_stranded()
-        if not self.epoch or port == self.owner() or has_lost_quorum:
-            self.prepare()
-
-    def owner(self) -> Id:
-        """Return the node whose ballot this node has promised to follow."""
-        return self.server_of(self.epoch)
-
     # -- proposers ---------------------------------------------------------------------------------
 
     def prepare(self) -> None:
         """Ask for promises, with a ballot higher than all that this node has seen."""
+        # Deviation: a ballot is one number, counter * n + the rank of the id.
         counter = self.epoch // self.n + 1
         rank = sorted((self.id, *self.ports)).index(self.id)
         self.ballot = counter * self.n + rank
@@ -175,7 +133,17 @@ class Paxos(Replica):
         self.patience = 1
         self.elect(port, msg.ballot)
 
-    # -- time --------------------------------------------------------------------------------------
+    # -- recovery ----------------------------------------------------------------------------------
+
+    def on_suspect(self, port: Port) -> None:
+        # Only the distinguished proposer must reach a majority (Paxos Made Simple, section 2.4)
+        has_lost_quorum = self.leader == self.id and self.is_stranded()
+        if not self.epoch or port == self.owner() or has_lost_quorum:
+            self.prepare()
+
+    def owner(self) -> Id:
+        """Return the node whose ballot this node has promised to follow."""
+        return self.server_of(self.epoch)
 
     def wait(self) -> None:
         """Set a timer to act if nothing happens.
@@ -189,6 +157,8 @@ class Paxos(Replica):
             self.set_timer("wait", self.patience * delay)
 
     def on_timeout(self, name: str) -> None:
+        # Deviation: a node that has promised and hears nothing repeats its promise once before it
+        # prepares its own ballot.
         self.lose_patience()
         owner = self.owner()
         in_vain = self.asked or owner in (self.id, *self.suspected)
@@ -204,6 +174,7 @@ class Paxos(Replica):
 
     def prepare_again(self) -> None:
         """Send `Prepare` again to the nodes that have not promised."""
+        # Deviation: a leader, too, sends `Prepare` again.
         if self.leader == self.id:
             ports = self.missing(self.promises)
         else:
@@ -222,3 +193,40 @@ class Paxos(Replica):
             self.send(port, Prepare(self.ballot))
         if self.leader is None:
             self.wait()
+
+    # Beyond the model: without a majority, proposers keep trying, ever more slowly, and stop if
+    # they suspect a majority. A leader without a majority leads until it suspects that many nodes,
+    # while the others elect one with a higher ballot.
+
+    # -- the theorem -------------------------------------------------------------------------------
+
+    # Model: as in `Replica`, a complete graph with lossy channels, and partial synchrony for
+    # liveness alone. Fewer than half of the nodes are down at a time, and they recover with stable
+    # storage. Ids are unique and known to all, and any nodes may start.
+
+    # Guarantees: at most one leader a ballot, ever, and a leader once a majority can talk.
+    #
+    # Complexity: (n − 1) + (a − 1) + (n − 1) messages for one proposer, with a of n nodes alive. If
+    # c propose at once, they send c(n − 1) `Prepare` with an answer each, and each that is not
+    # preempted sends n − 1 `Accept`.
+    claims = Claims(
+        messages=lambda arrangement: _messages(arrangement),
+        exact=lambda arrangement: len(arrangement.initiators) == 1,
+        all=Bounds(
+            Formula("(n−1)(2n+1)", lambda n, a: a * (n - 1) + a * (a - 1) + n - 1),
+            Words("between"),
+            Formula("(n−1)(4n−1)", lambda n, a: 2 * a * (n - 1) + a * (a - 1) + (a - 1) ** 2),
+        ),
+        one=Bounds(Formula("3(n−1)", lambda n, a: n - 1 + a - 1 + n - 1)),
+        time="3δ",
+        best_case=lambda n: (ascending(n), (0,)),
+        epochs=lambda _: 1,
+        bits="O(log n) a message",
+        source="Lamport 1998",
+    )
+
+
+def _messages(arrangement: Arrangement) -> dict[str, int]:
+    """Count one proposer's requests to all others, and the answers of the live ones."""
+    others = arrangement.n - 1
+    return {"Prepare": others, "Promise": len(arrangement.live) - 1, "Accept": others}

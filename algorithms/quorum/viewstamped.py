@@ -6,41 +6,29 @@ join. Once a majority has started that change, each of these replicas tells the 
 follows. With a majority of followers, the primary starts the view. If the new primary is down, the
 view times out and the next one is tried: no ids or logs are compared.
 
-Model        complete graph · partially synchronous, for liveness alone · lossy channels · crash and
-             recovery with stable storage, fewer than half down at a time · unique ids, those of all
-             others known · any initiators; replicas are numbered in the order of ids
-Guarantees   at most one leader a view, ever, as each view has only one candidate; a leader once a
-             majority can talk
-Messages     StartViewChange(view)   "I leave for view ..."           O(log n) bits, as all
-             DoViewChange(view)      "a majority leaves; I follow you"
-             StartView(view)         "I lead", announcement
-Complexity   with a of n alive a(n - 1) + (a - 1) + (n - 1), for any initiators: n^2 - 2 if only the
-             old primary is dead; each view whose primary is also dead adds a(n - 1) + a; time 3
-             delta if all start, else 4 delta
-Beyond the model   no majority: replicas try view after view, ever more slowly, and stop if they
-             suspect a majority; a primary without a majority leads until it suspects that many
-             nodes, while the others enter a later view
-References   B. Oki, B. Liskov, PODC 1988; B. Liskov, J. Cowling, Viewstamped Replication Revisited,
-             MIT-CSAIL-TR-2012-021. Deviations: there is no log, so messages carry only the view,
-             and `DoViewChange` has no state. A replica saves a view before it mentions it; in VR
-             Revisited it asks the others after a crash. It sends `DoViewChange` once a view, at the
-             latest as an answer to `StartView`. If it waits in vain for a primary that it does not
-             suspect, it repeats its messages once before the next view. A primary repeats
-             `StartView` to replicas that have not answered.
+References: B. Oki, B. Liskov, PODC 1988; B. Liskov, J. Cowling, Viewstamped Replication Revisited,
+MIT-CSAIL-TR-2012-021.
 """
 
 from algorithms.model import *
 
 
 class StartViewChange(Message, frozen=True):
+    """I leave for this view."""
+
     view: int
 
 
+# Deviation: there is no log, so messages carry only the view, and this one has no state.
 class DoViewChange(Message, frozen=True):
+    """A majority leaves for this view, and I follow you."""
+
     view: int
 
 
 class StartView(Announcement, frozen=True):
+    """I lead."""
+
     view: int
 
 
@@ -50,47 +38,10 @@ class LastView(Message, frozen=True):
     epoch: int
 
 
-def _primaries(arrangement: Arrangement) -> list[Id]:
-    """List the primaries of all views that are tried, up to the first live one."""
-    ids = sorted(arrangement.ids)
-    view = 1
-    if arrangement.crashed:
-        old_primary = arrangement.ids[arrangement.crashed[0]]
-        view = ids.index(old_primary) + 1
-    tried = [ids[view % len(ids)]]
-    while tried[-1] not in arrangement.live_ids:
-        view += 1
-        tried.append(ids[view % len(ids)])
-    return tried
-
-
-def _messages(arrangement: Arrangement) -> dict[str, int]:
-    """Count the messages when all replicas change to each view and notify its primary."""
-    others = arrangement.n - 1
-    live = len(arrangement.live)
-    views = len(_primaries(arrangement))
-    # The last primary does not tell itself
-    return {
-        "StartViewChange": live * others * views,
-        "DoViewChange": live * views - 1,
-        "StartView": others,
-    }
-
-
 class Viewstamped(Replica):
     messages = (StartViewChange, DoViewChange, StartView)
     record = LastView
     timeout: float = number(8, 8, "in delta: time limit of a view change; doubles with each retry")
-    claims = Claims(
-        messages=_messages,
-        epochs=lambda arrangement: len(_primaries(arrangement)),
-        leader=lambda arrangement: _primaries(arrangement)[-1],
-        all=Bounds(Formula("(n−1)(n+2)", lambda n, a: a * (n - 1) + a - 1 + n - 1)),
-        time="4δ, and a timeout for each view whose primary is dead",
-        best_case=lambda n: (ascending(n), (0,)),
-        bits="O(log n) a message",
-        source="Oki and Liskov 1988",
-    )
 
     def init(self) -> None:
         # The view
@@ -112,12 +63,6 @@ class Viewstamped(Replica):
         if not self.epoch:
             self.change(1)
 
-    def on_suspect(self, port: Port) -> None:
-        # Backups monitor only the primary (VR Revisited, section 4.2)
-        has_lost_quorum = self.leader == self.id and self.is_stranded()
-        if not self.epoch or port == self.primary() or has_lost_quorum:
-            self.change(self.epoch + 1)
-
     # -- the change of a view ----------------------------------------------------------------------
 
     def change(self, view: int) -> None:
@@ -129,6 +74,8 @@ class Viewstamped(Replica):
 
     def enter(self, view: int) -> None:
         """Enter `view`, and never again an earlier one, even after a crash."""
+        # Deviation: a replica saves a view before it mentions it. In VR Revisited, it asks the
+        # others after a crash.
         self.leader = None
         self.changes = set()
         self.followers = set()
@@ -152,6 +99,8 @@ class Viewstamped(Replica):
 
     def follow(self) -> None:
         """Notify the new primary, once a majority has started the change to its view."""
+        # Deviation: a replica sends `DoViewChange` once a view, at the latest as an answer to
+        # `StartView`.
         if self.told or not self.is_majority(len(self.changes)):
             return
         self.told = True
@@ -195,7 +144,13 @@ class Viewstamped(Replica):
         self.patience = 1
         self.elect(port, self.epoch)
 
-    # -- time --------------------------------------------------------------------------------------
+    # -- recovery ----------------------------------------------------------------------------------
+
+    def on_suspect(self, port: Port) -> None:
+        # Backups monitor only the primary (VR Revisited, section 4.2)
+        has_lost_quorum = self.leader == self.id and self.is_stranded()
+        if not self.epoch or port == self.primary() or has_lost_quorum:
+            self.change(self.epoch + 1)
 
     def wait(self) -> None:
         """Set a timer to act if nothing happens.
@@ -207,6 +162,9 @@ class Viewstamped(Replica):
             self.set_timer("wait", self.patience * self.timeout)
 
     def on_timeout(self, name: str) -> None:
+        # Deviation: a primary repeats `StartView` to replicas that have not answered. A replica
+        # that waits in vain for a primary that it does not suspect repeats its messages once before
+        # the next view.
         self.lose_patience()
         primary = self.primary()
         in_vain = self.asked or primary in (self.id, *self.suspected)
@@ -233,3 +191,58 @@ class Viewstamped(Replica):
         elif self.leader is None and self.epoch:
             self.send(port, StartViewChange(self.epoch))
             self.wait()
+
+    # Beyond the model: without a majority, replicas try view after view, ever more slowly, and stop
+    # if they suspect a majority. A primary without a majority leads until it suspects that many
+    # nodes, while the others enter a later view.
+
+    # -- the theorem -------------------------------------------------------------------------------
+
+    # Model: as in `Replica`, a complete graph with lossy channels, and partial synchrony for
+    # liveness alone. Fewer than half of the nodes are down at a time, and they recover with stable
+    # storage. Ids are unique and known to all, and any nodes may start. Replicas are numbered in
+    # the order of ids.
+
+    # Guarantees: at most one leader a view, ever, as each view has only one candidate, and a leader
+    # once a majority can talk.
+    #
+    # Complexity: a(n − 1) + (a − 1) + (n − 1) messages with a of n nodes alive, for any initiators.
+    # That is n² − 2 if only the old primary is dead, and each view whose primary is also dead adds
+    # a(n − 1) + a. If all start, the time is only 3δ.
+    claims = Claims(
+        messages=lambda arrangement: _messages(arrangement),
+        epochs=lambda arrangement: len(_primaries(arrangement)),
+        leader=lambda arrangement: _primaries(arrangement)[-1],
+        all=Bounds(Formula("(n−1)(n+2)", lambda n, a: a * (n - 1) + a - 1 + n - 1)),
+        time="4δ, and a timeout for each view whose primary is dead",
+        best_case=lambda n: (ascending(n), (0,)),
+        bits="O(log n) a message",
+        source="Oki and Liskov 1988",
+    )
+
+
+def _primaries(arrangement: Arrangement) -> list[Id]:
+    """List the primaries of all views that are tried, up to the first live one."""
+    ids = sorted(arrangement.ids)
+    view = 1
+    if arrangement.crashed:
+        old_primary = arrangement.ids[arrangement.crashed[0]]
+        view = ids.index(old_primary) + 1
+    tried = [ids[view % len(ids)]]
+    while tried[-1] not in arrangement.live_ids:
+        view += 1
+        tried.append(ids[view % len(ids)])
+    return tried
+
+
+def _messages(arrangement: Arrangement) -> dict[str, int]:
+    """Count the messages when all replicas change to each view and notify its primary."""
+    others = arrangement.n - 1
+    live = len(arrangement.live)
+    views = len(_primaries(arrangement))
+    # The last primary does not tell itself
+    return {
+        "StartViewChange": live * others * views,
+        "DoViewChange": live * views - 1,
+        "StartView": others,
+    }

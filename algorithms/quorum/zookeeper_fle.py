@@ -8,37 +8,20 @@ for. That node leads once a majority follows it. A node that has a leader names 
 that looks for one. A node that repeats a worse vote has missed the better one, and is sent it
 again. A vote is (epoch, id): the last epoch in which the candidate followed or led, then its id.
 
-Model        complete graph · partially synchronous, for liveness alone · lossy channels · crash and
-             recovery with stable storage, fewer than half down at a time · unique ids, those of all
-             others known · any initiators
-Guarantees   at most one leader an election epoch, ever; a leader once a majority can talk: the best
-             voter that lives, unless a notification is lost or late, for then a majority may settle
-             for another before it hears of the best
-Messages     Notification(epoch, accepted, leader, looking)  "I vote for ..." or "I follow ..."
-             FollowerInfo(epoch)                             "I follow only you in this epoch"
-             LeaderInfo(epoch)                               "a majority follows me", announcement
-Complexity   all start: `Notification` best (n - 1)(2n - 1), mean n(n - 1)H(n), worst n(n - 1)(n +
-             1)/2; with a nodes alive, a - 1 `FollowerInfo` and n - 1 `LeaderInfo`
-             time 2 delta to the last vote, the wait, and 2 delta
-Beyond the model   no majority: nodes keep looking, ever more slowly, and stop if they suspect a
-             majority; a leader without a majority leads until it has lost that many followers,
-             while the others elect one of a later epoch
-References   FastLeaderElection.java of ZooKeeper; P. Hunt et al., USENIX ATC 2010; F. Junqueira, B.
-             Reed, M. Serafini, Zab, DSN 2011. Deviations: votes may change until the wait is over,
-             so if a message is late, voting alone may end with two leaders of one epoch. ZooKeeper
-             prevents that by the discovery phase of Zab; `FollowerInfo` and `LeaderInfo` are what
-             remains of it here. A node follows only once in an epoch, and saves that it did; a node
-             leads only if a majority follows it. There are no transactions, hence no zxid in a
-             vote.
+References: FastLeaderElection.java of ZooKeeper; P. Hunt et al., USENIX ATC 2010; F. Junqueira,
+B. Reed, M. Serafini, Zab, DSN 2011.
 """
 
 from algorithms.model import *
 
-# The last epoch in which a node followed or led, and its id
+# The last epoch in which a node followed or led, and its id.
+# Deviation: there are no transactions, hence no zxid in a vote.
 Vote = tuple[int, Id]
 
 
 class Notification(Message, frozen=True):
+    """I vote for this leader or, if I am not looking, I follow it."""
+
     epoch: int
     accepted: int
     leader: Id
@@ -46,10 +29,14 @@ class Notification(Message, frozen=True):
 
 
 class FollowerInfo(Message, frozen=True):
+    """I follow only you in this epoch."""
+
     epoch: int
 
 
 class LeaderInfo(Announcement, frozen=True):
+    """A majority follows me."""
+
     epoch: int
 
 
@@ -59,38 +46,6 @@ class Accepted(Message, frozen=True):
     accepted: int
 
 
-def _messages(arrangement: Arrangement) -> dict[str, int]:
-    return {"FollowerInfo": len(arrangement.live) - 1, "LeaderInfo": arrangement.n - 1}
-
-
-def _ranges(arrangement: Arrangement) -> dict[str, range]:
-    """Bound the notifications: each live node broadcasts every vote that it holds.
-
-    It sends at least its first vote, and at most all from there up.
-    """
-    live = arrangement.live_ids
-    starts = arrangement.initiator_ids
-    others = arrangement.n - 1
-    # An initiator votes for itself first, even if that is not the best vote
-    least = len(live) + sum(id < max(live) for id in starts)
-    most = 0
-    for voter in live:
-        first = voter if voter in starts else max(voter, min(starts))
-        most += sum(id >= first for id in live)
-    return {"Notification": range(least * others, most * others + 1, others or 1)}
-
-
-def _with_outcome(votes: float, n: int, a: int) -> float:
-    """Count the messages of an election in which `votes` votes are broadcast."""
-    return votes * (n - 1) + a - 1 + n - 1
-
-
-_BEST = Formula("(n−1)(2n+1)", lambda n, a: _with_outcome(2 * a - 1, n, a))
-_MEAN = Formula("n(n−1)Hₙ + 2(n−1)", lambda n, a: _with_outcome(a * harmonic(a), n, a))
-_WORST = Formula("n(n−1)(n+1)/2 + 2(n−1)", lambda n, a: _with_outcome(a * (a + 1) / 2, n, a))
-_ONE = Formula("(n−1)(n+2)", lambda n, a: _with_outcome(a, n, a))
-
-
 class ZooKeeperFLE(Replica):
     label = "ZooKeeper FLE"
     messages = (Notification, FollowerInfo, LeaderInfo)
@@ -98,17 +53,6 @@ class ZooKeeperFLE(Replica):
     finalize_wait: float = number(3, 3, "in delta: how long to wait for a better vote")
     notification_timeout: float = number(
         8, 8, "in delta: silence after which a node resends its vote; doubles with each retry"
-    )
-    claims = Claims(
-        messages=_messages,
-        ranges=_ranges,
-        leader=lambda arrangement: max(arrangement.live_ids),
-        all=Bounds(_BEST, _MEAN, _WORST),
-        one=Bounds(_ONE, Words("between"), _WORST),
-        time="4δ, or 5δ if one starts, plus finalize_wait (3δ)",
-        epochs=lambda _: 1,
-        bits="O(log n) a message",
-        source="Hunt et al. 2010",
     )
 
     def init(self) -> None:
@@ -191,36 +135,6 @@ class ZooKeeperFLE(Replica):
         self.votes[port] = vote
         self.count()
 
-    def has_leader(self, accepted: int) -> bool:
-        """Return whether its leader is valid for a node that followed in epoch `accepted`.
-
-        It is not if it is suspected, has lost its quorum, or is superseded.
-        """
-        if self.leader in self.suspected or self.has_lost_quorum():
-            return False
-        return accepted <= self.epoch
-
-    def has_lost_quorum(self) -> bool:
-        """Return whether this node leads, but too few of the nodes that joined it are left.
-
-        A node that is up but has not joined does not count (`lead` in Leader.java).
-        """
-        followers = len(self.followers - self.suspected)
-        return self.leader == self.id and not self.is_majority(followers)
-
-    def learn(self, port: Port, msg: Notification) -> None:
-        """Follow the leader that a node names, if a majority and the leader itself agree."""
-        answer = (msg.epoch, msg.leader)
-        self.answers[port] = answer
-        agree = [one for one, its_answer in self.answers.items() if its_answer == answer]
-        # Its message may arrive after its crash
-        leads = msg.leader in agree and msg.leader not in self.suspected
-        # This node is no part of that majority (`outofelection` in FastLeaderElection.java)
-        is_established = len(agree) > self.n // 2
-        if self.state == "looking" and leads and is_established:
-            self.follow(msg.leader, msg.epoch)
-            self.send(msg.leader, FollowerInfo(msg.epoch))
-
     # -- the decision ------------------------------------------------------------------------------
 
     def decide(self) -> None:
@@ -228,6 +142,10 @@ class ZooKeeperFLE(Replica):
 
         A node with too few followers will look again.
         """
+        # Deviation: votes may change until the wait is over, so if a message is late, voting alone
+        # may end with two leaders of one epoch. ZooKeeper prevents that by the discovery phase of
+        # Zab; `FollowerInfo` and `LeaderInfo` are what remains of it here. A node follows only once
+        # in an epoch, and saves that it did; a node leads only if a majority follows it.
         self.state = "decided"
         _, leader = self.vote
         self.accept(leader)
@@ -279,7 +197,7 @@ class ZooKeeperFLE(Replica):
         self.patience = 1
         self.elect(leader, epoch)
 
-    # -- time and failures -------------------------------------------------------------------------
+    # -- timeouts ----------------------------------------------------------------------------------
 
     def wait(self) -> None:
         """Set a timer to ask again or start over, if nothing happens."""
@@ -306,6 +224,38 @@ class ZooKeeperFLE(Replica):
         else:
             self.look(self.epoch + 1)
 
+    # -- recovery ----------------------------------------------------------------------------------
+
+    def has_leader(self, accepted: int) -> bool:
+        """Return whether its leader is valid for a node that followed in epoch `accepted`.
+
+        It is not if it is suspected, has lost its quorum, or is superseded.
+        """
+        if self.leader in self.suspected or self.has_lost_quorum():
+            return False
+        return accepted <= self.epoch
+
+    def has_lost_quorum(self) -> bool:
+        """Return whether this node leads, but too few of the nodes that joined it are left.
+
+        A node that is up but has not joined does not count (`lead` in Leader.java).
+        """
+        followers = len(self.followers - self.suspected)
+        return self.leader == self.id and not self.is_majority(followers)
+
+    def learn(self, port: Port, msg: Notification) -> None:
+        """Follow the leader that a node names, if a majority and the leader itself agree."""
+        answer = (msg.epoch, msg.leader)
+        self.answers[port] = answer
+        agree = [one for one, its_answer in self.answers.items() if its_answer == answer]
+        # Its message may arrive after its crash
+        leads = msg.leader in agree and msg.leader not in self.suspected
+        # This node is no part of that majority (`outofelection` in FastLeaderElection.java)
+        is_established = len(agree) > self.n // 2
+        if self.state == "looking" and leads and is_established:
+            self.follow(msg.leader, msg.epoch)
+            self.send(msg.leader, FollowerInfo(msg.epoch))
+
     def on_suspect(self, port: Port) -> None:
         # A follower watches only its leader (`followLeader` in Follower.java)
         if not self.state:
@@ -325,3 +275,65 @@ class ZooKeeperFLE(Replica):
     def on_recover(self, record: Message | None) -> None:
         super().on_recover(record)
         self.look(self.accepted + 1)
+
+    # Beyond the model: without a majority, nodes keep looking, ever more slowly, and stop if they
+    # suspect a majority. A leader without a majority leads until it has lost that many followers,
+    # while the others elect one of a later epoch.
+
+    # -- the theorem -------------------------------------------------------------------------------
+
+    # Model: as in `Replica`, a complete graph with lossy channels, and partial synchrony for
+    # liveness alone. Fewer than half of the nodes are down at a time, and they recover with stable
+    # storage. Ids are unique and known to all, and any nodes may start.
+
+    # Guarantees: at most one leader an election epoch, ever, and a leader once a majority can talk.
+    # It is the best voter that lives, unless a notification is lost or late: then a majority may
+    # settle for another before it hears of the best.
+    #
+    # Complexity: if all start, they send (n − 1)(2n − 1) notifications at best, n(n − 1)Hₙ on
+    # average, and n(n − 1)(n + 1)/2 at worst. With a nodes alive, a − 1 `FollowerInfo` and n − 1
+    # `LeaderInfo` follow. The time is 2δ to the last vote, the wait, and 2δ.
+    _WORST = Formula("n(n−1)(n+1)/2 + 2(n−1)", lambda n, a: _with_outcome(a * (a + 1) / 2, n, a))
+    claims = Claims(
+        messages=lambda arrangement: _messages(arrangement),
+        ranges=lambda arrangement: _ranges(arrangement),
+        leader=lambda arrangement: max(arrangement.live_ids),
+        all=Bounds(
+            Formula("(n−1)(2n+1)", lambda n, a: _with_outcome(2 * a - 1, n, a)),
+            Formula("n(n−1)Hₙ + 2(n−1)", lambda n, a: _with_outcome(a * harmonic(a), n, a)),
+            _WORST,
+        ),
+        one=Bounds(
+            Formula("(n−1)(n+2)", lambda n, a: _with_outcome(a, n, a)), Words("between"), _WORST
+        ),
+        time="4δ, or 5δ if one starts, plus finalize_wait (3δ)",
+        epochs=lambda _: 1,
+        bits="O(log n) a message",
+        source="Hunt et al. 2010",
+    )
+
+
+def _messages(arrangement: Arrangement) -> dict[str, int]:
+    return {"FollowerInfo": len(arrangement.live) - 1, "LeaderInfo": arrangement.n - 1}
+
+
+def _ranges(arrangement: Arrangement) -> dict[str, range]:
+    """Bound the notifications: each live node broadcasts every vote that it holds.
+
+    It sends at least its first vote, and at most all from there up.
+    """
+    live = arrangement.live_ids
+    starts = arrangement.initiator_ids
+    others = arrangement.n - 1
+    # An initiator votes for itself first, even if that is not the best vote
+    least = len(live) + sum(id < max(live) for id in starts)
+    most = 0
+    for voter in live:
+        first = voter if voter in starts else max(voter, min(starts))
+        most += sum(id >= first for id in live)
+    return {"Notification": range(least * others, most * others + 1, others or 1)}
+
+
+def _with_outcome(votes: float, n: int, a: int) -> float:
+    """Count the messages of an election in which `votes` votes are broadcast."""
+    return votes * (n - 1) + a - 1 + n - 1

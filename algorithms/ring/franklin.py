@@ -6,65 +6,27 @@ active neighbours. It stays active if both are lower, becomes passive if one is 
 it receives its own id. Passive nodes and nodes that did not start only forward. At least half of
 the active nodes drop out in each round.
 
-Model        bidirectional ring · asynchronous · reliable FIFO channels · no failures · unique ids ·
-             n unknown
-Guarantees   exactly one leader: the highest initiator; finishes in every schedule
-Messages     Token(id)      "id is active"             O(log n) bits
-             Leader(id)     "the election is over"     O(log n) bits, announcement
-Complexity   2n a round, R rounds: 2nR + n; all start: best 5n (ids ascending), mean about 1.24 n lg
-             n + 3.3n (fitted to 4 to 1024 nodes), worst 2n floor(lg n) + 3n (every other id is a
-             peak, and again among the peaks); one starts: 3n
-             time at most n(R + 1) delta
-Beyond the model   a crash: both neighbours wait forever; the election has to start again on the
-             ring of the survivors. Without FIFO, a token of the next round is mistaken for one of
-             this round
-References   W. R. Franklin, On an improved algorithm for decentralized extrema finding in circular
-             configurations of processors, CACM 25(5), 1982. Deviation: none.
+References: W. R. Franklin, On an improved algorithm for decentralized extrema finding in circular
+configurations of processors, CACM 25(5), 1982. Deviation: none.
 """
 
 from algorithms.model import *
 
 
 class Token(Message, frozen=True):
+    """This id is active."""
+
     id: Id
 
 
 class Leader(Announcement, frozen=True):
+    """The election is over."""
+
     id: Id
 
 
-def _messages(arrangement: Arrangement) -> dict[str, int]:
-    """Count rounds until one node is left, and one more in which it receives its own id."""
-    n = len(arrangement.live)
-    active = list(arrangement.initiator_ids)
-    rounds = 1
-    while len(active) > 1:
-        rounds += 1
-        after = [*active[1:], active[0]]
-        active = [id for k, id in enumerate(active) if active[k - 1] < id > after[k]]
-    return {"Token": 2 * n * rounds, "Leader": n}
-
-
 class Franklin(Node):
-    model = Model(
-        topology="bidirectional ring",
-        timing="asynchronous",
-        channels="reliable FIFO",
-        failures="none",
-    )
     messages = (Token, Leader)
-    claims = Claims(
-        messages=_messages,
-        leader=lambda arrangement: max(arrangement.initiator_ids),
-        all=Bounds("5n", "≈ 1.24 n lg n + 3.3n", "2n⌊lg n⌋ + 3n"),
-        one=Bounds("3n"),
-        time="≤ n(⌊lg n⌋ + 2)δ",
-        epochs=lambda _: 1,
-        bits="O(log n) a message",
-        source="Franklin 1982",
-        best_case=lambda n: (ascending(n), everyone(n)),
-        worst_case=lambda n: (peaks(n), everyone(n)),
-    )
 
     def init(self) -> None:
         self.active = False
@@ -97,3 +59,50 @@ class Franklin(Node):
         if msg.id != self.id:
             self.elect(msg.id)
             self.send(NEXT, msg)
+
+    # -- recovery ----------------------------------------------------------------------------------
+
+    # Beyond the model: after a crash, both neighbours wait forever. The election has to start again
+    # on the ring of the survivors. Without FIFO, a token of the next round is mistaken for one of
+    # this round.
+
+    # -- the theorem -------------------------------------------------------------------------------
+
+    # Model: ids are unique, and n is unknown.
+    model = Model(
+        topology="bidirectional ring",
+        timing="asynchronous",
+        channels="reliable FIFO",
+        failures="none",
+    )
+
+    # Guarantees: in every schedule, the election finishes with exactly one leader: the highest
+    # initiator.
+    #
+    # Complexity: 2n messages a round, so R rounds take 2nR + n messages and at most n(R + 1)δ. The
+    # best case has ascending ids, and the mean is fitted to 4 to 1024 nodes. In the worst case
+    # every other id is a peak, and again among the peaks.
+    claims = Claims(
+        messages=lambda arrangement: _messages(arrangement),
+        leader=lambda arrangement: max(arrangement.initiator_ids),
+        all=Bounds("5n", "≈ 1.24 n lg n + 3.3n", "2n⌊lg n⌋ + 3n"),
+        one=Bounds("3n"),
+        time="≤ n(⌊lg n⌋ + 2)δ",
+        epochs=lambda _: 1,
+        bits="O(log n) a message",
+        source="Franklin 1982",
+        best_case=lambda n: (ascending(n), everyone(n)),
+        worst_case=lambda n: (peaks(n), everyone(n)),
+    )
+
+
+def _messages(arrangement: Arrangement) -> dict[str, int]:
+    """Count rounds until one node is left, and one more in which it receives its own id."""
+    n = len(arrangement.live)
+    active = list(arrangement.initiator_ids)
+    rounds = 1
+    while len(active) > 1:
+        rounds += 1
+        after = [*active[1:], active[0]]
+        active = [id for k, id in enumerate(active) if active[k - 1] < id > after[k]]
+    return {"Token": 2 * n * rounds, "Leader": n}

@@ -6,38 +6,106 @@ node that a probe reaches after its last hop replies. A candidate with two repli
 phase, so only the highest of 2^k + 1 neighbours gets there. A probe that comes back to its sender
 has been round the ring: its sender leads. Nodes that did not start forward everything.
 
-Model        bidirectional ring · asynchronous · reliable channels · no failures · unique ids · n
-             unknown
-Guarantees   exactly one leader: the highest initiator; finishes in every schedule
-Messages     Probe(id, phase, hop)  "any id above, up to 2^phase hops?"  O(log n) bits
-             Reply(id, phase)       "no, not on this side"               O(log n) bits
-             Leader(id)             "the election is over"               O(log n) bits, announcement
-Complexity   K = ceil(lg n); all start: best 6n + 4 * 2^K - 8 (ids ascending), mean about 3.14 n lg
-             n + 1.3n (a sum, exact), worst at most 8n(1 + K) + n; one starts: 4(2^K - 1) + 3n
-             time 2(2^K - 1) + 2n delta
-Beyond the model   a crash: a probe or its reply is lost, and its candidate waits forever; the
-             election has to start again on the ring of the survivors
-References   D. Hirschberg, J. Sinclair, Decentralized extrema-finding in circular configurations of
-             processors, CACM 23(11), 1980. Deviation: the announcement, which goes one way round,
-             was added here.
+References: D. Hirschberg, J. Sinclair, Decentralized extrema-finding in circular configurations of
+processors, CACM 23(11), 1980.
 """
 
 from algorithms.model import *
 
 
 class Probe(Message, frozen=True):
+    """Is there a higher id within 2^phase hops?"""
+
     id: Id
     phase: int
     hop: int
 
 
 class Reply(Message, frozen=True):
+    """There is no higher id that near on this side."""
+
     id: Id
     phase: int
 
 
 class Leader(Announcement, frozen=True):
+    """The election is over."""
+
     id: Id
+
+
+class HirschbergSinclair(Node):
+    label = "Hirschberg–Sinclair"
+    messages = (Probe, Reply, Leader)
+
+    def init(self) -> None:
+        self.candidate = False
+        self.phase = 0
+        self.replies = 0
+
+    def on_start(self) -> None:
+        self.candidate = True
+        self.broadcast(Probe(self.id, self.phase, 1))
+
+    def on_probe(self, port: Port, msg: Probe) -> None:
+        # The probe has been round the ring; so has the one that went the other way
+        if msg.id == self.id and self.leader is None:
+            self.elect(self.id)
+            self.send(NEXT, Leader(self.id))
+        elif msg.id > self.id or not self.candidate:
+            if msg.hop < 2**msg.phase:
+                self.pass_on(port, Probe(msg.id, msg.phase, msg.hop + 1))
+            else:
+                self.send(port, Reply(msg.id, msg.phase))
+
+    def on_reply(self, port: Port, msg: Reply) -> None:
+        if msg.id != self.id:
+            self.pass_on(port, msg)
+            return
+        self.replies += 1
+        if self.replies == 2:
+            self.replies = 0
+            self.phase += 1
+            self.broadcast(Probe(self.id, self.phase, 1))
+
+    def on_leader(self, port: Port, msg: Leader) -> None:
+        # Deviation: the announcement, which goes one way round, was added here.
+        if msg.id != self.id:
+            self.elect(msg.id)
+            self.send(NEXT, msg)
+
+    # -- recovery ----------------------------------------------------------------------------------
+
+    # Beyond the model: after a crash, a probe or its reply is lost, and its candidate waits
+    # forever. The election has to start again on the ring of the survivors.
+
+    # -- the theorem -------------------------------------------------------------------------------
+
+    # Model: ids are unique, and n is unknown.
+    model = Model(
+        topology="bidirectional ring", timing="asynchronous", channels="reliable", failures="none"
+    )
+
+    # Guarantees: in every schedule, the election finishes with exactly one leader: the highest
+    # initiator.
+    #
+    # Complexity: the best case has ascending ids. The text of the mean is approximate, but its
+    # value is an exact sum.
+    claims = Claims(
+        messages=lambda arrangement: _messages(arrangement),
+        leader=lambda arrangement: max(arrangement.initiator_ids),
+        all=Bounds(
+            "6n + 4·2^⌈lg n⌉ − 8",
+            Formula("≈ 3.14 n lg n + 1.3n", lambda n, a: _mean(n, a)),
+            "≤ 8n(1+⌈lg n⌉) + n",
+        ),
+        one=Bounds("4(2^⌈lg n⌉−1) + 3n"),
+        time="2(2^⌈lg n⌉ + n − 1)δ",
+        epochs=lambda _: 1,
+        bits="O(log n) a message",
+        source="Hirschberg, Sinclair 1980",
+        best_case=lambda n: (ascending(n), everyone(n)),
+    )
 
 
 def _messages(arrangement: Arrangement) -> dict[str, int]:
@@ -77,60 +145,3 @@ def _mean(n: int, a: int) -> float:
         seen = reach
         reach *= 2
     return a * hops + a
-
-
-_MEAN = Formula("≈ 3.14 n lg n + 1.3n", _mean)
-
-
-class HirschbergSinclair(Node):
-    label = "Hirschberg–Sinclair"
-    model = Model(
-        topology="bidirectional ring", timing="asynchronous", channels="reliable", failures="none"
-    )
-    messages = (Probe, Reply, Leader)
-    claims = Claims(
-        messages=_messages,
-        leader=lambda arrangement: max(arrangement.initiator_ids),
-        all=Bounds("6n + 4·2^⌈lg n⌉ − 8", _MEAN, "≤ 8n(1+⌈lg n⌉) + n"),
-        one=Bounds("4(2^⌈lg n⌉−1) + 3n"),
-        time="2(2^⌈lg n⌉ + n − 1)δ",
-        epochs=lambda _: 1,
-        bits="O(log n) a message",
-        source="Hirschberg, Sinclair 1980",
-        best_case=lambda n: (ascending(n), everyone(n)),
-    )
-
-    def init(self) -> None:
-        self.candidate = False
-        self.phase = 0
-        self.replies = 0
-
-    def on_start(self) -> None:
-        self.candidate = True
-        self.broadcast(Probe(self.id, self.phase, 1))
-
-    def on_probe(self, port: Port, msg: Probe) -> None:
-        # The probe has been round the ring; so has the one that went the other way
-        if msg.id == self.id and self.leader is None:
-            self.elect(self.id)
-            self.send(NEXT, Leader(self.id))
-        elif msg.id > self.id or not self.candidate:
-            if msg.hop < 2**msg.phase:
-                self.pass_on(port, Probe(msg.id, msg.phase, msg.hop + 1))
-            else:
-                self.send(port, Reply(msg.id, msg.phase))
-
-    def on_reply(self, port: Port, msg: Reply) -> None:
-        if msg.id != self.id:
-            self.pass_on(port, msg)
-            return
-        self.replies += 1
-        if self.replies == 2:
-            self.replies = 0
-            self.phase += 1
-            self.broadcast(Probe(self.id, self.phase, 1))
-
-    def on_leader(self, port: Port, msg: Leader) -> None:
-        if msg.id != self.id:
-            self.elect(msg.id)
-            self.send(NEXT, msg)

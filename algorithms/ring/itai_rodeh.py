@@ -8,27 +8,17 @@ owner. If it is still clean, its owner leads; otherwise the owner draws again in
 Passive nodes forward, and a node that had not started draws first. Since nodes have no names, the
 announcement counts its hops: so each node learns how far up the ring the leader is.
 
-Model        unidirectional ring · asynchronous · reliable FIFO channels · no failures · anonymous ·
-             n known
-Guarantees   exactly one leader; finishes with probability 1 (range >= 2)
-Messages     Token(round, number, hop, clean)  "number was drawn hop hops behind"  O(log n) bits
-             Leader(hop)                       "the leader is hop hops behind"     announcement
-Complexity   best 3n - 1, mean n H_n + O(n) by recursion (for numbers up to n), no worst case; the
-             same for any initiators
-             time n(rounds + 1) delta, and the hops that it took to wake the winner
-Beyond the model   a crash: a token is lost and its owner waits forever, or the token circles; the
-             election has to start again on the ring of the survivors, whose size is then known as
-             well
-References   A. Itai, M. Rodeh, Symmetry breaking in distributive networks, FOCS 1981; Inf. & Comp.
-             88(1), 1990; in the form of W. Fokkink and J. Pang, Simplifying Itai-Rodeh leader
-             election for anonymous rings, ENTCS 128(6), 2005. Deviation: the announcement was added
-             here.
+References: A. Itai, M. Rodeh, Symmetry breaking in distributive networks, FOCS 1981; Inf. & Comp.
+88(1), 1990; in the form of W. Fokkink and J. Pang, Simplifying Itai-Rodeh leader election for
+anonymous rings, ENTCS 128(6), 2005.
 """
 
 from algorithms.model import *
 
 
 class Token(Message, frozen=True):
+    """This number was drawn so many hops behind you."""
+
     round: int
     number: int
     hop: int
@@ -41,7 +31,91 @@ class Token(Message, frozen=True):
 
 
 class Leader(Announcement, frozen=True):
+    """The leader is so many hops behind you."""
+
     hop: int
+
+
+class ItaiRodeh(Node):
+    label = "Itai–Rodeh"
+    messages = (Token, Leader)
+    range: int = sides("number of values drawn from")
+
+    def init(self) -> None:
+        self.active = True
+        self.round = 0
+        self.number = 0
+
+    def on_start(self) -> None:
+        if self.round == 0:
+            self.draw()
+
+    def draw(self) -> None:
+        """Enter the next round."""
+        self.round += 1
+        self.number = self.rng.randint(1, self.range or self.n)
+        self.send(NEXT, Token(self.round, self.number, 1, True))
+
+    def on_token(self, port: Port, msg: Token) -> None:
+        self.on_start()
+        theirs = (msg.round, msg.number)
+        mine = (self.round, self.number)
+        if self.active and msg.hop == self.n:
+            # Its own token is back
+            if msg.clean:
+                self.elect(0)
+                self.send(NEXT, Leader(1))
+            else:
+                self.draw()
+            return
+        # A copy of a token may have been round already, if messages are duplicated
+        if self.active and (theirs < mine or msg.hop > self.n):
+            return
+        # A node stays active only beside its equals, and marks their tokens
+        tied = self.active and theirs == mine
+        self.active = tied
+        self.send(NEXT, Token(*theirs, msg.hop + 1, msg.clean and not tied))
+
+    def on_leader(self, port: Port, msg: Leader) -> None:
+        # Deviation: the announcement was added here.
+        if msg.hop < self.n:
+            self.elect(msg.hop)
+            self.send(NEXT, Leader(msg.hop + 1))
+
+    # -- recovery ----------------------------------------------------------------------------------
+
+    # Beyond the model: after a crash, a token is lost and its owner waits forever, or the token
+    # circles. The election has to start again on the ring of the survivors, whose size is then
+    # known as well.
+
+    # -- the theorem -------------------------------------------------------------------------------
+
+    # Model: nodes have no ids, but know n.
+    model = Model(
+        topology="unidirectional ring",
+        timing="asynchronous",
+        channels="reliable FIFO",
+        failures="none",
+        identity="anonymous",
+        knows=("n",),
+    )
+
+    # Guarantees: exactly one leader. The election finishes with probability 1 if `range` is at
+    # least 2.
+    #
+    # Complexity: the same for any initiators, and there is no worst case. The mean is for numbers
+    # up to n. The hops that it takes to wake the winner add to the time.
+    claims = Claims(
+        messages=lambda arrangement: _messages(arrangement),
+        leader=lambda arrangement: _leader(arrangement),
+        depth=lambda arrangement: _depth(arrangement),
+        drawn=Token,
+        all=Bounds("3n−1", Formula("n·Hₙ + O(n)", lambda n, a: _mean(n, a)), "∞"),
+        time="nδ a round, and nδ to announce",
+        epochs=lambda _: 1,
+        bits="O(log n) a message",
+        source="Itai, Rodeh 1981",
+    )
 
 
 def _replay_draws(arrangement: Arrangement) -> tuple[int, int, int]:
@@ -106,68 +180,3 @@ def _mean(n: int, a: int) -> float:
         # All k tie with probability a^(1 - k)
         mean.append((crossed + again) / (1 - a ** (1 - k)))
     return a * mean[a] + a
-
-
-class ItaiRodeh(Node):
-    label = "Itai–Rodeh"
-    model = Model(
-        topology="unidirectional ring",
-        timing="asynchronous",
-        channels="reliable FIFO",
-        failures="none",
-        identity="anonymous",
-        knows=("n",),
-    )
-    messages = (Token, Leader)
-    range: int = sides("number of values drawn from")
-    claims = Claims(
-        messages=_messages,
-        leader=_leader,
-        depth=_depth,
-        drawn=Token,
-        all=Bounds("3n−1", Formula("n·Hₙ + O(n)", _mean), "∞"),
-        time="nδ a round, and nδ to announce",
-        epochs=lambda _: 1,
-        bits="O(log n) a message",
-        source="Itai, Rodeh 1981",
-    )
-
-    def init(self) -> None:
-        self.active = True
-        self.round = 0
-        self.number = 0
-
-    def on_start(self) -> None:
-        if self.round == 0:
-            self.draw()
-
-    def draw(self) -> None:
-        """Enter the next round."""
-        self.round += 1
-        self.number = self.rng.randint(1, self.range or self.n)
-        self.send(NEXT, Token(self.round, self.number, 1, True))
-
-    def on_token(self, port: Port, msg: Token) -> None:
-        self.on_start()
-        theirs = (msg.round, msg.number)
-        mine = (self.round, self.number)
-        if self.active and msg.hop == self.n:
-            # Its own token is back
-            if msg.clean:
-                self.elect(0)
-                self.send(NEXT, Leader(1))
-            else:
-                self.draw()
-            return
-        # A copy of a token may have been round already, if messages are duplicated
-        if self.active and (theirs < mine or msg.hop > self.n):
-            return
-        # A node stays active only beside its equals, and marks their tokens
-        tied = self.active and theirs == mine
-        self.active = tied
-        self.send(NEXT, Token(*theirs, msg.hop + 1, msg.clean and not tied))
-
-    def on_leader(self, port: Port, msg: Leader) -> None:
-        if msg.hop < self.n:
-            self.elect(msg.hop)
-            self.send(NEXT, Leader(msg.hop + 1))
