@@ -1,29 +1,93 @@
-"""Randomized: every node draws a number, and the highest wins; nodes that tie draw again;
-on a complete graph.
+"""Randomized: every node of a complete graph draws a number, and the highest number wins.
 
-In each round every active node sends its number to all others. A node that has the numbers of all
-active nodes knows the outcome, as do all others. A single highest number wins; if several nodes
-drew it, only they draw again (`tied`), or all nodes do (`all`). No announcement is needed. A node
-that had not started joins with the first number that reaches it.
+1. In each round, every active node draws a number and sends it to all others.
+2. A node waits until it has the numbers of all active nodes.
+3. A single highest number wins. All nodes have the same numbers, so no announcement is needed.
+4. If several nodes drew it, only they stay active, and the next round begins.
 
-Model        complete graph · asynchronous · reliable channels · no failures · ids only label the
-             links · n known · any initiators
-Guarantees   exactly one leader; finishes with probability 1 (range >= 2)
-Messages     Draw(round, value)          "my number in this round"                  O(log n) bits
-Complexity   (n - 1) * sum over rounds of the nodes that draw; best n(n - 1), mean n(n - 1)R/(R - 1)
-             for R values (tied), no worst case; a mean of 1.4 to 2 rounds for R = n
-             time one delta a round, one more if a node had to be woken
-Beyond the model   a crash or a lost message: all nodes wait forever unless the election starts
-             again
-References   folklore; the ties are those of maxima of discrete random variables. Deviation: none.
+References: folklore; the ties are those of maxima of discrete random variables. Deviation: none.
 """
 
 from algorithms.model import *
 
 
 class Draw(Message, frozen=True):
+    """This is my number in this round."""
+
     round: int
     value: int
+
+
+class Randomized(Node):
+    messages = (Draw,)
+    range: int = sides("number of values drawn from")
+    redraw: str = choice("tied", "all", meaning="which nodes draw again after a tie")
+
+    def init(self) -> None:
+        self.round = 0
+        # The nodes that can still win; a port is the id of the node behind it
+        self.active = {self.id, *self.ports}
+        # The numbers by round and node, since a sender may be in a later round than this node
+        self.draws: dict[int, dict[Port, int]] = {}
+
+    def on_start(self) -> None:
+        """Enter the first round, at most once."""
+        if self.round == 0:
+            self.draw()
+
+    def draw(self) -> None:
+        """Enter the next round, and send a number if this node is still active (step 1)."""
+        self.round += 1
+        if self.id in self.active:
+            # From 1 to n, unless `range` is given
+            value = self.rng.randint(1, self.range or self.n)
+            self.draws.setdefault(self.round, {})[self.id] = value
+            self.broadcast(Draw(self.round, value))
+
+    def on_draw(self, port: Port, msg: Draw) -> None:
+        """Note a number, and decide each round that is complete."""
+        # A node that is no initiator joins with the first number that reaches it
+        self.on_start()
+        self.draws.setdefault(msg.round, {})[port] = msg.value
+
+        # Step 2. It is a loop because the numbers of the next round may all be here already
+        while len(self.draws.get(self.round, {})) == len(self.active):
+            drawn = self.draws[self.round]
+            highest = max(drawn.values())
+            tied = {node for node, value in drawn.items() if value == highest}
+            # Step 3
+            if len(tied) == 1:
+                self.elect(tied.pop())
+                return
+            # Step 4. With `redraw=all`, every node stays active
+            if self.redraw == "tied":
+                self.active = tied
+            self.draw()
+
+    # -- recovery ----------------------------------------------------------------------------------
+
+    # Beyond the model: a node waits forever for a number that was lost, or whose sender crashed.
+    # After a crash, `algorithms/reelection.py` starts the election again.
+
+    # -- the theorem -------------------------------------------------------------------------------
+
+    # Model: ids only label the links, and any nodes may start.
+    model = Model("complete", "asynchronous", "reliable", "none", knows=("n", "neighbours"))
+
+    # Guarantees: exactly one leader. With R ≥ 2 values, the election ends with probability 1.
+    #
+    # Complexity: n − 1 messages for each draw. If only tied nodes draw again, the mean is
+    # n(n − 1)R/(R − 1); the means below are for R = n. Waking a node takes one δ more.
+    claims = Claims(
+        messages=lambda arrangement: _messages(arrangement),
+        leader=lambda arrangement: _leader(arrangement),
+        drawn=Draw,
+        all=Bounds("n(n−1)", Formula("n²", lambda n, live: live * live if live > 1 else 0), "∞"),
+        time="δ a round, 1.4 to 2 rounds",
+        epochs=lambda _: 1,
+        bits="O(log n) a message",
+        source="folklore",
+    )
 
 
 def _replay_draws(arrangement: Arrangement) -> tuple[int, Position]:
@@ -51,56 +115,3 @@ def _messages(arrangement: Arrangement) -> dict[str, int]:
 def _leader(arrangement: Arrangement) -> Id:
     _, winner = _replay_draws(arrangement)
     return arrangement.ids[winner]
-
-
-# n(n-1)R/(R-1), with R = n
-_MEAN = Formula("n²", lambda n, a: a * a if a > 1 else 0)
-
-
-class Randomized(Node):
-    model = Model("complete", "asynchronous", "reliable", "none", knows=("n", "neighbours"))
-    messages = (Draw,)
-    range: int = sides("number of values drawn from")
-    redraw: str = choice("tied", "all", meaning="which nodes draw again after a tie")
-    claims = Claims(
-        messages=_messages,
-        leader=_leader,
-        drawn=Draw,
-        all=Bounds("n(n−1)", _MEAN, "∞"),
-        time="δ a round, 1.4 to 2 rounds",
-        epochs=lambda _: 1,
-        bits="O(log n) a message",
-        source="folklore",
-    )
-
-    def init(self) -> None:
-        self.round = 0
-        self.active = {self.id, *self.ports}
-        # By round and node; a node may be a round ahead
-        self.draws: dict[int, dict[Port, int]] = {}
-
-    def on_start(self) -> None:
-        if self.round == 0:
-            self.draw()
-
-    def draw(self) -> None:
-        """Enter the next round."""
-        self.round += 1
-        if self.id in self.active:
-            value = self.rng.randint(1, self.range or self.n)
-            self.draws.setdefault(self.round, {})[self.id] = value
-            self.broadcast(Draw(self.round, value))
-
-    def on_draw(self, port: Port, msg: Draw) -> None:
-        self.on_start()
-        self.draws.setdefault(msg.round, {})[port] = msg.value
-        # The draws of the next round may all be there already
-        while len(drawn := self.draws.get(self.round, {})) == len(self.active):
-            highest = max(drawn.values())
-            tied = {node for node, value in drawn.items() if value == highest}
-            if len(tied) == 1:
-                self.elect(tied.pop())
-                return
-            if self.redraw == "tied":
-                self.active = tied
-            self.draw()

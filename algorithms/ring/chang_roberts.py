@@ -1,36 +1,104 @@
-"""Chang-Roberts: the highest id wins on a unidirectional ring, by filtering ids on their way round.
+"""Chang-Roberts: ids travel round a unidirectional ring, and only the highest completes the lap.
 
-Every initiator sends its id to its neighbour. A node passes on ids higher than its own and drops
-lower ones, so an id that comes back to its owner has beaten all others. In the `wake` variant, a
-node that has not started yet and receives a lower id sends its own instead; in the `relay` variant
-only spontaneous initiators compete. The winner's announcement then goes round once.
+1. An initiator becomes a participant, and sends its id to its successor.
+2. A node forwards an id that is higher than its own.
+3. It discards a lower id. If it is not a participant yet, it sends its own instead.
+4. A node whose id comes back has beaten all others. Its announcement goes round once.
 
-Model        unidirectional ring · asynchronous · reliable channels · no failures · unique ids · n
-             unknown
-Guarantees   exactly one leader: the highest id (wake), the highest initiator (relay); finishes in
-             every schedule
-Messages     Election(id)     "the highest id met so far"     O(log n) bits
-             Leader(id)       "the election is over"          O(log n) bits, announcement
-Complexity   all start: best 3n - 1 (ids ascending in the direction of travel), mean n H_n + n,
-             worst n(n + 1)/2 + n (descending); one starts, d hops before the maximum: d + 2n
-             (wake), 2n (relay)
-             time 2n delta, d + 2n if only one starts
-Beyond the model   a crash: a token is lost with the node that held it, or circles forever because
-             its owner is gone; the election has to start again on the ring of the survivors
-References   E. Chang, R. Roberts, An improved algorithm for decentralized extrema-finding in
-             circular configurations of processes, CACM 22(5), 1979; relay: G. Tel, Introduction to
-             Distributed Algorithms. Deviation: none.
+In the variant `relay`, only initiators compete, and the other nodes forward every id.
+
+References: E. Chang, R. Roberts, An improved algorithm for decentralized extrema-finding in
+circular configurations of processes, CACM 22(5), 1979; relay: G. Tel, Introduction to Distributed
+Algorithms. Deviation: none.
 """
 
 from algorithms.model import *
 
 
 class Election(Message, frozen=True):
+    """This is the highest id met so far."""
+
     id: Id
 
 
 class Leader(Announcement, frozen=True):
+    """The election is over, and this node leads."""
+
     id: Id
+
+
+class ChangRoberts(Node):
+    label = "Chang–Roberts"
+    messages = (Election, Leader)
+    variant: str = choice("wake", "relay", meaning="whether a node that is woken competes")
+
+    def init(self) -> None:
+        self.participant = False
+
+    def on_start(self) -> None:
+        """Send this node's id round the ring, at most once (step 1)."""
+        if not self.participant:
+            self.participant = True
+            self.send(NEXT, Election(self.id))
+
+    def on_election(self, port: Port, msg: Election) -> None:
+        """Compare the id that arrives with this node's own."""
+        if msg.id == self.id:
+            # Step 4: no node has discarded it
+            self.elect(self.id)
+            self.send(NEXT, Leader(self.id))
+        elif msg.id > self.id or self.relays:
+            # Step 2. This node has lost, and as a participant it will not send its id later
+            if self.variant == "wake":
+                self.participant = True
+            self.send(NEXT, msg)
+        elif not self.participant:
+            # Step 3: its own id replaces the lower one, which a participant just discards
+            self.on_start()
+
+    def on_leader(self, port: Port, msg: Leader) -> None:
+        """Follow the winner, and pass its announcement on until it is back there (step 4)."""
+        if msg.id != self.id:
+            self.elect(msg.id)
+            self.send(NEXT, msg)
+
+    @property
+    def relays(self) -> bool:
+        """Return whether this node also forwards lower ids, because it does not compete."""
+        return self.variant == "relay" and not self.participant
+
+    # -- recovery ----------------------------------------------------------------------------------
+
+    # Beyond the model: after a crash, an id is lost with the node that held it, or circles forever
+    # because its owner is gone. `algorithms/reelection.py` then starts the election again, on the
+    # ring of the survivors.
+
+    # -- the theorem -------------------------------------------------------------------------------
+
+    # Model: ids are unique, and n is unknown.
+    model = Model(
+        topology="unidirectional ring", timing="asynchronous", channels="reliable", failures="none"
+    )
+
+    # Guarantees: every schedule ends with exactly one leader: the highest id (wake), or the highest
+    # initiator (relay).
+    #
+    # Complexity: if all start, ids that ascend in the direction of travel are the best case, and
+    # descending ones the worst. If one starts, d hops before the highest id, it takes d + 2n
+    # messages (wake) or 2n (relay), one after the other.
+    claims = Claims(
+        messages=lambda arrangement: _messages(arrangement),
+        leader=lambda arrangement: _leader(arrangement),
+        depth=lambda arrangement: _depth(arrangement),
+        all=Bounds("3n−1", "n·Hₙ + n", "n(n+1)/2 + n"),
+        one=Bounds("2n", "(5n−1)/2", "3n−1"),
+        time="2nδ, or up to 3nδ if one starts",
+        epochs=lambda _: 1,
+        bits="O(log n) a message",
+        source="Chang, Roberts 1979",
+        best_case=lambda n: (ascending(n), everyone(n)),
+        worst_case=lambda n: (ascending(n)[::-1], everyone(n)),
+    )
 
 
 def _senders(arrangement: Arrangement) -> list[int]:
@@ -77,55 +145,3 @@ def _depth(arrangement: Arrangement) -> int:
     ring = arrangement.ring
     winner = ring.index(_leader(arrangement))
     return arrangement.hops_to_wake(winner) + 2 * len(ring)
-
-
-class ChangRoberts(Node):
-    label = "Chang–Roberts"
-    model = Model(
-        topology="unidirectional ring", timing="asynchronous", channels="reliable", failures="none"
-    )
-    messages = (Election, Leader)
-    variant: str = choice("wake", "relay", meaning="whether a node that is woken competes")
-    claims = Claims(
-        messages=_messages,
-        leader=_leader,
-        depth=_depth,
-        all=Bounds("3n−1", "n·Hₙ + n", "n(n+1)/2 + n"),
-        one=Bounds("2n", "(5n−1)/2", "3n−1"),
-        time="2nδ, or up to 3nδ if one starts",
-        epochs=lambda _: 1,
-        bits="O(log n) a message",
-        source="Chang, Roberts 1979",
-        best_case=lambda n: (ascending(n), everyone(n)),
-        worst_case=lambda n: (ascending(n)[::-1], everyone(n)),
-    )
-
-    def init(self) -> None:
-        self.participant = False
-
-    def on_start(self) -> None:
-        if not self.participant:
-            self.participant = True
-            self.send(NEXT, Election(self.id))
-
-    @property
-    def relays(self) -> bool:
-        """Return whether this node also forwards lower ids, because it does not compete."""
-        return self.variant == "relay" and not self.participant
-
-    def on_election(self, port: Port, msg: Election) -> None:
-        if msg.id == self.id:
-            self.elect(self.id)
-            self.send(NEXT, Leader(self.id))
-        elif msg.id > self.id or self.relays:
-            # In the wake variant it has lost before it started
-            if self.variant == "wake":
-                self.participant = True
-            self.send(NEXT, msg)
-        elif not self.participant:
-            self.on_start()
-
-    def on_leader(self, port: Port, msg: Leader) -> None:
-        if msg.id != self.id:
-            self.elect(msg.id)
-            self.send(NEXT, msg)
