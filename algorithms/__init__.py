@@ -2,6 +2,7 @@
 
 from importlib import import_module
 
+from algorithms._compat.old_names import restore_old_names
 from algorithms.model import Node
 
 # One line for each algorithm, named after its file. The order decides colours and markers, so add
@@ -39,3 +40,4 @@ def _load(entry: str) -> tuple[str, type[Node]]:
 
 
 ALGORITHMS: dict[str, type[Node]] = dict(map(_load, _ENTRIES))
+restore_old_names(ALGORITHMS)

@@ -40,7 +40,7 @@ from algorithms.parameter import (
     sides,
     switch,
 )
-from algorithms.payload import Payload, add_payload, attach_payload
+from algorithms.payload import Payload, PayloadReplica, add_payload, attach_payload
 from algorithms.theorem import (
     Arrangement,
     Claims,

@@ -1,53 +1,33 @@
-"""Bully: the highest live id wins on a complete graph;
-a node asks all stronger nodes whether they are alive.
+"""Bully: on a complete graph, a node leads if no node with a higher id answers it.
 
-A node that suspects the leader sends `Election` to every node with a higher id. Each of them that
-is alive answers `Ok` and runs an election of its own. A node that receives no answer within T is
-the strongest one alive: it announces itself as `Coordinator`. A node that was answered but receives
-no `Coordinator` within T2 assumes that the stronger node died meanwhile, and starts again in the
-next epoch. The strongest configured node does not wait: it has no stronger node to ask. With
-`suspects=skip`, neither does the strongest live one, because no node asks those that it suspects.
+1. A node that suspects the leader holds an election: it sends `Election` to all higher nodes.
+2. A node that receives `Election` answers `Ok`, and holds an election of its own.
+3. A node that gets no `Ok` within T wins. It sends `Coordinator`, and the others follow it.
+4. A node that gets an `Ok` waits for the `Coordinator`. If none comes within T2, it starts again.
 
-Model        complete graph · synchronous (a bound delta on a hop is known) · reliable channels ·
-             any number of crashes, with recovery, if the leader notices each restart within T + T2
-             - delta = 4 delta (a heartbeat detector takes 3) · unique ids, those of all others
-             known (a port is the neighbour's id) · any initiators
-Guarantees   one leader an epoch, the highest live id, as long as no hop takes longer than delta; a
-             lower `Coordinator` is bullied back
-Messages     Election(epoch)             "are you there? I am electing"  O(log n) bits
-             Ok(epoch)                   "I am, and I take over"         O(log n) bits
-             Coordinator(epoch, leader)  "the leader is ..."             O(log n) bits, announcement
-Complexity   best n - 1 (the strongest starts), mean (n^2 - 1)/3 + n - 1 over a uniform initiator,
-             worst n^2 - 1 (the weakest starts, or all); with only the leader dead n, n(2n - 1)/6 +
-             n - 1 and n(n - 1)
-             time 2 delta if the strongest configured node lives, else T + 2 delta. Skipping
-             suspects saves T, and one request of each candidate for each stronger node that crashed
-Beyond the model   an `Ok` that takes longer than T: the weaker node announces itself, the stronger
-             one bullies it back, and meanwhile there are two leaders; a partition: one leader on
-             each side, as there is no quorum; a paused leader: it still leads when it wakes up; a
-             restart that the leader notices later: the node elects itself beside it
-References   H. Garcia-Molina, Elections in a Distributed Computing System, IEEE Trans. Computers
-             C-31(1), 1982, in the Election/Ok/Coordinator form of Tanenbaum and van Steen.
-             Deviations: every message carries an epoch, and a node is a candidate at most once an
-             epoch (starting again on every `Election` costs 2^h messages). A node answers requests
-             even after it received a `Coordinator`, and answers outdated messages with the current
-             `Coordinator`. A node that recovers listens for T + T2 before it elects, in a later
-             epoch than any it heard of. If it elected at once, in the epoch after its last, it
-             would lead beside a node that won that epoch meanwhile.
+References: H. Garcia-Molina, Elections in a Distributed Computing System, IEEE Trans. Computers
+C-31(1), 1982, in the Election/Ok/Coordinator form of Tanenbaum and van Steen.
 """
 
 from algorithms.model import *
 
 
+# Deviation: elections are numbered. Every message carries that epoch, so a late one is recognised
 class Election(Message, frozen=True):
+    """Are you there? I am holding an election."""
+
     epoch: int
 
 
 class Ok(Message, frozen=True):
+    """I am alive, and I take over."""
+
     epoch: int
 
 
 class Coordinator(Announcement, frozen=True):
+    """This node leads."""
+
     epoch: int
     leader: Id
 
@@ -56,6 +36,225 @@ class Epoch(Message, frozen=True):
     """The record that survives a crash."""
 
     epoch: int
+
+
+class Bully(Node):
+    messages = (Election, Ok, Coordinator)
+    record = Epoch
+    coordinator: str = choice("all", "lower", meaning="which nodes receive the announcement")
+    victory: str = choice(
+        "immediate", "wait", meaning="whether the node with the highest id waits T before it leads"
+    )
+    suspects: str = choice(
+        "ask", "skip", meaning="whether a candidate asks, and waits for, nodes that it suspects"
+    )
+    answer_timeout: float = number(2, 2, "T, in delta: how long to wait for an Ok")
+    coordinator_timeout: float = number(
+        3, 3, "T2, in delta: how long to wait for the Coordinator after that"
+    )
+
+    def init(self) -> None:
+        # Whether it has held an election in this epoch, and whether a higher node answered
+        self.started = False
+        self.answered = False
+        # For recovery: an announcement that it has not accepted yet
+        self.rumour: Coordinator | None = None
+        # For recovery: whether it is back from a crash, and still listens for the current epoch
+        self.back = False
+
+    # -- holding an election -----------------------------------------------------------------------
+
+    def on_start(self) -> None:
+        self._hold_election()
+
+    def on_suspect(self, port: Port) -> None:
+        """Hold an election if the leader is gone. A port is the id of the node behind it."""
+        if port == self.leader:
+            self._enter_epoch(self.epoch + 1)
+        if self.leader is None and not self.back:
+            self._hold_election()
+
+    def _hold_election(self) -> None:
+        """Ask all higher nodes whether they are alive, and wait T for an answer (step 1)."""
+        # Deviation: only once an epoch. Starting again at every `Election` would cost 2^h messages
+        # among h higher nodes
+        if self.started:
+            return
+        self.started = True
+        self.cancel_timer("coordinator")
+
+        higher = [port for port in self.ports if port > self.id]
+        if self.suspects == "skip":
+            higher = [port for port in higher if port not in self.suspected]
+        for port in higher:
+            self.send(port, Election(self.epoch))
+
+        # There is nothing to wait for if it asked no node, or if the `Coordinator` came first
+        if not higher and self.victory == "immediate":
+            self.win()
+        elif self.leader is None:
+            self.set_timer("answer", self.answer_timeout)
+
+    # -- the three messages ------------------------------------------------------------------------
+
+    def on_election(self, port: Port, msg: Election) -> None:
+        """Answer a lower node, and take over (step 2). The first two cases are for recovery."""
+        if msg.epoch < self.epoch and self.leader is not None:
+            self._answer_outdated(port)
+        elif self.back:
+            self._overhear_election(msg)
+        else:
+            if msg.epoch > self.epoch:
+                self._enter_epoch(msg.epoch)
+            # Deviation: it answers even after it has received the `Coordinator` of this epoch
+            self.send(port, Ok(msg.epoch))
+            self._hold_election()
+
+    def on_ok(self, port: Port, msg: Ok) -> None:
+        """Note that a higher node is alive, so that this one will not win (step 4)."""
+        if msg.epoch == self.epoch:
+            self.answered = True
+
+    def on_coordinator(self, port: Port, msg: Coordinator) -> None:
+        """Follow the winner (step 3). All cases but the last are for recovery."""
+        # The later epoch counts, and within an epoch the higher leader
+        if (msg.epoch, msg.leader) < (self.epoch, self.leader or 0):
+            self._answer_outdated(port)
+        elif self.back and (msg.leader < self.id or msg.leader in self.suspected):
+            self._overhear_coordinator(msg)
+        elif msg.leader < self.id:
+            self._bully_lower_coordinator(msg)
+        elif msg.leader in self.suspected:
+            self._await_suspected_coordinator(msg)
+        else:
+            if msg.epoch > self.epoch:
+                self._enter_epoch(msg.epoch)
+            self.back = False
+            self.cancel_timer("answer", "coordinator")
+            self.elect(msg.leader, msg.epoch)
+
+    # -- the two timeouts --------------------------------------------------------------------------
+
+    def on_timeout(self, name: str) -> None:
+        """Handle the end of T, the timer `answer`, or of T2, the timer `coordinator`."""
+        if name == "answer" and not self.answered:
+            self.win()
+        elif name == "answer":
+            self.set_timer("coordinator", self.coordinator_timeout)
+        else:
+            # Step 4: any higher node that answered has crashed. The waits of recovery end here, too
+            self._enter_epoch(self.epoch + 1)
+            self._hold_election()
+
+    def win(self) -> None:
+        """Lead and announce it, since no higher node is alive (step 3)."""
+        self.elect(self.id, self.epoch)
+        for port in self.ports:
+            if port < self.id or self.coordinator == "all":
+                self.send(port, Coordinator(self.epoch, self.id))
+
+    # -- recovery ----------------------------------------------------------------------------------
+
+    def _enter_epoch(self, epoch: int) -> None:
+        """Enter `epoch`, forget the election before it, and write it to stable storage."""
+        self.epoch = epoch
+        self.leader = None
+        self.started = False
+        self.answered = False
+        self.back = False
+        self.rumour = None
+        self.cancel_timer("answer", "coordinator")
+        self.save(Epoch(epoch))
+
+    def on_recover(self, record: Message | None) -> None:
+        """Listen for T + T2 after a restart. Unless a higher node leads, then hold an election.
+
+        Deviation: the textbook's node holds one at once. In the epoch after its last, it would lead
+        beside a node that has won that epoch meanwhile.
+        """
+        if isinstance(record, Epoch):
+            self.epoch = record.epoch
+        self.back = True
+        # Longer than an election that did not ask this node, and than the leader takes to trust and
+        # notify it again
+        self.set_timer("coordinator", self.answer_timeout + self.coordinator_timeout)
+
+    def on_trust(self, port: Port) -> None:
+        """Catch up with a node that is no longer suspected."""
+        if self.leader == self.id:
+            # It may have missed the announcement
+            self.send(port, Coordinator(self.epoch, self.id))
+        elif self.rumour is not None and self.rumour.leader == port:
+            # Its announcement counts now
+            self.on_coordinator(port, self.rumour)
+        elif self.leader is None and self.started and port > self.id:
+            # It may have missed the request
+            self.send(port, Election(self.epoch))
+
+    def _answer_outdated(self, port: Port) -> None:
+        """Tell the sender of an outdated message who leads now.
+
+        Deviation: in the textbook, only the winner sends `Coordinator`.
+        """
+        if self.leader is not None:
+            self.send(port, Coordinator(self.epoch, self.leader))
+
+    def _overhear_election(self, msg: Election) -> None:
+        """Note the epoch, but stay out of it: a node that asked while this one was down may win."""
+        self.epoch = max(self.epoch, msg.epoch)
+
+    def _overhear_coordinator(self, msg: Coordinator) -> None:
+        """Note a lower or suspected leader after a restart, to compete in the epoch after it."""
+        self.epoch = msg.epoch
+        self.rumour = msg
+
+    def _bully_lower_coordinator(self, msg: Coordinator) -> None:
+        """Take over from a lower node that has declared itself the leader."""
+        self._enter_epoch(msg.epoch + 1)
+        self._hold_election()
+
+    def _await_suspected_coordinator(self, msg: Coordinator) -> None:
+        """Wait T2 for `on_trust`: the winner has crashed since, or is back and not yet trusted."""
+        self._enter_epoch(msg.epoch)
+        self.rumour = msg
+        self.set_timer("coordinator", self.coordinator_timeout)
+
+    # Beyond the model:
+    # - An `Ok` takes longer than T: split brain, until the higher node has bullied the lower one.
+    # - A network partition: each side has a leader, as there is no quorum.
+    # - A paused leader still leads when it resumes.
+    # - The leader notices a restart too late: the restarted node elects itself beside it.
+
+    # -- the theorem -------------------------------------------------------------------------------
+
+    # Model: a hop takes at most δ, ids are unique, and any nodes may start. Any number may crash,
+    # and recover if the leader notices that within T + T2 − δ = 4δ; a heartbeat detector takes 3δ.
+    model = Model("complete", "synchronous", "reliable", "crash", knows=("n", "neighbours"))
+
+    # Guarantees: an epoch has one leader, the highest live id.
+    #
+    # Complexity: at best the highest node starts, and at worst the lowest, or all. The mean is over
+    # a uniform initiator. The functions are for `a` live nodes of n; with only the leader dead,
+    # they give n, n(2n − 1)/6 + n − 1 and n(n − 1). `suspects=skip` saves T, and each candidate's
+    # requests to crashed nodes.
+    _BEST = Formula("n−1", lambda n, a: n - a + n - 1)
+    _MEAN = Formula(
+        "(n²−1)/3 + n−1",
+        lambda n, a: (a * a - 1) / 3 + (n - a) * (a + 1) / 2 + n - 1,
+    )
+    _WORST = Formula("n²−1", lambda n, a: a * (a - 1) + (n - a) * a + n - 1)
+    claims = Claims(
+        messages=lambda arrangement: _messages(arrangement),
+        leader=lambda arrangement: max(arrangement.live_ids),
+        all=Bounds(_WORST),
+        one=Bounds(_BEST, _MEAN, _WORST),
+        time="2δ, or T + 2δ if stronger nodes are down",
+        epochs=lambda _: 1,
+        bits="O(log n) a message",
+        source="Garcia-Molina 1982",
+        best_case=lambda n: (ascending(n), (n - 1,)),
+        worst_case=lambda n: (ascending(n), everyone(n)),
+    )
 
 
 def _messages(arrangement: Arrangement) -> dict[str, int]:
@@ -78,157 +277,3 @@ def _messages(arrangement: Arrangement) -> dict[str, int]:
         "Ok": len(candidates) * (len(candidates) - 1) // 2,
         "Coordinator": notified,
     }
-
-
-_BEST = Formula("n−1", lambda n, a: n - a + n - 1)
-_MEAN = Formula(
-    "(n²−1)/3 + n−1",
-    lambda n, a: (a * a - 1) / 3 + (n - a) * (a + 1) / 2 + n - 1,
-)
-_WORST = Formula("n²−1", lambda n, a: a * (a - 1) + (n - a) * a + n - 1)
-
-
-class Bully(Node):
-    model = Model("complete", "synchronous", "reliable", "crash", knows=("n", "neighbours"))
-    messages = (Election, Ok, Coordinator)
-    record = Epoch
-    coordinator: str = choice("all", "lower", meaning="which nodes receive the announcement")
-    victory: str = choice(
-        "immediate", "wait", meaning="whether the node with the highest id waits T before it leads"
-    )
-    suspects: str = choice(
-        "ask", "skip", meaning="whether a candidate asks, and waits for, nodes that it suspects"
-    )
-    answer_timeout: float = number(2, 2, "T, in delta: how long to wait for an Ok")
-    coordinator_timeout: float = number(
-        3, 3, "T2, in delta: how long to wait for the Coordinator after that"
-    )
-    claims = Claims(
-        messages=_messages,
-        leader=lambda arrangement: max(arrangement.live_ids),
-        all=Bounds(_WORST),
-        one=Bounds(_BEST, _MEAN, _WORST),
-        time="2δ, or T + 2δ if stronger nodes are down",
-        epochs=lambda _: 1,
-        bits="O(log n) a message",
-        source="Garcia-Molina 1982",
-        best_case=lambda n: (ascending(n), (n - 1,)),
-        worst_case=lambda n: (ascending(n), everyone(n)),
-    )
-
-    def init(self) -> None:
-        self.started = False
-        self.answered = False
-        # The announcement of a leader that is suspected
-        self.rumour: Coordinator | None = None
-        # After a crash, until it learns the current epoch
-        self.back = False
-
-    def on_start(self) -> None:
-        self.begin()
-
-    def on_suspect(self, port: Port) -> None:
-        if port == self.leader:
-            self.adopt(self.epoch + 1)
-        if self.leader is None and not self.back:
-            self.begin()
-
-    def begin(self) -> None:
-        """Become a candidate, at most once an epoch."""
-        if self.started:
-            return
-        self.started = True
-        self.cancel_timer("coordinator")
-        higher = [port for port in self.ports if port > self.id]
-        if self.suspects == "skip":
-            higher = [port for port in higher if port not in self.suspected]
-        for port in higher:
-            self.send(port, Election(self.epoch))
-        if not higher and self.victory == "immediate":
-            self.win()
-        elif self.leader is None:
-            self.set_timer("answer", self.answer_timeout)
-
-    def on_election(self, port: Port, msg: Election) -> None:
-        if msg.epoch < self.epoch and self.leader is not None:
-            self.send(port, Coordinator(self.epoch, self.leader))
-            return
-        # A node that asked while this one was down may win this epoch
-        if self.back:
-            self.epoch = max(self.epoch, msg.epoch)
-            return
-        if msg.epoch > self.epoch:
-            self.adopt(msg.epoch)
-        self.send(port, Ok(msg.epoch))
-        self.begin()
-
-    def on_ok(self, port: Port, msg: Ok) -> None:
-        if msg.epoch == self.epoch:
-            self.answered = True
-
-    def on_timeout(self, name: str) -> None:
-        if name == "answer" and not self.answered:
-            self.win()
-        elif name == "answer":
-            self.set_timer("coordinator", self.coordinator_timeout)
-        else:
-            # The stronger node that answered has died meanwhile
-            self.adopt(self.epoch + 1)
-            self.begin()
-
-    def win(self) -> None:
-        """Lead, since no stronger node is alive."""
-        self.elect(self.id, self.epoch)
-        for port in self.ports:
-            if port < self.id or self.coordinator == "all":
-                self.send(port, Coordinator(self.epoch, self.id))
-
-    def on_coordinator(self, port: Port, msg: Coordinator) -> None:
-        if (msg.epoch, msg.leader) < (self.epoch, self.leader or 0):
-            if self.leader is not None:
-                self.send(port, Coordinator(self.epoch, self.leader))
-        elif self.back and (msg.leader < self.id or msg.leader in self.suspected):
-            # It keeps listening, and takes part in the next epoch
-            self.epoch = msg.epoch
-            self.rumour = msg
-        elif msg.leader < self.id:
-            self.adopt(msg.epoch + 1)
-            self.begin()
-        elif msg.leader in self.suspected:
-            # That node died meanwhile, or is back and not yet trusted
-            self.adopt(msg.epoch)
-            self.rumour = msg
-            self.set_timer("coordinator", self.coordinator_timeout)
-        else:
-            if msg.epoch > self.epoch:
-                self.adopt(msg.epoch)
-            self.back = False
-            self.cancel_timer("answer", "coordinator")
-            self.elect(msg.leader, msg.epoch)
-
-    def adopt(self, epoch: int) -> None:
-        """Enter `epoch` and forget the one before."""
-        self.epoch = epoch
-        self.leader = None
-        self.started = False
-        self.answered = False
-        self.back = False
-        self.rumour = None
-        self.cancel_timer("answer", "coordinator")
-        self.save(Epoch(epoch))
-
-    def on_recover(self, record: Message | None) -> None:
-        if isinstance(record, Epoch):
-            self.epoch = record.epoch
-        self.back = True
-        # Longer than an election that did not ask this node, and than the leader takes to trust and
-        # notify it again
-        self.set_timer("coordinator", self.answer_timeout + self.coordinator_timeout)
-
-    def on_trust(self, port: Port) -> None:
-        if self.leader == self.id:
-            self.send(port, Coordinator(self.epoch, self.id))
-        elif self.rumour is not None and self.rumour.leader == port:
-            self.on_coordinator(port, self.rumour)
-        elif self.leader is None and self.started and port > self.id:
-            self.send(port, Election(self.epoch))

@@ -286,9 +286,11 @@ BROKEN: dict[str | Change, set[str]] = {  # a class here or a changed algorithm 
     "Closes": {"pickling"},
     "Holds": {"pickling", "interleavings"},
     "Hashes": {"determinism"},
-    ("complete.bully", "self.begin()\n\n    def on_suspect", "self.ports and self.begin()\n\n    def on_suspect"): {
-        "lone"
-    },
+    (
+        "complete.bully",
+        "self._hold_election()\n\n    def on_suspect",
+        "self.ports and self._hold_election()\n\n    def on_suspect",
+    ): {"lone"},
     "Hasty": {"agreement"},
     "Rare": {"interleavings"},
     "Impatient": {"late"},

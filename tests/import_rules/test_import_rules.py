@@ -12,7 +12,7 @@ import pytest
 from bench.verify.conformance.static_checks import imported_modules
 from tests import ROOT
 
-SOURCES = sorted(path for path in (ROOT / "algorithms").glob("*/*.py") if path.name != "__init__.py")
+SOURCES = sorted(path for path in (ROOT / "algorithms").glob("[!_]*/*.py") if path.name != "__init__.py")
 
 
 parse = cache(ast.parse)  # several tests read all of the source

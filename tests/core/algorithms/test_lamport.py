@@ -38,20 +38,22 @@ def test_ids_decide_only_if_clocks_are_not_kept(monkeypatch):
 
 def test_winners_change_if_clocks_tick_but_do_not_merge(monkeypatch):
     merged = list_successors()
-    monkeypatch.setattr(Lamport, "merge", lambda self, timestamp: setattr(self, "clock", self.clock + 1))
+    monkeypatch.setattr(
+        Lamport, "merge", lambda self, timestamp: setattr(self, "logical_clock", self.logical_clock + 1)
+    )
     assert list_successors() != merged
 
 
 @pytest.mark.parametrize("initiators", ["one", "random:2", "all"])
 def test_after_a_crash_the_stamps_give_the_winner_and_the_count(monkeypatch, initiators):
     stamps = {}  # of each node's last election
-    freeze = Lamport.freeze
+    freeze = Lamport._freeze_stamp
 
     def record(self):
         stamps[self.id] = (freeze(self), self.id)
         return self.stamp
 
-    monkeypatch.setattr(Lamport, "freeze", record)
+    monkeypatch.setattr(Lamport, "_freeze_stamp", record)
     for seed in range(10):
         scenario = replace(CRASH, seed=seed, initiators=initiators)
         execution = Simulate().run(scenario)
@@ -67,7 +69,7 @@ def test_after_a_crash_the_stamps_give_the_winner_and_the_count(monkeypatch, ini
 @pytest.mark.parametrize(("stamp", "sender", "replies"), [(2, 9, True), (3, 4, True), (3, 6, False), (4, 1, False)])
 def test_only_a_higher_node_replies(stamp, sender, replies):
     node = make_node()
-    node.clock = 3
+    node.logical_clock = 3
     node.on_election(1, Election(stamp, sender, 7))
     assert node.effects[:1] == ([Send(1, Object(8, 5))] if replies else [])
 
@@ -78,7 +80,7 @@ def test_any_message_of_a_higher_node_is_merged_and_ends_a_candidacy(msg):
     node.on_start()
     assert node.armed
     node.deliver(0, 1, node.key, msg)
-    assert (node.clock, node.armed) == (8, frozenset())
+    assert (node.logical_clock, node.armed) == (8, frozenset())
 
 
 @pytest.mark.parametrize(("stamp", "leader"), [(1, 5), (3, 9)])
@@ -98,7 +100,7 @@ def test_a_clock_outlasts_an_election_that_excludes_its_node(mode, clock):
     node.enter((2, (0,)))
     node.enter((3, ()))
     assert isinstance(node.inner, Lamport)
-    assert node.inner.clock == clock
+    assert node.inner.logical_clock == clock
 
 
 def test_a_changed_subclass_loses_the_claims_of_the_variant():

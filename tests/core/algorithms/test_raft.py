@@ -18,7 +18,7 @@ from bench.runs.settings import make_settings, read_profile
 from bench.trial.execution_record import Execution
 from bench.trial.row import Trial, make_row
 from tests.helpers.raft_steps import grants, hear, server, take
-from tests.tools.mutants.catalogue import plant
+from tests.tools.mutants.catalogue import ON_VOTE, plant
 from tests.tools.studies.raft_paper import PUBLISHED, split_probability
 
 
@@ -108,8 +108,8 @@ def hears_no_candidate_while_it_is_led(node_class: type[Node]) -> bool:
 
 
 RULES: dict[Callable[[type[Node]], bool], tuple[str, str]] = {  # a rule, and an error that breaks it
-    votes_once_through_a_crash: ("self.save(Voted(self.epoch, port))", "self.voted = port"),
-    counts_votes_of_this_term: ("if msg == self.awaited:", "if msg.granted:"),
+    votes_once_through_a_crash: ("self.save(Voted(self.epoch, port))", "pass"),
+    counts_votes_of_this_term: (f"{ON_VOTE}if msg == self.awaited:", f"{ON_VOTE}if msg.granted:"),
     compares_terms_before_lengths: (
         "(msg.log_term, msg.log_index) >= self.log",
         "(msg.log_index, msg.log_term) >= self.log[::-1]",
@@ -117,7 +117,7 @@ RULES: dict[Callable[[type[Node]], bool], tuple[str, str]] = {  # a rule, and an
     resigns_without_a_majority: ("self.before = self.heard\n            self.heard = set()", "pass"),
     stays_with_a_majority: ("self.is_majority(len(self.heard | self.before))", "2 * len(self.heard) > self.n - 2"),
     hears_no_candidate_while_it_is_led: ("if not (self.check_quorum and self.is_led):", "if True:"),
-    follows_no_earlier_leader: ("if msg.term == self.epoch:\n            self.role", "if True:\n            self.role"),
+    follows_no_earlier_leader: ("if msg.term == self.epoch:", "if True:"),
 }
 
 

@@ -3,7 +3,7 @@
 from algorithms import ALGORITHMS
 from tests import ROOT
 
-SOURCES = sorted(path for path in (ROOT / "algorithms").glob("*/*.py") if path.name != "__init__.py")
+SOURCES = sorted(path for path in (ROOT / "algorithms").glob("[!_]*/*.py") if path.name != "__init__.py")
 
 
 def test_each_algorithm_has_its_line() -> None:

@@ -10,7 +10,7 @@ from bench.runs.storage.reader import read_rows
 from bench.trial.loader.checksums import hash_sources
 from tests import ROOT
 
-BULLY_EDITED = 6  # the first schema whose stored run has today's bully.py
+BULLY_EDITED = 6  # the stored runs of all earlier schemas have another bully.py
 RUNS = [
     *sorted((ROOT / "tests").rglob("schema-[0-9]")),
     ROOT / "results/reference",

@@ -76,7 +76,7 @@ def test_a_textbook_algorithm_is_in_its_class(name: str, declared: str) -> None:
 def test_a_message_that_only_a_large_parameter_causes_fails(tmp_path: Path) -> None:
     source = (ROOT / "algorithms/complete/lamport.py").read_text()
     send = "self.broadcast(Coordinator(stamp, self.id))"
-    (tmp_path / "loud.py").write_text(source.replace(send, f"{send}; self.clock > 50 and {send}"))
+    (tmp_path / "loud.py").write_text(source.replace(send, f"{send}; self.logical_clock > 50 and {send}"))
     labels = {f"{tmp_path}/loud.py:Lamport": "lamport"}
     known = read_baseline(ROOT / BASELINE).entries
     samples = gate.baseline_samples(labels, {case: known[case] for case in known if "[clock=" in case})

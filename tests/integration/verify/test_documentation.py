@@ -6,6 +6,7 @@ from algorithms import ALGORITHMS
 from bench.play.game import explain_messages
 from bench.trial.scenario import find_algorithm
 from bench.verify.conformance.static_checks import find_documentation_errors
+from tests.helpers.ranked_raft import Ranked
 from tests.tools.mutants.catalogue import plant
 
 ALL_IN_THE_DOCSTRING = '''"""Mine.
@@ -49,6 +50,10 @@ def test_a_missing_part_is_named(removed, error, tmp_path, monkeypatch):
 
 def test_play_shows_the_docstring_of_a_message():
     assert explain_messages(ALGORITHMS["ring"])["Coordinator"] == "The highest of these nodes leads."
+
+
+def test_a_message_with_a_payload_keeps_its_meaning():
+    assert explain_messages(Ranked) == explain_messages(ALGORITHMS["raft"])
 
 
 def test_the_docstring_of_the_module_may_hold_everything(tmp_path):

@@ -29,7 +29,7 @@ def plant(folder: Path, algorithm: str, old: str, new: str) -> str:
     (folder / package).mkdir()
     (folder / package / "__init__.py").touch()
     (folder / package / "planted.py").write_text(source.replace(old, new))
-    (name,) = re.findall(r"^class (\w+)\((?:Node|Replica)\)", source, re.MULTILINE)
+    (name,) = re.findall(r"^class (\w+)\((?:Node|Replica|PayloadReplica)\)", source, re.MULTILINE)
     return f"{package}.planted:{name}"
 
 
@@ -53,6 +53,8 @@ RAFT, OMEGA = "quorum.raft", "omega.omega"
 AFEK_GAFNI, INVITATION = "complete.afek_gafni", "complete.invitation"
 SUBLINEAR = "complete.sublinear"
 ECHO_EXTINCTION, FLOOD_MAX = "graph.echo_extinction", "graph.flood_max"
+# What precedes the condition of Raft's `on_vote`, which two other handlers have, too
+ON_VOTE = 'candidacy."""\n        self.observe_term(msg.term)\n        '
 
 MUTANTS = (
     without(BULLY, "Ok is skipped", "self.send(port, Ok(msg.epoch))"),
@@ -67,15 +69,15 @@ MUTANTS = (
     Mutant(
         BULLY,
         "the epoch is not raised when the leader is gone",
-        "if port == self.leader:\n            self.adopt(self.epoch + 1)",
-        "if port == self.leader:\n            self.adopt(self.epoch)",
+        "if port == self.leader:\n            self._enter_epoch(self.epoch + 1)",
+        "if port == self.leader:\n            self._enter_epoch(self.epoch)",
         "claims",
     ),
     Mutant(
         BULLY,
         "a later epoch is not adopted",
-        "self.adopt(msg.epoch)\n        self.send",
-        "pass\n        self.send",
+        "self._enter_epoch(msg.epoch)\n            # Deviation",
+        "pass\n            # Deviation",
         "claims",
     ),
     Mutant(BULLY, "an election is started at every message", "if self.started:\n            return", "pass"),
@@ -97,8 +99,8 @@ MUTANTS = (
     Mutant(RING, "an origin does not sign", "Election(self.id, (self.id,))", "Election(self.id, ())"),
     Mutant(RING, "the outcome stops at its first hop", "if msg.origin != self.id", "if msg.origin == self.id"),
     Mutant(RING, "the outcome circles forever", "if msg.origin != self.id", "if True"),
-    Mutant(LAMPORT, "the clock of an initiator stands still", "self.clock += 1", "pass"),
-    Mutant(LAMPORT, "a candidacy starts at every message", "if not self.joined:", "if True:"),
+    Mutant(LAMPORT, "the clock of an initiator stands still", "self.logical_clock += 1", "pass"),
+    Mutant(LAMPORT, "a candidacy starts at every message", "self.joined = True", "pass"),
     Mutant(LAMPORT, "the comparison is reversed", "self.id) >= (msg.stamp", "self.id) <= (msg.stamp"),
     Mutant(
         LAMPORT,
@@ -106,13 +108,13 @@ MUTANTS = (
         "(stamp, self.id) >= (msg.stamp, msg.id)",
         "stamp >= msg.stamp",
     ),
-    without(LAMPORT, "Ack is skipped", "node.send(port, Ack())"),
-    twice(LAMPORT, "Object is sent twice", "node.send(port, Object(node.freeze(), node.id))"),
+    without(LAMPORT, "Ack is skipped", "self.send(port, Ack())"),
+    twice(LAMPORT, "Object is sent twice", "self.send(port, Object(self._freeze_stamp(), self.id))"),
     Mutant(
         LAMPORT,
         "the stamp is frozen after the news",
-        "stamp = self.freeze()\n        self.merge(msg.clock)",
-        "self.merge(msg.clock)\n        stamp = self.freeze()",
+        "stamp = self._freeze_stamp()\n        self.merge(msg.clock)",
+        "self.merge(msg.clock)\n        stamp = self._freeze_stamp()",
     ),
     Mutant(LAMPORT, "one reply is not awaited", ">= len(self.ports)", ">= len(self.ports) - 1", "claims"),
     Mutant(LAMPORT, "the worst objector is appointed", "> self.best[:2]", "< self.best[:2]", "claims"),
@@ -302,7 +304,7 @@ MUTANTS = (
     Mutant(ITAI_RODEH, "the one before wins", "self.elect(0)", "self.elect(1)", "claims"),
     Mutant(ITAI_RODEH, "every node elects itself", "self.elect(msg.hop)", "self.elect(0)", "claims"),
     Mutant(ITAI_RODEH, "the way to the leader is not counted", "Leader(msg.hop + 1)", "Leader(msg.hop)", "claims"),
-    twice(RAFT, "votes are asked for twice", "self._send_to_all(RequestVote(self.epoch + 1, *self.log))"),
+    twice(RAFT, "votes are asked for twice", "self._send_to_all(RequestVote(next_term, *self.log))"),
     Mutant(
         RAFT,
         "a vote is given twice",
@@ -319,24 +321,26 @@ MUTANTS = (
     Mutant(
         RAFT,
         "a candidate does not vote for itself",
-        "Voted(self.epoch + 1, self.id)",
-        "Voted(self.epoch + 1, 0)",
+        "self.voted = self.id",
+        "self.voted = 0",
         "adversity",
     ),
-    Mutant(RAFT, "refusals count", "if msg == self.awaited:", "if msg.term == self.epoch:", "adversity"),
-    Mutant(RAFT, "the term does not rise", "Voted(self.epoch + 1, self.id)", "Voted(self.epoch, self.id)"),
+    Mutant(
+        RAFT, "refusals count", f"{ON_VOTE}if msg == self.awaited:", f"{ON_VOTE}if msg.term == self.epoch:", "adversity"
+    ),
+    Mutant(RAFT, "the term does not rise", "self.epoch = next_term", "self.epoch = next_term - 1"),
     Mutant(
         RAFT,
         "a later term deposes no leader",
-        'self.role = "follower"\n        self.awaited = None\n        self.leader = None',
+        "self._become_follower()\n        self.leader = None",
         "self.leader = None",
         "adversity",
     ),
     Mutant(
         RAFT,
         "a heartbeat does not reset the timer",
-        "self.awaited = None\n            self.wait()",
-        "self.awaited = None",
+        "self._reset_election_timer()\n            if self.pre_vote",
+        "if self.pre_vote",
     ),
     without(RAFT, "the winner does not announce itself", "self._send_to_all(AppendEntries(self.epoch))"),
     Mutant(

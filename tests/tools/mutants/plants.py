@@ -29,7 +29,7 @@ from bench.regress.sampled.first_look import FirstLook, add_message_limits
 from bench.regress.worst_cases import WorstCaseJob, check_worst_cases
 from tests import ROOT
 
-SENDS = ("send", "broadcast", "pass_on")
+SENDS = ("send", "broadcast", "pass_on", "_send_to_all")
 REPAIR = "algorithms/reelection.py"
 BASELINE = ROOT / "results" / "baseline.json"
 ENOUGH = 0.94  # share of the regressions that must be reported
@@ -68,10 +68,10 @@ def find_statements(algorithm, path):
     source = (ROOT / path).read_text()
     for node in ast.walk(ast.parse(source)):
         match node:
-            case ast.Expr(ast.Call(ast.Attribute(ast.Name("self" | "node" as sender), way), words)) if way in SENDS:
+            case ast.Expr(ast.Call(ast.Attribute(ast.Name("self"), way), words)) if way in SENDS:
                 given = "".join(f"{ast.unparse(word)}, " for word in words)  # worked out once, whatever it changes
                 where = f"{path.name}:{node.lineno}"
-                twice = f"for given in 2 * [({given})]: {sender}.{way}(*given)"
+                twice = f"for given in 2 * [({given})]: self.{way}(*given)"
                 yield Plant(algorithm, "sent twice", where, replace_lines(source, node, twice))
                 yield Plant(algorithm, "not sent", where, replace_lines(source, node, "pass"))
             case ast.Expr(ast.Call(ast.Attribute(ast.Name("self"), "set_timer"), [name, delay])):
@@ -129,8 +129,8 @@ BY_HAND = (  # what a gate of single trials missed: old and new text
     (
         "lamport",
         "Ack twice once clocks are random",
-        "node.send(port, Ack())",
-        "[node.send(port, Ack()) for _ in range(1 + (msg.stamp > 1))]",
+        "self.send(port, Ack())",
+        "[self.send(port, Ack()) for _ in range(1 + (msg.stamp > 1))]",
     ),
     (
         "bully",
