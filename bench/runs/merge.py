@@ -28,6 +28,7 @@ from bench.runs.storage.reader import (
     stored_events,
 )
 from bench.runs.storage.writer import Run
+from bench.trial.corrected_faults import CORRECTED_ALGORITHMS
 from bench.trial.events import Log
 from bench.trial.network.measurements import strip_additions
 from bench.trial.row import SCHEMA, KindCount, SystemTrial, Trial
@@ -106,9 +107,28 @@ def join_settings(settings: Iterable[Settings]) -> Settings:
     return msgspec.structs.replace(alone[0], also=tuple(alone[1:]))
 
 
+def drop_corrected_sources(parts: Sequence[Part]) -> list[Part]:
+    """Copy the runs, without the old checksum of an algorithm that another has as corrected.
+
+    Its older trials get cells of their own, so they need not keep all the others from merging.
+    """
+    copies = [part._replace(manifest=deepcopy(part.manifest)) for part in parts]
+    for name, (schema, _) in CORRECTED_ALGORITHMS.items():
+        # By their rows, because a merge of older runs has today's schema
+        newest = [
+            max((it.schema for it in part.rows if it.algorithm == name), default=0)
+            for part in copies
+        ]
+        for part, own in zip(copies, newest, strict=True):
+            if own < schema <= max(newest):
+                part.manifest.sources.pop(name, None)
+    return copies
+
+
 def join_manifests(parts: Sequence[Part]) -> Manifest:
     """Merge the manifests; raise BadInputError if the runs are incompatible."""
-    joined = deepcopy(parts[0].manifest)
+    parts = drop_corrected_sources(parts)
+    joined = parts[0].manifest
     for folder, manifest, _ in parts[1:]:
         changed = CodeVersion.stored_in(joined).list_changes(CodeVersion.stored_in(manifest))
         changed += joined.list_changed_files(manifest)

@@ -1,4 +1,4 @@
-"""Say which stored trials ran under a rule for faults that a later schema corrected.
+"""Say which stored trials ran under a rule, mostly for faults, that a later schema corrected.
 
 Those rules no longer exist, so such a trial cannot be repeated, and is not pooled with newer ones.
 """
@@ -17,12 +17,15 @@ from bench.trial.row import Row, SystemTrial, list_cells
 SLOW_ANSWER_S = 2.5  # a shorter pause of a real server was taken for one
 # These crash nodes at any time, wherever they stand in the text
 EARLY_CRASHES = ("crash", "crash-at", "winner-crash", "churn")
+# The built-in algorithms that have changed their behaviour: with which schema, and how
+CORRECTED_ALGORITHMS = {"zookeeper_fle": (8, "it now counts its quorums as ZooKeeper does")}
 
 
 class StoredTrial(NamedTuple):
     """What the corrections depend on, from the columns of a row."""
 
     fault: str
+    algorithm: str = ""
     link_delay: str = ""
     stop: str = ""
     has_processes: bool = False  # unless it was simulated
@@ -39,6 +42,7 @@ def correction_of(row: Row) -> str | None:
     cells = list_cells(row)
     trial = StoredTrial(
         fault=row.fault,
+        algorithm=row.algorithm,
         link_delay=cells.get("link_delay", ""),
         stop=row.stop,
         has_processes=row.wall_s is not None,
@@ -52,18 +56,28 @@ def correction_of(row: Row) -> str | None:
 
 def describe_correction(trial: StoredTrial, schema: int) -> str | None:
     """Return the first correction that came after `schema` and concerns a trial, or None."""
-    reasons = (describe(trial) for since, describe in CORRECTIONS.items() if since > schema)
+    reasons = (corrected_in(later, trial) for later in CORRECTIONS if later > schema)
     return next(filter(None, reasons), None)
 
 
-def list_corrections(rows: Iterable[Row]) -> list[str]:
-    """Return one line for each fault under which some stored trials would run differently today."""
-    reasons = {row.fault: reason for row in rows if (reason := correction_of(row))}
-    changed = "the suite's rules have changed since this run, so results may differ"
-    return [f"{fault}: {changed}: {reason}" for fault, reason in reasons.items()]
-
-
 @cache
+def corrected_in(schema: int, trial: StoredTrial) -> str | None:
+    """Return what one schema has corrected of an older trial, or None."""
+    since, change = CORRECTED_ALGORITHMS.get(trial.algorithm, (0, ""))
+    return change if since == schema else CORRECTIONS[schema](trial)
+
+
+def list_corrections(rows: Iterable[Row]) -> list[str]:
+    """Return one line for each fault or algorithm whose stored trials would run differently."""
+    algorithms = {change: name for name, (_, change) in CORRECTED_ALGORITHMS.items()}
+    reasons = {}
+    for row in rows:
+        if reason := correction_of(row):
+            reasons[algorithms.get(reason, row.fault)] = reason
+    changed = "the suite's rules have changed since this run, so results may differ"
+    return [f"{subject}: {changed}: {reason}" for subject, reason in reasons.items()]
+
+
 def _corrected_in_schema_7(trial: StoredTrial) -> str | None:
     spec = read_fault(trial.fault)
     is_system = trial.is_real and not trial.has_requests
@@ -86,7 +100,6 @@ def _corrected_in_schema_7(trial: StoredTrial) -> str | None:
     return next((words for words, applies in rules.items() if applies), None)
 
 
-@cache
 def _corrected_in_schema_8(trial: StoredTrial) -> str | None:
     spec = read_fault(trial.fault)
     steady = [part.name for part in spec.link_faults]

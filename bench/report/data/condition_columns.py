@@ -23,7 +23,7 @@ from bench.report.data.old_network import OLD_NETWORK, mark_beside_newer
 from bench.run_options import CONDITION_OPTIONS
 from bench.runs.row_conditions import format_condition, name_initiator
 from bench.runs.storage.manifest import Manifest
-from bench.trial.corrected_faults import CORRECTIONS, StoredTrial
+from bench.trial.corrected_faults import CORRECTIONS, StoredTrial, corrected_in
 from bench.trial.ids_initiators_seed import NAMED_INITIATORS, SPREAD
 from bench.trial.network.topology import names_graph, shorten
 from bench.trial.row import OPTION_COLUMNS
@@ -81,6 +81,7 @@ def mark_corrected(trials: pd.DataFrame, schema: int) -> "pd.Series[bool]":
     stored = map(
         StoredTrial,
         older["fault_spec"],
+        older["algorithm"],
         older["link_delay"],
         older["stop"],
         older["wall_s"].notna(),
@@ -89,7 +90,7 @@ def mark_corrected(trials: pd.DataFrame, schema: int) -> "pd.Series[bool]":
         older["no_quorum"].fillna(False),
         (older["leader_changes"].fillna(0) > 0) & older["failover_s"].isna(),
     )
-    reasons = map(CORRECTIONS[schema], stored)
+    reasons = (corrected_in(schema, trial) for trial in stored)
     marks = pd.Series(list(map(bool, reasons)), older.index, dtype=bool)
     in_cell = marks.groupby([older[column] for column in cell]).transform("any")
     return in_cell.reindex(trials.index, fill_value=False)

@@ -12,13 +12,13 @@ from bench.runs.merge import join_runs
 from bench.runs.start_or_resume import describe_source_changes, resume_run
 from bench.runs.storage.reader import read_manifest
 from bench.runs.stored_settings import settings_of
+from bench.trial.corrected_faults import CORRECTED_ALGORITHMS
 from bench.trial.loader.checksums import find_changed, hash_sources
 from bench.trial.loader.equivalent_code import FileVersion, read_versions
 from tests import ROOT
 from tests.tools.equivalent_code import COMMAND, find_unrecorded, record
 
 RELEASE = ROOT / "tests/stored_runs/release-0.7.0"  # one trial of every algorithm
-CORRECTED_SINCE = {"zookeeper_fle"}
 
 
 def run_now(folder: Path, algorithms: str) -> Path:
@@ -59,7 +59,8 @@ def test_every_edit_of_a_built_in_algorithm_is_recorded() -> None:
 
 def test_replay_warns_only_of_the_algorithms_that_were_corrected() -> None:
     manifest = read_manifest(RELEASE)
-    assert {name for name in manifest.sources if any(describe_source_changes(manifest, name))} == CORRECTED_SINCE
+    changed = {name for name in manifest.sources if any(describe_source_changes(manifest, name))}
+    assert changed == CORRECTED_ALGORITHMS.keys()
 
 
 def test_a_run_of_the_release_merges_in_either_order(tmp_path: Path) -> None:
@@ -68,10 +69,12 @@ def test_a_run_of_the_release_merges_in_either_order(tmp_path: Path) -> None:
         assert sum(row.algorithm == "ring" for row in join_runs(runs).rows) == 2
 
 
-def test_a_corrected_algorithm_does_not_merge_and_compare_names_only_it(tmp_path: Path) -> None:
+def test_a_corrected_algorithm_is_not_pooled_and_compare_names_only_it(tmp_path: Path) -> None:
     new = run_now(tmp_path / "new", "ring,zookeeper_fle")
-    with pytest.raises(BadInputError, match=r"^quorum/zookeeper_fle.py differs"):
-        join_runs([RELEASE, new])
+    for runs in ([RELEASE, new], [new, RELEASE]):
+        cells = load_results(*runs).trials.groupby("algorithm")["fault"].nunique()
+        assert (cells["ring"], cells["zookeeper_fle"]) == (1, 2)
+        assert join_runs(runs).manifest.sources["zookeeper_fle"] == hash_sources("zookeeper_fle")
     notes = note_conditions(load_results(RELEASE), load_results(new), {name: name for name in ALGORITHMS})
     assert "other code: quorum/zookeeper_fle.py" in notes
 
