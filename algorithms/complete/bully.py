@@ -39,8 +39,11 @@ class Epoch(Message, frozen=True):
 
 
 class Bully(Node):
+    # From `Node`: an initiator gets `on_start`, a message `X` goes to `on_x`, and `elect` records
+    # the leader. It also keeps `epoch`, `leader`, and the nodes that are `suspected`
     messages = (Election, Ok, Coordinator)
     record = Epoch
+    # Parameters. The first value is the default, and delta is the longest that a message takes
     coordinator: str = choice("all", "lower", meaning="which nodes receive the announcement")
     victory: str = choice(
         "immediate", "wait", meaning="whether the node with the highest id waits T before it leads"
@@ -48,9 +51,9 @@ class Bully(Node):
     suspects: str = choice(
         "ask", "skip", meaning="whether a candidate asks, and waits for, nodes that it suspects"
     )
-    answer_timeout: float = number(2, 2, "T, in delta: how long to wait for an Ok")
+    answer_timeout: float = number(2, least=2, meaning="T, in delta: how long to wait for an Ok")
     coordinator_timeout: float = number(
-        3, 3, "T2, in delta: how long to wait for the Coordinator after that"
+        3, least=3, meaning="T2, in delta: how long to wait for the Coordinator after that"
     )
 
     def init(self) -> None:
@@ -116,7 +119,7 @@ class Bully(Node):
             self.answered = True
 
     def on_coordinator(self, port: Port, msg: Coordinator) -> None:
-        """Follow the winner (step 3). All cases but the last are for recovery."""
+        """Follow the winner (step 3), in the last case. The others arise only after failures."""
         # The later epoch counts, and within an epoch the higher leader
         if (msg.epoch, msg.leader) < (self.epoch, self.leader or 0):
             self._answer_outdated(port)
@@ -140,6 +143,7 @@ class Bully(Node):
         if name == "answer" and not self.answered:
             self.win()
         elif name == "answer":
+            # T2 counts from the end of T, and not from the `Ok`
             self.set_timer("coordinator", self.coordinator_timeout)
         else:
             # Step 4: any higher node that answered has crashed. The waits of recovery end here, too
@@ -169,14 +173,13 @@ class Bully(Node):
     def on_recover(self, record: Message | None) -> None:
         """Listen for T + T2 after a restart. Unless a higher node leads, then hold an election.
 
-        Deviation: the textbook's node holds one at once. In the epoch after its last, it would lead
-        beside a node that has won that epoch meanwhile.
+        Deviation: the textbook's node holds one at once. But its saved epoch may be old, so it
+        could win an epoch that already has a leader.
         """
         if isinstance(record, Epoch):
             self.epoch = record.epoch
         self.back = True
-        # Longer than an election that did not ask this node, and than the leader takes to trust and
-        # notify it again
+        # Long enough for a running election to end, and for the leader to notice this node
         self.set_timer("coordinator", self.answer_timeout + self.coordinator_timeout)
 
     def on_trust(self, port: Port) -> None:
@@ -200,7 +203,10 @@ class Bully(Node):
             self.send(port, Coordinator(self.epoch, self.leader))
 
     def _overhear_election(self, msg: Election) -> None:
-        """Note the epoch, but stay out of it: a node that asked while this one was down may win."""
+        """Note the epoch of an election that this node has partly missed.
+
+        Deviation: it sends no `Ok`, since a node that asked while it was down may win this epoch.
+        """
         self.epoch = max(self.epoch, msg.epoch)
 
     def _overhear_coordinator(self, msg: Coordinator) -> None:
@@ -234,15 +240,16 @@ class Bully(Node):
     # Guarantees: an epoch has one leader, the highest live id.
     #
     # Complexity: at best the highest node starts, and at worst the lowest, or all. The mean is over
-    # a uniform initiator. The functions are for `a` live nodes of n; with only the leader dead,
-    # they give n, n(2n − 1)/6 + n − 1 and n(n − 1). `suspects=skip` saves T, and each candidate's
-    # requests to crashed nodes.
+    # a uniform initiator. Each text is for n live nodes, and its function for `a` of n. With only
+    # the leader dead, they give n, n(2n − 1)/6 + n − 1 and n(n − 1). `suspects=skip` saves T, and
+    # each candidate's requests to crashed nodes.
     _BEST = Formula("n−1", lambda n, a: n - a + n - 1)
     _MEAN = Formula(
         "(n²−1)/3 + n−1",
         lambda n, a: (a * a - 1) / 3 + (n - a) * (a + 1) / 2 + n - 1,
     )
     _WORST = Formula("n²−1", lambda n, a: a * (a - 1) + (n - a) * a + n - 1)
+    # The gate checks these. `Bounds` are the best, mean and worst count if `all` start, or `one`.
     claims = Claims(
         messages=lambda arrangement: _messages(arrangement),
         leader=lambda arrangement: max(arrangement.live_ids),

@@ -1,14 +1,15 @@
 """Lamport: on a complete graph, the node with the highest logical clock wins; ids break ties.
 
 A node's rank is (stamp, id), where the stamp is its clock at the time it enters the election.
+These are the steps of `mode=clock`, which `make bench` runs:
 
 1. An initiator advances its clock, and becomes a candidate: it sends its rank to all others.
 2. A node of higher rank objects, and becomes a candidate itself.
 3. A candidate that hears of a higher rank gives up.
 4. A candidate that hears of none within a round trip leads, and announces it.
 
-That is `mode=clock`, which `make bench` runs. The modes `cascade` (the default) and `collect` await
-a reply from every node instead of a timeout. They have their own section below.
+The modes `cascade` (the default) and `collect` await a reply from every node instead of a timeout.
+They have their own section below.
 
 References: a classroom construction over L. Lamport, Time, Clocks, and the Ordering of Events in a
 Distributed System, CACM 21(7), 1978; there is no canonical version.
@@ -62,6 +63,8 @@ def _parse_clock(text: str) -> int:
 
 
 class Lamport(Node):
+    # From `Node`: an initiator gets `on_start`, a message `X` goes to `on_x`, and `elect` records
+    # the leader
     messages = (Election, Object, Ack, Appoint, Coordinator)
     mode: str = choice(
         "cascade",
@@ -95,7 +98,11 @@ class Lamport(Node):
         self.logical_clock += 1
 
     def merge(self, timestamp: int) -> None:
-        """Advance the clock past the timestamp of a received message (rule IR2)."""
+        """Advance the clock past the timestamp of a received message (rule IR2).
+
+        Deviation: a receipt and the sends that it causes are one event. Outside `clock` mode, only
+        an `Election` is merged.
+        """
         self.logical_clock = max(self.logical_clock, timestamp) + 1
 
     def _freeze_stamp(self) -> int:
@@ -145,6 +152,7 @@ class Lamport(Node):
         # Before the clock is merged: otherwise every node that joins would outrank the initiator
         stamp = self._freeze_stamp()
         self.merge(msg.clock)
+        # Two ranks are never equal, because ids differ
         return (stamp, self.id) >= (msg.stamp, msg.id)
 
     def on_object(self, port: Port, msg: Object) -> None:
@@ -176,7 +184,8 @@ class Lamport(Node):
         if self.mode == "clock":
             self.merge(msg.stamp)
             self.cancel_timer("objection")
-            # Two leaders, after late or lost messages, must not follow each other
+            # Two leaders, after late or lost messages, must not follow each other. The announcement
+            # that was sent later by its clock counts, whatever their ranks
             if (msg.stamp, msg.id) < self.followed:
                 return
             self.followed = (msg.stamp, msg.id)
@@ -244,6 +253,7 @@ class Lamport(Node):
     # Complexity: the candidates are the j nodes from the lowest initiator's rank up. In `cascade`,
     # they cost (2j + 1)(n − 1). If clocks start at zero, initiators outrank all other nodes, so
     # j = 1 for any single initiator.
+    # The gate checks these. `Bounds` are the best, mean and worst count if `all` start, or `one`.
     claims = Claims(
         messages=lambda arrangement: _messages(arrangement),
         leader=lambda arrangement: _leader(arrangement),

@@ -5,7 +5,7 @@
 3. A single highest number wins. All nodes have the same numbers, so no announcement is needed.
 4. If several nodes drew it, only they stay active, and the next round begins.
 
-References: folklore; the ties are those of maxima of discrete random variables. Deviation: none.
+References: folklore. Deviation: none.
 """
 
 from algorithms.model import *
@@ -19,7 +19,10 @@ class Draw(Message, frozen=True):
 
 
 class Randomized(Node):
+    # From `Node`: an initiator gets `on_start`, a message `X` goes to `on_x`, and `elect` records
+    # the leader
     messages = (Draw,)
+    # R in the theorem, like the sides of a die
     range: int = sides("number of values drawn from")
     redraw: str = choice("tied", "all", meaning="which nodes draw again after a tie")
 
@@ -78,6 +81,7 @@ class Randomized(Node):
     #
     # Complexity: n − 1 messages for each draw. If only tied nodes draw again, the mean is
     # n(n − 1)R/(R − 1); the means below are for R = n. Waking a node takes one δ more.
+    # The gate checks these. `Bounds` are the best, mean and worst count if `all` start, or `one`.
     claims = Claims(
         messages=lambda arrangement: _messages(arrangement),
         leader=lambda arrangement: _leader(arrangement),

@@ -46,6 +46,7 @@ class Heartbeat(Periodic, frozen=True):
     term: int
 
 
+# The reply to both. It is a subclass only so that it counts as a heartbeat
 class Appended(Heartbeat, frozen=True):
     """I have heard you, and this is my term."""
 
@@ -77,6 +78,9 @@ def _parse_heartbeat(text: str) -> float | None:
 class Raft(PayloadReplica):
     """Raft's leader election, with PreVote, CheckQuorum and recovery, as a base for variants.
 
+    Its base class has `epoch`, `leader`, the running timers in `armed`, and the restart. A message
+    `X` goes to `on_x`, and `elect` records the leader. A first reading can skip all payloads.
+
     Public are its parameters, and six methods to override: `time_until_candidacy`,
     `wants_candidacy`, `supports_candidate`, `heard_from_leader`, `payload_for_voter` and
     `payload_for_follower`. Whatever they return, a term has at most one leader. All else that it
@@ -85,10 +89,13 @@ class Raft(PayloadReplica):
 
     messages = (RequestVote, Vote, RequestPreVote, PreVote, AppendEntries, Heartbeat, Appended)
     record = Voted
-    timeout: float = number(5, 1, "the shortest election timeout, in delta")
-    spread: float = number(5, 0, "the longest election timeout minus the shortest, in delta")
+    # Parameters. The first value is the default, and delta is the longest that a message takes
+    timeout: float = number(5, least=1, meaning="the shortest election timeout, in delta")
+    spread: float = number(
+        5, least=0, meaning="the longest election timeout minus the shortest, in delta"
+    )
     behind: int = count(
-        "how many servers (those with the lowest ids) have an older log and cannot win"
+        "how many servers (those with the lowest ids) have an older log, which the others refuse"
     )
     pre_vote: bool = switch("whether a candidate asks first whether it could win")
     check_quorum: bool = switch(
@@ -181,6 +188,7 @@ class Raft(PayloadReplica):
             self.observe_term(msg.term)
         current = msg.term == self.epoch
         free = self.voted in (0, port)
+        # In plain Raft, a server always `_consents`
         granted = current and free and self.is_up_to_date(msg) and self._consents(port, msg)
         if granted:
             # Saved before the reply, so that it cannot vote again in this term after a crash
@@ -218,8 +226,8 @@ class Raft(PayloadReplica):
     def _campaign(self, role: str) -> None:
         """Ask for votes in the next term (step 1), or as a pre-candidate only for pre-votes.
 
-        Deviation: a candidate saves its own vote while its requests are in flight, and does not
-        repeat them within a term.
+        Deviation: a candidate saves its own vote while its requests are in flight. That is safe,
+        since it counts no reply before. It does not repeat them within a term.
         """
         # It no longer follows the old leader
         self.doubt()
@@ -228,7 +236,7 @@ class Raft(PayloadReplica):
         if role == "candidate":
             next_term = self.epoch + 1
             self._send_to_all(RequestVote(next_term, *self.log))
-            # The term rises, first on stable storage, and the candidate votes for itself
+            # The term rises, and the candidate votes for itself
             self.save(Voted(next_term, self.id))
             self.epoch = next_term
             self.voted = self.id
@@ -250,6 +258,7 @@ class Raft(PayloadReplica):
 
     def _count_votes(self) -> None:
         """Win (step 3) once the voters and this server are a majority."""
+        # `is_majority` adds this server's own vote
         if not self.is_majority(len(self.heard)):
             return
         if self.role == "candidate":
@@ -271,7 +280,7 @@ class Raft(PayloadReplica):
     def send_heartbeats(self) -> None:
         """Keep the followers from timing out, and do so again one heartbeat interval later."""
         interval = self.heartbeat or self.timeout / 2
-        # CheckQuorum counts replies in windows. One ends with this heartbeat, unless its timer runs
+        # Only for CheckQuorum, which counts replies in windows: begin one if the last has expired
         if "window" not in self.armed:
             self.before = self.heard
             self.heard = set()
@@ -395,6 +404,7 @@ class Raft(PayloadReplica):
     # Model: a complete graph with lossy channels; partial synchrony is needed only for liveness.
     # Servers crash and recover with stable storage, and fewer than half are down at a time. Ids are
     # unique and known to all, and any servers may start.
+    # The pulse tells the suite the timing of the heartbeats.
     _PULSE = Pulse(
         period=lambda it: it.get("heartbeat") or it["timeout"] / 2,
         timeout=lambda it: it["timeout"] + it["spread"],
@@ -413,6 +423,7 @@ class Raft(PayloadReplica):
     # candidate of a term adds n + a − 2. So does PreVote, which also takes 2δ more. Each split vote
     # starts a new term, so there is no worst case.
     _ONE = Formula("3(n−1)", lambda n, a: 2 * (n - 1) + a - 1)
+    # The gate checks these. `Bounds` are the best, mean and worst count if `all` start, or `one`.
     claims = Claims(
         messages=lambda arrangement: _messages(arrangement),
         exact=lambda arrangement: _is_exact(arrangement),

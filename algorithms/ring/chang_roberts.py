@@ -28,11 +28,14 @@ class Leader(Announcement, frozen=True):
 
 
 class ChangRoberts(Node):
+    # From `Node`: an initiator gets `on_start`, a message `X` goes to `on_x`, and `elect` records
+    # the leader. `NEXT` is the next live node
     label = "Chang–Roberts"
     messages = (Election, Leader)
     variant: str = choice("wake", "relay", meaning="whether a node that is woken competes")
 
     def init(self) -> None:
+        # It is never cleared, because each election starts with `init`
         self.participant = False
 
     def on_start(self) -> None:
@@ -48,7 +51,7 @@ class ChangRoberts(Node):
             self.elect(self.id)
             self.send(NEXT, Leader(self.id))
         elif msg.id > self.id or self.relays:
-            # Step 2. This node has lost, and as a participant it will not send its id later
+            # Step 2. This node has lost. In `wake`, it must not send its own id later
             if self.variant == "wake":
                 self.participant = True
             self.send(NEXT, msg)
@@ -86,6 +89,7 @@ class ChangRoberts(Node):
     # Complexity: if all start, ids that ascend in the direction of travel are the best case, and
     # descending ones the worst. If one starts, d hops before the highest id, it takes d + 2n
     # messages (wake) or 2n (relay), one after the other.
+    # The gate checks these. `Bounds` are the best, mean and worst count if `all` start, or `one`.
     claims = Claims(
         messages=lambda arrangement: _messages(arrangement),
         leader=lambda arrangement: _leader(arrangement),

@@ -27,6 +27,8 @@ class Coordinator(Announcement, frozen=True):
 
 
 class Ring(Node):
+    # From `Node`: an initiator gets `on_start`, a message `X` goes to `on_x`, and `elect` records
+    # the leader. `NEXT` is the next live node. After a crash, whoever notices it is an initiator
     messages = (Election, Coordinator)
 
     def on_start(self) -> None:
@@ -51,8 +53,8 @@ class Ring(Node):
     # Beyond the model: after a crash, a message is lost with the node that held it, or circles
     # because its origin is gone. `algorithms/reelection.py` then starts the election again.
     #
-    # Deviation: the ring is closed round dead nodes before the election, not by failed sends
-    # during it.
+    # Deviation: the textbook's node skips a dead successor when a send fails. Here the suite takes
+    # dead nodes out of the ring before the election.
 
     # -- the theorem -------------------------------------------------------------------------------
 
@@ -64,6 +66,7 @@ class Ring(Node):
     # Guarantees: after two laps, all nodes have elected the highest id on the ring.
     #
     # Complexity: 2n messages for each initiator. If all start, the messages carry O(n³) ids.
+    # The gate checks these. `Bounds` are the best, mean and worst count if `all` start, or `one`.
     claims = Claims(
         messages=lambda arrangement: _messages(arrangement),
         leader=lambda arrangement: max(arrangement.live_ids),
