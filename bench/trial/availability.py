@@ -68,6 +68,7 @@ class ClusterState:
         # Each timed loss or delay so far, and when those that have ended did so (ns)
         self.impairments: list[FiredFault] = []
         self.restored = dict[str, int]()
+        self.last_other_fault = 0  # when any other fault last began or ended (ns)
         self.lost_peers = dict[Position, set[Position]]()  # caches `unreachable`
 
     def apply(self, change: Change) -> None:
@@ -75,6 +76,7 @@ class ClusterState:
         time, position, what = change
         if isinstance(what, FiredFault):
             self.apply_fault(what)
+            self.note_impairment(what)
         elif not isinstance(what, LeadershipInterval):
             self.followers[self.followed.get(position)].discard(position)
             self.followers[what].add(position)
@@ -104,10 +106,15 @@ class ClusterState:
                 if healed:
                     self.cuts.remove(healed[0])
                 self.lost_peers.clear()
-            case EventKind.DEGRADE if read_fault(fired.name).impairs_links:
-                self.impairments.append(fired)
-            case EventKind.RESTORE:
-                self.restored[fired.name] = fired.time
+
+    def note_impairment(self, fired: FiredFault) -> None:
+        """Keep what `impaired_since` needs to know of a fault."""
+        if fired.what == EventKind.RESTORE:
+            self.restored[fired.name] = fired.time
+        elif fired.what != EventKind.DEGRADE:
+            self.last_other_fault = fired.time
+        elif read_fault(fired.name).impairs_links:
+            self.impairments.append(fired)
 
     def unreachable(self, leader: Position) -> set[Position]:
         """Return the nodes whose link to a leader is down in either direction."""
@@ -125,18 +132,23 @@ class ClusterState:
         linked = self.scenario.n - len(self.down | self.unreachable(leader))
         return leader not in self.down and linked >= self.quorum
 
-    def impaired_since(self, leader: Position, recent: int) -> int | None:
-        """Return when a loss or delay left a node without sound links to a quorum, or None.
+    def impaired_since(self, leader: Position, now: int, timeout: int) -> int | None:
+        """Return the start of the loss or delay for which followers leave a leader now, or None.
 
-        Faults that ended before `recent` do not count. Times are in ns.
+        That is the latest one on its links, if too few sound ones are left. Times are in ns.
         """
         absent = self.down | self.unreachable(leader)
+        start = None
         for fired in self.impairments:
-            if self.restored.get(fired.name, FOREVER) >= recent:
-                absent |= peers_of(leader, fired.links)
-                if self.scenario.n - len(absent) < self.quorum:
-                    return fired.time
-        return None
+            # Followers give up on a leader up to a timeout after its links have failed
+            is_recent = self.restored.get(fired.name, FOREVER) >= now - timeout
+            if is_recent and (peers := peers_of(leader, fired.links)):
+                absent |= peers
+                start = fired.time
+        if start is None or self.scenario.n - len(absent) >= self.quorum:
+            return None
+        # If it has outlasted a timeout until another kind of fault, that is the likelier cause
+        return start if self.last_other_fault <= start + timeout else None
 
     def serves(self, leader: Position) -> bool:
         """Return whether a leader can act, and a quorum follows it."""
@@ -206,8 +218,7 @@ class Succession:
         if self.disabled_at is None and (self.is_excused or leader in state.paused):
             self.disabled_at = time
         if self.impaired_at is None and state.impairments:
-            # Followers give up on a leader up to a timeout after its links have failed
-            self.impaired_at = state.impaired_since(leader, time - self.timeout)
+            self.impaired_at = state.impaired_since(leader, time, self.timeout)
 
     def depose(self, time: int, incumbent: LeadershipInterval) -> None:
         """Record that the incumbent lost office, and whether that was spurious."""

@@ -189,7 +189,8 @@ def _failover_times(trials: pd.DataFrame) -> "pd.Series[float]":
     has_failover = has_failover.mask(trials["real"], _mark_system_failovers(trials))
     longer = trials[["leaderless_s", "failover_s"]].max(axis="columns").where(has_failover)
     # After a single fault, any further time without a leader has another cause, such as loss
-    is_single = trials["leader_faults"] == 1
+    impairs_links = mark_faults(trials, lambda fault: fault.impairs_links)
+    is_single = (trials["leader_faults"] == 1) | (impairs_links & (trials["leader_faults"] == 0))
     return trials["failover_s"].where(is_single & ~trials["real"]).fillna(longer)
 
 

@@ -108,7 +108,10 @@ class Comparison:
     @property
     def counted(self) -> list[ComparedValue]:
         """Return the values that a summary counts: a cell's downtime replaces its failover time."""
-        replaced = {it.cell for it in self.changes if it.what == DOWNTIME.column}
+        # But downtime does not see a link that loses or delays messages
+        impaired = {name for name, it in self.elections.items() if it.spec.impairs_links}
+        timed = {it.cell for it in self.changes if it.what == DOWNTIME.column}
+        replaced = {cell for cell in timed if cell.fault not in impaired}
         return [it for it in self.changes if it.what != FAILOVER.column or it.cell not in replaced]
 
     @property

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 
+from bench.report.data.grouping import mark_faults
 from bench.report.data.measures import MESSAGES, Measure
 from bench.report.data.results import Results
 from bench.report.table.baseline import Baseline
@@ -39,6 +40,8 @@ def define_terms(results: Results, heads: Iterable[str]) -> list[str]:
         voters = "all nodes"
     elif len(names):
         others = f" ({name_some([results.variant(name).label for name in names])}: of all)"
+    if mark_faults(trials, lambda fault: fault.impairs_links).any():
+        others += "; a lossy or slow link counts as working"
     known = [head for head in dict.fromkeys(heads) if head in TERMS]
     return [TERMS[head].format(voters=voters, others=others) for head in known]
 

@@ -313,3 +313,11 @@ def test_a_crash_on_lossy_links_is_timed_from_the_crash() -> None:
 def test_nearly_total_loss_has_the_failover_time_of_a_cut() -> None:
     cut, lossy = (simulate(make_scenario(fault=f"loss:{rate},on=leader,for=100ms")) for rate in (1, 0.999))
     assert lossy.failover_s == cut.failover_s > 0
+
+
+def test_a_mild_fault_in_the_background_does_not_start_a_failover() -> None:
+    fatal = simulate(make_scenario(fault="delay:1us,for=400ms+loss:0.999,on=leader,at=200ms,for=100ms"))
+    assert 0 < fatal.failover_s < 0.1
+    deposed = simulate(make_scenario(fault="delay:1us,for=400ms+cut:f1,at=100ms,for=100ms"))
+    assert deposed.leader_changes > 0
+    assert deposed.failover_s is None
