@@ -5,7 +5,7 @@ import re
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 
 from algorithms import ALGORITHMS
-from bench.trial.faults.wording import describe_fault
+from bench.trial.faults.wording import NOUNS, describe_fault
 from bench.trial.labels import unique_labels
 from bench.trial.network.latency import seconds
 
@@ -133,7 +133,9 @@ def fault_title(fault: str) -> str:
 def _describe_timeline(fault: str) -> str:
     """Return the words for each fault of a trial if it uses the grammar, or else its text."""
     parts = fault.split("+")
-    if not re.search(r"(^|\+)(crash|pause|cut|partition):|[:,](on|at|for)=", fault):
+    names = [part.partition(":")[0] for part in parts]
+    adds_up = any(names.count(name) > 1 for name in NOUNS)
+    if not adds_up and not re.search(r"(^|\+)(crash|pause|cut|partition):|[:,](on|at|for)=", fault):
         return fault
     titles = [fault_title(it) if _is_named(it) else describe_fault(it) for it in parts]
     return " + ".join(filter(None, titles)) if all(titles) else fault

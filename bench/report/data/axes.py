@@ -8,6 +8,7 @@ from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterable, Mapping
 from contextlib import suppress
 from math import isfinite
+from string import digits
 from typing import Any, NamedTuple
 
 import pandas as pd
@@ -54,6 +55,7 @@ class Axis(NamedTuple):
     is_numeric: bool = False
     unit: str = ""  # `ms`, `%` for a fraction, or an empty string
     is_parameter: bool = False  # of an algorithm; any other option is the same for all
+    is_added: bool = False  # whether its link fault comes on top of another of the same kind
 
     @property
     def words(self) -> str:
@@ -61,6 +63,8 @@ class Axis(NamedTuple):
         owner, _, key = self.name.rpartition(".")
         if owner:
             return f"{owner} {TIME_WORDS.get(key, key)}"
+        if self.is_added:
+            return f"further {self.name.rstrip(digits)}"
         return WORDS.get(self.name, self.name)
 
     @property
@@ -270,7 +274,9 @@ def _make_axis(name: str, cells: Iterable[OptionTexts], is_asked: bool) -> Axis 
     unit = max(quantity.unit for quantity in quantities if quantity)
     if of_fault and of_fault.unit == "fraction":
         unit = "%"
-    return Axis(name, True, unit, is_parameter)
+    kind = name.rstrip(digits)  # the second loss of a trial is `loss2`
+    is_added = kind in ZERO_IF_ABSENT and all(cell.fault.names.count(kind) > 1 for cell in having)
+    return Axis(name, True, unit, is_parameter, is_added)
 
 
 def _locate(cell: OptionTexts, options: Mapping[str, Axis]) -> dict[str, Value]:
@@ -278,7 +284,7 @@ def _locate(cell: OptionTexts, options: Mapping[str, Axis]) -> dict[str, Value]:
     for name, axis in options.items():
         if name in cell.texts:
             values[name] = _convert(cell.texts[name], axis, cell.delta_ms)
-        elif name in ZERO_IF_ABSENT and name not in cell.fault.names:
+        elif name.rstrip(digits) in ZERO_IF_ABSENT and name not in cell.fault.names:
             values[name] = 0.0
         elif name == "latency" and axis.is_numeric and cell.has_pipes:
             values[name] = 0.0  # bare pipes
