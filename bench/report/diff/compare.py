@@ -119,6 +119,8 @@ def compare_results(before: Results, after: Results) -> Comparison:
     for text, is_gap in omissions:
         place = gaps if is_gap else notes
         place.append(text)
+    if exempt := len({cell for cell in affected & shared if cell.algorithm not in edited}):
+        caveats.append(f"{exempt} of {len(shared)} cells are exempt, since the suite has changed")
 
     labels = dict(before.metadata.labels)
     for name, label in after.metadata.labels.items():

@@ -37,6 +37,7 @@ def test_compare_blames_no_code(today):
         verdicts = {it.verdict for it in compare_runs(*runs).changes}
         assert Difference.CHANGED in verdicts
         assert verdicts.isdisjoint({Difference.WORSE, Difference.BETTER})
+    assert "5 of 7 cells are exempt" in succeed("compare", str(STORED), str(today)).stdout.splitlines()[-1]
 
 
 @pytest.mark.parametrize("fault", SAME + CORRECTED)
