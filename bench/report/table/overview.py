@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from bench._support.plural import pluralize
+from bench.report.data.detection import has_pulse
 from bench.report.data.measures import DOWNTIME, HOPS, LATENCY, MESSAGES, Caveat, Measure
 from bench.report.data.results import Results, once
 from bench.report.data.winners import list_winner_measures
@@ -85,7 +86,15 @@ class Overview(NamedTuple):
         busy = [title for title, own in times.items() if name_those([own], Caveat.CPU_BOUND)]
         columns = [*(section.columns[MESSAGES] for section in scored), *times.values()]
         caveats = list_caveats(sheet.results, columns, where=f" ({name_some(busy)})")
-        return list(caveats)
+        return [*caveats, *self.explain_own_timers()]
+
+    def explain_own_timers(self) -> list[str]:
+        """Name the algorithms for which a heading such as `one node notices` does not hold."""
+        conditions = [section.conditions for section in self.sheet.sections]
+        if all(it.is_first or it.initiators == "all" for it in conditions):
+            return []
+        who = name_some([self.label(name) for name in self.names if has_pulse(self.book, name)])
+        return [f"In {who}, timers decide who notices a fault, not --initiators."] if who else []
 
 
 @once

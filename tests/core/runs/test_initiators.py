@@ -7,6 +7,7 @@ from bench.report.data.measures import MESSAGES
 from bench.report.data.statistic import MEAN
 from bench.report.data.theory_bounds import predict_cells
 from bench.report.table.questions import tabulate_by_size
+from tests.helpers.in_process import succeed
 from tests.helpers.process_trials import scene, trial
 
 CRASH = {"engine": "simulate", "algorithms": "bully", "faults": "leader-crash", "latency": "1ms", "trials": 8}
@@ -46,3 +47,9 @@ def test_real_processes_choose_among_the_survivors(engine, policy, id_):
 def test_heartbeats_do_not_pool_trials_with_other_initiators(initiators, tmp_path):
     run = api.run(**CRASH, nodes=6, initiators=initiators, detector="heartbeat", out=tmp_path / "run")
     assert run.trials.groupby("fault")["messages"].mean().nunique() == 2
+
+
+@pytest.mark.usefixtures("no_figures")
+def test_the_table_says_whose_timers_ignore_the_initiators(tmp_path):
+    words = "run -e simulate -a bully,raft -n 3 -t 1 -f leader-crash --initiators lowest -o"
+    assert "In Raft, timers decide who notices" in succeed(*words.split(), str(tmp_path / "run")).stdout
