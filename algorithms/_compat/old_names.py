@@ -1,6 +1,6 @@
 """Give the algorithms their old names, and let a subclass override a method under its old name.
 
-All of it happens when a class is created, so a built-in algorithm pays nothing for it at run time.
+Classes are adapted when they are created, so a built-in algorithm pays nothing for a message.
 """
 
 import sys
@@ -37,6 +37,7 @@ def restore_old_names(catalogue: Mapping[str, type[Node]]) -> None:
     on_subclass(raft, partial(count_heartbeat_replies, raft))
     lamport = catalogue["lamport"]
     on_subclass(lamport, partial(share_clock, lamport))
+    carry_clock_by_its_old_name(lamport)
     vars(sys.modules[lamport.__module__])["__getattr__"] = get_lamport_mode
 
 
@@ -85,6 +86,19 @@ def share_clock(lamport: type[Node], subclass: Any) -> None:
     # The simulator derives a class of its own, in the name of the algorithm's module
     if subclass.__module__ != lamport.__module__:
         subclass.logical_clock = property(attrgetter("clock"), set_clock)
+
+
+def carry_clock_by_its_old_name(lamport: Any) -> None:
+    """Make `state_for_next_election` name the clock as `share_clock` does, for subclasses."""
+    own = lamport.state_for_next_election
+
+    def state_for_next_election(node: Node) -> Any:
+        state = own(node)
+        if state and isinstance(getattr(type(node), "logical_clock", None), property):
+            return {"clock": state["logical_clock"]}
+        return state
+
+    lamport.state_for_next_election = state_for_next_election
 
 
 def set_clock(node: Any, time: int) -> None:

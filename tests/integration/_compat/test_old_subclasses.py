@@ -4,6 +4,7 @@ from zlib import crc32
 
 import pytest
 
+from algorithms.complete.lamport import Lamport
 from algorithms.model import View
 from algorithms.quorum.raft import Raft
 from bench.engines.simulate.run_trial import Simulate
@@ -74,3 +75,12 @@ def test_an_override_of_the_new_name_stands_above_one_of_the_old():
     node.fire("election")
     assert (calls, node.leader) == (["new", "old"], 1)
     assert not Old.claims.claims_counts
+
+
+def test_a_subclass_of_lamport_carries_its_clock_by_the_old_name():
+    class Mine(Lamport): ...
+
+    node = Mine(View(1, (), 1, ""))
+    node.mode = "clock"
+    node.tick()
+    assert node.state_for_next_election() == {"clock": 1}
