@@ -135,7 +135,7 @@ class CaseResult(msgspec.Struct):
     left_out: str | None = None
     measure: Measure = Measure.MESSAGES  # that has risen, if the case is worse
     remark: str | None = None  # why a difference in `messages` decides nothing
-    is_stopped: bool = False  # at a limit, so that it sends more than `messages`
+    is_stopped: bool = False  # by a limit or an exception, so that `messages` is incomplete
     saves_heartbeats: bool = False  # which under a fault is not better, but outdates the baseline
     has_declared_parameters: bool = True  # False if the gate has made up a value
     is_noise: bool = False  # whether a worst case differs from `before` only by chance

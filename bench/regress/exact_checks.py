@@ -40,7 +40,7 @@ from bench.regress.oracle.theorem_check import (
 )
 from bench.regress.sampled.cases import format_case_parameters
 from bench.regress.sampled.mean_comparison import MAX_ENDLESS_TRIALS, format_apart
-from bench.trial.execution_record import Execution, StopReason, TrialVerdict
+from bench.trial.execution_record import COMPLETE, Execution, StopReason, TrialVerdict
 from bench.trial.faults.parser import Fault, parse_joined
 from bench.trial.row import compute_outcome
 from bench.trial.scenario import Scenario, find_algorithm, trial_seed
@@ -111,7 +111,7 @@ def check_case(name: str, scenario: Scenario) -> CaseResult:
         varies=has_range or claims.drawn is not None,
         when=f"an election of {scenario.n} nodes in which {CASE_DESCRIPTIONS[kind]}",
         increase=increase_over_theorem(checked.sent, checked.expected),
-        is_stopped=checked.row.stop == StopReason.HORIZON,
+        is_stopped=checked.row.stop not in COMPLETE,
     )
 
 
@@ -209,7 +209,7 @@ def check_mean(algorithm: str) -> Iterator[CaseResult]:
         limit = max(scenario.limit, RUNAWAY_EVENTS)
         execution = CheckedSimulator().run(msgspec.structs.replace(scenario, limit=limit))
         total = count_by_kind(execution).total()
-        if execution.stop == StopReason.HORIZON:
+        if execution.stop not in COMPLETE:
             wrong = f"stopped after {total} messages, {expected:.0f} on average by the theorem"
             yield CaseResult(name, total, [wrong], varies=True, is_stopped=True)
             return
@@ -247,6 +247,7 @@ def check_elections(
     failures = Counter[str]()
     violations = 0
     false_claims = list[str]()
+    is_stopped = False
     for rep in range(BOUND_TRIALS):
         scenario = make_case_scenario(algorithm, n, rep, initiators=starts)
         properties = draw_properties(node_class, scenario.ids, scenario.seed, pattern)
@@ -257,6 +258,7 @@ def check_elections(
         if failure := describe_failure(execution, scenario):
             failures[failure] += 1
         violations += execution.monitor.violations
+        is_stopped |= execution.stop not in COMPLETE
         false_claims += check_inexact_claims(scenario, execution)
         if not is_implicit and failures[ENDLESS] == MAX_ENDLESS_TRIALS:
             break
@@ -280,7 +282,7 @@ def check_elections(
     wrong += compare_with_bounds(bounds, n, totals, is_own_bound and elected == BOUND_TRIALS)
     varied = "" if pattern == Pattern.DISTINCT else f" with properties={pattern}"
     result = CaseResult(f" within bounds {starts}{varied} n={n}", max(totals), wrong, varies=True)
-    result.is_stopped = ENDLESS in failures
+    result.is_stopped = is_stopped
     if bounds.worst.limit is None:
         result.agreement = "no limit is declared"
     return result

@@ -28,7 +28,7 @@ from bench.regress.baseline import (
 from bench.regress.baseline_identity import match_algorithms
 from bench.regress.baseline_update import accept_growth, update_baseline
 from bench.regress.complexity_limits import Budget, list_unchecked_classes, parse_budget
-from bench.regress.exact_cases import CaseResult
+from bench.regress.exact_cases import CaseResult, WorstFound
 from bench.regress.gate import run_gate, stored_worst_cases
 from bench.regress.oracle.theorem_check import sends_only_heartbeats
 from bench.regress.output import (
@@ -210,11 +210,15 @@ def find_missing_cases(
     # Earlier versions had cases that this version replaced
     old = stored.totals_only
     names = {label: name for name, label in labels.items() if label not in old}
+    # A series of worst cases ends with the first that is broken. The rest still exist
+    cut_short = {result.algorithm for result in results if result.worst and result.wrong}
     gone = list[CaseResult]()
     for case, entry in stored.entries.items():
         if case in ran or isinstance(entry, str | Identity):
             continue
         name = names.get(algorithm_label(case))
+        if name in cut_short and isinstance(entry, WorstFound):
+            continue
         if name is not None:
             count: float = count_entry(entry)
             if isinstance(entry, CountSample):

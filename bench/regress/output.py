@@ -181,9 +181,8 @@ def print_baseline_gaps(
 ) -> None:
     """Print why the baseline should be updated, if it could hide a regression."""
     risk = "that could hide a regression, and --update rewrites it"
-    for correction, count in Counter(it.correction for it in results if it.correction).items():
-        skipped = f"messages were not compared in {pluralize(count, 'case')}"
-        click.echo(f"{skipped}, because {correction}; --update renews {path}")
+    for line in list_uncompared(results, path):
+        click.echo(line)
     if old := ", ".join(sorted(stored.outdated.intersection(labels.values()))):
         lacks = f"lacks many cases of {old}; --update adds them"
         click.echo(f"{path} is from an earlier version, and {lacks}")
@@ -197,6 +196,15 @@ def print_baseline_gaps(
     elif saving := sum(result.saves_heartbeats for result in results):
         cases = pluralize(saving, "case")
         click.echo(f"{path} is out of date in {cases} with fewer heartbeats; {risk}")
+
+
+def list_uncompared(results: Sequence[CaseResult], path: Path) -> list[str]:
+    """Return a line for each fault that the suite has corrected since the baseline at `path`."""
+    lines = []
+    for correction, count in Counter(it.correction for it in results if it.correction).items():
+        skipped = f"messages were not compared in {pluralize(count, 'case')}"
+        lines.append(f"{skipped}, because {correction}; --update renews {path}")
+    return lines
 
 
 def lacks_uptime(result: CaseResult) -> bool:
@@ -253,6 +261,9 @@ def write_gate_junit(path: Path, results: Sequence[CaseResult]) -> None:
         is_skipped = result.status in (Status.GONE, Status.LEFT_OUT)
         if is_skipped or judge_cases([result]) != Decision.PASS:
             reasons = result.wrong or [format_reason(result)]
+        elif result.correction:
+            is_skipped = True
+            reasons = [f"messages were not compared, because {result.correction}"]
         escaped = [*map(escape_controls, reasons)]
         cases.append(JUnitCase(algorithm_label(name), name, escaped, is_skipped))
     write_junit(path, "election-bench regress", cases)
@@ -305,6 +316,7 @@ def format_headline(results: Sequence[CaseResult], baseline: Path) -> str:
     """Format the totals, and the smallest failing case with the command that shows it."""
     totals = format_totals(results) + format_slowdown(results)
     lines = [f"{SIGNS[judge_cases(results)]} Message counts in {totals}"]
+    lines += map(escape_markdown, list_uncompared(results, baseline))
     for first in select_cases(results, *FAILING)[:1]:
         reason = f"{first.name}: {format_reason(first, brief=True)}"
         lines.append(f"Start with {escape_markdown(reason)}")
@@ -320,9 +332,11 @@ def format_headline(results: Sequence[CaseResult], baseline: Path) -> str:
 
 def tabulate_counts(results: Sequence[CaseResult]) -> str:
     """Format the counts of some cases, before and now, as a Markdown table."""
-    rows = [
-        (it.name, format_count(baseline_count(it)), format_current_count(it), format_reason(it))
-        for it in results
-    ]
+    rows = []
+    for result in results:
+        now = format_current_count(result)
+        if not result.is_stopped and (note := explain_count(result)):
+            now += f" ({note})"
+        rows.append((result.name, format_count(baseline_count(result)), now, format_reason(result)))
     columns = ("case", "messages in the baseline", "messages now", "what changed")
     return as_markdown(make_table(columns, rows))

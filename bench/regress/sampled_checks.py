@@ -202,6 +202,7 @@ def name_failure(result: CaseResult, now: CountSample) -> None:
         result.remark = "with heartbeats" if list_periodic_kinds(result.algorithm) else None
     else:
         result.measure = Measure.FAILED
+        result.remark = None  # it is about the messages, but would seem to excuse the failures
 
 
 def check_safety(result: CaseResult, case: SampledCase, sample: CountSample) -> None:

@@ -136,6 +136,7 @@ def check_worst_case(job: WorstCaseJob, initiators: str, n: int) -> CaseResult:
         result.wrong = list(find_violations(scenario))
     result.when = f"an election of {n} nodes with {describe_election(search.found)}"
     if result.wrong:
+        result.is_stopped |= bool(count_messages(scenario).error)
         result.rerun = replay_command(scenario, "simulate")
     return result
 

@@ -5,6 +5,7 @@ import pytest
 from bench.regress.baseline import Identity
 from bench.regress.exact_cases import Status
 from bench.regress.gate import baseline_samples
+from bench.regress.output import write_gate_junit, write_gate_summary
 from bench.regress.sampled.mean_comparison import CountSample, Mean
 from bench.regress.sampled_checks import compare_sampled_case
 
@@ -27,3 +28,11 @@ def test_only_the_counts_of_a_corrected_fault_decide_nothing(schema, fault, now,
     known = {"bully is": Identity((), schema=schema), f"bully under {fault} n=6": make_sample()}
     ((case, before),) = baseline_samples({"bully": "bully"}, known).items()
     assert compare_sampled_case("bully", case, before, now, limit=5).status == status
+
+
+def test_the_outputs_for_ci_say_what_was_not_compared(tmp_path):
+    ((case, before),) = baseline_samples({"bully": "bully"}, {"bully under reorder:0.3 n=6": make_sample()}).items()
+    results = [compare_sampled_case("bully", case, before, make_sample(20), limit=5)]
+    for write in (write_gate_junit, write_gate_summary):
+        write(tmp_path / write.__name__, results)
+        assert "messages were not compared" in (tmp_path / write.__name__).read_text()

@@ -20,11 +20,12 @@ from bench.regress.history.measure import Change, Step, count_shown
 from bench.regress.history.output import list_notes
 from bench.regress.main import find_missing_cases
 from bench.regress.sampled.cases import SampledCase
-from bench.regress.sampled.mean_comparison import SIZE, UNFINISHED, MeanChange, make_sample
+from bench.regress.sampled.mean_comparison import SIZE, UNFINISHED, CountSample, MeanChange, make_sample
 from bench.regress.sampled.payload import PAYLOAD
 from bench.regress.sampled_checks import add_entry, compare_sampled_case
 from bench.regress.show_side_by_side import truncate
-from bench.regress.worst_cases import WorstCaseJob, check_worst_case
+from bench.regress.worst_cases import WorstCaseJob, check_worst_case, check_worst_cases
+from tests import ROOT
 
 
 def sample_of(*asks, **fields):
@@ -51,7 +52,7 @@ def test_a_mean_keeps_its_decimals(export):
     case, (entry,), summary = export(compare(sample_of(*[3] * 100), sample_of(*[3, 3, 3, 4, 4] * 20)))
     assert json.dumps([case["baseline"], case["messages"], entry["value"]]) == "[3, 3.4, 3.4]"
     assert case["note"] == entry["extra"] == "mean of 100 trials"
-    assert "| ring under none n=16 | 3 | 3.4 |" in summary
+    assert "| ring under none n=16 | 3 | 3.4 (mean of 100 trials) |" in summary
 
 
 def test_a_mean_that_has_moved_a_little_is_not_as_before():
@@ -70,7 +71,8 @@ def test_a_stored_mean_is_marked(export, capsys):
 
 
 @pytest.mark.parametrize(
-    ("limit", "note", "cell"), [(900, "stopped at 900", "stopped at 900"), (0, "no election ended", "—")]
+    ("limit", "note", "cell"),
+    [(900, "stopped at 900", "stopped at 900"), (0, "no election ended", "— (no election ended)")],
 )
 def test_elections_that_do_not_end_have_no_count(export, limit, note, cell):
     endless = make_sample([{"Ask": 900, "failed": 1, UNFINISHED: limit}] * 3)
@@ -175,3 +177,13 @@ def test_a_history_has_no_count_of_failed_or_stopped_elections():
     failed = CaseResult("algorithm under none n=16", 3, entry=make_sample([{"Ask": 3, "failed": 1}]))
     stopped = CaseResult("algorithm worst found n=16", 900, worst=WorstFound(900, Election(())), is_stopped=True)
     assert count_shown("ring", [failed, stopped]) == {}
+
+
+def test_an_election_that_raises_has_no_count_and_the_larger_ones_are_not_gone(tmp_path):
+    source = (ROOT / "bench/docs/programs/lcr.py").read_text()
+    (tmp_path / "lcr.py").write_text(source.replace("self.elect(self.id)", "raise KeyError"))
+    name = f"{tmp_path}/lcr.py:LCR"
+    (broken,) = check_worst_cases(WorstCaseJob(name, {}, search=False))
+    assert output.case_as_json(broken)["messages"] is None
+    stored = Baseline({"lcr worst found n=8": broken.worst, "lcr under none n=4": CountSample(1, {}, 0)})
+    assert [it.name for it in find_missing_cases(stored, {name: "lcr"}, [broken])] == ["lcr under none n=4"]
