@@ -69,7 +69,7 @@ class RunOption(NamedTuple):
 WORDS = str | list[str]
 NUMBERS = int | str | list[int | str]
 ALL_ALGORITHMS = ("real",)  # formulas and times under another value are not comparable anywhere
-ONE_TABLE = ("real", "n", "fault")  # the algorithms that are ranked against each other
+ONE_TABLE = ("real", "n", "fault_spec")  # the algorithms that are ranked against each other
 
 # In the order of `--help`
 RUN_OPTIONS = {
@@ -299,7 +299,7 @@ RUN_OPTIONS = {
         Flag("--horizon", "Time limit of a trial.", metavar="DURATION"),
         Value("parse_time", str, '"30s"'),
         default="auto",
-        is_loose=True,  # unless it has stopped a trial: see `align_runs`
+        is_loose=True,  # unless it has stopped a trial: see `paired_cells.py`
     ),
     # A row names its host, and the times of two hosts are not pooled
     "cluster": RunOption(

@@ -1,5 +1,6 @@
 """Look up summaries, conditions and subsets of a run as `Results` used to offer them."""
 
+from bench.report.data.condition_keys import find_distinguishing, key_across_runs, make_keys
 from collections.abc import Hashable, Iterable
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any
@@ -8,7 +9,7 @@ import pandas as pd
 
 from bench.report.data.cell_table import tabulate_cells
 from bench.report.data.condition_columns import _mark_side_variants, read_conditions
-from bench.report.data.conditions import NamedConditions, describe_all_conditions, name_conditions
+from bench.report.data.conditions import NamedConditions, describe_across_runs, describe_within_run, name_keys
 from bench.report.data.figure_subsets import find_largest_size
 from bench.report.data.grouping import pick
 from bench.report.data.measures import measure_column
@@ -72,7 +73,20 @@ def trial_conditions(trials: pd.DataFrame, manifest: Manifest) -> pd.DataFrame:
 def name_comparable_elections(
     trials: pd.DataFrame, manifest: Manifest, more: Iterable[str] = ()
 ) -> "tuple[pd.Series[str], NamedConditions]":
-    return name_conditions(trials, describe_all_conditions(trials, more))
+    return name_keys(trials, key_across_runs(trials, more), describe_across_runs)
+
+
+def distinguishing_conditions(trials: pd.DataFrame, conditions: pd.DataFrame) -> pd.DataFrame:
+    options = find_distinguishing(trials.assign(fault_spec=trials["fault"]), conditions)
+    for name in options.columns:
+        options[name] = [value and describe_within_run(name, value) for value in options[name]]
+    return options
+
+
+def name_conditions(
+    trials: pd.DataFrame, described: pd.DataFrame
+) -> "tuple[pd.Series[str], NamedConditions]":
+    return name_keys(trials, make_keys(trials, described), lambda _option, words: words)
 
 
 def select_contest(results: Results) -> Results:

@@ -16,7 +16,7 @@ import pandas as pd
 from algorithms import ALGORITHMS
 from bench import services
 from bench.report.data.condition_columns import REFINEMENTS, read_conditions
-from bench.report.data.conditions import distinguishing_conditions
+from bench.report.data.condition_keys import find_distinguishing
 from bench.report.data.grouping import CellKey, has_heartbeats, read_records
 from bench.report.data.results import Results, once
 from bench.run_options import CONDITION_OPTIONS
@@ -167,10 +167,10 @@ def find_axes(results: Results, *asked: str) -> Coordinates:
     """
     firsts = results.trials.iloc[[rows[0] for rows in results.cell_rows.values()]]
     names = [results.variant(name).algorithm for name in firsts["algorithm"]]
-    typed = firsts.assign(algorithm=names, fault=firsts["fault_spec"])
+    typed = firsts.assign(algorithm=names)
     typed["parameters"] = _add_defaults(typed, results.metadata)
     conditions = read_conditions(typed)
-    distinguishing = distinguishing_conditions(typed, conditions).columns
+    distinguishing = find_distinguishing(typed, conditions).columns
     needless = [name for name in RARE_AXES if name not in distinguishing]
     texts = _read_cells(typed, conditions.drop(columns=needless))
 
@@ -222,13 +222,13 @@ def has_option(results: Results, coordinates: Coordinates, algorithm: str, axis:
 
 
 def _read_cells(typed: pd.DataFrame, conditions: pd.DataFrame) -> list[OptionTexts]:
-    columns = typed[["algorithm", "n", "fault", "parameters", "delta_s", "real", "wall_s"]]
+    columns = typed[["algorithm", "n", "fault_spec", "parameters", "delta_s", "real", "wall_s"]]
     rows = read_records(columns.assign(beats=has_heartbeats(typed)))
     return list(map(_read_cell, rows, read_records(conditions)))
 
 
 def _read_cell(row: Mapping[str, Any], conditions: Mapping[str, str]) -> OptionTexts:
-    fault = read_fault(row["fault"])
+    fault = read_fault(row["fault_spec"])
     texts = {"algorithm": row["algorithm"], "n": str(row["n"])}
     texts["fault"] = _strip_values(fault, fault.values)
     texts |= {name: value.text for name, value in fault.values.items()}

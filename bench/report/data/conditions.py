@@ -1,33 +1,23 @@
-"""Name the conditions of a run's trials, so that only equal ones are pooled or compared.
+"""Put the conditions of a cell into words, once its `ConditionKey` has decided which trials it has.
 
-If the grids of a run differ in a condition, column `fault` says how. So `leader-crash · dead 0` and
-`leader-crash` are two of its values, and each stands for one object of the class `Conditions`.
+If the grids of a run differ in a condition, column `fault` says how, as in `leader-crash · dead 0`.
+Nothing parses such a name: `Results.conditions` returns the record that it stands for.
 """
 
-from collections.abc import Iterable
-from dataclasses import dataclass, replace
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, field, replace
 from enum import IntEnum, auto
-from functools import partial
+from typing import Any
 
 import numpy as np
 import pandas as pd
 
-from bench.report.data.condition_columns import DEFAULTS, USUAL_CONDITIONS, read_conditions
-from bench.report.data.grouping import has_heartbeats, mark_delayed, mark_every_cut, mark_measured
-from bench.run_options import CONDITION_OPTIONS
-from bench.trial.failure_detector import DIRECT, read_detector_parameters
+from bench.report.data.condition_keys import NO_DELAY, ConditionKey, Options
+from bench.report.data.grouping import mark_measured
 from bench.trial.faults.spec import FaultSpec, read_fault
 from bench.trial.format_names_and_units import BASELINE_FAULTS, fault_label, fault_title
-from bench.trial.parameter_units import join_parameters, normalize_parameters
 from bench.trial.row import NEW_RULES_SCHEMA
 
-ONE_CELL = ("algorithm", "parameters", "n", "fault")
-# Among which trials a condition must be equal, if not among those of `ONE_CELL`
-EQUAL_AMONG = {name: it.equal_among for name, it in CONDITION_OPTIONS.items() if it.equal_among}
-EQUAL_AMONG["initiator"] = (*ONE_CELL, "initiated_by", "option_ids")
-EQUAL_AMONG["routing"] = (*ONE_CELL, "topology")
-# Two runs may differ in these. They set cells apart only where one run has several values
-LOOSE_CONDITIONS = tuple(sorted(name for name, it in CONDITION_OPTIONS.items() if it.is_loose))
 ONE_INITIATOR = "one initiator"  # in a run whose other trials have all nodes initiate
 SINGLE_INITIATORS = {  # in the order of their panels
     "one": "one node",
@@ -68,6 +58,7 @@ class Conditions:
     failovers: tuple[int, int] = (0, 0)  # the fewest and the most leaders that a trial removed
     remarks: tuple[str, ...] = ()  # that its heading needs beside those of its neighbours
     name: str = ""  # the value of column `fault`
+    options: Options = field(default=(), compare=False)  # the values behind its `conditions`
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "name", self.name or self._join(self.delayed_fault or self.fault))
@@ -97,10 +88,14 @@ class Conditions:
         return self.fault in BASELINE_FAULTS and not self.beats
 
     @property
+    def is_bare_fault(self) -> bool:
+        """Return whether nothing but its fault sets it apart in its run."""
+        return not self.conditions and not self.beats and not self.delayed_fault
+
+    @property
     def link_delay_s(self) -> float:
         """Return the delay of every hop, or NaN if more than that sets it apart from `none`."""
-        is_usual = not self.conditions and not self.beats and not self.delayed_fault
-        if is_usual and (self.spec.is_none or self.spec.is_only_delay):
+        if self.is_bare_fault and (self.spec.is_none or self.spec.is_only_delay):
             return self.spec.delay_s
         return np.nan
 
@@ -178,108 +173,52 @@ def choose_plainest(candidates: Iterable[Conditions], stage: Stage) -> list[Cond
     return [it for it in own if it.spec == mildest]
 
 
-# -- which conditions a name has -----------------------------------------------------------------
-
-
-def distinguishing_conditions(trials: pd.DataFrame, conditions: pd.DataFrame) -> pd.DataFrame:
-    """Describe the conditions that distinguish trials which would otherwise share a cell.
-
-    Such a condition is named by its value, whichever trials ran first. A usual one is left empty.
-    """
-    beats = has_heartbeats(trials)
-    described = pd.DataFrame(index=trials.index)
-    for name, values in conditions.loc[:, conditions.nunique() > 1].items():
-        alike = EQUAL_AMONG.get(str(name), ONE_CELL)
-        keys = [trials[key] for key in alike]
-        if name != "engine":
-            keys.append(beats)
-        if values.groupby(keys, sort=False).nunique().max() > 1:
-            described[name] = values.map(partial(_describe_condition, str(name)))
-    if "topology" in described and (trials["overlay"] != "").any():
-        # An overlay on the grid is not the default, in which that algorithm has its own links
-        described.loc[conditions["topology"] == DEFAULTS.topology, "topology"] = "topology grid"
-    return described
-
-
-def omit_link_delay(trials: pd.DataFrame, described: pd.DataFrame, delay: str) -> pd.DataFrame:
-    """Describe the real processes that lack the link `delay` of a run, and not all the others."""
-    if not delay:
-        return described
-    words = described.get("latency", pd.Series("", trials.index))
-    words = words.mask(mark_measured(trials), BARE_PIPES).mask(mark_delayed(trials), "")
-    return described.assign(latency=words)
-
-
-def _describe_condition(name: str, value: str) -> str:
-    """Return a condition in words, or an empty string for its usual value."""
-    if value in USUAL_CONDITIONS[name]:
-        return ""
-    return ONE_INITIATOR if (name, value) == ("initiators", "one") else f"{name} {value}"
-
-
-def normalize_detector(parameters: str) -> str:
-    """Return one text for all spellings of a detector's parameters."""
-    given = join_parameters(read_detector_parameters(parameters))
-    return normalize_parameters(given, {}).replace(f"{DIRECT}=on", DIRECT)
-
-
-def describe_all_conditions(trials: pd.DataFrame, loose: Iterable[str] = ()) -> pd.DataFrame:
-    """Describe the conditions of each trial in words that are equal in every run.
-
-    These are all unusual ones except `dead`, and of `LOOSE_CONDITIONS` only the `loose` ones.
-    """
-    found = read_conditions(trials)
-    found["detector"] = found["detector"].map(normalize_detector)
-    strict = found.columns.drop(["dead", "topology", *LOOSE_CONDITIONS])
-    described = pd.DataFrame(index=trials.index)
-    for name in (*strict, *loose):
-        described[name] = (f"{name} " + found[name]).mask(
-            found[name].isin(USUAL_CONDITIONS[name]), ""
-        )
-    return described.assign(topology=found["topology"])
-
-
 # -- names ---------------------------------------------------------------------------------------
 
 
-def name_conditions(
-    trials: pd.DataFrame, described: pd.DataFrame
-) -> "tuple[pd.Series[str], NamedConditions]":
-    """Return the name of each trial's fault and conditions, and the object behind each name.
+def describe_within_run(option: str, value: str) -> str:
+    """Return a condition in the words of a report."""
+    own_words = {("initiators", "one"): ONE_INITIATOR, ("latency", NO_DELAY): BARE_PIPES}
+    return own_words.get((option, value), f"{option} {value}")
 
-    `described` has the conditions of each trial in words; some of its strings are empty.
-    """
-    parts = pd.DataFrame({"fault": trials["fault_spec"], "beats": has_heartbeats(trials)})
-    if (is_cut := mark_every_cut(trials)).any():
-        # The cuts of one shape are one cell, whatever their followers are called
-        cuts = trials.loc[is_cut, ["fault_spec", "cut_shape"]].itertuples(index=False)
-        parts.loc[is_cut, "fault"] = [read_fault(text).with_cut(shape) for text, shape in cuts]
-        parts["shape"] = is_cut.map({True: SHUFFLED, False: ""})
-    parts = parts.join(described)
-    numbers = parts.groupby([*parts], sort=False).ngroup()
-    firsts = parts[~numbers.duplicated()].itertuples(index=False, name=None)
+
+def describe_across_runs(option: str, value: str) -> str:
+    """Return a condition in the words of `compare`."""
+    return value if option == "topology" else f"{option} {value}"
+
+
+def name_keys(
+    trials: pd.DataFrame, keys: "pd.Series[Any]", describe: Callable[[str, str], str]
+) -> "tuple[pd.Series[str], NamedConditions]":
+    """Return the name of each trial's `ConditionKey`, and the record behind each name."""
+    numbers, distinct = pd.factorize(keys.to_numpy())
     groups = trials[["initiated_by", "starts", "option_ids", "leader_faults"]].groupby(numbers)
-    made = [
-        _make_conditions(*first, own=own) for first, (_, own) in zip(firsts, groups, strict=True)
-    ]
-    names = numbers.map(dict(enumerate(it.name for it in made))).astype("str")
+    made = []
+    for key, (_, own) in zip(distinct, groups, strict=True):
+        made.append(_make_conditions(key, own, describe))
+    names = pd.Series([made[number].name for number in numbers], trials.index, dtype="str")
     return names, {it.name: it for it in made}
 
 
-def _make_conditions(fault: str, beats: bool, *words: str, own: pd.DataFrame) -> Conditions:
-    """Return what some trials share."""
+def _make_conditions(
+    key: ConditionKey, own: pd.DataFrame, describe: Callable[[str, str], str]
+) -> Conditions:
+    """Return what the trials of one key share."""
+    words = [SHUFFLED] if key.is_shape else []
+    words += [describe(option, value) for option, value in key.options]
     initiators = own["initiated_by"].iloc[0]
     # The best and the worst ids bring their own initiators
-    is_plain = read_fault(fault).is_none and not beats
+    is_plain = read_fault(key.fault).is_none and not key.beats
     if initiators == "all" and is_plain and (own["starts"] == "some").any():
         initiators = "some"
     return Conditions(
-        fault,
-        tuple(filter(None, words)),
-        beats,
+        key.fault,
+        tuple(words),
+        key.beats,
         initiators=initiators,
         has_random_ids=bool((own["option_ids"] == "random").all()),
         failovers=(int(own["leader_faults"].min()), int(own["leader_faults"].max())),
+        options=key.options,
     )
 
 

@@ -63,7 +63,7 @@ def select_by_size(results: Results) -> Results:
     shown = [it for it in shown if not it.link_delay_s > 0] or shown
     if len(shown) > MAX_PANELS:
         shown = [it for it in shown if it.fault in BASELINE_FAULTS] or shown
-    return main.select(main.find_trials(lambda it: it in shown))
+    return main.select_under(shown)
 
 
 def select_failure_patterns(results: Results) -> Results:
@@ -95,11 +95,7 @@ def select_delayed(results: Results) -> Results:
 def select_projected(results: Results) -> Results:
     """Return the subset of the cells that have projections; it is empty without them."""
     faults = {cell.fault for cell in results.projections.cells} if results.projections else ()
-
-    def is_projected(it: Conditions) -> bool:
-        return it.fault in faults and not (it.conditions or it.beats or it.delayed_fault)
-
-    return results.select(results.find_trials(is_projected))
+    return results.select(results.find_trials(lambda it: it.is_bare_fault and it.fault in faults))
 
 
 def select_idle(results: Results) -> Results:
@@ -119,7 +115,7 @@ def select_simulated_loss(book: Results) -> Results:
     kinds = {}  # what the elections of one sweep share
     for fault in book.simulation.faults:
         own = book.conditions(fault)
-        kinds[fault] = str((own.spec.node_faults, own.conditions, own.beats))
+        kinds[fault] = (own.spec.node_faults, own.options, own.beats)
         if own.spec.loss:
             rates[fault] = own.spec.loss
     series = [trials["algorithm"], trials["n"], trials["fault"].map(kinds)]

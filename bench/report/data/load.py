@@ -13,13 +13,9 @@ from bench.report.data.classification import (
     mark_quorums,
     mark_unreached,
 )
-from bench.report.data.condition_columns import add_conditions, choose_sections, read_conditions
-from bench.report.data.conditions import (
-    distinguishing_conditions,
-    name_conditions,
-    omit_link_delay,
-    separate_link_delay,
-)
+from bench.report.data.condition_columns import add_conditions, choose_sections
+from bench.report.data.condition_keys import key_within_run
+from bench.report.data.conditions import describe_within_run, name_keys, separate_link_delay
 from bench.report.data.frames import Frames, check_memory, make_frames, stream_frames
 from bench.report.data.grouping import count_logged, find_link_delay, map_faults, mark_faults
 from bench.report.data.results import Results, may_average
@@ -79,8 +75,8 @@ def load_results(
     trials["cpu_bound"] = _mark_cpu_bound(trials, manifest)
     add_conditions(trials, manifest)
     delay = find_link_delay(trials)
-    described = distinguishing_conditions(trials, read_conditions(trials))
-    trials["fault"], named = name_conditions(trials, omit_link_delay(trials, described, delay))
+    keys = key_within_run(trials, delay)
+    trials["fault"], named = name_keys(trials, keys, describe_within_run)
     named = separate_link_delay(trials, named)
     trials["finished"] = may_average(trials)
     trials[["void", "away"]] = trials[["invalid_reason", "on_other_host"]]  # their old names
@@ -235,7 +231,7 @@ def _mark_other_hosts(trials: pd.DataFrame) -> "pd.Series[bool]":
     Times of different hosts are never pooled. Simulated trials have no host.
     """
     real = trials[trials["host"] != ""]
-    hosts = real.groupby(["fault", "detector", "n"])["host"]
+    hosts = real.groupby(["fault_spec", "detector", "n"])["host"]
     most_common = hosts.transform(lambda names: names.mode()[0])
     is_other = real["host"] != most_common
     return is_other.reindex(trials.index, fill_value=False)

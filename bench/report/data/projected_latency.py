@@ -12,10 +12,11 @@ def projected_sizes(results: Results) -> dict[str, list[int]]:
     if results.projections is None:
         return {}
     cells = [cell for cell in results.projections.cells if cell.algorithm in results.algorithms]
+    measured = {it.fault for it in map(results.conditions, results.ran) if it.is_bare_fault}
     sizes = {}
     for fault in BASELINE_FAULTS:
         own = {cell.n for cell in cells if cell.fault == fault}
-        if own and fault in results.ran:
+        if own and fault in measured:
             sizes[fault] = sorted(own)
     return sizes
 

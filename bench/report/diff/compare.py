@@ -78,7 +78,7 @@ def compare_results(before: Results, after: Results) -> Comparison:
     cells_after = find_cells(after.trials)
     shared = cells_before & cells_after
     if not shared:
-        raise BadInputError(explain_no_common_cell(names, cells_before, cells_after, elections))
+        raise BadInputError(explain_no_common_cell(before, after))
 
     for name, cells in zip(names, (cells_before, cells_after), strict=True):
         if alone := len(cells - shared):

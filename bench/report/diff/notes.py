@@ -8,7 +8,7 @@ import numpy as np
 
 from algorithms import ALGORITHMS
 from bench.report.data.condition_columns import CONDITIONS
-from bench.report.data.conditions import LOOSE_CONDITIONS
+from bench.report.data.condition_keys import LOOSE_CONDITIONS
 from bench.report.data.grouping import CELL_COLUMNS, CellKey
 from bench.report.data.results import Results
 from bench.report.data.statistic import MEDIAN

@@ -15,15 +15,9 @@ import pandas as pd
 from algorithms import ALGORITHMS
 from bench.errors import BadInputError
 from bench.report.data.condition_columns import CONDITIONS, DEFAULTS, mark_corrected
-from bench.report.data.conditions import (
-    LOOSE_CONDITIONS,
-    SHUFFLED,
-    NamedConditions,
-    describe_all_conditions,
-    name_conditions,
-)
+from bench.report.data.condition_keys import LOOSE_CONDITIONS, key_across_runs
+from bench.report.data.conditions import NamedConditions, describe_across_runs, name_keys
 from bench.report.data.grouping import (
-    CELL_COLUMNS,
     CellKey,
     group_trials,
     map_faults,
@@ -116,6 +110,13 @@ def align_runs(run: Results, other: Results, aliases: dict[str, str]) -> tuple[R
     Raises:
         BadInputError: if a run has no trials.
     """
+    run, other = _restate_runs(run, other, aliases)
+    ours, theirs = _key_runs(run, other)
+    return _name_cells(run, ours), _name_cells(other, theirs)
+
+
+def _restate_runs(run: Results, other: Results, aliases: dict[str, str]) -> tuple[Results, Results]:
+    """Return both runs with one spelling for each algorithm, fault, link delay and detector."""
     _check_has_trials(run)
     _check_has_trials(other)
     run, other = restate_link_delay(run, other), restate_link_delay(other, run)
@@ -128,15 +129,7 @@ def align_runs(run: Results, other: Results, aliases: dict[str, str]) -> tuple[R
         fault_spec=map_faults(other.trials, lambda fault: spellings.get(fault.key, fault.text)),
     )
     other = replace(other, trials=respelled)
-    run, other = restate_detector(run, other), restate_detector(other, run)
-    runs = [_name_cells(run), _name_cells(other)]
-    varied = [name for name in LOOSE_CONDITIONS if any(_varies(one, name) for one in runs)]
-    # A horizon that no trial reached has changed none
-    if any(one.trials["stop"].eq(StopReason.HORIZON).any() for one in runs):
-        varied = sorted({*varied, "horizon"})
-    if varied:
-        runs = [_name_cells(one, varied) for one in runs]
-    return runs[0], runs[1]
+    return restate_detector(run, other), restate_detector(other, run)
 
 
 def _check_has_trials(run: Results) -> None:
@@ -149,17 +142,32 @@ def _check_has_trials(run: Results) -> None:
     raise BadInputError(problem)
 
 
-def _name_cells(run: Results, more: Iterable[str] = ()) -> Results:
-    faults, elections = name_conditions(run.trials, describe_all_conditions(run.trials, more))
-    trials = run.trials.assign(parameters=name_comparable_parameters(run.trials), fault=faults)
+def _key_runs(*runs: Results) -> list[pd.DataFrame]:
+    """Return for each run the records by which its trials are paired, one a row."""
+    loose = {name for run in runs for name in _list_varied(run.trials)}
+    # A horizon that no trial reached has changed none
+    if any(run.trials["stop"].eq(StopReason.HORIZON).any() for run in runs):
+        loose.add("horizon")
+    return [_key_trials(run.trials, sorted(loose)) for run in runs]
+
+
+def _key_trials(trials: pd.DataFrame, loose: Iterable[str] = ()) -> pd.DataFrame:
+    return trials[["algorithm", "n", "dead"]].assign(
+        parameters=name_comparable_parameters(trials), conditions=key_across_runs(trials, loose)
+    )
+
+
+def _list_varied(trials: pd.DataFrame) -> list[str]:
+    """List the `LOOSE_CONDITIONS` that have several values among otherwise equal trials."""
+    keys = _key_trials(trials)
+    cells = trials.groupby([keys[column] for column in keys], sort=False)
+    return [name for name in LOOSE_CONDITIONS if cells[CONDITIONS[name]].nunique().max() > 1]
+
+
+def _name_cells(run: Results, keys: pd.DataFrame) -> Results:
+    faults, elections = name_keys(run.trials, keys["conditions"], describe_across_runs)
+    trials = run.trials.assign(parameters=keys["parameters"], fault=faults)
     return replace(run, trials=trials, elections=elections)
-
-
-def _varies(run: Results, condition: str) -> bool:
-    """Return whether a condition has several values within a cell."""
-    values = run.trials[CONDITIONS[condition]]
-    cells = [run.trials[key] for key in CELL_COLUMNS]
-    return bool(values.groupby(cells).nunique().max() > 1)
 
 
 def find_cells(trials: pd.DataFrame) -> set[CellKey]:
@@ -174,16 +182,14 @@ def pair_cells(before: pd.DataFrame, after: pd.DataFrame) -> Iterator[CellPair]:
             yield CellPair(CellKey(*key), before.iloc[rows], after.iloc[new[key]])
 
 
-def explain_no_common_cell(
-    names: tuple[str, str],
-    before: set[CellKey],
-    after: set[CellKey],
-    elections: NamedConditions,
-) -> str:
-    """Explain why two runs share no cell.
+def explain_no_common_cell(first: Results, second: Results) -> str:
+    """Explain why two aligned runs share no cell.
 
     They differ in algorithms, sizes and faults, or only in their conditions.
     """
+    names = (first.folder.name, second.folder.name)
+    elections = {**first.elections, **second.elections}
+    before, after = find_cells(first.trials), find_cells(second.trials)
     both = f"{names[0]} and {names[1]}"
     for old in sorted(before):
         for new in sorted(after):
@@ -222,15 +228,9 @@ def _describe_differences(
 
 
 def _read_conditions(elections: NamedConditions, cell: CellKey) -> dict[str, str]:
-    """Return the conditions of a cell that `describe_all_conditions` has named, by option."""
+    """Return the conditions of a cell, by option."""
     election = elections[cell.fault]
-    values = {"dead": cell.dead or "none"}
-    for words in election.conditions:
-        name, _, value = words.partition(" ")
-        if name in CONDITIONS:
-            values[name] = value
-        elif words != SHUFFLED:
-            values["topology"] = words
+    values = {"dead": cell.dead or "none", **dict(election.options)}
     if election.beats:
         values["detector"] = ":".join(filter(None, [Detector.HEARTBEAT, values.get("detector")]))
     return values
@@ -250,18 +250,17 @@ def overlay_runs(results: Results, older: Results) -> Results:
 
     Raise BadInputError if there is no such part: what cannot be compared is not shown side by side.
     """
-    new, old = align_runs(results, older, pair_algorithms(older, results))
-    keys = [*CELL_COLUMNS, "engine"]  # simulated and real times do not compare
-    new_cells = pd.MultiIndex.from_frame(new.trials[keys])
-    old_cells = pd.MultiIndex.from_frame(old.trials[keys])
+    aliases = pair_algorithms(older, results)
+    new, old = _restate_runs(results, older, aliases)
+    new_keys, old_keys = _key_runs(new, old)
+    # Simulated and real times do not compare
+    new_cells = pd.MultiIndex.from_frame(new_keys.assign(engine=new.trials["engine"]))
+    old_cells = pd.MultiIndex.from_frame(old_keys.assign(engine=old.trials["engine"]))
     is_alike = old_cells.isin(new_cells)
     if not is_alike.any():
-        folders = (older.folder.name, results.folder.name)
-        elections = {**old.elections, **new.elections}
-        cells = (find_cells(old.trials), find_cells(new.trials))
-        raise BadInputError(explain_no_common_cell(folders, *cells, elections))
+        named = _name_cells(old, old_keys), _name_cells(new, new_keys)
+        raise BadInputError(explain_no_common_cell(*named))
 
-    # A run names only the conditions that vary in it, so its own names would pair the wrong cells
     names = results.trials[["parameters", "fault"]].set_index(new_cells)
     names = names[~new_cells.duplicated()].reindex(old_cells[is_alike])
     trials = old.trials[is_alike].assign(

@@ -37,7 +37,8 @@ def plot_projected_latency_by_n(results: Results) -> Figure:
 
 
 def _tabulate_projected(results: Results) -> AxisTable:
-    is_projected = results.trials["fault"].isin([*projected_sizes(results)])
+    faults = projected_sizes(results)
+    is_projected = results.find_trials(lambda it: it.is_bare_fault and it.fault in faults)
     return tabulate_by_size(results.select(is_projected), [LATENCY])
 
 
@@ -73,7 +74,8 @@ def _project(results: Results, panel: Panel, cluster: Deployment) -> Panel:
 
     def project(point: Point) -> Point:
         value = low = high = math.nan
-        if own := projected.get((point.key.algorithm, point.key.fault, point.key.n)):
+        fault = results.conditions(point.key.fault).fault
+        if own := projected.get((point.key.algorithm, fault, point.key.n)):
             latency = own.project(cluster)
             value, low, high = latency.median, latency.low, latency.high
         cell = point.cell._replace(value=value, low=low, high=high, caveat=None, is_best=False)

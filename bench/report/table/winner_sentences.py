@@ -19,7 +19,8 @@ def describe_winners(book: Results) -> list[str]:
     conditions = results.conditions(results.trials["fault"].iloc[0])
     where = f"{conditions.heading}, {results.trials['n'].iloc[0]:,} nodes"
     first, *others = _describe_wins(results)
-    is_only = book.plotted.trials["n"].nunique() == 1 and conditions.name == "none"
+    is_plain = conditions.is_bare_fault and conditions.spec.is_none
+    is_only = book.plotted.trials["n"].nunique() == 1 and is_plain
     opening = f"in the first election, {first}" if is_only else f"{where}: {first}"
     return [opening, *others, *_describe_centre(results)]
 

@@ -5,7 +5,8 @@ from dataclasses import replace
 
 import pandas as pd
 
-from bench.report.data.conditions import Conditions, describe_all_conditions, name_conditions
+from bench.report.data.condition_keys import key_across_runs
+from bench.report.data.conditions import Conditions, describe_across_runs, name_keys
 from bench.report.data.figure_subsets import (
     name_settings,
     select_by_size,
@@ -128,7 +129,7 @@ def test_each_condition_that_differs_gets_into_the_name_of_the_fault(tmp_path) -
     rows = [trials(), *(trials(**columns) for _, columns, _ in others), trials()]
     run = run_of(tmp_path / "run", *rows, settings=GRID | {"also": [GRID | grid for grid, _, _ in others]})
     assert [*run.trials["fault"]] == ["none", *(f"none · {words}" for _, _, words in others), "none"]
-    names, _ = name_conditions(run.trials, describe_all_conditions(run.trials))
+    names, _ = name_keys(run.trials, key_across_runs(run.trials), describe_across_runs)
     assert [name.removeprefix("none · ") for name in names] == [
         *("none", "none", "ids worst", "latency 5ms", "cores 2", "none", "initiators one"),
         *("torus", "none", "initiators one · heartbeats", "none"),

@@ -3,7 +3,9 @@
 import pytest
 
 from bench import api
+from bench.errors import BadInputError
 from bench.report.all_cells import list_everything
+from bench.report.data.condition_keys import ConditionKey, key_across_runs
 from bench.report.diff.compare import compare_results
 from bench.report.diff.output import judge_comparison
 from bench.report.diff.paired_cells import overlay_runs, pair_algorithms
@@ -55,3 +57,19 @@ def test_a_renamed_algorithm_is_paired_or_keeps_the_runs_from_passing(tmp_path, 
     after = run_of(tmp_path / "new", trials(["bully", *names]))
     assert pair_algorithms(after, before) == {"bully": "bully"} | aliases
     assert compare_results(before, after).fails == (not aliases)
+
+
+def test_the_key_of_a_trial_does_not_depend_on_its_run(tmp_path):
+    alone = run_of(tmp_path / "alone", trials(option_ids="worst"))
+    among = run_of(tmp_path / "among", trials(option_ids=["worst", "random"]))
+    assert (alone.faults[0], among.faults[0]) == ("none", "none · ids worst")
+    for run in (alone, among):
+        assert key_across_runs(run.trials)[0] == ConditionKey("none", False, False, (("ids", "worst"),))
+
+
+@pytest.mark.parametrize("pair", [compare_results, lambda old, new: overlay_runs(new, old)])
+def test_the_name_of_a_graph_is_not_taken_for_an_option(tmp_path, pair):
+    old = run_of(tmp_path / "old", trials("floodmax", topology="latency map.txt"))
+    new = run_of(tmp_path / "new", trials("floodmax", topology="other.txt"))
+    with pytest.raises(BadInputError, match=r"because --topology differs \(latency map.txt in old, other.txt in new"):
+        pair(old, new)
