@@ -1,4 +1,4 @@
-"""The table of verdicts in `bench/docs/verify.md` is complete, and each cell is what `verify` says."""
+"""The table of verdicts in `bench/docs/studies/verdicts.md` is complete, and each cell is what `verify` says."""
 
 from pathlib import Path
 

@@ -28,7 +28,7 @@ from tests.tools.docs.formatting import LINK, heading_anchor
 DOCS = Path("bench/docs")
 SERVE = ".venv/bin/python -m http.server --bind 127.0.0.1 --directory build/pages"
 REPORTS = ("reference", "systems")  # stored runs that are published whole
-MERGED_PAGES = {"paper.html": "axes.html", "verdicts.html": "verify.html"}
+MERGED_PAGES = {"paper.html": "axes.html"}
 # Where directories of the clone lie in the site; the first match counts
 PLACES = {
     DOCS / "players": Path("lecture"),
