@@ -51,6 +51,9 @@ LIMITS = (
     ("events in the log of a trial", MAX_EVENTS, "the log is truncated; counts stay exact"),
     ("bytes of memory for `verify`", MAX_MEMORY, "the search ends as INCONCLUSIVE"),
 )
+# How the faults begin that have a row in the written tables of faults.md
+GRAMMAR = ("crash:NODES", "pause:", "cut:", "loss:", "delay:", "duplicate:", "reorder:")
+OLDER_NAMES = ("leader-crash", "crash-recover:", "cascade:")
 OPTION = re.compile(r"^  (--?[a-z][\w-]*).*\n(?: {3,}.*\n)*", re.MULTILINE)  # in a command's help
 EMPTY_SECTION = re.compile(r"^[A-Z][\w ]+:\n(\n|\Z)", re.MULTILINE)
 SECTION = re.compile(r"^(\w+):\n((?: {4}.*\n?)+)", re.MULTILINE)  # of a docstring, such as `Raises:`
@@ -90,18 +93,22 @@ def format_list(what: str, *titles: str) -> str:
     return format_table([head[place] for place in (0, *kept)], merged)
 
 
-def format_faults(whose: str) -> str:
-    """Tabulate the faults of `algorithms`, or else those of real systems, without explaining one twice."""
-    forms = [form for name in FAULTS for form in list_forms(name)]
+def format_algorithm_faults() -> str:
+    """Tabulate the faults of algorithms, but for those that faults.md explains with its grammar."""
+    forms = [form for name in FAULTS for form in list_forms(name) if "algorithms" in form.applies_to]
+    rows = [(form.syntax, form.meaning) for form in forms if not form.syntax.startswith(GRAMMAR + OLDER_NAMES)]
+    return format_table(("fault", "what happens"), rows)
+
+
+def format_system_faults() -> str:
+    """Tabulate the faults of real systems, without explaining one twice."""
     rows = []
-    for form in forms:
-        is_of_algorithms = "algorithms" in form.applies_to
-        real = [kind for kind in form.applies_to if kind != "algorithms"]
-        if whose == "algorithms" and is_of_algorithms:
-            rows.append([form.syntax, form.meaning])
-        elif whose != "algorithms" and real:
-            rows.append([form.syntax, "as above" if is_of_algorithms else form.meaning, ", ".join(real)])
-    return format_table(["fault", "what happens", "applies to"][: len(rows[0])], rows)
+    for name in FAULTS:
+        for form in list_forms(name):
+            if real := [kind for kind in form.applies_to if kind != "algorithms"]:
+                meaning = "as above" if "algorithms" in form.applies_to else form.meaning
+                rows.append((form.syntax, meaning, ", ".join(real)))
+    return format_table(("fault", "what happens", "applies to"), rows)
 
 
 def format_adapters(names: Iterable[str]) -> str:
@@ -188,7 +195,8 @@ def format_names(names: Iterable[str]) -> str:
 PARTS: dict[str, Callable[..., str]] = {
     "commands": format_commands,
     "list": format_list,
-    "faults": format_faults,
+    "algorithm-faults": format_algorithm_faults,
+    "system-faults": format_system_faults,
     "recipes": lambda: format_adapters(services.list_recipes()),
     "systems": lambda: format_adapters(services.list_systems()),
     "settings": format_settings,
