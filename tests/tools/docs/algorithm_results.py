@@ -22,7 +22,7 @@ from bench.report.table.details import make_detail_grid
 from bench.report.table.outcomes import Outcome
 from bench.report.table.sections import list_sections
 from bench.report.table.sheets import Sheet, default_sheet, list_sheets
-from bench.trial.format_names_and_units import fault_title, format_ms, format_range, format_time
+from bench.trial.format_names_and_units import fault_title, format_ms, format_range, format_time, format_whole_ms
 from tests import ROOT
 from tests.tools.docs.formatting import format_table
 
@@ -94,9 +94,24 @@ def format_loss() -> str:
 
 
 def format_failover() -> str:
-    """Tabulate the leader crash, and the other failure patterns."""
-    faults = [section for section in sheet().sections if not section.conditions.is_first]
-    return "\n\n".join(format_grid(make_detail_grid(sheet(), section)) for section in faults)
+    """Tabulate the leader crash."""
+    _, crash = sheet().leading
+    return format_grid(make_detail_grid(sheet(), crash))
+
+
+def format_patterns() -> str:
+    """Tabulate the downtime under the other failure patterns, and the longest time with two leaders."""
+    names = reference().algorithms
+    downtimes, overlaps = [], []
+    for section in sheet().patterns:
+        if section.conditions.is_first:
+            continue
+        downtimes.append([section.title, *(format_cell(section.columns[DOWNTIME][name]) for name in names)])
+        longest = [section.endings[name].longest_overlap_s for name in names]
+        overlaps.append([section.title, *(format_whole_ms(time) if time > 0 else "–" for time in longest)])
+    tables = {"Downtime in ms": downtimes, "Longest time with two leaders in ms": overlaps}
+    labels = [sheet().label(name) for name in names]
+    return "\n\n".join(format_table([f"{title}, {sheet().n} nodes", *labels], rows) for title, rows in tables.items())
 
 
 def format_prevote() -> str:
@@ -131,7 +146,7 @@ def format_headline() -> str:
         "- **Without a quorum, a partition means split brain.** All five textbook algorithms elect a second leader, "
         f"even if the first keeps its majority: for up to {format_time(longest)} of a partition of 1 s "
         "on real processes. Raft keeps one.\n"
-        f"- **Most of a failover is detection.** After a crash among {sheet().n} nodes, the median downtime is "
+        f"- **Among {sheet().n} nodes, most of a failover is detection.** After a crash, the median downtime is "
         f"{format_range([cell.value for cell in downtimes.values()], format_ms)} ms. "
         f"Noticing the crash takes {100 * min(detection):.0f} to {math.floor(100 * max(detection))}% of it.\n"
         f"- **Few messages can cost time.** If all {sheet().n} nodes start, Chang–Roberts sends "
@@ -147,6 +162,7 @@ PARTS: dict[str, Callable[..., str]] = {
     "latency": lambda: format_by_size(LATENCY, "all"),
     "loss": format_loss,
     "failover": format_failover,
+    "patterns": format_patterns,
     "headline": format_headline,
     "prevote": format_prevote,
 }

@@ -1,6 +1,6 @@
-"""Take the screenshots of the README and the manual's home page, in Chromium.
+"""Take the screenshots of the README and the manual, in Chromium.
 
-python -m tests.tools.docs.pictures      writes the pictures of the README and of results.md to bench/docs/figures
+python -m tests.tools.docs.pictures      writes the pictures of the README and the manual to bench/docs/figures
 """
 
 import io
@@ -54,9 +54,9 @@ def take_report(browser: Any) -> None:
 
 
 def draw_cuts() -> None:
-    """Draw the figure of `cut:every` with the command that the README gives for it."""
-    readme = (ROOT / "README.md").read_text().replace("\\\n", "")
-    (command,) = re.findall(r"^election-bench (run .*cut:every.*)", readme, re.MULTILINE)
+    """Draw the figure of `cut:every` with the command that results.md gives for it."""
+    page = (FIGURES.parent / "studies" / "results.md").read_text().replace("\\\n", "")
+    (command,) = re.findall(r"^election-bench (run .*cut:every.*)", page, re.MULTILINE)
     with TemporaryDirectory() as folder:
         subprocess.run([sys.executable, "-m", "bench", *command.split(), "-o", "run"], cwd=folder, check=True)
         shutil.copy(Path(folder, "run", "figures", "every_cut.svg"), FIGURES)
