@@ -115,6 +115,8 @@ def carry_out_page(text: str, home: Path, only_generated: bool = False) -> str:
     (home / CLONE).symlink_to(ROOT)
     (folder / ".venv").symlink_to(BIN.parent)
     (folder / "results" / "reference").symlink_to(ROOT / "results" / "reference")
+    if " -a tests/" in text:  # its reader is in a clone
+        (folder / "tests").symlink_to(ROOT / "tests")
     copy_linked_files(text, folder)
 
     def replace(found: re.Match[str]) -> str:
