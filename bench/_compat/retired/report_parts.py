@@ -8,18 +8,16 @@ import pandas as pd
 from matplotlib.figure import Figure
 
 from bench._compat.retired.textbook_claims import judge_claims
-from bench.report.all_cells import Table, TableLine, _list_algorithms, _make_table
+from bench.report.all_cells import EMPTY_CELL, Table, _list_algorithms, _make_table
 from bench.report.data.grouping import needs_quorum
 from bench.report.data.results import Results
-from bench.report.plots.latex import (
-    Column,
-    _format_tabular,
-    make_systems_table,
-)
+from bench.report.plots.latex import make_systems_grid
+from bench.report.plots.latex_tabular import format_tabular
 from bench.report.plots.paper import SYSTEM_FAULTS
 from bench.report.plots.placement import RenderedFigure
 from bench.report.plots.render import _list_jobs
 from bench.report.plots.timeline import Strip, plot_timelines
+from bench.report.table.grids import Entry, Grid, GridColumn
 from bench.trace.figure_style_and_save import FIGURE_STYLE
 from bench.trial.events import Log
 from bench.trial.format_names_and_units import algorithm_label, fault_title
@@ -47,17 +45,27 @@ def format_ratio(most: float, least: float) -> str:
 
 def format_algorithm_tables(everything: Table) -> dict[str, str]:
     """Format the messages and latencies of a table from `list_algorithms`, for each size."""
-    sizes: dict[str, list[TableLine]] = {}
-    for row in everything.rows:
-        line = dict(zip(everything.heads, row, strict=True))
-        sizes.setdefault(line["Nodes"].replace(",", ""), []).append(line)
-    columns = [Column("Messages", "Messages, interval"), Column("Latency, ms", "Latency, interval")]
-    return {n: _format_tabular(lines, columns) for n, lines in sizes.items()}
+    lines = pd.DataFrame(everything.rows, columns=list(everything.heads))
+    if lines.empty:
+        return {}
+    sizes: dict[str, list[Grid]] = {}
+    for (n, election), own in lines.groupby(["Nodes", "Election"], sort=False):
+        columns = [_read_column(own, head) for head in ("Elected", "Messages", "Latency, ms")]
+        grid = Grid(str(election), list(own["Algorithm"]), columns)
+        sizes.setdefault(str(n).replace(",", ""), []).append(grid)
+    return {n: format_tabular(grids) for n, grids in sizes.items()}
+
+
+def _read_column(lines: pd.DataFrame, head: str) -> GridColumn:
+    heads = [head, f"{head.removesuffix(', ms')}, interval"]
+    pairs = lines.reindex(columns=heads, fill_value=EMPTY_CELL).to_numpy()
+    entries = [Entry(text, interval=span.removeprefix(EMPTY_CELL)) for text, span in pairs]
+    return GridColumn("", head, entries)
 
 
 def format_systems_table(chosen: dict[str, pd.DataFrame]) -> str:
     """Format the result of `choose_systems` as a LaTeX table."""
-    return make_systems_table(chosen, SYSTEM_FAULTS).tabular
+    return format_tabular([make_systems_grid(SYSTEM_FAULTS[it], chosen[it]) for it in chosen])
 
 
 def draw_figures(results: Results, every: bool) -> list[RenderedFigure]:

@@ -1,24 +1,24 @@
 """Write the captions and tables of `report --paper` as LaTeX."""
 
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from itertools import zip_longest
+from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 import pandas as pd
 
 from bench._support.escaping import escape_latex
-from bench.report.all_cells import EMPTY_CELL, TableLine
 from bench.report.data.classification import Outcome
 from bench.report.data.grouping import read_cells
 from bench.report.data.measures import DOWNTIME, FAILOVER, LATENCY, MESSAGES, Measure
 from bench.report.data.results import Results
 from bench.report.narrative.hosts_network import describe_network
+from bench.report.plots.latex_tabular import format_tabular, format_wrapped
 from bench.report.table.by_axis import AxisTable
 from bench.report.table.captions import format_caption, name_measure
 from bench.report.table.caveats import list_caveats, list_omissions
+from bench.report.table.cells import Cell
 from bench.report.table.condition_phrases import describe_conditions
-from bench.report.table.grids import Entry, Grid, Tone, make_axis_grid
+from bench.report.table.grids import Entry, Grid, GridColumn, Tone, make_axis_grid
 from bench.report.table.outcomes import Ending
 from bench.report.table.sections import Section
 from bench.report.table.sheets import Sheet, list_sheets
@@ -35,13 +35,6 @@ from bench.trial.format_names_and_units import (
 DIRECTORY = r"\benchdir"  # the macro by which a document says where the files are
 PREAMBLE = rf"\providecommand{{{DIRECTORY}}}{{.}}"
 MAX_ROWS = 36  # of a table, so that it fits on a page with its caption
-MAX_CHARACTERS = 56  # of a row, so that it fits a column
-SMALL = 0.8  # the width of a letter of a note, in digits of a value
-# Suffixes of the keys of a line
-INTERVAL = ", interval"
-BEST = ", best"
-IN_WORDS = ", in words"
-BELOW = "below"  # the key of a note in a row of its own
 FAULT_TIMES = {FAILOVER, DOWNTIME}
 SUBJECTS = {MESSAGES: "Messages per election", LATENCY: "Election latency"}
 STALE_NOTE = (
@@ -49,16 +42,6 @@ STALE_NOTE = (
     "Their time is the median of the trials that had them."
 )
 ELECTED_NOTE = "Elected: trials that ended with one leader, of all valid ones."
-
-
-class Column(NamedTuple):
-    """A column, by the keys that its texts have in a line."""
-
-    value: str
-    interval: str | None = None  # printed in brackets after the value
-
-
-SYSTEM_COLUMNS = (Column("Leaderless, s", "Range"), Column("Two leaders, s"))
 
 
 class LatexTable(NamedTuple):
@@ -188,14 +171,7 @@ def _make_table(
 ) -> LatexTable:
     """Tabulate some measures of a sheet."""
     results = sheet.results
-    columns = [Column(measure.head, measure.name + INTERVAL) for measure in measures]
     has_outcomes = not FAULT_TIMES.isdisjoint(measures)
-    if has_outcomes:
-        columns.append(Column("Outcome"))
-    lines = []
-    for section in sections:
-        lines += [_make_line(sheet, section, name, measures) for name in section.endings]
-
     is_shown = results.trials["fault"].isin([section.conditions.name for section in sections])
     part = results.select(is_shown & (results.trials["n"] == sheet.n))
     what = " and ".join(measure.name.lower() for measure in measures).capitalize()
@@ -208,34 +184,40 @@ def _make_table(
         outcomes = sheet.list_outcomes(sections).items()
         caption += [f"{outcome.value.capitalize()}: {meaning}." for outcome, meaning in outcomes]
     caption += describe_network(part)
-    return LatexTable(stem, _format_tabular(lines, columns), " ".join(caption))
+    grids = [_make_section_grid(sheet, section, measures) for section in sections]
+    return LatexTable(stem, format_tabular(grids), " ".join(caption))
 
 
-def _make_line(sheet: Sheet, section: Section, name: str, measures: Sequence[Measure]) -> TableLine:
-    ending = section.endings[name]
-    line = {
-        "Algorithm": sheet.label(name),
-        "Election": section.title,
-        "Elected": f"{ending.elected:,}/{ending.trials:,}",
-        "Outcome": _shorten(ending.details[-1]),
-    }
-    # A column of a paper has room for one outcome, and beside two measures for none
-    below = ending.details[:-1]
-    if FAULT_TIMES.isdisjoint(measures):
-        below = ending.details if section.conditions.is_first and not ending.is_uneventful else []
-    if any(section.columns[measure][name].is_leaderless for measure in measures):
-        below = below[1:]
-    if below:
-        line[BELOW] = "; ".join(map(_shorten, below))
+def _make_section_grid(sheet: Sheet, section: Section, measures: Sequence[Measure]) -> Grid:
+    has_outcomes = not FAULT_TIMES.isdisjoint(measures)
+    endings = section.endings
+    elected = [Entry(f"{it.elected:,}/{it.trials:,}") for it in endings.values()]
+    columns = [GridColumn("", "Elected", elected)]
     for measure in measures:
-        cell = section.columns[measure][name]
-        line[measure.head] = cell.text
-        line[measure.name + INTERVAL] = cell.interval
-        if cell.is_best:
-            line[measure.head + BEST] = "yes"
-        if cell.is_leaderless:
-            line[measure.head + IN_WORDS] = "yes"
-    return line
+        entries = [_make_entry(section.columns[measure][name]) for name in endings]
+        columns.append(GridColumn("", measure.head, entries))
+    if has_outcomes:
+        outcomes = [Entry(_shorten(it.details[-1])) for it in endings.values()]
+        columns.append(GridColumn("", "Outcome", outcomes))
+
+    # A column of a paper has room for one outcome, and beside two measures for none
+    notes = {}
+    for name, ending in endings.items():
+        below = []
+        if has_outcomes:
+            below = ending.details[:-1]
+        elif section.conditions.is_first and not ending.is_uneventful:
+            below = ending.details
+        if any(section.columns[measure][name].is_leaderless for measure in measures):
+            below = below[1:]
+        notes[sheet.label(name)] = "; ".join(map(_shorten, below))
+    return Grid(section.title, [*map(sheet.label, endings)], columns, notes)
+
+
+def _make_entry(cell: Cell) -> Entry:
+    if cell.is_leaderless:
+        return Entry(cell.text, Tone.NOTE)
+    return Entry(cell.text, Tone.BEST if cell.is_best else Tone.PLAIN, interval=cell.interval)
 
 
 def _shorten(outcome: str) -> str:
@@ -258,52 +240,32 @@ def list_axis_tables(table: AxisTable, stem: str) -> list[LatexTable]:
         if any(point.cell.is_best for point in panel.points):
             caption += " Bold marks the best."
         own_stem = f"{stem}-{number}" if number > 1 else stem
-        tables.append(LatexTable(own_stem, _format_grid(grid), caption))
+        tables.append(LatexTable(own_stem, format_wrapped(grid), caption))
     return tables
 
 
-def _format_grid(grid: Grid) -> str:
-    entries = [entry for column in grid.columns for entry in column.entries]
-    widths: list[float] = [len(column.head) for column in grid.columns]
-    for entry in entries:
-        widths += [len(entry.text), *(SMALL * len(line) for line in entry.second.splitlines())]
-    step = max(1, int((MAX_CHARACTERS - max(map(len, grid.labels))) / (1 + max(widths))))
-    rows = []
-    for first in range(0, len(grid.columns), step):
-        columns = grid.columns[first : first + step]
-        heads = [escape_latex(column.head) for column in columns]
-        if first:
-            rows.append(r"\midrule")
-        rows += [_format_row(["", *heads]), r"\midrule"]
-        for place, label in enumerate(grid.labels):
-            cells = [_list_lines(column.entries[place]) for column in columns]
-            rows += map(_format_row, zip_longest([escape_latex(label)], *cells, fillvalue=""))
-    return _enclose_rows(rows, "l" + r"@{\enspace}r" * min(step, len(grid.columns)))
-
-
-def _list_lines(entry: Entry) -> list[str]:
-    text = escape_latex(entry.text)
-    notes = [rf"{{\scriptsize {escape_latex(line)}}}" for line in entry.second.splitlines()]
-    return [rf"\textbf{{{text}}}" if entry.tone is Tone.BEST else text, *notes]
-
-
-def make_systems_table(chosen: Mapping[str, pd.DataFrame], labels: Mapping[str, str]) -> LatexTable:
-    """Tabulate the real systems under each fault of `chosen`, which `labels` names."""
-    lines = []
-    for fault, cells in chosen.items():
-        for name, cell in read_cells(cells).items():
-            line = {
-                "Algorithm": name,
-                "Election": f"{labels[fault]}, n = {cell['n']}",
-                "Elected": f"{cell['elected']:,}/{cell['valid']:,}",
-                "Leaderless, s": FAILS if cell["fails"] else format_value(cell["leaderless"]),
-                "Range": format_span(cell["least"], cell["most"], format_value),
-                "Two leaders, s": cell["two_leaders"],
-            }
-            lines.append(line)
+def make_systems_table(stem: str, fault: str, cells: pd.DataFrame) -> LatexTable:
+    """Tabulate the real systems under one fault, with a caption."""
     caption = f"Median leaderless time [minimum–maximum] and time with two leaders. {STALE_NOTE}"
     caption += f" {ELECTED_NOTE}"
-    return LatexTable("table-systems", _format_tabular(lines, SYSTEM_COLUMNS), caption)
+    return LatexTable(stem, format_tabular([make_systems_grid(fault, cells)]), caption)
+
+
+def make_systems_grid(fault: str, cells: pd.DataFrame) -> Grid:
+    """Return a row for each real system under one fault."""
+    elected = []
+    leaderless = []
+    for cell in read_cells(cells).values():
+        elected.append(Entry(f"{cell['elected']:,}/{cell['valid']:,}"))
+        median = FAILS if cell["fails"] else format_value(cell["leaderless"])
+        span = format_span(cell["least"], cell["most"], format_value)
+        leaderless.append(Entry(median, interval=span))
+    columns = [
+        GridColumn("", "Elected", elected),
+        GridColumn("", "Leaderless, s", leaderless),
+        GridColumn("", "Two leaders, s", [Entry(text) for text in cells["two_leaders"]]),
+    ]
+    return Grid(f"{fault}, n = {cells['n'].iloc[0]}", list(cells.index), columns)
 
 
 def describe_two_leaders(cell: SystemCell) -> str:
@@ -318,66 +280,3 @@ def describe_two_leaders(cell: SystemCell) -> str:
         notes.append(f"{ending.affected}/{ending.trials}")
     time = format_value(ending.overlap_s)
     return f"{time} ({' '.join(notes)})" if notes else time
-
-
-def _format_tabular(lines: Iterable[TableLine], columns: Sequence[Column]) -> str:
-    """Format a booktabs table that fits one column, with a section for each election."""
-    headers = ["", "Elected"]
-    alignment = "lr"
-    for column in columns:
-        if column.interval:
-            headers.append(rf"\multicolumn{{2}}{{c}}{{{column.value}}}")
-            alignment += r"r@{\,}l"
-        else:
-            headers.append(column.value)
-            alignment += "r"
-    sections: dict[str, list[str]] = {}
-    for line in lines:
-        sections.setdefault(line["Election"], []).append(_format_line(line, columns))
-    width = _count_columns(columns)
-    body = []
-    for election, rows in sections.items():
-        title = rf"\multicolumn{{{width}}}{{@{{}}l}}{{\emph{{{escape_latex(election)}}}}}"
-        body += [r"\addlinespace", _format_row([title]), *rows]
-    return _enclose_rows([_format_row(headers), r"\midrule", *body], alignment)
-
-
-def _count_columns(columns: Sequence[Column]) -> int:
-    """Count the columns that LaTeX sees: the algorithm, Elected, and each value and interval."""
-    return 2 + sum(2 if column.interval else 1 for column in columns)
-
-
-def _enclose_rows(rows: Iterable[str], alignment: str) -> str:
-    return "\n".join(
-        [
-            r"\begingroup\footnotesize\setlength{\tabcolsep}{1.5pt}%",
-            rf"\begin{{tabular}}{{@{{}}{alignment}@{{}}}}",
-            r"\toprule",
-            *rows,
-            r"\bottomrule",
-            r"\end{tabular}\endgroup",
-            "",
-        ]
-    )
-
-
-def _format_line(line: TableLine, columns: Sequence[Column]) -> str:
-    cells = [escape_latex(line["Algorithm"]), line["Elected"]]
-    for column in columns:
-        text = escape_latex(line.get(column.value, EMPTY_CELL))
-        if column.value + IN_WORDS in line:  # they need the room of the interval, too
-            cells.append(rf"\multicolumn{{2}}{{c}}{{\scriptsize {text}}}")
-            continue
-        cells.append(rf"\textbf{{{text}}}" if column.value + BEST in line else text)
-        if column.interval:
-            span = line.get(column.interval) or EMPTY_CELL
-            cells.append("" if span == EMPTY_CELL else rf"{{\scriptsize[{escape_latex(span)}]}}")
-    if BELOW in line:
-        below = escape_latex(line[BELOW])
-        note = rf"\multicolumn{{{_count_columns(columns) - 1}}}{{r@{{}}}}{{\scriptsize {below}}}"
-        return "\n".join([_format_row(cells), _format_row(["", note])])
-    return _format_row(cells)
-
-
-def _format_row(cells: Iterable[str]) -> str:
-    return " & ".join(cells) + r" \\"

@@ -86,7 +86,7 @@ def write_paper(results: Results) -> Path:
     # All faults together would be longer than a page
     for place, (fault, mine) in enumerate(systems.items()):
         stem = f"table-systems-{_file_stem(fault)}" if place else "table-systems"
-        tables.append(make_systems_table({fault: mine}, SYSTEM_FAULTS)._replace(stem=stem))
+        tables.append(make_systems_table(stem, SYSTEM_FAULTS[fault], mine))
     for part in tables:
         replace_file(folder / f"{part.stem}.tex", part.tabular.encode())
         floats.append(part.format_float())

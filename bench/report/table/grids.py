@@ -1,9 +1,9 @@
 """Define tables of plain text, and lay out a panel of a table by axis as one."""
 
 import math
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from enum import Enum, auto
-from itertools import groupby
+from itertools import groupby, zip_longest
 from typing import NamedTuple
 
 from bench.report.data.axes import Value
@@ -34,6 +34,13 @@ class Entry(NamedTuple):
     second: str = ""  # a second line
     tooltip: str = ""
     bar: float = 0.0  # the length of a bar before the text, as a fraction of the longest one
+    interval: str = ""  # of the value in `text`
+
+    @property
+    def lines(self) -> list[str]:
+        """Return the text with its interval, and the lines below it."""
+        first = f"{self.text} ({self.interval})" if self.interval else self.text
+        return [first, *self.second.splitlines()]
 
 
 class GridColumn(NamedTuple):
@@ -71,6 +78,16 @@ class Grid(NamedTuple):
         """Return the label and the entries of each row."""
         entries = zip(*(column.entries for column in self.columns), strict=True)
         return list(zip(self.labels, entries, strict=True))
+
+
+def make_grid(heads: Sequence[str], rows: Sequence[Sequence[str]]) -> Grid:
+    """Make a grid of plain rows that begin with their labels. The first head is its title."""
+    title, *others = heads
+    columns = [GridColumn("", head, []) for head in others]
+    for _, *texts in rows:
+        for column, text in zip_longest(columns, texts):
+            column.entries.append(Entry(text or ""))
+    return Grid(title, [row[0] for row in rows], columns)
 
 
 def make_axis_grid(
