@@ -1,7 +1,7 @@
 """Tabulate every cell of a run, for the page."""
 
-from collections.abc import Callable, Iterator, Sequence
-from typing import Any, NamedTuple
+from collections.abc import Callable, Iterator
+from typing import Any
 
 import pandas as pd
 
@@ -10,6 +10,7 @@ from bench.report.data.grouping import CELL_COLUMNS, depends_on_delta, read_cell
 from bench.report.data.measures import LEADERLESS
 from bench.report.data.results import Results
 from bench.report.table.baseline import Baseline
+from bench.report.table.grids import Grid, make_grid
 from bench.report.table.outcomes import TO_THE_END, Ending
 from bench.report.table.sections import Section, list_sections
 from bench.report.table.system_cells import SystemCell, list_system_cells
@@ -26,30 +27,23 @@ EMPTY_CELL = "—"  # an empty cell
 TableLine = dict[str, str]  # by column
 
 
-class Table(NamedTuple):
-    """A table that sorts and filters: its id, its heads, and as many cells as heads in each row."""
-
-    name: str
-    heads: Sequence[str]
-    rows: list[list[str]]
+def tabulate_everything(results: Results) -> Grid:
+    """Tabulate every algorithm or system under every fault at every size."""
+    heads, rows = align_lines(list_lines(results))
+    return make_grid(heads or [""], rows)
 
 
-def _make_table(name: str, lines: list[TableLine]) -> Table:
-    """Build a table from lines, leaving out columns that are empty in all of them."""
+def align_lines(lines: list[TableLine]) -> tuple[list[str], list[list[str]]]:
+    """Return the heads and the rows of some lines, without the columns that are empty in all."""
     known = dict.fromkeys(head for line in lines for head in line)
     used = {head for line in lines for head, cell in line.items() if cell}
     heads = [head for head in known if head in used]
-    rows = [[line.get(head) or EMPTY_CELL for head in heads] for line in lines]
-    return Table(name, heads, rows)
+    return heads, [[line.get(head) or EMPTY_CELL for head in heads] for line in lines]
 
 
-# -- every cell ----------------------------------------------------------------------------------
-
-
-def list_everything(results: Results) -> Table:
-    """Tabulate every algorithm or system under every fault at every size."""
-    lines = [*_list_algorithms(results.textbook), *_list_systems(results.systems)]
-    return _make_table("everything", lines)
+def list_lines(results: Results) -> list[TableLine]:
+    """Return the texts of each cell."""
+    return [*_list_algorithms(results.textbook), *_list_systems(results.systems)]
 
 
 def _list_algorithms(book: Results) -> Iterator[TableLine]:

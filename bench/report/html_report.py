@@ -6,13 +6,12 @@ from typing import Any
 from bench._support.atomic_write import make_folder, replace_file
 from bench._support.plural import pluralize
 from bench._support.shell_commands import format_invocation
-from bench.report.all_cells import list_everything
+from bench.report.all_cells import tabulate_everything
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
 from bench.report.data.winners import list_measures
 from bench.report.diff.paired_cells import overlay_runs
 from bench.report.embedded_traces import pack_traces
-from bench.report.narrative.cluster_projection import describe_projections, list_projection_tables
 from bench.report.narrative.hosts_network import describe_network
 from bench.report.narrative.run_metadata import (
     format_repeat,
@@ -24,7 +23,7 @@ from bench.report.narrative.run_metadata import (
 )
 from bench.report.page_folds import collect_folded_tables
 from bench.report.page_rendering import render_page
-from bench.report.page_views import HELPERS, format_run_styles, list_colours
+from bench.report.page_views import format_run_styles, list_colours
 from bench.report.plots.placement import group_by_place
 from bench.report.plots.render import draw_in_background, list_figures
 from bench.report.systems.advice import answer_service
@@ -33,9 +32,11 @@ from bench.report.systems.failover_race import BUTTONS
 from bench.report.systems.race_svg import format_race
 from bench.report.table.axis_summary import AxisSummary, summarise_sweep
 from bench.report.table.caveats import suggest_profile
+from bench.report.table.cluster_projection import describe_projections, list_projection_tables
 from bench.report.table.cut_chart import list_cut_charts, list_cut_notes
 from bench.report.table.entries import explain_outcomes
 from bench.report.table.findings import list_findings
+from bench.report.table.grids import Grid, make_grid
 from bench.report.table.growth import GROWTH_NOTE
 from bench.report.table.overview import explain_graph, make_overview
 from bench.report.table.pattern_grids import list_pattern_grids
@@ -71,10 +72,11 @@ def _describe_run(results: Results) -> str:
     return " · ".join(filter(None, [what, day, f"run {name}"]))
 
 
-def _list_calibration(results: Results) -> list[tuple[int, str, str]]:
-    """List the calibrated hop latency (ms), alone and in a burst, by number of nodes."""
+def _tabulate_calibration(results: Results) -> Grid:
+    """Tabulate the calibrated hop latency (ms), alone and in a burst, by number of nodes."""
     measured = sorted(results.metadata.calibration.items())
-    return [(n, format_ms(it.delta_s), format_ms(it.burst_s)) for n, it in measured]
+    rows = [(str(n), format_ms(it.delta_s), format_ms(it.burst_s)) for n, it in measured]
+    return make_grid(["n", "δ", "Burst"], rows)
 
 
 def _view_open_part(results: Results) -> dict[str, Any]:
@@ -121,7 +123,6 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
         projection_notes = describe_projections(book.projections)
     matrices = list_matrices(results.systems)
     return {
-        **HELPERS,
         **_view_open_part(results),
         "folded": collect_folded_tables(results),
         "colours": list_colours(results),
@@ -140,13 +141,13 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
         "projections": projections,
         "projection_notes": projection_notes,
         "left_out": list_left_out(results),
-        "everything": list_everything(results),
+        "everything": tabulate_everything(results),
         "reasons": list_reasons(results.systems),
         "meanings": list_meanings(results),
         "facts": list_facts(results),
         "command": format_repeat(results),
         "rebuild": f"{format_invocation()} report {format_run_path(results.folder)}",
-        "calibration": _list_calibration(results),
+        "calibration": _tabulate_calibration(results),
     }
 
 

@@ -1,14 +1,11 @@
 """Summarise a run as Markdown, for the summary of a CI job or a pull request."""
 
-from collections.abc import Iterable, Sequence
-
 from bench._support.escaping import escape_markdown
-from bench._support.text_tables import as_markdown, make_table
 from bench.report.data.results import Results
-from bench.report.narrative.cluster_projection import describe_projections, list_projection_tables
 from bench.report.systems.text_table import LATE_ACTS, SYSTEM_COLUMNS, list_systems
+from bench.report.table.cluster_projection import describe_projections, list_projection_tables
 from bench.report.table.findings import Finding
-from bench.report.table.grids import Entry, Grid, Tone
+from bench.report.table.grids import Entry, Grid, Tone, make_grid
 from bench.report.text_blocks import list_blocks
 
 
@@ -30,10 +27,10 @@ def list_markdown_parts(results: Results) -> list[str]:
         " ".join(notes),
     ]
     if book.projections:
-        parts += [_format_table(*table.as_text()) for table in list_projection_tables(book)]
+        parts += map(format_grid, list_projection_tables(book))
         parts.append(escape_markdown(" ".join(describe_projections(book.projections))))
     if systems := list_systems(results):
-        parts += [_format_table(SYSTEM_COLUMNS, systems), LATE_ACTS]
+        parts += [format_grid(make_grid(SYSTEM_COLUMNS, systems)), LATE_ACTS]
     return list(filter(None, parts))
 
 
@@ -41,16 +38,11 @@ def format_grid(grid: Grid) -> str:
     """Format a grid as a table, with the best cells in bold."""
     heads = [column.title for column in grid.columns]
     rows = [list(map(escape_markdown, [grid.title, *heads])), ["---"] * (1 + len(heads))]
-    for place, label in enumerate(grid.labels):
-        entries = [_format_entry(column.entries[place]) for column in grid.columns]
-        rows.append([escape_markdown(grid.describe_row(label)), *entries])
+    for label, entries in grid.rows:
+        rows.append([escape_markdown(grid.describe_row(label)), *map(_format_entry, entries)])
     return "\n".join(f"| {' | '.join(row)} |" for row in rows)
 
 
 def _format_entry(entry: Entry) -> str:
-    text = escape_markdown(", ".join(filter(None, [entry.text, *entry.second.splitlines()])))
+    text = escape_markdown(", ".join(filter(None, entry.lines)))
     return f"**{text}**" if entry.tone is Tone.BEST else text
-
-
-def _format_table(heads: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
-    return as_markdown(make_table(heads, rows))

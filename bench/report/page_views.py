@@ -8,12 +8,13 @@ from bench.report.plots.drawing.svg_panels import THEME_COLOURS
 from bench.report.systems.failover_matrix import Matrix
 from bench.report.systems.matrix_cells import MatrixCell
 from bench.report.table.axis_summary import summarise_sweep
+from bench.report.table.cluster_projection import WAITS_MARK
 from bench.report.table.grids import GridColumn
 from bench.report.table.ideas import RERUN_MARK
 
 MAX_LIGHT_HEAT = 69  # percent; a darker cell has white text
 MAX_PORTRAIT_FAULTS = 9
-WORD_COLUMNS = ("Algorithm", "Settings", "Election", "Outcome", "What went wrong")
+WORD_COLUMNS = ("Settings", "Election", "Outcome", "What went wrong")
 
 
 # -- algorithms ----------------------------------------------------------------------------------
@@ -24,17 +25,14 @@ def list_colours(results: Results) -> dict[str, str]:
     book = results.textbook
     styles = distinct_styles(book.algorithms) | distinct_styles(book.main.algorithms)
     colours = {book.variant(name).label: style.colour for name, style in styles.items()}
-    colours |= {label + RERUN_MARK: colour for label, colour in colours.items()}
+    for mark in (RERUN_MARK, WAITS_MARK):
+        colours |= {label + mark: colour for label, colour in colours.items()}
     # A curve along a parameter is none of the variants
     if sweep := summarise_sweep(results).table:
         swept = distinct_styles(sweep.names)
         curves = [curve for panel in sweep.panels for curve in panel.curves]
         colours |= {curve.label: swept[curve.name].colour for curve in curves}
     return {label: THEME_COLOURS.get(colour, colour) for label, colour in colours.items()}
-
-
-def has_bars(column: GridColumn) -> bool:
-    return any(entry.bar for entry in column.entries)
 
 
 # -- real systems --------------------------------------------------------------------------------
@@ -66,12 +64,13 @@ def list_other_failures(
 def classes(*always: str, **conditions: object) -> str:
     """Join CSS classes: those of `always`, and those whose condition holds."""
     chosen = [name for name, holds in conditions.items() if holds]
-    return " ".join([*always, *chosen])
+    return " ".join(filter(None, [*always, *chosen]))
 
 
-def align(head: str) -> dict[str, str]:
-    """Return the attributes of the cells of a column, which set words apart from numbers."""
-    return {"class": "words"} if head in WORD_COLUMNS else {}
+def style_column(column: GridColumn) -> str:
+    """Return the classes of the cells of a column, which set words and bars apart from numbers."""
+    has_bars = any(entry.bar for entry in column.entries)
+    return classes(barred=has_bars, words=column.head in WORD_COLUMNS)
 
 
 def format_run_styles(matrices: list[Matrix]) -> str:
@@ -82,4 +81,4 @@ def format_run_styles(matrices: list[Matrix]) -> str:
     return ""
 
 
-HELPERS = {it.__name__: it for it in (classes, align, has_bars, shade_of, list_other_failures)}
+HELPERS = {it.__name__: it for it in (classes, shade_of, list_other_failures)}

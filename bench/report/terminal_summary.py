@@ -8,10 +8,10 @@ from textwrap import wrap
 from rich.table import Table
 from rich.text import Text
 
-from bench._support.text_tables import print_rows
+from bench._support.text_tables import console
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
-from bench.report.narrative.cluster_projection import describe_projections, list_projection_tables
+from bench.report.table.cluster_projection import describe_projections, list_projection_tables
 from bench.report.table.findings import Finding
 from bench.report.table.grids import Entry, Grid, GridColumn, Tone
 from bench.report.table.overview import make_overview
@@ -100,12 +100,8 @@ def _measure_group(group: Group) -> int:
 
 
 def _measure_column(column: GridColumn) -> int:
-    lines = [line for entry in column.entries for line in _list_lines(entry)]
+    lines = [line for entry in column.entries for line in entry.lines]
     return max(map(len, [*lines, *column.head.split()]))
-
-
-def _list_lines(entry: Entry) -> list[str]:
-    return [entry.text, *entry.second.splitlines()]
 
 
 def _format_lines(grid: Grid, groups: list[Group], width: int) -> Iterator[Text]:
@@ -136,7 +132,7 @@ def _format_lines(grid: Grid, groups: list[Group], width: int) -> Iterator[Text]
     for place, label in enumerate(grid.labels):
         entries = [column.entries[place] for column in columns]
         styles = ["", *(STYLES.get(entry.tone, "") for entry in entries)]
-        yield from _join([wrap(label, left), *map(_list_lines, entries)], widths, styles)
+        yield from _join([wrap(label, left), *(entry.lines for entry in entries)], widths, styles)
         for line in wrap(grid.ideas.get(label, ""), max(width - 2, MIN_LABEL_WIDTH)):
             yield Text(f"  {line}", "dim")
 
@@ -176,6 +172,8 @@ def print_projections(results: Results) -> None:
     if results.projections is None:
         print("Nothing is projected: no election without a fault or after a leader crash ended.")
         return
-    for table in list_projection_tables(results.textbook.main):
-        print_rows(*table.as_text())
+    terminal = console()
+    for grid in list_projection_tables(results.textbook.main):
+        for lines in _format_grid(grid, terminal.width):
+            terminal.print(Text("\n").join([*lines, Text()]))
     print(*describe_projections(results.projections), sep="\n")

@@ -105,7 +105,7 @@ def test_a_text_that_people_cannot_read_is_found(tab: Any) -> None:
 
 def test_tables_sort_and_filter(page: Any) -> None:
     def column(place: int) -> list[str]:
-        return texts(page, f"#everything tbody tr:visible td:nth-child({place})")
+        return texts(page, f"#everything tbody tr:visible > :nth-child({place})")
 
     page.locator("#about summary").click()
     table = page.locator("#everything")

@@ -13,6 +13,7 @@ import msgspec
 from algorithms import ALGORITHMS
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
+from bench.report.table.grids import Grid
 from bench.runs.storage.reader import TRIALS_TABLE
 from bench.trial.row import COLUMNS, SCHEMA, SystemTrial, Trial
 
@@ -90,8 +91,14 @@ def row_of(page: str, table: str, *words: str) -> dict[str, str]:
         return [html.unescape(re.sub("<.*?>", "", cell)) for cell in re.findall(f"<{tag}.*?</{tag}>", row, re.S)]
 
     heads, *rows = body.split("<tr>")[1:]
-    cells = next(cells for row in rows if {*words} <= {*(cells := read(row, "td"))})
+    cells = next(cells for row in rows if {*words} <= {*(cells := read(row, "t[hd]"))})
     return dict(zip(read(heads, "th"), cells, strict=True))
+
+
+def read_lines(grid: Grid) -> list[dict[str, str]]:
+    """The texts of each row of a grid, by the heads of their columns."""
+    heads = [grid.title, *(column.head for column in grid.columns)]
+    return [dict(zip(heads, [label, *(it.text for it in entries)], strict=True)) for label, entries in grid.rows]
 
 
 def view_of(page: str) -> dict[str, Any]:

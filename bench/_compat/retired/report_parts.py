@@ -8,7 +8,7 @@ import pandas as pd
 from matplotlib.figure import Figure
 
 from bench._compat.retired.textbook_claims import judge_claims
-from bench.report.all_cells import EMPTY_CELL, Table, _list_algorithms, _make_table
+from bench.report.all_cells import EMPTY_CELL, _list_algorithms, align_lines, list_lines
 from bench.report.data.grouping import needs_quorum
 from bench.report.data.results import Results
 from bench.report.plots.latex import make_systems_grid
@@ -21,6 +21,14 @@ from bench.report.table.grids import Entry, Grid, GridColumn
 from bench.trace.figure_style_and_save import FIGURE_STYLE
 from bench.trial.events import Log
 from bench.trial.format_names_and_units import algorithm_label, fault_title
+
+
+class Table(NamedTuple):
+    """A table of the page: its id, its heads, and as many cells as heads in each row."""
+
+    name: str
+    heads: Sequence[str]
+    rows: list[list[str]]
 
 
 def name_place(delay: float) -> str:
@@ -107,7 +115,7 @@ def list_claims(results: Results) -> Table:
                 "Verdict": f"{signs[verdict]} {verdict}",
             }
         )
-    return _make_table("claims", lines)
+    return Table("claims", *align_lines(lines))
 
 
 class SummaryRow(NamedTuple):
@@ -121,4 +129,9 @@ class SummaryRow(NamedTuple):
 
 def list_algorithms(book: Results) -> Table:
     """Tabulate every algorithm under every fault at every size."""
-    return _make_table("algorithms", [*_list_algorithms(book)])
+    return Table("algorithms", *align_lines([*_list_algorithms(book)]))
+
+
+def list_everything(results: Results) -> Table:
+    """Tabulate every algorithm or system under every fault at every size."""
+    return Table("everything", *align_lines(list_lines(results)))

@@ -7,15 +7,15 @@ from matplotlib.figure import Figure
 from bench.report.data.measures import LATENCY
 from bench.report.data.projected_latency import list_clusters, projected_sizes
 from bench.report.data.results import Results
-from bench.report.narrative.cluster_projection import (
+from bench.report.plots.drawing.page_figure import label_with_value, plot_table
+from bench.report.table.by_axis import AxisTable, Curve, Panel, Point
+from bench.report.table.captions import format_subtitle
+from bench.report.table.cluster_projection import (
     DEPLOYMENT_LABELS,
     describe_model_error,
     describe_projections,
     format_projected,
 )
-from bench.report.plots.drawing.page_figure import label_with_value, plot_table
-from bench.report.table.by_axis import AxisTable, Curve, Panel, Point
-from bench.report.table.captions import format_subtitle
 from bench.report.table.questions import tabulate_by_size
 from bench.runs.projection.deployments import Deployment
 

@@ -16,6 +16,7 @@ The page, the terminal, Markdown, LaTeX, the notebook and the main plots only re
     details     every measure of a section
     findings    the three lines above the overview, from those cells alone
     winner_sentences    which node of a graph was elected
+    cluster_projection  what the elections would take on other clusters
 
 The same cells along an axis of the run:
 

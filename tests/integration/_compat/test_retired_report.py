@@ -15,7 +15,7 @@ from bench.report.overlaps import find_overlaps
 from bench.report.paper import write_algorithms
 from bench.report.ranking import rank
 from bench.report.significance import judge_samples
-from bench.report.tables import list_algorithms
+from bench.report.tables import Table, list_algorithms, list_everything
 
 from bench._compat.retired.report_outcomes import count_crashes, outages_by_fault, outcomes_by_fault
 from bench._compat.retired.report_views import list_views
@@ -43,6 +43,7 @@ def test_the_retired_answers_rankings_and_tables(tmp_path):
     assert list(rank(book.at("none")).index) == ["bully", "ring"]
     assert list_panels(book)[0].rows[0].two == 0.3
     assert "Bully & 5/5 & 9 &" in write_algorithms(list_algorithms(book))["8"]
+    assert list_everything(book) == Table("everything", *list_algorithms(book)[1:])
 
 
 def test_the_retired_functions_read_a_run_of_today(tmp_path):

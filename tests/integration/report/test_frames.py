@@ -8,7 +8,7 @@ import pytest
 
 from bench import api
 from bench.errors import BadInputError
-from bench.report.all_cells import list_everything
+from bench.report.all_cells import tabulate_everything
 from bench.report.data import frames
 from bench.report.data.load import load_results
 from bench.report.html_report import build_report
@@ -71,7 +71,7 @@ def test_compact_frames_are_smaller_and_say_the_same(tmp_path: Path, monkeypatch
     monkeypatch.setattr(frames, "MIN_COMPACT_BYTES", 0)
     full, compact = load_results(folder), load_results(folder, compact=True)
     assert compact.trials.memory_usage().sum() < 0.65 * full.trials.memory_usage().sum()
-    assert list_everything(compact) == list_everything(full)
+    assert tabulate_everything(compact) == tabulate_everything(full)
     assert read_scorecards(compact) == read_scorecards(full)
 
 

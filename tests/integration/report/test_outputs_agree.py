@@ -18,7 +18,7 @@ from rich.text import Text
 
 from bench import api
 from bench._support.escaping import escape_latex
-from bench.report.all_cells import list_everything
+from bench.report.all_cells import tabulate_everything
 from bench.report.data.load import load_results
 from bench.report.data.measures import DOWNTIME, FAILOVER, LEADERLESS, MESSAGES
 from bench.report.diff.compare import compare_results
@@ -41,6 +41,7 @@ from bench.report.table.sheets import default_sheet, list_sheets
 from bench.report.table.system_cells import list_system_cells
 from bench.report.terminal_summary import summary_table
 from bench.report.text_blocks import list_blocks
+from tests.helpers.fake_runs import read_lines
 from tests.helpers.nightly import parametrize
 from tests.helpers.written_runs import run_of, system_trials, trials
 from tests.tools.docs import system_cells as manual
@@ -170,16 +171,8 @@ def read_html(table):
     return [re.findall(r"<t[hd]\b.*?</t[hd]>", row, re.S) for row in re.findall(r"<tr\b.*?</tr>", table, re.S)]
 
 
-def read_notebook_table(table):
-    def read(cell):
-        return join_lines(map(plain, cell.split("<br>")), "<b>" in cell)
-
-    heads, *rows = ([*map(read, row)] for row in read_html(table))
-    return Table(heads[0], heads[1:], rows)
-
-
 def read_page_tables(page):
-    def read_lines(cell):
+    def split(cell):
         return map(plain, cell.split("<small>"))
 
     def spread(row):
@@ -191,7 +184,7 @@ def read_page_tables(page):
     for title, head, body in re.findall(pattern, page, re.S):
         corner, *heads = map(join_heads, *map(spread, read_html(head)))
         rows = [
-            [join_heads(*read_lines(label)), *(join_lines(read_lines(it), 'class="best' in it) for it in cells)]
+            [join_heads(*split(label)), *(join_lines(split(it), "<strong>" in it) for it in cells)]
             for label, *cells in read_html(body)
         ]
         tables.append(Table(plain(title) or corner, heads, rows))
@@ -260,9 +253,9 @@ def check_terminal(results, said):
 
 def check_notebook(results, said):
     page = results._repr_html_()
-    text = plain(re.sub("<table>.*?</table>", "", page))
+    text = plain(re.sub("(?s)<table.*?</table>", "", page))
     assert all(sentence in text for sentence in (*said.findings, said.warnings, *said.notes.split(". ")))
-    assert [*map(read_notebook_table, re.findall("<table>.*?</table>", page))] == said.tables
+    assert read_page_tables(page) == said.tables
 
 
 def read_figure(figure):
@@ -438,8 +431,7 @@ def write_partitions(folder, subjects, affected, failover_s):
 
 
 def read_all_cells(results):
-    table = list_everything(results)
-    return {row[0].lower(): dict(zip(table.heads, row, strict=True)) for row in table.rows}
+    return {line["Algorithm"].lower(): line for line in read_lines(tabulate_everything(results))}
 
 
 @pytest.mark.parametrize("affected", AFFECTED)

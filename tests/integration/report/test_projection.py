@@ -6,8 +6,8 @@ import pytest
 
 from bench.report.data.load import load_results
 from bench.report.html_report import build_report, summary_table
-from bench.report.narrative.cluster_projection import describe_projections, format_projected, list_projection_tables
 from bench.report.plots.projected import plot_projected_latency_by_n
+from bench.report.table.cluster_projection import describe_projections, format_projected, list_projection_tables
 from tests.helpers.fake_runs import make_trial, read
 from tests.helpers.projected_run import projected_run
 from tests.tools.fuzz_claims import rows as stored_rows
@@ -18,9 +18,11 @@ from tests.tools.fuzz_claims.search import list_claims
 def test_a_projection_has_two_digits_and_the_range_of_its_error(tmp_path: Path) -> None:
     book = load_results(projected_run(tmp_path / "r", error=0.25)).textbook.main
     first, after_crash = list_projection_tables(book)
-    assert (first.title, first.heads) == ("first election, 8 nodes", ["one zone", "five regions"])
-    assert first.rows[2] == ("Chang–Roberts", [("16", "13–20"), ("1,600", "1,300–2,000")])
-    assert [row.label.endswith("(waits)") for row in after_crash.rows] == [True, False, False]
+    assert first.title == "first election, 8 nodes"
+    assert [column.head for column in first.columns] == ["one zone (ms)", "five regions (ms)"]
+    label, entries = first.rows[2]
+    assert (label, [it.lines for it in entries]) == ("Chang–Roberts", [["16 (13–20)"], ["1,600 (1,300–2,000)"]])
+    assert [label.endswith("(waits)") for label in after_crash.labels] == [True, False, False]
     assert [format_projected(time) for time in (0.00104, 0.000096, 0.00996, 3.21)] == ["1.0", "0.096", "10", "3,200"]
 
 

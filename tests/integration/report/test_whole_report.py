@@ -358,7 +358,7 @@ def test_the_manifest_is_told(tmp_path: Path) -> None:
     assert "25.0 µs" in text
     assert "SCHED_BATCH" in text
     assert f"<code>election-bench report {folder}</code>" in text, "it is not in results/"
-    assert text.index("<td>8</td><td>50.0</td><td>—</td>") < text.index("<td>16</td><td>60.0</td><td>2.00</td>")
+    assert text.index("<b>8</b></th><td>50.0</td><td>—</td>") < text.index("<b>16</b></th><td>60.0</td><td>2.00</td>")
 
 
 def test_a_figure_is_saved_without_a_date(small: Path) -> None:

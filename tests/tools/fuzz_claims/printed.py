@@ -2,9 +2,10 @@
 
 from collections.abc import Iterator
 
-from bench.report.all_cells import list_everything
+from bench.report.all_cells import tabulate_everything
 from bench.report.data.results import Results
 from bench.report.systems import text_table
+from tests.helpers.fake_runs import read_lines
 from tests.tools.fuzz_claims.lines import Line
 from tests.tools.fuzz_claims.rows import name_one
 
@@ -17,9 +18,7 @@ def list_printed(results: Results) -> Iterator[tuple[str, Line]]:
 
 def list_page(results: Results) -> Iterator[Line]:
     """The lines of the table that the page has of everything."""
-    table = list_everything(results)
-    for row in table.rows:
-        cells = dict(zip(table.heads, row, strict=True))
+    for cells in read_lines(tabulate_everything(results)):
         name = name_one(cells["Algorithm"], cells.get("Settings", "—").strip("—"))
         yield Line(name, cells["Election"], int(cells["Nodes"].replace(",", "")), cells)
 

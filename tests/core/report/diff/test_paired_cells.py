@@ -4,17 +4,17 @@ import pytest
 
 from bench import api
 from bench.errors import BadInputError
-from bench.report.all_cells import list_everything
+from bench.report.all_cells import tabulate_everything
 from bench.report.data.condition_keys import ConditionKey, key_across_runs
 from bench.report.diff.compare import compare_results
 from bench.report.diff.output import judge_comparison
 from bench.report.diff.paired_cells import overlay_runs, pair_algorithms
+from tests.helpers.fake_runs import read_lines
 from tests.helpers.written_runs import SIMULATED, run_of, trials
 
 
 def list_column(results, head):
-    table = list_everything(results)
-    return [row[table.heads.index(head)] for row in table.rows if head in table.heads]
+    return [line[head] for line in read_lines(tabulate_everything(results)) if head in line]
 
 
 def test_a_baseline_has_the_same_parameters_and_fault_however_they_are_written(tmp_path):

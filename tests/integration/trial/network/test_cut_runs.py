@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from bench.report.all_cells import list_everything
+from bench.report.all_cells import tabulate_everything
 from bench.report.data.load import load_results
 from bench.report.terminal_summary import summary_table
 from tests.helpers.cuts import run_cuts
@@ -31,7 +31,7 @@ def test_raft_livelocks_in_a_chain_although_it_ends_with_a_leader(tmp_path: Path
 def test_the_report_names_a_livelock(fault: str, is_named: bool, tmp_path: Path) -> None:
     run_cuts(tmp_path, fault)
     results = load_results(tmp_path / "run")
-    assert ("in a livelock" in str(list_everything(results).rows)) == is_named
+    assert ("in a livelock" in str(tabulate_everything(results).rows)) == is_named
     assert ("Livelock: Raft" in str(summary_table(results).caption)) == is_named
 
 

@@ -5,43 +5,22 @@ algorithms differ.
 """
 
 import math
-from typing import Any, NamedTuple
+from typing import Any
 
 from bench.report.data.grouping import read_cells
 from bench.report.data.projected_latency import list_clusters, projected_at, projected_sizes
 from bench.report.data.results import Results
+from bench.report.table.grids import Entry, Grid, GridColumn
 from bench.runs.projection.deployments import Deployment
 from bench.runs.projection.projections import Projections
 from bench.trial.format_names_and_units import FAILS, fault_title, format_count, format_range
 
+WAITS_MARK = " (waits)"
 DEPLOYMENT_LABELS = {
     Deployment.DATA_CENTRE: "one zone",
     Deployment.ZONES: "three zones",
     Deployment.REGIONS: "five regions",
 }
-
-
-class ProjectionRow(NamedTuple):
-    """One algorithm's projections in ms: for each cluster, the median and its interval."""
-
-    label: str
-    cells: list[tuple[str, str]]
-
-
-class ProjectionTable(NamedTuple):
-    """The projections of one election at its largest size."""
-
-    title: str
-    heads: list[str]
-    rows: list[ProjectionRow]
-
-    def as_text(self) -> tuple[list[str], list[list[str]]]:
-        """Return the column heads and the rows, with each interval after its median."""
-        lines = []
-        for row in self.rows:
-            cells = [f"{median} ({span})" if span else median for median, span in row.cells]
-            lines.append([row.label, *cells])
-        return [self.title, *(f"{head} (ms)" for head in self.heads)], lines
 
 
 def format_projected(seconds: float) -> str:
@@ -52,27 +31,30 @@ def format_projected(seconds: float) -> str:
     return f"{milliseconds:,.0f}" if milliseconds >= 10 else f"{milliseconds:#.2g}"
 
 
-def _format_cell(cell: dict[Any, Any]) -> tuple[str, str]:
+def _format_cell(cell: dict[Any, Any]) -> Entry:
     if math.isnan(cell["median"]):
-        return FAILS, ""
+        return Entry(FAILS)
     interval = f"{format_projected(cell['low'])}–{format_projected(cell['high'])}"
-    return format_projected(cell["median"]), "" if math.isnan(cell["low"]) else interval
+    median = format_projected(cell["median"])
+    return Entry(median, interval="" if math.isnan(cell["low"]) else interval)
 
 
-def list_projection_tables(results: Results) -> list[ProjectionTable]:
+def list_projection_tables(results: Results) -> list[Grid]:
     """Return a table for each projected election; none if the run has no projections."""
     tables = []
     for fault, sizes in projected_sizes(results).items():
         n = sizes[-1]
         clusters = list_clusters(results)
-        columns = [read_cells(projected_at(results, it, fault, n)) for it in clusters]
-        rows = []
-        for name, first in columns[0].items():
-            cells = [_format_cell(column[name]) for column in columns]
-            waits = " (waits)" if first["waits"] else ""
-            rows.append(ProjectionRow(results.variant(name).label + waits, cells))
-        heads = [DEPLOYMENT_LABELS[deployment] for deployment in clusters]
-        tables.append(ProjectionTable(f"{fault_title(fault)}, {n} nodes", heads, rows))
+        cells = {it: read_cells(projected_at(results, it, fault, n)) for it in clusters}
+        labels = {}
+        for name, cell in cells[clusters[0]].items():
+            waits = WAITS_MARK if cell["waits"] else ""
+            labels[name] = results.variant(name).label + waits
+        columns = []
+        for cluster in clusters:
+            entries = [_format_cell(cells[cluster][name]) for name in labels]
+            columns.append(GridColumn("", f"{DEPLOYMENT_LABELS[cluster]} (ms)", entries))
+        tables.append(Grid(f"{fault_title(fault)}, {n} nodes", list(labels.values()), columns))
     return tables
 
 
