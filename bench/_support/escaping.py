@@ -71,6 +71,11 @@ def escape_latex(text: str) -> str:
     return escaped
 
 
+def format_latex_comment(text: str) -> str:
+    """Format text as a LaTeX comment, which a line break would end."""
+    return f"% {_one_line(text)}"
+
+
 def escape_markdown(text: str) -> str:
     """Escape text so that Markdown shows it literally, on one line."""
     escaped = MARKDOWN_SYNTAX.sub(r"\\\g<0>", _one_line(text))

@@ -135,4 +135,5 @@ def _format_table(table: AxisTable, path: Path) -> str:
             return "\n\n".join([*grids, escape_markdown(format_caption(table))]) + "\n"
         case _:
             stem = "-".join(re.findall(r"[A-Za-z0-9]+", path.stem))
-            return "\n".join(part.format_whole() for part in list_axis_tables(table, stem))
+            parts = list_axis_tables(table, stem)
+            return "\n".join(part.format_float(is_inline=True) for part in parts)

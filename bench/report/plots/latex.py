@@ -2,11 +2,12 @@
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
 from typing import NamedTuple
 
 import pandas as pd
 
-from bench._support.escaping import escape_latex
+from bench._support.escaping import escape_latex, format_latex_comment
 from bench.report.data.classification import Outcome
 from bench.report.data.grouping import read_cells
 from bench.report.data.measures import DOWNTIME, FAILOVER, LATENCY, MESSAGES, Measure
@@ -14,10 +15,10 @@ from bench.report.data.results import Results
 from bench.report.narrative.hosts_network import describe_network
 from bench.report.plots.latex_tabular import format_tabular, format_wrapped
 from bench.report.table.by_axis import AxisTable
-from bench.report.table.captions import format_caption, name_measure
+from bench.report.table.captions import count_trials, describe_followers, list_notes, name_measure
 from bench.report.table.caveats import list_caveats, list_omissions
 from bench.report.table.cells import Cell
-from bench.report.table.condition_phrases import describe_conditions
+from bench.report.table.condition_phrases import Phrases, describe_timeout, list_conditions
 from bench.report.table.grids import Entry, Grid, GridColumn, Tone, make_axis_grid
 from bench.report.table.outcomes import Ending
 from bench.report.table.sections import Section
@@ -42,6 +43,21 @@ STALE_NOTE = (
     "Their time is the median of the trials that had them."
 )
 ELECTED_NOTE = "Elected: trials that ended with one leader, of all valid ones."
+# Topics of `list_conditions`; the others are printed as notes
+CAPTION_TOPICS = ("Trials", "Ids", "Links")
+COMMENT_TOPICS = ("Options", "Parameters", "Timeouts", "Detection")
+
+
+@dataclass
+class Caption:
+    """The words of a float, as plain sentences."""
+
+    sentences: list[str]  # what it shows, in a few lines
+    notes: list[str]  # warnings and terms, in small print at its foot
+    comments: list[str] = field(default_factory=list)  # what it takes to repeat it; not printed
+
+    def format(self, label: str) -> str:
+        return rf"\caption{{{escape_latex(' '.join(self.sentences))}}}\label{{{label}}}"
 
 
 class LatexTable(NamedTuple):
@@ -49,88 +65,98 @@ class LatexTable(NamedTuple):
 
     stem: str  # of its file
     tabular: str
-    caption: str  # plain text
+    caption: Caption
 
-    def format_float(self) -> str:
-        """Return the `table` environment that includes its file."""
-        parts = [
-            _format_caption(self.caption, f"tab:{self.stem}"),
-            rf"\input{{{DIRECTORY}/{self.stem}}}",
-        ]
-        return _format_float("table", parts)
-
-    def format_whole(self) -> str:
-        """Return the `table` environment with the rows in it."""
-        caption = _format_caption(self.caption, f"tab:{self.stem}")
-        return _format_float("table", [caption, self.tabular.rstrip()])
+    def format_float(self, is_inline: bool = False) -> str:
+        """Return the `table` environment, which includes its file unless the rows are inline."""
+        rows = self.tabular.rstrip() if is_inline else rf"\input{{{DIRECTORY}/{self.stem}}}"
+        return _format_float("table", [self.caption.format(f"tab:{self.stem}"), rows], self.caption)
 
 
-def format_figure(stem: str, caption: str) -> str:
-    """Return the `figure` environment that includes a PDF file."""
-    parts = [
-        rf"\includegraphics{{{DIRECTORY}/{stem}.pdf}}",
-        _format_caption(caption, f"fig:{stem}"),
-    ]
-    return _format_float("figure", parts)
+def format_figure(stem: str, caption: Caption, is_wide: bool = False) -> str:
+    """Return the float of a PDF file. A wide one spans both columns, and is scaled to the page."""
+    size = r"[width=\textwidth,height=0.75\textheight,keepaspectratio]" if is_wide else ""
+    parts = [rf"\includegraphics{size}{{{DIRECTORY}/{stem}.pdf}}", caption.format(f"fig:{stem}")]
+    return _format_float("figure*" if is_wide else "figure", parts, caption)
 
 
-def format_wide_figure(stem: str, caption: str) -> str:
-    """Return a float across both columns, in which a PDF file is scaled to fit the page."""
-    size = r"width=\textwidth,height=0.75\textheight,keepaspectratio"
-    parts = [
-        rf"\includegraphics[{size}]{{{DIRECTORY}/{stem}.pdf}}",
-        _format_caption(caption, f"fig:{stem}"),
-    ]
-    return _format_float("figure*", parts)
-
-
-def _format_float(kind: str, parts: Iterable[str]) -> str:
-    return "\n".join([rf"\begin{{{kind}}}[tp]\centering", *parts, rf"\end{{{kind}}}", ""])
-
-
-def _format_caption(text: str, label: str) -> str:
-    return rf"\caption{{{escape_latex(text)}}}\label{{{label}}}"
+def _format_float(kind: str, parts: Iterable[str], caption: Caption) -> str:
+    lines = [rf"\begin{{{kind}}}[tp]\centering", *parts]
+    if notes := escape_latex(" ".join(caption.notes)):
+        lines.append(rf"\par\smallskip{{\scriptsize\raggedright {notes}\par}}")
+    lines += map(format_latex_comment, caption.comments)
+    return "\n".join([*lines, rf"\end{{{kind}}}", ""])
 
 
 # -- captions ------------------------------------------------------------------------------------
 
 
-def caption_figure(table: AxisTable) -> str:
+def _make_caption(title: str, conditions: Phrases, sections: Sequence[Section]) -> Caption:
+    """Divide the conditions of some sections among a caption, its notes and its comments."""
+    caption = Caption([f"{title}."], [])
+    main = []
+    for topic, phrase in conditions.items():
+        if topic in CAPTION_TOPICS:
+            main.append(phrase)
+        elif topic in COMMENT_TOPICS:
+            caption.comments.append(f"{topic}: {phrase}")
+        elif topic == "Overlay":  # it begins with a label, which keeps its case
+            caption.notes.append(f"{phrase}.")
+        else:
+            caption.notes.append(f"{capitalize(phrase)}.")
+    # A time after a fault means nothing without the timeout that detects the fault
+    if timeout := describe_timeout(sections):
+        main.append(timeout)
+    elif detection := conditions.get("Detection"):
+        caption.notes.append(f"{capitalize(detection)}.")
+    caption.sentences.append(f"{'; '.join(main)}.")
+    return caption
+
+
+def _caption_panel(title: str, table: AxisTable) -> Caption:
+    conditions = list_conditions(table.results, table.sections, *count_trials(table))
+    caption = _make_caption(title, conditions, table.sections)
+    caption.notes += [*describe_followers(table), *list_notes(table)]
+    return caption
+
+
+def caption_figure(table: AxisTable) -> Caption:
     """Say what the figure of a table with one panel shows, and what its error bars are."""
     panel = table.panels[0]
     results = table.results
     faults = [section.conditions.name for section in panel.sections]
     part = results.select(results.trials["fault"].isin(faults))
     subject = SUBJECTS.get(panel.measure) or capitalize(name_measure(panel.measure))
-    sentences = [
-        f"{subject} by {table.x.words} ({panel.title}).",
-        format_caption(table),
-        "Error bars show 95% confidence intervals.",
-    ]
+    caption = _caption_panel(f"{subject} by {table.x.words} ({panel.title})", table)
+    caption.sentences.append("Error bars show 95% confidence intervals.")
     if panel.shows_trials:
-        sentences.append("Each dot is a trial.")
+        caption.sentences.append("Each dot is a trial.")
     if panel.has_lines and len(panel.curves) > 1:
-        sentences.append("Series are shifted horizontally so that equal ones stay visible.")
+        caption.notes.append("Series are shifted horizontally so that equal ones stay visible.")
     if panel.measure.is_time:
-        sentences += describe_network(part)
-    return " ".join(sentences)
+        caption.notes += describe_network(part)
+    return caption
 
 
-def describe_run(results: Results) -> str:
-    """Return the warnings of a run, and the simulated trials that a paper's tables leave out."""
-    sentences = [warning.text for warning in list_warnings(results)]
+def add_warnings(captions: Iterable[Caption], results: Results) -> None:
+    """Add the warnings of a run as notes. The counts of its other trials become comments."""
+    notes = [it.text for it in list_warnings(results, counts_failures=False)]
+    comments = [it.text for it in list_warnings(results) if it.text not in notes]
     if simulated := len(results.textbook.simulation.trials):
-        sentences.append(f"The run's {simulated:,} simulated trials are not shown.")
-    return " ".join(sentences)
+        comments.append(f"The run's {simulated:,} simulated trials are not shown.")
+    for caption in captions:
+        caption.notes += notes
+        caption.comments += comments
 
 
-def caption_systems(fault: str, cells: pd.DataFrame) -> str:
+def caption_systems(fault: str, cells: pd.DataFrame) -> Caption:
     """Say what the figure of real systems under one fault shows."""
-    return (
+    text = (
         f"Leaderless time and two leaders of real systems ({fault}, n = {cells['n'].iloc[0]}). "
         f"Bars are medians over those of {format_trial_counts(cells['valid'])} that ended with "
-        f"one leader; the table of systems gives the ranges. {STALE_NOTE}"
+        "one leader; the table of systems gives the ranges."
     )
+    return Caption([text], [STALE_NOTE])
 
 
 # -- tables --------------------------------------------------------------------------------------
@@ -175,17 +201,19 @@ def _make_table(
     is_shown = results.trials["fault"].isin([section.conditions.name for section in sections])
     part = results.select(is_shown & (results.trials["n"] == sheet.n))
     what = " and ".join(measure.name.lower() for measure in measures).capitalize()
-    caption = [f"{what} at n = {sheet.n}. Brackets hold 95% confidence intervals."]
-    caption += [describe_conditions(results, sections), ELECTED_NOTE, "Bold marks the best."]
+    conditions = list_conditions(results, sections)
+    caption = _make_caption(f"{what} at n = {sheet.n}", conditions, sections)
+    caption.sentences += ["Brackets hold 95% confidence intervals.", "Bold marks the best."]
+    caption.notes.append(ELECTED_NOTE)
     shown = [section.columns[measure] for section in sections for measure in measures]
-    caption += list_omissions((sheet.label(name), it[name]) for it in shown for name in it)
-    caption += list_caveats(results, shown)
+    caption.notes += list_omissions((sheet.label(name), it[name]) for it in shown for name in it)
+    caption.notes += list_caveats(results, shown)
     if has_outcomes or any(it.conditions.is_first and not it.is_uneventful for it in sections):
         outcomes = sheet.list_outcomes(sections).items()
-        caption += [f"{outcome.value.capitalize()}: {meaning}." for outcome, meaning in outcomes]
-    caption += describe_network(part)
+        caption.notes += [f"{it.value.capitalize()}: {meaning}." for it, meaning in outcomes]
+    caption.notes += describe_network(part)
     grids = [_make_section_grid(sheet, section, measures) for section in sections]
-    return LatexTable(stem, format_tabular(grids), " ".join(caption))
+    return LatexTable(stem, format_tabular(grids), caption)
 
 
 def _make_section_grid(sheet: Sheet, section: Section, measures: Sequence[Measure]) -> Grid:
@@ -236,9 +264,9 @@ def list_axis_tables(table: AxisTable, stem: str) -> list[LatexTable]:
     tables = []
     for number, panel in enumerate(table.panels, 1):
         grid = make_axis_grid(table, panel, has_intervals=False)
-        caption = f"{grid.title}. {format_caption(table.keep([panel]))}"
+        caption = _caption_panel(grid.title, table.keep([panel]))
         if any(point.cell.is_best for point in panel.points):
-            caption += " Bold marks the best."
+            caption.sentences.append("Bold marks the best.")
         own_stem = f"{stem}-{number}" if number > 1 else stem
         tables.append(LatexTable(own_stem, format_wrapped(grid), caption))
     return tables
@@ -246,8 +274,8 @@ def list_axis_tables(table: AxisTable, stem: str) -> list[LatexTable]:
 
 def make_systems_table(stem: str, fault: str, cells: pd.DataFrame) -> LatexTable:
     """Tabulate the real systems under one fault, with a caption."""
-    caption = f"Median leaderless time [minimum–maximum] and time with two leaders. {STALE_NOTE}"
-    caption += f" {ELECTED_NOTE}"
+    text = "Median leaderless time [minimum–maximum] and time with two leaders."
+    caption = Caption([text], [STALE_NOTE, ELECTED_NOTE])
     return LatexTable(stem, format_tabular([make_systems_grid(fault, cells)]), caption)
 
 

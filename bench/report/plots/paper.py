@@ -25,12 +25,11 @@ from bench.report.plots.drawing.plain_figure import fill_figure
 from bench.report.plots.drawing.style import LINE_STYLES, MARKERS, Style, darken, distinct_styles
 from bench.report.plots.latex import (
     PREAMBLE,
+    add_warnings,
     caption_figure,
     caption_systems,
-    describe_run,
     describe_two_leaders,
     format_figure,
-    format_wide_figure,
     list_algorithm_tables,
     list_axis_tables,
     make_systems_table,
@@ -82,7 +81,7 @@ def write_paper(results: Results) -> Path:
     for swept in sweeps or list_size_tables(book):
         tables += list_axis_tables(swept, f"table-{_file_stem(swept.stem)}")
     tables += list_algorithm_tables(book)
-    tables = [it._replace(caption=f"{it.caption} {describe_run(results)}".strip()) for it in tables]
+    add_warnings([table.caption for table in tables], results)
     # All faults together would be longer than a page
     for place, (fault, mine) in enumerate(systems.items()):
         stem = f"table-systems-{_file_stem(fault)}" if place else "table-systems"
@@ -101,11 +100,13 @@ def _write_figure(folder: Path, stem: str, version: AxisTable | Excerpt) -> str:
     path = folder / f"{stem}.pdf"
     if isinstance(version, Excerpt):
         save_figure(version.figure, path, version.box)
-        return format_wide_figure(stem, version.caption)
+        return format_figure(stem, version.caption, is_wide=True)
     with mpl.rc_context(COLUMN_STYLE), collect_missing_glyphs():
         figure = _plot_panel(version)
         save_figure(figure, path)
-    return format_figure(stem, caption_figure(version) + _describe_scales(figure))
+    caption = caption_figure(version)
+    caption.notes.append(_describe_scales(figure))
+    return format_figure(stem, caption)
 
 
 def _write_failovers(folder: Path, results: Results, written: set[str]) -> None:
@@ -138,13 +139,13 @@ def _list_figures(book: Results, sweeps: Iterable[AxisTable]) -> Iterator[tuple[
 
 
 def _describe_scales(figure: Figure) -> str:
-    """Return a sentence on the logarithmic axes after a space, or an empty string."""
+    """Return a sentence on the logarithmic axes, or an empty string."""
     axes = figure.axes[0]
     scales = {"horizontal": axes.get_xscale(), "vertical": axes.get_yscale()}
     sides = [side for side, scale in scales.items() if scale != "linear"]
     if len(sides) == len(scales):
-        return " Both axes are logarithmic."
-    return f" The {sides[0]} axis is logarithmic." if sides else ""
+        return "Both axes are logarithmic."
+    return f"The {sides[0]} axis is logarithmic." if sides else ""
 
 
 def _file_stem(name: str) -> str:

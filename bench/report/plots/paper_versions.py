@@ -1,5 +1,6 @@
 """Give each figure of the open page a version for a paper, unless the usual files have it."""
 
+import re
 from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator
 from itertools import groupby
@@ -10,9 +11,12 @@ from matplotlib.transforms import Bbox
 
 from bench.report.data.results import Results
 from bench.report.plots.drawing.layout import POINTS, ReportFigure
+from bench.report.plots.latex import Caption
 from bench.report.plots.placement import list_places
 from bench.report.plots.render import list_figures
 from bench.report.table.by_axis import AxisTable
+
+SENTENCE_BREAK = re.compile(r"(?<=\.)\s")
 
 
 class Excerpt(NamedTuple):
@@ -20,7 +24,7 @@ class Excerpt(NamedTuple):
 
     figure: Figure
     box: Bbox  # inches
-    caption: str
+    caption: Caption
 
 
 def list_paper_versions(
@@ -56,8 +60,10 @@ def _identify(table: AxisTable) -> Hashable:
 def _excerpt(figure: ReportFigure) -> Iterator[Excerpt]:
     """Yield each row of panels, since all together may be longer than a page."""
     width, height = figure.get_size_inches()
-    caption = f"{figure.heading.title}. {figure.heading.subtitle.removesuffix('.')}."
-    caption = " ".join([caption, *(note for note in figure.notes if note not in caption)])
+    subtitle = f"{figure.heading.subtitle.removesuffix('.')}."
+    conditions, *notes = SENTENCE_BREAK.split(subtitle, maxsplit=1)
+    notes += [note for note in figure.notes if note not in subtitle]
+    caption = Caption([f"{figure.heading.title}.", conditions], notes)
     for text in figure.texts:
         text.set_visible(False)
     if not figure.boxes:
@@ -68,4 +74,4 @@ def _excerpt(figure: ReportFigure) -> Iterator[Excerpt]:
             axes.set_visible(axes in shown)
         bottom = height - (top + down) / POINTS
         yield Excerpt(figure, Bbox.from_bounds(0, bottom, width, down / POINTS), caption)
-        caption = f"{figure.heading.title}, continued."
+        caption = Caption([f"{figure.heading.title}, continued."], [])

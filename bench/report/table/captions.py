@@ -63,12 +63,16 @@ def format_whole_caption(table: AxisTable) -> str:
 
 def format_caption(table: AxisTable) -> str:
     """Return the conditions of a table, its failed trials, and what explains its values."""
-    notes = [*describe_shortfalls(table), *describe_failures(table)]
-    notes += [*describe_omissions(table), *describe_timeouts(table), *describe_caveats(table)]
-    return " ".join([describe_trials(table), *notes])
+    return " ".join([describe_trials(table), *list_notes(table)])
 
 
-def _count_trials(table: AxisTable) -> tuple[str, list[int]]:
+def list_notes(table: AxisTable) -> list[str]:
+    """List the sentences on the failed trials of a table, and those that explain its values."""
+    notes = [*describe_shortfalls(table), *describe_failures(table), *describe_omissions(table)]
+    return [*notes, *describe_timeouts(table), *describe_caveats(table)]
+
+
+def count_trials(table: AxisTable) -> tuple[str, list[int]]:
     """Return what the values of a table are, such as `Medians`, and the trials behind each."""
     averaged = [panel for panel in table.panels if not panel.measure.is_pooled]
     statistic = f"{capitalize(_name_statistic(table))}s" if averaged else "Cells"
@@ -77,16 +81,20 @@ def _count_trials(table: AxisTable) -> tuple[str, list[int]]:
 
 def format_subtitle(table: AxisTable) -> str:
     """Return the one line under the title of a figure."""
-    return summarise_conditions(table.results, table.sections, *_count_trials(table))
+    return summarise_conditions(table.results, table.sections, *count_trials(table))
 
 
 def describe_trials(table: AxisTable) -> str:
     """Say which statistic of how many trials a table has, and under which conditions."""
-    sentences = [describe_conditions(table.results, table.sections, *_count_trials(table))]
+    conditions = describe_conditions(table.results, table.sections, *count_trials(table))
+    return " ".join([conditions, *describe_followers(table)])
+
+
+def describe_followers(table: AxisTable) -> Iterator[str]:
+    """Yield a sentence on the conditions that change along with the axis, if any do."""
     if followers := table.coordinates.list_followers(table.x):
         names = join_names(axis.words for axis in followers)
-        sentences.append(f"Varied together with {table.x.words}: {names}.")
-    return " ".join(sentences)
+        yield f"Varied together with {table.x.words}: {names}."
 
 
 def _name_statistic(table: AxisTable) -> str:

@@ -98,7 +98,7 @@ def format_headline(results: Results, sections: Sequence[Section]) -> str:
     graphs = read_conditions(results.trials)["topology"].unique()
     if len(graphs) == 1 and graphs[0]:
         parts.append(f"graph {graphs[0]}")
-    parts += [_shorten_links(list_conditions(results, sections)), _describe_timeout(sections)]
+    parts += [_shorten_links(list_conditions(results, sections)), describe_timeout(sections)]
     return " · ".join(filter(None, parts))
 
 
@@ -109,7 +109,7 @@ def _shorten_links(conditions: Phrases) -> str:
     return re.sub(r" ([\d.]+)(m?s)$", r" \1 \2", links)
 
 
-def _describe_timeout(sections: Sequence[Section]) -> str:
+def describe_timeout(sections: Sequence[Section]) -> str:
     """Name the shortest timeout after which a fault is detected, if all algorithms share it."""
     faulty = [section for section in sections if not section.conditions.is_first]
     cells = [cell for section in faulty for cell in section.columns[MESSAGES].values()]

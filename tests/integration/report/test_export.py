@@ -56,9 +56,9 @@ def test_a_selection_keeps_the_parameters_of_a_fault_together():
 @pytest.mark.nightly
 def test_a_paper_opens_with_the_sweep_and_blames_those_that_failed(folder):
     floats = (write_paper(api.read(folder / "run")) / "floats.tex").read_text()
-    captions = dict(pair[::-1] for pair in re.findall(r"\\caption\{(.*)\}\\label\{(.*)\}", floats))
-    assert next(iter(captions)) == "fig:elected-by-loss"
-    assert FAILED in captions["fig:messages-by-loss"]
+    notes = dict(re.findall(r"\\label\{(.*)\}\n([^%\n]*)", floats))
+    assert next(iter(notes)) == "fig:elected-by-loss"
+    assert FAILED in notes["fig:messages-by-loss"]
 
 
 @pytest.mark.nightly

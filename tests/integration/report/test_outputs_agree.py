@@ -28,7 +28,7 @@ from bench.report.diff.paired_cells import overlay_runs
 from bench.report.html_report import build_report
 from bench.report.markdown_summary import list_markdown_parts
 from bench.report.plots.failure_patterns import plot_failure_patterns
-from bench.report.plots.latex import describe_run, list_algorithm_tables, list_axis_tables
+from bench.report.plots.latex import Caption, add_warnings, list_algorithm_tables, list_axis_tables
 from bench.report.plots.paper import choose_systems
 from bench.report.systems.failover_matrix import list_matrices
 from bench.report.systems.text_table import SYSTEM_COLUMNS, list_systems
@@ -316,7 +316,10 @@ def list_facts(texts):
 
 
 def check_latex(results, said):
-    assert describe_run(results).startswith(said.warnings)
+    caption = Caption([], [])
+    add_warnings([caption], results)
+    assert " ".join(caption.notes) == said.alarms
+    assert " ".join(caption.comments).startswith(said.tally)
     check_latex_by_axis(results, said)
     check_latex_by_size(results, said)
 
@@ -327,7 +330,7 @@ def check_latex_by_axis(results, said):
     by_size = [it for measure in (MESSAGES, DOWNTIME, FAILOVER) for it in list_size_tables(main, measure)]
     tables = [it for table in [*(sweeps and count_successes(sweeps)), *by_size] for it in list_axis_tables(table, "")]
     for table in said.axis_tables:
-        typeset = next(it for it in tables if it.caption.startswith(f"{table.title}."))
+        typeset = next(it for it in tables if it.caption.sentences[0] == f"{table.title}.")
         tables.remove(typeset)
         rows = read_latex([typeset])
         assert count_latex_bold(rows) == count_bold(table.cells)
@@ -337,7 +340,7 @@ def check_latex_by_axis(results, said):
         if not table.heads[0].startswith("n="):  # there, Markdown leaves the outcomes to its main tables
             assert Counter(re.findall(OUTCOME, typeset.tabular)) == Counter(re.findall(OUTCOME, str(table.rows)))
         if not said.main_tables:
-            assert said.conditions in typeset.caption
+            assert said.conditions in typeset.caption.sentences[1]
 
 
 def count_latex_facts(tables):
@@ -382,7 +385,7 @@ def check_latex_by_size(results, said):
 
     n = default_sheet(list_sheets(main)).n
     tables = [it for it in tables if f"-{n}-nodes" in it.stem]
-    assert all(said.conditions in table.caption for table in tables)
+    assert all(said.conditions in table.caption.sentences[1] for table in tables)
     page = read_page_tables(build_report(results).read_text().split('<section id="folds">')[1])
     details = [
         cell for it in page if re.search(rf", {n:,} nodes?$", it.title) and it not in said.tables for cell in it.cells

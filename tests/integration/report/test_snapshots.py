@@ -13,7 +13,7 @@ from rich.console import Console
 from bench.report.data.load import load_results
 from bench.report.diff.compare import compare_results
 from bench.report.diff.output import format_markdown
-from bench.report.plots.latex import caption_figure, list_algorithm_tables
+from bench.report.plots.latex import caption_figure, format_figure, list_algorithm_tables
 from bench.report.plots.paper import tabulate_fault
 from bench.report.plots.render import list_figures
 from bench.report.terminal_summary import summary_table
@@ -56,7 +56,8 @@ def comparison(folder: Path) -> str:
 def paper(folder: Path) -> str:
     results = read(folder, grid(trials=5)).textbook
     table = list_algorithm_tables(results)[0]
-    return "\n".join([caption_figure(tabulate_fault(results, "none", "latency")), table.format_float(), table.tabular])
+    figure = format_figure("latency", caption_figure(tabulate_fault(results, "none", "latency")))
+    return "\n".join([figure, table.format_float(), table.tabular])
 
 
 @pytest.mark.parametrize("write", [summary, projected_summary, figure_headings, comparison, paper])
