@@ -19,7 +19,6 @@ from bench.report.systems.claims import FastestFailover, NotRecommended
 from bench.report.systems.failover_race import Racer, list_racers
 from bench.report.systems.fault_columns import (
     FAULT_HEADS,
-    ColumnTable,
     column_order,
     divide_columns,
     list_chart_columns,
@@ -89,7 +88,7 @@ class Matrix(NamedTuple):
     heads: list[str]
     groups: list[SystemGroup]
     chart: list[int]  # the columns that are also drawn as bars
-    tables: list[ColumnTable]
+    tables: list[tuple[str, list[int]]]  # the columns that are shown together, with their title
     spared: set[tuple[str, int]]  # (system, column) where the fault does not apply
     race: list[Racer]  # the same systems, to watch
     claims: list[FastestFailover]  # what `winner` says
@@ -119,11 +118,11 @@ class Matrix(NamedTuple):
     def has_unknown_time(self) -> bool:
         return any(cell.text == UNKNOWN for cell in self.cells)
 
-    def groups_in(self, table: ColumnTable) -> list[SystemGroup]:
-        """Return the groups with only those systems that have a cell in `table`."""
+    def groups_in(self, columns: list[int]) -> list[SystemGroup]:
+        """Return the groups with only those systems that have a cell in `columns`."""
         groups = []
         for title, rows in self.groups:
-            tried = [(name, row) for name, row in rows if any(row[at] for at in table.columns)]
+            tried = [(name, row) for name, row in rows if any(row[at] for at in columns)]
             if tried:
                 groups.append((title, tried))
         return groups
@@ -163,7 +162,7 @@ def list_matrices(systems: Results) -> list[Matrix]:
             heads=list(heads.values()),
             groups=_group_systems(cells, kinds, group_names),
             chart=list_chart_columns(kinds),
-            tables=divide_columns(kinds),
+            tables=list(divide_columns(kinds)),
             spared=_inapplicable_cells(cells, kinds),
             race=list_racers(part.trials),
         )

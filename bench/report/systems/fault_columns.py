@@ -1,6 +1,7 @@
 """Name and order the faults of real systems, and divide them into tables that fit a phone."""
 
-from typing import NamedTuple
+from collections.abc import Iterator
+from itertools import groupby
 
 from bench.trial.faults.spec import read_fault
 
@@ -39,13 +40,6 @@ FAULT_HEADS = {fault: head for heads in TABLES.values() for fault, head in heads
 CHART_FAULTS = ("leader-crash", "pause:leader", "partition:leader-alone")
 
 
-class ColumnTable(NamedTuple):
-    """Some columns of a matrix that are shown together."""
-
-    title: str
-    columns: list[int]
-
-
 def table_title(fault: str) -> str:
     """Return the title of the table that shows a fault."""
     kind = read_fault(fault).kind
@@ -67,15 +61,12 @@ def column_order(fault: str) -> tuple[int, float]:
     return rank, spec.duration.number if spec.duration else 0
 
 
-def divide_columns(faults: list[str]) -> list[ColumnTable]:
-    """Divide the sorted faults of a matrix into tables."""
-    tables: list[ColumnTable] = []
-    for column, fault in enumerate(faults):
-        title = table_title(fault)
-        if not tables or tables[-1].title != title or len(tables[-1].columns) == MAX_COLUMNS:
-            tables.append(ColumnTable(title, []))
-        tables[-1].columns.append(column)
-    return tables
+def divide_columns(faults: list[str]) -> Iterator[tuple[str, list[int]]]:
+    """Divide the sorted faults of a matrix into tables, and yield the title and columns of each."""
+    for title, group in groupby(range(len(faults)), lambda column: table_title(faults[column])):
+        columns = list(group)
+        for first in range(0, len(columns), MAX_COLUMNS):
+            yield title, columns[first : first + MAX_COLUMNS]
 
 
 def list_chart_columns(faults: list[str]) -> list[int]:

@@ -70,6 +70,6 @@ def test_a_program_with_split_brain_after_a_backend_crash_is_not_recommended(tmp
 
 def test_each_fault_is_in_one_table_that_fits_a_phone() -> None:
     faults = [*FAULT_HEADS, *(f"loss:0.{digit}" for digit in range(1, 9))]
-    tables = divide_columns(faults)
-    assert [column for table in tables for column in table.columns] == list(range(len(faults)))
-    assert max(len(table.columns) for table in tables) == MAX_COLUMNS
+    tables = [columns for _, columns in divide_columns(faults)]
+    assert [column for table in tables for column in table] == list(range(len(faults)))
+    assert max(len(table) for table in tables) == MAX_COLUMNS
