@@ -63,7 +63,7 @@ def select_by_size(results: Results) -> Results:
     shown = [it for it in shown if not it.link_delay_s > 0] or shown
     if len(shown) > MAX_PANELS:
         shown = [it for it in shown if it.fault in BASELINE_FAULTS] or shown
-    return main.select_under(shown)
+    return main.select(main.find_trials(lambda it: it in shown))
 
 
 def select_failure_patterns(results: Results) -> Results:

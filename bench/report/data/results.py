@@ -15,7 +15,7 @@ Which trials count:
     broken: valid or not, it shows an error of the algorithm or the suite, and `run` exits with 1.
 """
 
-from collections.abc import Callable, Hashable, Iterable, Mapping
+from collections.abc import Callable, Hashable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property, wraps
 from pathlib import Path
@@ -318,10 +318,6 @@ class Results:
         """Mark the trials whose conditions satisfy `those`."""
         faults = [fault for fault in self.faults if those(self.conditions(fault))]
         return self.trials["fault"].isin(faults)
-
-    def select_under(self, chosen: Iterable[Conditions]) -> "Results":
-        """Return the subset with the trials under some conditions."""
-        return self.select(self.trials["fault"].isin([it.name for it in chosen]))
 
     @cached_property
     def systems(self) -> "Results":

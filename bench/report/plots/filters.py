@@ -45,7 +45,7 @@ def undelayed_elections(run: Results) -> Results:
 def other_crashes(run: Results) -> Results:
     """Select the leader crashes that ran at several sizes, and are not among those elections."""
     plotted = run.textbook.plotted
-    crashes = plotted.select_under(choose_plainest(plotted.list_conditions(), Stage.LEADER_CRASH))
+    crashes = _under(plotted, choose_plainest(plotted.list_conditions(), Stage.LEADER_CRASH))
     trials = crashes.trials
     is_shown = trials.index.isin(elections_of_all_detectors(run).trials.index)
     return crashes.select((trials.groupby("fault")["n"].transform("nunique") > 1) & ~is_shown)
@@ -82,7 +82,7 @@ def failovers(run: Results) -> Results:
     n = cells["n"].mode().max()
     faults = cells.loc[cells["n"] == n, "fault"]
     part = plotted.select((trials["n"] == n) & trials["fault"].isin(faults))
-    return part.select_under(_choose_faults(part))
+    return _under(part, _choose_faults(part))
 
 
 def median_trials(run: Results) -> Results:
@@ -101,7 +101,7 @@ def median_trials(run: Results) -> Results:
     is_faulty = mark_faults(nearest, lambda fault: bool(fault.node_faults))
     n = (nearest[is_faulty] if is_faulty.any() else nearest)["n"].mode().min()
     part = _keep(plotted, nearest[nearest["n"] == n])
-    return part.select_under(_choose_faults(part) or [*map(part.conditions, part.faults[:1])])
+    return _under(part, _choose_faults(part) or [*map(part.conditions, part.faults[:1])])
 
 
 def one_graph(run: Results) -> Results:
@@ -173,7 +173,7 @@ def first_fault(select: Filter) -> Filter:
 
     def keep(run: Results) -> Results:
         part = select(run)
-        return part.select_under([*map(part.conditions, part.ran[:1])])
+        return _under(part, [*map(part.conditions, part.ran[:1])])
 
     return keep
 
@@ -249,7 +249,7 @@ def _choose_faults(results: Results) -> list[Conditions]:
 def _select_downtimes(run: Results) -> Results:
     """Return the trials of the first of those faults, if any of them has a downtime."""
     plotted = run.textbook.plotted
-    part = plotted.select_under(_choose_faults(plotted)[:1])
+    part = _under(plotted, _choose_faults(plotted)[:1])
     return part if part.valid[DOWNTIME.column].notna().any() else _nothing(run)
 
 
@@ -265,6 +265,10 @@ def _keep_largest(part: Results) -> Results:
     """Keep whole cells, so that a figure can still mark those in which trials failed."""
     sizes = {fault: subsets.find_largest_size(part, fault) for fault in part.ran}
     return part.select(part.trials["n"] == part.trials["fault"].map(sizes))
+
+
+def _under(results: Results, chosen: list[Conditions]) -> Results:
+    return results.select(results.trials["fault"].isin([it.name for it in chosen]))
 
 
 def _keep(results: Results, *parts: pd.DataFrame) -> Results:
