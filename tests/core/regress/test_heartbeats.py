@@ -125,11 +125,11 @@ def test_one_slower_case_does_not_hide_that_the_baseline_would_let_a_storm_retur
 
 
 def test_a_fail_names_the_users_own_settings_before_a_value_that_the_gate_made_up(make_gate):
-    regress = make_gate(edits.OMEGA, "[timeout=100] under none n=5", "under partition:halves,for=40ms n=6")
+    regress = make_gate(edits.OMEGA, "[timeout=20] under none n=5", "under partition:halves,for=5ms n=6")
     regress(update=True)
     _, said = regress(*edits.set_default("period = 0.5"))
     assert said.endswith("FAIL: 2 cases: 2 worse\n")
-    assert "timeout=100" not in said
+    assert "timeout=20" not in said
 
 
 def test_a_longer_downtime_is_shown_with_the_users_own_settings():
