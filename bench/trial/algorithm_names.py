@@ -25,10 +25,10 @@ def canonical_spelling(word: str, known: Iterable[str]) -> str:
     Return `word` itself if no name matches, or several do.
     """
     names = list(known)
-    meant = [name for name in names if normalize_name(name) == normalize_name(word)]
-    if word in names or len(meant) != 1:
+    if word in names:
         return word
-    return meant[0]
+    meant = [name for name in names if normalize_name(name) == normalize_name(word)]
+    return meant[0] if len(meant) == 1 else word
 
 
 def canonical_name(name: str) -> str:

@@ -1,6 +1,5 @@
 """Look up summaries, conditions and subsets of a run as `Results` used to offer them."""
 
-from bench.report.data.condition_keys import find_distinguishing, key_across_runs, make_keys
 from collections.abc import Hashable, Iterable
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any
@@ -9,7 +8,13 @@ import pandas as pd
 
 from bench.report.data.cell_table import tabulate_cells
 from bench.report.data.condition_columns import _mark_side_variants, read_conditions
-from bench.report.data.conditions import NamedConditions, describe_across_runs, describe_within_run, name_keys
+from bench.report.data.condition_keys import find_distinguishing, key_across_runs, make_keys
+from bench.report.data.conditions import (
+    NamedConditions,
+    describe_across_runs,
+    describe_within_run,
+    name_keys,
+)
 from bench.report.data.figure_subsets import find_largest_size
 from bench.report.data.grouping import pick
 from bench.report.data.measures import measure_column

@@ -40,4 +40,5 @@ def tabulate_cells(
                 (*measure.estimate(sample, statistic), len(own), own.min(), own.max(), sample)
             )
     index = trials[keys].iloc[firsts].set_index(keys).index
-    return pd.DataFrame(cells, index, [*FIELDS]).astype(FIELDS)
+    # Typed from the start, because `astype` would take a third of the time for a small run
+    return pd.DataFrame(np.array(cells, dtype=[*FIELDS.items()]), index)

@@ -77,7 +77,10 @@ def add_conditions(trials: pd.DataFrame, manifest: Manifest) -> None:
 def mark_corrected(trials: pd.DataFrame, schema: int) -> "pd.Series[bool]":
     """Mark the older trials of each cell in which one ran under a rule that `schema` corrected."""
     cell = ["algorithm", "parameters", "n", "fault_spec", "engine"]
-    older = trials[trials["schema"] < schema]
+    is_older = trials["schema"] < schema
+    if not is_older.any():
+        return is_older
+    older = trials[is_older]
     stored = map(
         StoredTrial,
         older["fault_spec"],

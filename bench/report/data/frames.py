@@ -202,5 +202,9 @@ def _narrow(column: "pd.Series[Any]", kind: type) -> "pd.Series[Any]":
 
 def _join(columns: dict[str, list["pd.Series[Any]"]]) -> pd.DataFrame:
     """Move the chunks out of `columns` into one frame."""
-    joined = {name: pd.concat(columns.pop(name), ignore_index=True) for name in list(columns)}
+    joined = {}
+    for name in list(columns):
+        chunks = columns.pop(name)
+        # Concatenating single chunks would take a tenth of the time to load a small run
+        joined[name] = chunks[0] if len(chunks) == 1 else pd.concat(chunks, ignore_index=True)
     return pd.DataFrame(joined)
