@@ -45,7 +45,8 @@ STALE_NOTE = (
 ELECTED_NOTE = "Elected: trials that ended with one leader, of all valid ones."
 # Topics of `list_conditions`; the others are printed as notes
 CAPTION_TOPICS = ("Trials", "Ids", "Links")
-COMMENT_TOPICS = ("Options", "Parameters", "Timeouts", "Detection")
+# These begin with a name that keeps its case
+VERBATIM_TOPICS = ("Overlay", "Options", "Parameters")
 
 
 @dataclass
@@ -53,8 +54,8 @@ class Caption:
     """The words of a float, as plain sentences."""
 
     sentences: list[str]  # what it shows, in a few lines
-    notes: list[str]  # warnings and terms, in small print at its foot
-    comments: list[str] = field(default_factory=list)  # what it takes to repeat it; not printed
+    notes: list[str]  # other conditions, warnings and terms, in small print at its foot
+    comments: list[str] = field(default_factory=list)  # on the rest of the run; not printed
 
     def format(self, label: str) -> str:
         return rf"\caption{{{escape_latex(' '.join(self.sentences))}}}\label{{{label}}}"
@@ -92,23 +93,19 @@ def _format_float(kind: str, parts: Iterable[str], caption: Caption) -> str:
 
 
 def _make_caption(title: str, conditions: Phrases, sections: Sequence[Section]) -> Caption:
-    """Divide the conditions of some sections among a caption, its notes and its comments."""
+    """Divide the conditions between a caption and its notes. Any of them may decide who wins."""
     caption = Caption([f"{title}."], [])
     main = []
     for topic, phrase in conditions.items():
         if topic in CAPTION_TOPICS:
             main.append(phrase)
-        elif topic in COMMENT_TOPICS:
-            caption.comments.append(f"{topic}: {phrase}")
-        elif topic == "Overlay":  # it begins with a label, which keeps its case
-            caption.notes.append(f"{phrase}.")
+        elif topic in VERBATIM_TOPICS:
+            caption.notes.append(f"{topic}: {phrase}.")
         else:
             caption.notes.append(f"{capitalize(phrase)}.")
     # A time after a fault means nothing without the timeout that detects the fault
     if timeout := describe_timeout(sections):
         main.append(timeout)
-    elif detection := conditions.get("Detection"):
-        caption.notes.append(f"{capitalize(detection)}.")
     caption.sentences.append(f"{'; '.join(main)}.")
     return caption
 
@@ -203,9 +200,11 @@ def _make_table(
     what = " and ".join(measure.name.lower() for measure in measures).capitalize()
     conditions = list_conditions(results, sections)
     caption = _make_caption(f"{what} at n = {sheet.n}", conditions, sections)
-    caption.sentences += ["Brackets hold 95% confidence intervals.", "Bold marks the best."]
+    caption.sentences.append("Brackets hold 95% confidence intervals.")
     caption.notes.append(ELECTED_NOTE)
     shown = [section.columns[measure] for section in sections for measure in measures]
+    if any(cell.is_best for column in shown for cell in column.values()):
+        caption.sentences.append("Bold marks the best.")
     caption.notes += list_omissions((sheet.label(name), it[name]) for it in shown for name in it)
     caption.notes += list_caveats(results, shown)
     if has_outcomes or any(it.conditions.is_first and not it.is_uneventful for it in sections):

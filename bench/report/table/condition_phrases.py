@@ -184,7 +184,7 @@ def _describe_shared(conditions: pd.DataFrame, results: Results) -> Iterator[tup
     if links := _describe_links(conditions, results):
         yield "Links", links
     if shared.get("dead"):
-        yield "Dead nodes", f"dead from the start: {shared['dead']}"
+        yield "Dead nodes", f"dead from the start: position {shared['dead']}"
     if shared.get("cores"):
         yield "CPU", f"cores {shared['cores']}"
     elif results.simulated and "cores" in shared:

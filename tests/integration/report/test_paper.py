@@ -61,14 +61,15 @@ def test_captions_name_the_error_bars_and_tables_have_intervals_and_trial_counts
     assert re.findall(r"[\d.]+", bully) == ["5", "5", "62", "60", "64", "9.00", "3.00", "15.0"]
 
 
-def test_captions_are_short_and_leave_the_rest_to_notes_and_comments(tmp_path: Path) -> None:
+def test_captions_are_short_and_their_notes_have_the_other_conditions(tmp_path: Path) -> None:
     options = {"algorithms": "ring,raft", "nodes": 3, "trials": 2, "faults": "partition:leader-alone,for=1s"}
     folder = write_paper(api.run(**options, engine="simulate", profile="default", out=tmp_path / "run"))
     assert measure_longest_caption(folder) <= MAX_CAPTION
     table = (folder / "floats.tex").read_text().split(r"\begin{table}")[-1]
     assert re.search(r"\\caption.*link delay 20ms; timeouts from 250 ms", table)
     assert re.search(r"\\scriptsize.*restarts the one-shot elections of Ring.*Split brain: ", table)
-    assert re.search("% Parameters: .*raft.pre_vote=on", table)
+    assert re.search(r"\\scriptsize.*Parameters: .*raft.pre\\_vote=on", table)
+    assert "Bold marks" not in table, "a partition has no ranking"
 
 
 def test_a_line_break_does_not_end_a_comment() -> None:

@@ -16,7 +16,7 @@ PHRASES = [
     (r"; ids ([^;]+)", "ids", r"\1"),
     (r"link delay ([^;]+)", "latency", r"\1"),
     (r"link delay up to (\S+) ms", "latency", r"uniform:0ms:\1ms"),
-    (r"dead from the start: ([^;]+)", "dead", r"\1"),
+    (r"dead from the start: position ([^;]+)", "dead", r"\1"),
     (r"graph ([^;]+)", "topology", r"\1"),
     (r"δ = (\S+) ms", "delta", r"\1ms"),
     (r"by heartbeats every (\S+) ms, timeout (\S+) ms", "detector", r"heartbeat:period=\1ms,timeout=\2ms"),
