@@ -149,7 +149,7 @@ def test_split_brain_of_any_length_is_a_failure_and_only_a_violation_is_an_alarm
     run = read(tmp_path / "r", rows)
     page = build_report(run).read_text()
     assert failures(run) == ["1.00", "50.0", "700", "2,000"]
-    printed = re.findall(r"split brain for ([\d.,]+ m?s)\s*</td>", page)
+    printed = re.findall(r"split brain for ([\d.,]+ m?s)</mark>", page)
     assert printed[:4] == ["1.00 ms", "50.0 ms", "700 ms", "2.00 s"]
     assert not re.search('class="alarm"|class="warning">[^<]*split brain', page)
 

@@ -13,6 +13,7 @@ from tests import ROOT
 
 # What a reader types for each phrase. A later one replaces an earlier one
 PHRASES = [
+    ("one node notices", "initiators", "one"),
     (r"; ids ([^;]+)", "ids", r"\1"),
     (r"link delay ([^;]+)", "latency", r"\1"),
     (r"link delay up to (\S+) ms", "latency", r"uniform:0ms:\1ms"),
@@ -66,8 +67,9 @@ def test_the_printed_conditions_repeat_the_run(tmp_path, seed):
     options = {name: rng.choice(values) for name, values in (CONDITIONS | more).items()}
     first = api.run(**named, **options, out=tmp_path / "first")
     (sheet,) = list_sheets(first.textbook)
-    again = api.run(**named, **type_back(sheet.conditions), out=tmp_path / "again")
-    described = f"{options}: {sheet.conditions}".replace("{", "").replace("}", "")
+    printed = f"{sheet.sections[0].title}. {sheet.conditions}"
+    again = api.run(**named, **type_back(printed), out=tmp_path / "again")
+    described = f"{options}: {printed}".replace("{", "").replace("}", "")
     pd.testing.assert_frame_equal(first.trials[RESULTS], again.trials[RESULTS], rtol=0, atol=2e-8, obj=described)
 
 
