@@ -59,5 +59,5 @@ def test_a_report_against_the_other_run_shows_the_older_value(runs):
     before, after = runs
     for newer, older, expected in ((after, before, ("112", "56")), (before, after, ("56", "112"))):
         page = build_report(overlay_runs(newer, older)).read_text()
-        changes = re.findall(r">\s*([\d,]+)\s*<small>was ([\d,]+)</small>", page)
+        changes = re.findall(r">\s*([\d,]+)(?:</strong>)?\s*<br>\s*<small>was ([\d,]+)</small>", page)
         assert expected in changes

@@ -226,6 +226,8 @@ def doubt_table(gate: Gate, markdown: list[str]) -> Iterator[tuple[str, str]]:
         if name not in cases:
             continue  # the head of the table
         listed.add(name)
+        if cases[name].is_mean:
+            now, _, _ = now.partition(" (")  # a note on its trials
         if before != write_count(cases[name].before) or now != write_count(cases[name].now):
             yield "the summary has other counts", name
     changed = {case.name for case in gate.cases if case.status not in ("new", "unchanged")}
@@ -240,6 +242,9 @@ def write_count(count: int | None) -> str:
 def doubt_junit(gate: Gate, junit: ElementTree.Element) -> Iterator[tuple[str, str]]:
     """Doubts about the file in which each case is a test."""
     failing = {case.name for case in gate.cases if case.fails}
-    failures = {element.get("name") for element in junit if len(element)}
+    failures = {element.get("name") for element in junit if element.find("failure") is not None}
     if failures != failing or junit.get("failures") != str(len(failing)):
         yield "other tests fail", str(failures)
+    skipped = {element.get("name") for element in junit if element.find("skipped") is not None}
+    if skipped != {case.name for case in gate.cases if case.status == "gone"}:
+        yield "other tests are skipped", str(skipped)
