@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from bench.regress import gate, main, worst_cases
+from bench.regress import baseline_update, gate, main, worst_cases
 from bench.regress.sampled.cases import parse_case_name
 from bench.regress.sampled.grid import add_window
 from bench.trial import resolve
@@ -27,6 +27,8 @@ class SmallGate:
         monkeypatch.setattr(gate, "check_cases", lambda name: ())
         monkeypatch.setattr(worst_cases, "WORST_SIZES", worst_sizes)
         monkeypatch.setattr(gate, "map_parallel", map)
+        # Tracing is slow, and says nothing about so few cases
+        monkeypatch.setattr(baseline_update, "list_unreached", lambda name, cases: [])
 
     def __call__(self, *replacements, source=LCR, update=False, because=None, exit_first=False):
         """Gate the source with pairs of old and new text, and return the exit code and the output."""

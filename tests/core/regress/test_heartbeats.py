@@ -50,7 +50,10 @@ def test_a_slow_failover_is_not_better_and_its_repair_is_not_worse(make_gate):
 @pytest.mark.parametrize(
     ("case", "timeout"), [("under crash-recover:after=20ms n=4", 9), ("under leader-crash n=8", 150)]
 )
-def test_a_longer_timeout_is_no_storm_of_heartbeats(make_gate, case, timeout):
+def test_a_longer_timeout_is_no_storm_of_heartbeats(make_gate, monkeypatch, case, timeout):
+    if timeout > 100:  # these trials are long, and too low a limit on events would stop each of them
+        monkeypatch.setattr("bench.regress.sampled.new_samples.INITIAL_TRIALS", 5)
+        monkeypatch.setattr("bench.regress.sampled.first_look.DECISIVE_TRIALS", 5)
     regress = make_gate(edits.OMEGA, case)
     regress(update=True)
     assert "PASS: 1 case: 1 unchanged; longer downtime" in regress(*edits.set_default(f"timeout = {timeout}"))[1]
