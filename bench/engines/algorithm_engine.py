@@ -41,10 +41,11 @@ from bench.trial.failure_detector import Detector, parse_detector
 from bench.trial.faults.parser import Faults, list_steady_delays, parse_joined
 from bench.trial.faults.planner import with_default_duration
 from bench.trial.ids_initiators_seed import EXTREMES
+from bench.trial.measure_row import make_row
 from bench.trial.network.latency import read_matrix, seconds
 from bench.trial.parameter_units import max_delta, resolve_units
 from bench.trial.resolve import find_variant, parse_parameters
-from bench.trial.row import Trial, make_row
+from bench.trial.row import Trial
 from bench.trial.scenario import Scenario, find_algorithm
 
 if TYPE_CHECKING:

@@ -42,7 +42,7 @@ from bench.regress.sampled.cases import format_case_parameters
 from bench.regress.sampled.mean_comparison import MAX_ENDLESS_TRIALS, format_apart
 from bench.trial.execution_record import COMPLETE, Execution, StopReason, TrialVerdict
 from bench.trial.faults.parser import Fault, parse_joined
-from bench.trial.row import compute_outcome
+from bench.trial.judge_election import compute_outcome
 from bench.trial.scenario import Scenario, find_algorithm, trial_seed
 
 MEAN_SIZE = 16  # nodes

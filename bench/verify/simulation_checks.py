@@ -17,7 +17,8 @@ from bench.regress.oracle.lease_trials import find_split_brain
 from bench.regress.oracle.theorem_check import measure_trial
 from bench.trial.execution_record import StopReason
 from bench.trial.faults.parser import parse_joined
-from bench.trial.row import Trial, may_fail
+from bench.trial.judge_election import may_fail
+from bench.trial.row import Trial
 from bench.trial.scenario import Scenario, trial_seed
 from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.options import VerifyOptions

@@ -15,7 +15,8 @@ from bench.engines.simulate.run_trial import Simulate
 from bench.runs.storage.reader import read_events, read_rows
 from bench.trial.faults.parser import parse_joined
 from bench.trial.format_names_and_units import format_time
-from bench.trial.row import Trial, make_row
+from bench.trial.measure_row import make_row
+from bench.trial.row import Trial
 from tests import ROOT
 from tests.browser.readable import find_unreadable
 from tests.helpers.needs import need_system

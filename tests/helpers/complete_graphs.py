@@ -1,7 +1,8 @@
 """Simulate elections on complete graphs, and count their messages."""
 
 from bench.engines.simulate.run_trial import Simulate
-from bench.trial.row import Trial, make_row
+from bench.trial.measure_row import make_row
+from bench.trial.row import Trial
 from bench.trial.scenario import Scenario
 
 

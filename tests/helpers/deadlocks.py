@@ -2,7 +2,7 @@
 
 from election_bench import Model, Node, Periodic, Pulse
 
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 from tests.helpers.pulse_trials import scene
 
 

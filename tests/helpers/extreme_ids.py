@@ -10,7 +10,7 @@ from bench.engines.base.extreme_ids import needs_search
 from bench.engines.simulate.engine import SimulateEngine
 from bench.engines.simulate.run_trial import Simulate
 from bench.runs.single_trial import single_trial_settings
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario
 
 ENGINE = SimulateEngine()

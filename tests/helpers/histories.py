@@ -6,7 +6,8 @@ from bench.engines.processes.collect.build_execution import replay_injection
 from bench.trial.execution_record import Execution, FiredFault, Monitor
 from bench.trial.faults.catalogue import partition_of
 from bench.trial.faults.parser import parse_joined
-from bench.trial.row import Trial, make_row
+from bench.trial.measure_row import make_row
+from bench.trial.row import Trial
 from bench.trial.scenario import Scenario
 from tests.helpers.cuts import resolve_cut
 

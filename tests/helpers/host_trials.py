@@ -8,7 +8,8 @@ from bench.engines.hosts.host_pool import HostPool
 from bench.engines.hosts.remote_host import start_hosts
 from bench.engines.hosts.round_trips import ECHO
 from bench.regress.oracle.theorem_check import compare_with_theory
-from bench.trial.row import Trial, make_row
+from bench.trial.measure_row import make_row
+from bench.trial.row import Trial
 from bench.trial.scenario import Scenario
 
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.execution_record import Execution
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario
 from tests.helpers.needs import need
 

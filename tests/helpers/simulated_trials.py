@@ -10,7 +10,8 @@ from algorithms.model import Message
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.execution_record import Execution
 from bench.trial.faults.parser import parse_joined
-from bench.trial.row import Trial, make_row
+from bench.trial.measure_row import make_row
+from bench.trial.row import Trial
 from bench.trial.scenario import Scenario
 from tests.conftest import SILENT
 

@@ -12,8 +12,9 @@ from bench.engines.simulate.recording import record
 from bench.runs.settings import make_settings
 from bench.trial.events import Event
 from bench.trial.execution_record import FOREVER, EventKind, Execution, FiredFault
+from bench.trial.measure_row import make_row
 from bench.trial.network.link_sets import Link, list_links
-from bench.trial.row import Trial, make_row
+from bench.trial.row import Trial
 from bench.trial.scenario import Scenario
 from bench.verify.timelines.generator import TimelineGenerator
 from bench.verify.timelines.timeline import TICKS_PER_DELTA, to_fault

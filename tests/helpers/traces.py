@@ -9,7 +9,7 @@ from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.recording import record
 from bench.runs.settings import make_settings
 from bench.trial.events import Log, make_log
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario
 
 BEATS = "heartbeat:period=20ms,timeout=120ms"

@@ -18,7 +18,7 @@ from bench.engines.processes.ipc import pipe_frames
 from bench.engines.simulate.run_trial import Simulate
 from bench.runs.parse_options import read_algorithms
 from bench.runs.profiles import read_profile
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario
 
 Benchmark = Any  # BenchmarkFixture.pedantic has no types

@@ -27,7 +27,13 @@ class Part(NamedTuple):
 
 PARTS = {
     "trial": Part(
-        ["bench/trial/row.py", "bench/trial/execution_record.py", "bench/trial/availability.py"],
+        [
+            "bench/trial/row.py",
+            "bench/trial/judge_election.py",
+            "bench/trial/measure_row.py",
+            "bench/trial/execution_record.py",
+            "bench/trial/availability.py",
+        ],
         [f"trial/test_{name}.py" for name in ("columns", "row", "execution_record", "availability")],
     ),
     "data": Part(["bench/report/data/*.py"], ["report/data/test_*.py"]),

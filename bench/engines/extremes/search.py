@@ -21,8 +21,8 @@ from bench.engines.simulate.simulation import Simulation
 from bench.errors import BadInputError, ElectionBenchError, HarnessError
 from bench.trial.execution_record import COMPLETE, TrialVerdict, classify
 from bench.trial.ids_initiators_seed import choose_initiators, read_ids
+from bench.trial.judge_election import compute_outcome
 from bench.trial.network.latency import make_sampler
-from bench.trial.row import compute_outcome
 from bench.trial.scenario import Scenario, is_program, trial_seed
 
 # The work of one search, in delivered messages. Each takes 5 to 10 µs

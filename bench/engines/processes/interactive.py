@@ -27,7 +27,8 @@ from bench.trial.execution_record import EventKind
 from bench.trial.failure_detector import Heartbeat
 from bench.trial.faults.catalogue import INTERACTIVE_FAULTS
 from bench.trial.faults.plan import Injection
-from bench.trial.row import KindCount, Trial, make_row
+from bench.trial.measure_row import make_row
+from bench.trial.row import KindCount, Trial
 from bench.trial.scenario import Scenario
 
 SNAPSHOT_TIMEOUT = 30.0  # seconds to wait for a snapshot of the trial

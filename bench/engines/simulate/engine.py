@@ -25,8 +25,8 @@ from bench.run_options import Engines, list_options
 from bench.trial.events import Event, make_log
 from bench.trial.execution_record import Execution
 from bench.trial.faults.parser import Faults
+from bench.trial.measure_row import make_row
 from bench.trial.resolve import is_users_code
-from bench.trial.row import make_row
 from bench.trial.scenario import CpuModel, Scenario
 
 if TYPE_CHECKING:

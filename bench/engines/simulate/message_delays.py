@@ -11,7 +11,8 @@ from msgspec.structs import replace
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.faults.parser import Fault
 from bench.trial.faults.spec import read_fault
-from bench.trial.row import Trial, compute_outcome
+from bench.trial.judge_election import compute_outcome
+from bench.trial.row import Trial
 from bench.trial.scenario import Scenario
 
 # These bound the cost, which is about 3 µs a message

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from bench.regress.oracle.checked_simulation import CheckedSimulator
 from bench.trial.faults.parser import parse_joined
-from bench.trial.row import is_within_model
+from bench.trial.judge_election import is_within_model
 from bench.trial.scenario import Scenario, handles_recovery, trial_seed
 
 LEASE_TRIALS = 40  # of each fault

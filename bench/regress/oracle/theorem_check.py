@@ -11,8 +11,10 @@ from algorithms.parameter import declared_properties
 from bench.engines.simulate.run_trial import Simulate
 from bench.regress.oracle.stalls import StalledError, run_watched
 from bench.trial.execution_record import EventKind, Execution, StopReason, TrialVerdict
+from bench.trial.judge_election import may_fail
+from bench.trial.measure_row import make_row
 from bench.trial.network.topology import make_arrangement
-from bench.trial.row import KindCount, Trial, make_row, may_fail
+from bench.trial.row import KindCount, Trial
 from bench.trial.scenario import Scenario, find_algorithm
 
 if TYPE_CHECKING:  # they need Linux, and `verify` does not

@@ -13,7 +13,7 @@ from bench.regress.sampled.payload import PAYLOAD, encode_payload
 from bench.trial.availability import ends_in_deadlock, measure_availability, measure_uptime
 from bench.trial.execution_record import COMPLETE, StopReason, TrialVerdict
 from bench.trial.failure_detector import Heartbeat, Suspicion
-from bench.trial.row import compute_outcome, is_within_model
+from bench.trial.judge_election import compute_outcome, is_within_model
 from bench.trial.scenario import Scenario
 
 EVENT_WORDS = {

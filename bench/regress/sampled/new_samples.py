@@ -21,7 +21,8 @@ from bench.regress.sampled.mean_comparison import (
 from bench.trial.availability import ends_in_deadlock
 from bench.trial.execution_record import StopReason
 from bench.trial.failure_detector import Detector
-from bench.trial.row import DEADLOCK, was_disconnected
+from bench.trial.judge_election import was_disconnected
+from bench.trial.row import DEADLOCK
 from bench.trial.scenario import find_algorithm, is_program
 
 # Work is counted in simulated messages, so that every machine runs the same trials

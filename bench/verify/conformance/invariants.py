@@ -17,7 +17,8 @@ from bench.regress.oracle.theorem_check import (
     schedule_dependent_kinds,
 )
 from bench.trial.execution_record import Execution, StopReason, TrialVerdict
-from bench.trial.row import DEADLOCK, KindCount, Trial, may_fail, was_disconnected
+from bench.trial.judge_election import may_fail, was_disconnected
+from bench.trial.row import DEADLOCK, KindCount, Trial
 from bench.trial.scenario import Scenario, trial_seed
 from bench.verify.rerun import is_rerun
 

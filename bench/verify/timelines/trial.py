@@ -12,7 +12,7 @@ from bench.errors import BadInputError
 from bench.regress.oracle.checked_simulation import replay_command
 from bench.regress.oracle.theorem_check import measure_trial
 from bench.trial.execution_record import StopReason
-from bench.trial.row import compute_outcome, is_within_model
+from bench.trial.judge_election import compute_outcome, is_within_model
 from bench.trial.scenario import Scenario, trial_seed
 from bench.verify.timelines.timeline import (
     TICKS_PER_DELTA,

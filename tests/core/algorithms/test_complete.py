@@ -14,8 +14,9 @@ from bench.engines.simulate.run_trial import Simulate
 from bench.runs.settings import make_settings
 from bench.trial.execution_record import Execution, Monitor
 from bench.trial.faults.parser import parse_joined
+from bench.trial.judge_election import compute_outcome
+from bench.trial.measure_row import make_row
 from bench.trial.network.topology import Distances, complete
-from bench.trial.row import compute_outcome, make_row
 from tests.helpers.complete_graphs import kinds_of, scenario
 
 

@@ -14,10 +14,10 @@ from bench.engines.simulate.run_trial import Simulate
 from bench.regress.oracle.theorem_check import check_trial
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import make_settings
+from bench.trial.measure_row import make_row
 from bench.trial.network.graph import Graph
 from bench.trial.network.graph_families import GRAPHS, build_graph
 from bench.trial.network.topology import get_graph, graphs_of
-from bench.trial.row import make_row
 from bench.trial.scenario import Scenario
 
 SHAPES = [  # name, n, links, diameter

@@ -12,7 +12,7 @@ from bench.engines.processes.ipc import log_records as records
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.execution_record import Monitor
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 from tests.helpers.pulse_trials import WITH_PULSE, scene
 
 

@@ -21,7 +21,8 @@ from bench.engines.simulate.engine import SimulateEngine
 from bench.engines.simulate.run_trial import Simulate
 from bench.regress.oracle.theorem_check import Runner, check_trial
 from bench.trial.faults.parser import parse_joined
-from bench.trial.row import Trial, make_row
+from bench.trial.measure_row import make_row
+from bench.trial.row import Trial
 from bench.trial.scenario import Scenario, find_algorithm
 from tests.helpers.nightly import parametrize
 from tests.tools.mutants.catalogue import plant

@@ -16,7 +16,8 @@ from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.runs.settings import make_settings, read_profile
 from bench.trial.execution_record import Execution
-from bench.trial.row import Trial, make_row
+from bench.trial.measure_row import make_row
+from bench.trial.row import Trial
 from tests.helpers.raft_steps import grants, hear, server, take
 from tests.tools.mutants.catalogue import ON_VOTE, plant
 from tests.tools.studies.raft_paper import PUBLISHED, split_probability

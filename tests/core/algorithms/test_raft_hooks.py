@@ -11,8 +11,8 @@ from algorithms.quorum.raft import Heartbeat, PreVote, RequestVote, Vote, Voted
 from bench.engines.base.grid_scenario import make_grid_scenario
 from bench.engines.simulate.run_trial import Simulate
 from bench.runs.settings import make_settings
+from bench.trial.measure_row import make_row
 from bench.trial.resolve import find_algorithm
-from bench.trial.row import make_row
 from tests import ROOT
 from tests.helpers.raft_steps import grants, hear, server, take
 from tests.helpers.ranked_raft import Rank, Ranked

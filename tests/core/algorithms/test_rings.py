@@ -18,8 +18,8 @@ from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.regress.oracle.checked_simulation import CheckedSimulator, NonconformingError
 from bench.regress.oracle.theorem_check import check_trial, variants
+from bench.trial.measure_row import make_row
 from bench.trial.network.topology import bidirectional_ring
-from bench.trial.row import make_row
 from bench.trial.scenario import Scenario
 from bench.verify.conformance.main import checks
 from tests.helpers.exactness import Tally, differences

@@ -8,7 +8,8 @@ from algorithms.model import Model, Node, View
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.faults.drift import DriftingClock
 from bench.trial.faults.parser import parse_joined
-from bench.trial.row import Trial, make_row
+from bench.trial.measure_row import make_row
+from bench.trial.row import Trial
 from bench.trial.stabilization import has_stabilized
 from tests.helpers.process_trials import LEASE, scene
 

@@ -4,7 +4,7 @@ import pytest
 
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.faults.parser import parse_joined
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario
 
 

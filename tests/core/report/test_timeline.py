@@ -13,7 +13,7 @@ from bench.report.plots.timeline import Strip, plot_timelines
 from bench.report.table.outcomes import Outcome
 from bench.runs.storage.reader import read_events, stored_events
 from bench.trial.events import make_log
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 from tests import ROOT
 from tests.helpers.process_trials import LEASE
 from tests.helpers.traces import BEATS, plan_trial

@@ -7,8 +7,9 @@ from bench.engines.simulate.run_trial import Simulate
 from bench.trial.availability import Availability, measure_availability, replay
 from bench.trial.execution_record import StopReason
 from bench.trial.faults.parser import parse_joined
+from bench.trial.measure_row import make_row
 from bench.trial.network.link_sets import between
-from bench.trial.row import Trial, make_row
+from bench.trial.row import Trial
 from bench.trial.scenario import Scenario
 from tests.helpers import histories
 from tests.helpers.histories import MS, make_scenario

@@ -31,7 +31,8 @@ from bench.services.workload.leader_operations import Operation, measure
 from bench.services.workload.server_observer import Ensemble
 from bench.trial.execution_record import FOREVER, FiredFault, StopReason, kinds_of
 from bench.trial.failure_detector import Heartbeat, Suspicion
-from bench.trial.row import COLUMNS, make_row
+from bench.trial.measure_row import make_row
+from bench.trial.row import COLUMNS
 from bench.trial.scenario import CpuCosts, CpuModel, Scenario
 from tests.helpers.fake_runs import make_trial
 from tests.helpers.histories import MS, History, make_scenario

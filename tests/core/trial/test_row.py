@@ -7,15 +7,9 @@ from algorithms.quorum import raft
 from bench.trial.execution_record import FiredFault, StopReason
 from bench.trial.failure_detector import Heartbeat
 from bench.trial.fault_log import format_injection
-from bench.trial.row import (
-    CLOCK_SET,
-    FinalState,
-    KindCount,
-    compute_outcome,
-    is_within_model,
-    make_row,
-    was_disconnected,
-)
+from bench.trial.judge_election import FinalState, compute_outcome, is_within_model, was_disconnected
+from bench.trial.measure_row import make_row
+from bench.trial.row import CLOCK_SET, KindCount
 from tests.helpers.fake_runs import make_trial
 from tests.helpers.fake_system_runs import systems
 from tests.helpers.histories import MS, History

@@ -11,7 +11,7 @@ from bench.engines.simulate.run_trial import Simulate
 from bench.regress.oracle.checked_simulation import relabel_ports
 from bench.regress.oracle.theorem_check import check_trial
 from bench.trial.faults.parser import parse_joined
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 from tests.helpers.complete_graphs import kinds_of, scenario
 
 

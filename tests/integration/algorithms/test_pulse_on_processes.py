@@ -1,7 +1,7 @@
 """Algorithms with heartbeats, in many elections on real processes."""
 
 from bench.engines.processes.launcher_client import LauncherClient
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 from tests.helpers.exactness import Tally, differences, draw_scenarios
 from tests.helpers.pulse_trials import WITH_PULSE, scene
 

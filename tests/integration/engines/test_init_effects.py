@@ -9,7 +9,7 @@ from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.recording import record
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.faults.parser import parse_joined
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario
 from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.explorer.model.states import Scope

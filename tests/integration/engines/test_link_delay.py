@@ -8,7 +8,7 @@ from bench.engines.simulate.recording import record
 from bench.trial.execution_record import EventKind
 from bench.trial.faults.catalogue import FAULTS
 from bench.trial.faults.parser import parse_joined
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 from tests.helpers.process_trials import scene
 
 DELAY_NS = 20_000_000

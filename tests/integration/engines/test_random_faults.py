@@ -16,7 +16,7 @@ from bench.regress.oracle.theorem_check import Runner
 from bench.trial.failure_detector import parse_detector
 from bench.trial.faults.catalogue import PARTITIONS
 from bench.trial.faults.parser import parse_joined
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario, find_algorithm
 from tests.conftest import SILENT
 from tests.helpers.nightly import parametrize

@@ -23,7 +23,7 @@ from bench.trace.diagram import Arrow, DiagramData, Mark, draw_space_time, make_
 from bench.trace.figure_style_and_save import save_figure
 from bench.trace.print_or_export import format_perfetto, format_shiviz, format_trace, show
 from bench.trial.events import Event, Log, Span, decode_events, encode_events
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 from tests.helpers.commands import bench
 from tests.helpers.traces import BEATS, FAULTS, plan_trial, real, simulated
 

@@ -19,7 +19,8 @@ from bench.trace.gif import draw_step, place_nodes
 from bench.trace.playback import make_playback
 from bench.trace.print_or_export import format_trace
 from bench.trial.events import WrongStep, decode_events, encode_events, make_log
-from bench.trial.row import DEADLOCK, make_row
+from bench.trial.measure_row import make_row
+from bench.trial.row import DEADLOCK
 from tests.helpers.deadlocks import DEADLOCKS
 from tests.helpers.pulse_trials import scene
 from tests.helpers.traces import simulated

@@ -12,7 +12,7 @@ from bench.regress.oracle.random_scenarios import draw_scenarios
 from bench.regress.oracle.theorem_check import arrangement_of
 from bench.regress.sampled.cases import parse_case_name
 from bench.regress.sampled.grid import list_cases
-from bench.trial.row import compute_outcome
+from bench.trial.judge_election import compute_outcome
 from bench.verify.main import examine_size
 from bench.verify.options import VerifyOptions, make_system
 from bench.verify.property_orders import list_value_choices

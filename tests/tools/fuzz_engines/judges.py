@@ -22,7 +22,8 @@ from bench.regress.oracle.checked_simulation import CheckedSimulator
 from bench.regress.oracle.theorem_check import Runner, measure_trial
 from bench.trace.narration import name_by_ids
 from bench.trial.faults.parser import parse_joined
-from bench.trial.row import Trial, may_fail
+from bench.trial.judge_election import may_fail
+from bench.trial.row import Trial
 from bench.trial.scenario import Scenario, find_algorithm
 from bench.verify import main as verify
 from bench.verify.explorer.search import NONTERMINATION, UNDECIDED, UNSTABLE

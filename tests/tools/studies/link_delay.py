@@ -22,7 +22,7 @@ from bench.report.table.sections import Section
 from bench.report.table.sheets import default_sheet, list_sheets
 from bench.trial.execution_record import Execution
 from bench.trial.format_names_and_units import format_ms
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario
 from tests import ROOT
 from tests.tools.docs.formatting import format_table

@@ -16,7 +16,8 @@ from bench.engines.base.grid_scenario import make_grid_scenario
 from bench.engines.base.interface import Settings
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.format_names_and_units import format_availability
-from bench.trial.row import Trial, make_row
+from bench.trial.measure_row import make_row
+from bench.trial.row import Trial
 
 PAGE = Path(__file__).parents[3] / "bench" / "docs" / "studies" / "papers.md"
 DELTA = 0.001  # s

@@ -24,7 +24,7 @@ from bench._support.text_tables import as_markdown, make_table
 from bench.engines.simulate.simulation import Simulation
 from bench.trial.faults.parser import parse_joined
 from bench.trial.faults.plan import Crash, Injection, LinkFaults, NodeAt, Plan, Recover
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario, find_algorithm
 
 FILE = Path("results/studies/survivors.md")

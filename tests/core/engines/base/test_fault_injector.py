@@ -7,7 +7,7 @@ from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.faults.catalogue import FAULTS, FaultContext, FaultEffects, fault
 from bench.trial.faults.plan import Cut, Heal, Leader, Nobody, SameNode
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario
 from bench.verify.explorer.search import explore
 from bench.verify.replay_walk_shrink import follow_schedule

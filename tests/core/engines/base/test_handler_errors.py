@@ -6,7 +6,7 @@ from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.recording import record
 from bench.engines.simulate.run_trial import Simulate
 from bench.errors import HarnessError
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario
 from tests.helpers.handler_errors import PLANTED, line_of
 

@@ -12,7 +12,7 @@ from bench.runs.run_warnings import explain_horizon
 from bench.runs.settings import make_settings
 from bench.runs.storage.manifest import Manifest
 from bench.runs.stored_settings import check_resumed
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 
 GRID = {"engine": "simulate", "algorithms": "raft", "nodes": "3", "faults": "none", "delta": "1ms", "trials": "1"}
 

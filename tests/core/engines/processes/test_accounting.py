@@ -3,7 +3,7 @@
 from bench.engines.processes.collect.build_execution import make_execution
 from bench.engines.processes.ipc import shared_memory as memory
 from bench.engines.processes.launcher_client import LauncherClient
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario
 
 

@@ -16,8 +16,8 @@ from bench.trial.execution_record import kinds_of
 from bench.trial.failure_detector import Heartbeat, HeartbeatDetector, Suspicion, parse_detector
 from bench.trial.faults.catalogue import PARTITIONS
 from bench.trial.faults.parser import parse_joined
+from bench.trial.measure_row import make_row
 from bench.trial.network.latency import seconds
-from bench.trial.row import make_row
 from bench.trial.scenario import find_algorithm
 from tests.helpers.cuts import cut_links
 from tests.helpers.nightly import parametrize

@@ -16,7 +16,7 @@ from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import make_settings
 from bench.trial.execution_record import FOREVER, EventKind, FiredFault, PauseInterval
 from bench.trial.failure_detector import parse_detector
-from bench.trial.row import make_row, measure_wait
+from bench.trial.measure_row import make_row, measure_wait
 from bench.trial.scenario import Scenario
 from tests.helpers.process_trials import LEASE
 

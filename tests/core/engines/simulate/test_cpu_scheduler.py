@@ -8,7 +8,8 @@ from msgspec.structs import replace
 from bench.engines.simulate.recording import record
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.faults.parser import parse_joined
-from bench.trial.row import Trial, make_row
+from bench.trial.measure_row import make_row
+from bench.trial.row import Trial
 from bench.trial.scenario import CpuCosts, CpuModel, Scenario
 
 COSTS = CpuCosts(start_s=50e-6, message_s=10e-6, wake_s=20e-6, byte_s=0.05e-6)

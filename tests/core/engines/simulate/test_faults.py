@@ -9,7 +9,7 @@ import pytest
 from algorithms import ALGORITHMS
 from bench.engines.simulate.run_trial import Simulate
 from bench.engines.simulate.simulation import Simulation
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 from tests.helpers.nightly import parametrize
 from tests.helpers.simulated_trials import ALGORITHMS_TRIED, HEARTBEAT, make_scenario, run
 

@@ -13,8 +13,9 @@ from bench.engines.simulate.run_trial import Simulate, make_simulation
 from bench.engines.simulate.simulation import Simulation
 from bench.regress.oracle.random_scenarios import draw_scenarios as draw_any
 from bench.trial.faults.parser import Fault, parse_fault
+from bench.trial.judge_election import may_fail, was_disconnected
+from bench.trial.measure_row import make_row
 from bench.trial.network.latency import choose_delta, make_sampler
-from bench.trial.row import make_row, may_fail, was_disconnected
 from bench.trial.scenario import Scenario, find_algorithm
 from tests.conftest import SILENT
 from tests.helpers.exactness import Tally, differences, draw_scenarios

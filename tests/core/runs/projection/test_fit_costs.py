@@ -9,7 +9,8 @@ from bench.engines.simulate.cpu_scheduler import choose_costs
 from bench.engines.simulate.run_trial import Simulate
 from bench.runs.projection.fit_costs import fit_costs, solve_nonnegative
 from bench.trial.faults.parser import parse_joined
-from bench.trial.row import Trial, make_row
+from bench.trial.measure_row import make_row
+from bench.trial.row import Trial
 from bench.trial.scenario import CpuCosts, Scenario
 
 TRUE_COSTS = CpuCosts(start_s=50e-6, message_s=8e-6, wake_s=20e-6, byte_s=0.04e-6)

@@ -14,7 +14,7 @@ from bench.engines.simulate.recording import Recording
 from bench.runs.storage.reader import read_events, stored_events
 from bench.trace.playback import make_playback
 from bench.trial.events import Log, State, decode_events, encode_events, make_log
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 from tests import ROOT
 from tests.helpers.external_programs import make_program
 from tests.helpers.traces import BEATS, FAULTS, plan_trial, real, simulated

@@ -17,7 +17,7 @@ from multiprocessing import Pipe
 from bench.engines.processes.collect.build_execution import make_execution
 from bench.engines.processes.control.local_nodes import LocalNodes
 from bench.engines.processes.control.trial_runner import TrialRunner
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario
 
 class SlowNodes(LocalNodes):

@@ -15,7 +15,7 @@ from bench.engines.processes import launcher_client
 from bench.engines.processes.ipc.shared_memory import SharedMemory
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.trial.faults.parser import parse_joined
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario
 
 

@@ -7,7 +7,7 @@ import pytest
 
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.trial.faults.parser import parse_fault
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario
 from tests.conftest import SILENT
 

@@ -13,7 +13,7 @@ from bench.engines.processes.collect.build_execution import make_execution
 from bench.engines.processes.control.trial_runner import TrialRunner
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.trial.faults.parser import parse_joined
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario
 
 BULLY = {"algorithm": "bully", "ids": (3, 1, 2), "seed": 1, "delta": 0.3, "horizon": 60}

@@ -21,7 +21,7 @@ from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.processes.launcher_pool import LauncherPool
 from bench.regress.oracle.theorem_check import compare_with_theory
 from bench.trial.faults.parser import parse_joined
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario
 from tests.helpers.process_trials import run_election
 from tests.helpers.waiting import wait_until

@@ -17,7 +17,7 @@ from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.errors import BadInputError
 from bench.trial.external import process
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario, find_algorithm
 from tests import ROOT
 from tests.helpers.commands import run_command

@@ -10,7 +10,7 @@ import pytest
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.external.node import load_program
 from bench.trial.external.process import Process, ProgramError
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario
 from tests import ROOT
 from tests.helpers.external_programs import PYTHON, SOURCES, make_program

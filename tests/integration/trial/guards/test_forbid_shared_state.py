@@ -7,7 +7,7 @@ import pytest
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.fast_loop import FastSimulation
 from bench.engines.simulate.run_trial import Simulate, make_simulation
-from bench.trial.row import make_row
+from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario
 from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.explorer.model.states import Scope

@@ -9,8 +9,8 @@ from algorithms.complete.bully import Bully
 from bench.api import format_option
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.loader.user_modules import repair_comment_encoding
+from bench.trial.measure_row import make_row
 from bench.trial.resolve import refresh
-from bench.trial.row import make_row
 from bench.trial.scenario import Scenario, find_algorithm, load_class
 from tests.helpers.commands import run_command
 from tests.helpers.nodes import Doubled

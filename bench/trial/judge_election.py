@@ -1,0 +1,150 @@
+"""Judge how an election ended, and whether the assumptions of its model held."""
+
+from collections.abc import Sequence
+from itertools import zip_longest
+
+import msgspec
+
+from algorithms.model import Id, Model, Node
+from bench.trial.execution_record import (
+    COMPLETE,
+    EventKind,
+    Execution,
+    StopReason,
+    TrialVerdict,
+)
+from bench.trial.faults.parser import Faults
+from bench.trial.faults.planner import is_covered
+from bench.trial.scenario import Scenario, allows_recovery
+from bench.trial.stabilization import ends_with_faulty_links, has_stabilized
+
+
+class FinalState(msgspec.Struct):
+    """How an election ended: verdict, leader and term.
+
+    It also says when the leader won, and when the last node agreed.
+    """
+
+    verdict: TrialVerdict
+    leader: Id | None = None
+    term: int | None = None
+    won: int = 0
+    agreed: int = 0
+
+
+def compute_outcome(execution: Execution, ids: Sequence[Id], implicit: bool = False) -> FinalState:
+    """Compute the outcome from the views of the nodes that are alive at the end.
+
+    In an `implicit` election, all but the leader know only that they do not lead.
+    """
+    if execution.stop not in COMPLETE:
+        return FinalState(TrialVerdict.UNKNOWN)
+    monitor = execution.monitor
+    views = {
+        position: monitor.leaders.get(position, monitor.no_leader) for position in execution.live
+    }
+    leaders = {leader for leader, _, _ in views.values()}
+    if implicit:
+        leaders.discard(0)
+    if len(leaders) == 1:
+        for position, (leader, term, won) in views.items():
+            if ids[position] == leader:
+                agreed = max(since for _, _, since in views.values())
+                return FinalState(TrialVerdict.ELECTED, leader, term, won, agreed)
+    alive = {ids[position] for position in views}
+    return FinalState(TrialVerdict.SPLIT if leaders & alive else TrialVerdict.NO_LEADER)
+
+
+def is_within_model(model: Model, execution: Execution, scenario: Scenario) -> bool:
+    """Return whether the execution satisfied the assumptions of the model."""
+    if execution.stop in (StopReason.ERROR, StopReason.KILLED):
+        return False
+    live = len(execution.live)
+    if not live or live < scenario.n - model.spares(scenario.n):
+        return False
+    if was_disconnected(execution, scenario):
+        return False
+    has_recovery = any(fired.what == EventKind.RECOVER for fired in execution.fired)
+    if has_recovery and not allows_recovery(scenario.node_class):
+        return False
+    # The suite makes such a node anew, without the promise that it gave
+    has_forgotten = has_recovery and model.failures == "none"
+    if model.safety == "lease" and (scenario.plan.drift or has_forgotten):
+        return False
+
+    is_punctual = execution.max_hop <= round(scenario.delta * 1e9)
+    timely = is_punctual and not execution.false_suspicions and not scenario.plan.drift
+    if model.timing == "synchronous" and not timely:
+        return False
+    if not execution.monitor.violations and may_lack_leader(model, execution, scenario, timely):
+        return False
+    return is_covered(effective_faults(execution, scenario), model.timing, model.channels)
+
+
+def may_lack_leader(model: Model, execution: Execution, scenario: Scenario, timely: bool) -> bool:
+    """Return whether the network excuses an election that failed. It never excuses a violation."""
+    if timely and not execution.dropped:
+        return False
+    if ends_with_faulty_links(execution):
+        outcome = compute_outcome(execution, scenario.ids, model.election == "implicit")
+        return outcome.leader is None
+    # Partial synchrony guarantees liveness only once the network is timely. So the trial may reach
+    # its horizon on links that stay late or keep losing messages
+    if model.timing != "partially synchronous" or execution.stop != StopReason.HORIZON:
+        return False
+    return not has_stabilized(execution, scenario)
+
+
+def was_disconnected(execution: Execution, scenario: Scenario) -> bool:
+    """Return whether the graph ever fell apart, without the nodes that were down or suspected."""
+    model = scenario.node_class.model
+    if not model.is_on_graph:
+        return False
+    # A rerun leaves out whatever node is suspected, and lost heartbeats may hit any
+    is_rerun = model.failures == "none" and not scenario.old_rules
+    if is_rerun and execution.dropped and execution.false_suspicions:
+        return True
+    return has_fallen_apart(execution, scenario)
+
+
+def has_fallen_apart(execution: Execution, scenario: Scenario) -> bool:
+    """Return whether the faults ever left the other nodes of a graph in several parts."""
+    down = set(scenario.dead)
+    for fired, following in zip_longest(execution.fired, execution.fired[1:]):
+        if fired.what in (EventKind.CRASH, EventKind.PAUSE, EventKind.SUSPECT):
+            down.add(fired.position)
+        elif fired.what in (EventKind.RECOVER, EventKind.RESUME, EventKind.TRUST):
+            down.discard(fired.position)
+        # A later crash may remove the isolated part, but that part has elected by then
+        has_more = following is not None and following.name == fired.name
+        if scenario.is_disconnected(down) and not (
+            has_more and is_simultaneous(fired.name, scenario)
+        ):
+            return True
+    return scenario.is_disconnected(down)
+
+
+def is_simultaneous(fault: str, scenario: Scenario) -> bool:
+    """Return whether all injections of a fault are planned for the same moment."""
+    injections = [it for it in scenario.plan.injections if it.fault == fault]
+    return len({it.at for it in injections}) == 1 and not any(it.waits for it in injections)
+
+
+def effective_faults(execution: Execution, scenario: Scenario) -> Faults:
+    """Return the faults that had any effect.
+
+    Some are never injected, and some could only lose or duplicate messages and did neither.
+    """
+    affected = {fired.name for fired in execution.fired}
+    faults = [fault for fault in scenario.faults if str(fault) in affected]
+    if not execution.dropped and not execution.duplicated:
+        faults = [fault for fault in faults if fault.covers != "lossy"]
+    return tuple(faults)
+
+
+def may_fail(node_class: type[Node], verdict: str) -> bool:
+    """Return whether the verdict is a failure that an implicit election may rarely have.
+
+    `tolerated_failure_rate.py` checks the rate.
+    """
+    return node_class.model.election == "implicit" and verdict == TrialVerdict.NO_LEADER
