@@ -414,7 +414,8 @@ class FaultModel:
         if node is None:
             return
         detector = self.detectors[position]
-        followed = None if node.leader is None else self.position_by_id[node.leader]
+        # In an implicit election, the leader 0 stands for any other node
+        followed = self.position_by_id[node.leader] if node.leader else None
         leader_id = self.scenario.ids[position] if followed == position else 0
         if now >= detector.next_beat:
             self.last_beat[position] = now
