@@ -23,6 +23,7 @@ class Engines(Enum):
     ALL = auto()
     ALGORITHMS = auto()  # all but that of real systems
     SIMULATOR = auto()
+    PROCESSES = auto()
 
 
 class Flag(NamedTuple):
@@ -253,6 +254,22 @@ RUN_OPTIONS = {
         sweeps=True,
         equal_among=ONE_TABLE,
     ),
+    "clock": RunOption(
+        Role.CONDITION,
+        Flag(
+            "--clock",
+            "Of real processes: wall (real time), or virtual (as if each node had its own "
+            "machine; it needs --latency).",
+            metavar="CLOCK",
+        ),
+        Value("parse_clock", str, '"virtual"'),
+        default="wall",
+        engines=Engines.PROCESSES,
+        is_ignored_elsewhere=True,  # in a profile; see `check_typed_clock`
+        equal_among=("engine", "option_latency"),  # bare pipes have only the wall clock
+        is_loose=True,
+        is_categorical=True,
+    ),
     "cores": RunOption(
         Role.CONDITION,
         Flag(
@@ -361,6 +378,13 @@ RUN_OPTIONS = {
         value=Value("parse_switch", bool, "true"),
         default=False,
         engines=Engines.ALGORITHMS,
+        is_ignored_elsewhere=True,
+    ),
+    "check_clock": RunOption(
+        Role.CONTROL,
+        value=Value("parse_switch", bool, "true"),
+        default=False,
+        engines=Engines.PROCESSES,
         is_ignored_elsewhere=True,
     ),
 }

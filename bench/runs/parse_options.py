@@ -12,6 +12,7 @@ import bench.services as services
 from algorithms import ALGORITHMS
 from algorithms.model import Node
 from bench._support.text_files import split_list
+from bench.engines.base.clock import Clock
 from bench.engines.base.options import Assignment, Options, check_assignments, check_topology
 from bench.errors import BadInputError, reading
 from bench.run_options import RUN_OPTIONS, name_flag
@@ -156,6 +157,13 @@ def parse_initiators(value: Any) -> str:
 
 def parse_engine(value: Any) -> str:
     return canonical_spelling(str(value), ENGINES)
+
+
+def parse_clock(value: Any) -> str:
+    text = str(value).strip().lower()
+    if text not in list(Clock):
+        raise ValueError(f"{value!r} is not a clock; write {' or '.join(Clock)}")
+    return text
 
 
 def parse_sizes(value: Any) -> tuple[int, ...]:

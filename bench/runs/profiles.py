@@ -153,6 +153,8 @@ def apply_flags(profile: Table, flags: Mapping[str, Any]) -> Table:
     top = without_also(profile)
     if flags.keys() & {"nodes", "faults"}:
         top.pop(BRIEF, None)  # such a run asks one question, and the terminal answers all of it
+    if flags.keys() & {"nodes", "faults", "engine"}:
+        top.pop("check_clock", None)
     if flags.get("project"):  # a projection starts from bare pipes, and from one grid
         top = {name: value for name, value in top.items() if name not in ("latency", FEWER_TRIALS)}
 

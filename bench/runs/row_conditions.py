@@ -8,6 +8,8 @@ from bench.trial.parameter_units import normalize_value
 
 def format_condition(grid: Settings, option: str) -> str:
     """Return the cell of a grid's option. All spellings of a horizon give the same."""
+    if option == "clock" and grid.engine == "simulate":  # it has neither clock
+        return ""
     text = str(getattr(grid, option))
     return normalize_value(text) if option == "horizon" else text
 

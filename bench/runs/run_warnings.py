@@ -1,7 +1,7 @@
 """Collect the warnings that a run prints beside its results."""
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 
 import bench.services as services
 from bench._support.plural import pluralize
@@ -14,7 +14,7 @@ from bench.trial.failure_detector import DirectTiming
 from bench.trial.fault_log import count_most_down
 from bench.trial.faults.spec import read_fault
 from bench.trial.parameter_units import split_parameters
-from bench.trial.resolve import find_variant
+from bench.trial.resolve import find_variant, is_program
 from bench.trial.row import DEADLOCK, Row, SystemTrial, Trial
 from bench.trial.scenario import Scenario
 
@@ -42,6 +42,16 @@ def explain_horizon(row: Row, scenario: Scenario) -> str | None:
     cut_off = f"stopped at the horizon of {scenario.horizon:.4g} s; allow more time with --horizon"
     reason = diagnose_nontermination(scenario) or cut_off
     return f"{row.algorithm}, n={row.n}, {row.fault}: {reason}"
+
+
+def explain_overload(rows: Sequence[Trial]) -> str:
+    """Say in one line that this machine could not keep up with some trials, and what helps."""
+    first = min(rows, key=lambda row: row.n)
+    invalid = f"{pluralize(len(rows), 'trial is', 'trials are')} invalid"
+    advice = "--clock virtual" if first.link_delay else "--clock virtual --latency 1ms"
+    if any(is_program(row.algorithm) for row in rows):
+        advice = "fewer nodes, or a longer --delta"
+    return f"n={first.n}: {first.error}, so {invalid}; use {advice}"
 
 
 def format_exclusions(exclusions: Iterable[Excluded]) -> Iterator[str]:
@@ -126,12 +136,16 @@ class RunWarnings:
         self.indirect = set[tuple[str, int]]()
         # Those that ran with `heartbeat:direct`
         self.direct = set[tuple[str, int]]()
+        self.overloaded = list[Trial]()
 
     def note(self, planned: Planned, row: Row) -> None:
         """Note a trial that has just ended."""
         if isinstance(row, SystemTrial) and (reason := services.missing_effect(row)):
             self.untested[f"{row.algorithm}, {row.fault}", reason] += 1
         if not isinstance(row, Trial):
+            return
+        if row.is_overloaded:
+            self.overloaded.append(row)
             return
         for fault, injected in (("loss", row.dropped), ("duplicate", row.duplicated)):
             if any(it.name == fault and it.values[""] for it in planned.scenario.faults):
@@ -150,6 +164,8 @@ class RunWarnings:
 
     def messages(self, is_brief: bool = False) -> Iterator[str]:
         """Yield each warning as one line. A brief run has a lost quorum in its table instead."""
+        if self.overloaded:
+            yield explain_overload(self.overloaded)
         for (plan, fault), injected in self.affected.items():
             if injected == 0:
                 yield f"{plan}: {fault} affected no message in any trial, so it changed nothing"

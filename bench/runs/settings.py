@@ -8,6 +8,7 @@ from typing import Any
 import msgspec
 
 from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
+from bench.engines.base.clock import Clock, explain_wall_clock
 from bench.engines.base.grid_properties import add_declared
 from bench.engines.base.interface import PageSection, Settings
 from bench.engines.base.options import Options
@@ -25,6 +26,7 @@ from bench.runs.link_timing import fit_to_links
 from bench.runs.parse_options import (
     is_algorithm,
     known_names,
+    parse_clock,
     parse_options,
     split_words,
 )
@@ -68,6 +70,7 @@ def choose_settings(options: dict[str, Any], profile: str, spread: bool = False)
     options = register_objects(options)
     settings = share_properties(complete_options(options, profile))
     check_against_graphs(settings, options)
+    check_typed_clock(settings, options)
     if spread:
         # Report what can never work before what is merely not installed
         check_distributable(settings)
@@ -84,6 +87,16 @@ def choose_settings(options: dict[str, Any], profile: str, spread: bool = False)
     if not HAS_FORK and "engine" not in options:
         print(f"election-bench: using the simulator, because {NEEDS_FORK}", file=sys.stderr)
     return settings
+
+
+def check_typed_clock(settings: Settings, options: Mapping[str, Any]) -> None:
+    """Refuse `--clock virtual` where it cannot serve. A profile's gives way to the wall clock."""
+    if parse_clock(options.get("clock", Clock.WALL)) == Clock.WALL:
+        return
+    measured = [grid for grid in settings.grids if not get_engine(grid.engine).repeatable]
+    for grid in measured or settings.grids:
+        if reason := explain_wall_clock(grid):
+            raise BadInputError(f"--clock virtual: {reason}")
 
 
 def note_dropped_parameters(settings: Settings, options: Mapping[str, Any]) -> None:

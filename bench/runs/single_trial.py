@@ -17,7 +17,7 @@ from bench.runs.plan.trial_numbering import Schedule, add_conditions
 from bench.runs.plan.value_sweep import expand_options
 from bench.runs.python_objects import register_objects
 from bench.runs.run_warnings import explain_horizon
-from bench.runs.settings import make_settings, share_properties
+from bench.runs.settings import check_typed_clock, make_settings, share_properties
 from bench.runs.storage.manifest import Manifest
 from bench.runs.storage.reader import read_events, read_manifest, read_rows, stored_events
 from bench.runs.stored_settings import settings_of
@@ -89,6 +89,7 @@ def single_trial_settings(options: Mapping[str, Any]) -> Settings:
     usual = {"nodes": "5", "faults": "none", "trials": "1"}
     settings = share_properties(make_settings({**usual, **options}, ""))
     check_against_graphs(settings, options)
+    check_typed_clock(settings, options)
     for option, value in options.items():
         if len(expand_options({option: value})) > 1:
             raise BadInputError(f"--{option}: only one trial is shown; give one value")

@@ -8,12 +8,14 @@ from typing import Any
 import msgspec
 
 from bench._support.shell_commands import format_arguments
+from bench.engines.base.clock import Clock
 from bench.engines.base.interface import Settings
 from bench.errors import BadInputError, LoadError
 from bench.run_options import name_flag
 from bench.runs.grids import ADAPT_DETECTOR, join_grids
 from bench.runs.parse_options import (
     parse_assignments,
+    parse_options,
     read_algorithms,
 )
 from bench.runs.plan.parameter_sweep import has_values
@@ -29,6 +31,8 @@ from bench.trial.network.latency import (
     use_measurements,
 )
 from bench.trial.resolve import is_users_code
+
+DIFFERS = "it differs from the run to resume; leave it out, or start a new run"
 
 
 def settings_of(manifest: Manifest, named: str) -> Settings:
@@ -87,6 +91,11 @@ def options_of(settings: Settings) -> dict[str, Any]:
 
 def check_resumed(settings: Settings, options: dict[str, Any], profile: str | None) -> None:
     """Check that the options of a resumed run agree with its stored `settings`."""
+    # A run resumes on its own clock, whichever its profile has today
+    is_virtual = any(grid.clock == Clock.VIRTUAL for grid in settings.grids)
+    own_clock = Clock.VIRTUAL if is_virtual else Clock.WALL
+    if parse_options({"clock": options.get("clock", own_clock)})["clock"] != own_clock:
+        raise BadInputError(f"--clock: {DIFFERS}")
     # An earlier version may have fitted the profile's δ to places without a node
     fitted = {"delta": settings.delta} if settings.old_network and profile else None
     settings = without_layout(restate_old_settings(settings, options))
@@ -95,13 +104,12 @@ def check_resumed(settings: Settings, options: dict[str, Any], profile: str | No
     # The command that started a run resumes it, whatever grids its lists made
     if (options or profile) and is_started_by(settings, options, profile or ""):
         return
-    differs = "it differs from the run to resume; leave it out, or start a new run"
     options = dict(options)
     named = options.pop("algorithms", "")
     if named and canonical_names(read_algorithms(named)) != canonical_names(settings.names):
-        raise BadInputError(f"--algorithms: {differs}")
+        raise BadInputError(f"--algorithms: {DIFFERS}")
     if not has_values(settings, parse_assignments(options.pop("param", ()))):
-        raise BadInputError(f"--param: {differs}")
+        raise BadInputError(f"--param: {DIFFERS}")
     base = read_profile(profile) if profile else {}
     asked = make_settings(
         options_of(settings) | base | options, settings.profile, "faults" in options
@@ -112,7 +120,7 @@ def check_resumed(settings: Settings, options: dict[str, Any], profile: str | No
             # These fields are no options
             is_derived = field in ("also", "parameters")
             option = next(iter(options), "profile") if is_derived else field
-            raise BadInputError(f"{name_flag(option)}: {differs}")
+            raise BadInputError(f"{name_flag(option)}: {DIFFERS}")
 
 
 def is_started_by(settings: Settings, options: dict[str, Any], profile: str) -> bool:
@@ -142,8 +150,8 @@ def restate_old_settings(settings: Settings, options: Mapping[str, Any]) -> Sett
 
 
 def without_layout(settings: Settings) -> Settings:
-    """Return settings without the keys that no option sets, and that a resumed run keeps."""
+    """Return settings without the keys that a resumed run keeps, whatever its profile says."""
     unset: dict[str, Any] = {"section": "", "routed": False, "declared": {}, "old_horizon": False}
-    unset["old_network"] = False
+    unset |= {"old_network": False, "clock": Clock.WALL, "check_clock": False}
     grids = [msgspec.structs.replace(grid, **unset) for grid in settings.grids]
     return join_grids(grids, settings.project)

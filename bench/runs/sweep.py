@@ -2,12 +2,14 @@
 
 import platform
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, contextmanager, suppress
 from typing import TYPE_CHECKING, NamedTuple
 
 from bench._support.host.other_load import OtherLoad
 from bench.engines.base.interface import Engine, Job, Planned, Session, Settings
 from bench.engines.simulate.undeclared_values import warn_of_changed_values
+from bench.errors import ElectionBenchError
+from bench.runs.clock_check import check_clock
 from bench.runs.engine_registry import check_distributable, get_engine
 from bench.runs.plan.cut_examples import CutExamples
 from bench.runs.plan.median_trials import MedianTrials
@@ -57,9 +59,9 @@ def sweep(  # noqa: PLR0913 (the last three are optional)
     run.manifest.skipped = []
     run.manifest.cluster = cluster.address if cluster else None
     run.manifest.not_applicable = Schedule(settings, {}).list_exclusions()
-    other_load = OtherLoad()
     batches = list[EngineBatch]()
-    with ExitStack() as engines:
+    # The load is read last, since the CPU time of a node is ours only once it has ended
+    with recording_load(run, batches), ExitStack() as engines:
         for engine, grids in group_by_engine(settings).items():
             session = engines.enter_context(engine.open(grids, run.manifest.as_stored(), cluster))
             planned, traced = plan_batch(run, settings, engine, session, budget)
@@ -90,10 +92,31 @@ def sweep(  # noqa: PLR0913 (the last three are optional)
                 begin(missing)
                 yield from run_batch(run, batch, missing)
         store_chosen_trials(run, batches)
-    if cluster is None and any(batch.in_rounds for batch in batches):
-        loads = (other_load.read(), run.manifest.other_load)  # a resumed run has its own
-        run.manifest.other_load = max((it for it in loads if it is not None), default=None)
+        if cluster is None and budget is None:
+            store_clock_check(run, batches)
     run.finish()
+
+
+@contextmanager
+def recording_load(run: Run, batches: list[EngineBatch]) -> Iterator[None]:
+    """Store the load of other programs in the manifest, also if the run is interrupted."""
+    other_load = OtherLoad()
+    try:
+        yield
+    finally:
+        if run.manifest.cluster is None and any(batch.in_rounds for batch in batches):
+            loads = (other_load.read(), run.manifest.other_load)  # a resumed run has its own
+            run.manifest.other_load = max((it for it in loads if it is not None), default=None)
+            with suppress(ElectionBenchError, OSError):  # it must not hide why the run ended
+                run.write_manifest()
+
+
+def store_clock_check(run: Run, batches: Iterable[EngineBatch]) -> None:
+    """Repeat a few virtual trials on the wall clock, if their grids ask for that."""
+    for batch in batches:
+        schedule = batch.planned
+        if any(schedule.grid_of(first).check_clock for first in schedule.count_cells()):
+            run.manifest.clock_check = check_clock(batch.session, schedule, read_rows(run.folder))
 
 
 def run_batch(run: Run, batch: EngineBatch, missing: Schedule) -> Iterator[tuple[Planned, Row]]:

@@ -17,19 +17,20 @@ Schema history
     7  a fault may name nodes, a start and a length; the rules that `corrected_faults.py` names;
        cut_outcome and cut_shape
     8  further rules of `corrected_faults.py`, mostly for link faults; failover_s under those
+    9  option_clock; times of real processes may be those of the virtual clock
 """
 
 from typing import Any
 
 import msgspec
 
-from bench._support.host.stalls import MACHINE_STALLED
+from bench._support.host.stalls import MACHINE_OVERLOADED, MACHINE_STALLED
 from bench.trial.execution_record import (
     StopReason,
     TrialVerdict,
 )
 
-SCHEMA = 8
+SCHEMA = 9
 NEW_RULES_SCHEMA = 6  # what is older ran under `Scenario.old_rules`
 # Prefixes of the error of a trial that the machine disturbed
 CLOCK_SET = "the clock of this machine was set"
@@ -95,12 +96,19 @@ class Row(msgspec.Struct, kw_only=True):
         return self.verdict == TrialVerdict.ELECTED
 
     @property
+    def is_overloaded(self) -> bool:
+        """Return whether the trial was stopped because this machine could not keep up."""
+        return self.error.startswith(MACHINE_OVERLOADED)
+
+    @property
     def invalid_reason(self) -> str | None:
         """Return why the harness could not run the trial validly, or None.
 
         An election that failed before its fault could be injected failed by itself, and is valid.
         """
         if self.stop == StopReason.KILLED:
+            if self.is_overloaded:
+                return f"in which {MACHINE_OVERLOADED} (--clock virtual avoids that)"
             is_stalled = self.error.startswith(MACHINE_STALLED)
             return f"in which {MACHINE_STALLED}" if is_stalled else "killed from outside"
         succeeded = self.is_elected and not self.violations
@@ -198,6 +206,7 @@ class Trial(Row, kw_only=True):
     option_horizon: str = ""
     option_costs: str = ""
     leaders: int | None = None  # how many led at the end; a paused node does not
+    option_clock: str = ""  # empty in a simulation
     # Not one column, but one for each node property: the leader's values by `leader_column`
     leader_values: dict[str, float] = {}
 

@@ -19,7 +19,9 @@ from bench.engines.processes.control import local_nodes
 from bench.engines.processes.dask_session import run_on_host
 from bench.engines.processes.engine import ProcessesEngine
 from bench.engines.processes.launcher_client import LauncherClient
+from bench.engines.processes.node.worker import Worker
 from bench.engines.processes.scheduler import run_cell
+from bench.trial.execution_record import FOREVER
 from bench.trial.external import reaper
 
 
@@ -81,3 +83,8 @@ def observe_alone(
     sizes: tuple[int, ...], job: Job, cell: Sequence[Planned]
 ) -> tuple[Any, list[Finished]]:
     return run_on_host(ProcessesEngine(), sizes, job, cell)
+
+
+def find_timeout(worker: Worker) -> float | None:
+    deadline = worker.next_deadline()
+    return None if deadline == FOREVER else max(0.0, (deadline - worker.clock()) / 1e6)

@@ -79,6 +79,13 @@ def check_limits(n: int, limits: SystemLimits | None = None) -> None:
             raise ValueError(f"{n:,} nodes need {total:,.0f} {need.what}, {hint}")
 
 
+def count_fitting_clusters(n: int, most: int) -> int:
+    """Return how many clusters of n nodes fit into half of what is free: from 1 to `most`."""
+    _, *shared = list_needs(n, read_limits())  # each launcher has descriptors of its own
+    fitting = min((need.limit - need.others) / 2 / need.own for need in shared)
+    return max(1, int(min(most, fitting)))
+
+
 def read_limits() -> SystemLimits:
     """Return the current limits of this machine."""
     _, available = read_memory()

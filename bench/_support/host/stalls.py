@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from bench._support.host.platforms import IS_LINUX, IS_WINDOWS
 
 MACHINE_STALLED = "this machine stood still"
+MACHINE_OVERLOADED = "this machine was overloaded"
 MAX_STALL = 1.0  # seconds that invalidate a trial; a busy machine delays a process for far less
 TICK = 0.1  # seconds: the longest sleep between two ticks, in which a stall could hide
 

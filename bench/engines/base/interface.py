@@ -62,6 +62,8 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True):
     latency: str = DEFAULTS["latency"]
     delta: str = DEFAULTS["delta"]
     horizon: str = DEFAULTS["horizon"]
+    clock: str = DEFAULTS["clock"]  # a `Clock`; only the engine `processes` has a choice
+    check_clock: bool = DEFAULTS["check_clock"]  # see `runs/clock_check.py`
     # Leave out algorithms whose model does not cover a fault
     within_model: bool = DEFAULTS["within_model"]
     # Spread the faults of a cell evenly over the heartbeat period

@@ -53,6 +53,8 @@ class Options(TypedDict, total=False):
     loss: Fault | None
     delta: str
     horizon: str
+    clock: str
+    check_clock: bool
     cores: str
     costs: str
     project: bool

@@ -10,8 +10,11 @@ from msgspec.structs import replace
 from bench._support.host.info import count_cores
 from bench._support.host.node_capacity import check_limits
 from bench.engines.algorithm_engine import AlgorithmEngine
+from bench.engines.base.clock import Clock, explain_wall_clock
 from bench.engines.base.interface import LiveTrial, Session, Settings
+from bench.engines.base.options import Options
 from bench.engines.processes.collect.build_execution import read_observation
+from bench.engines.processes.control.quiescence import limit_messages
 from bench.engines.processes.dask_session import DaskSession
 from bench.engines.processes.interactive import LiveProcesses
 from bench.engines.processes.launcher_client import MAX_FULL_MESH, LauncherClient
@@ -30,8 +33,10 @@ from bench.engines.processes.scheduler import (
 )
 from bench.engines.simulate.trial_cost_estimate import estimate_cost
 from bench.errors import reading
+from bench.run_options import Engines, list_options
 from bench.trial.events import Event, Log
 from bench.trial.execution_record import Execution
+from bench.trial.faults.parser import Faults
 from bench.trial.row import Trial
 from bench.trial.scenario import Scenario
 
@@ -44,9 +49,10 @@ SECONDS_PER_MESSAGE = 3e-5  # mostly to read the logs
 SECONDS_PER_TRIAL = 2e-3
 # Of a concurrent trial, mostly to start its worker's nodes; fitted to the default profile
 CPU_SECONDS_PER_NODE = 0.022
+# The same on the virtual clock, where a trial takes only CPU time
+VIRTUAL_SECONDS_PER_NODE = 0.003
+VIRTUAL_SECONDS_PER_MESSAGE = 1.5e-4
 
-# Messages after which a trial ends as if at its horizon: three nodes send them within seconds
-MIN_MESSAGE_LIMIT = 30_000
 INTERACTIVE_HORIZON_S = 86400.0
 
 
@@ -54,8 +60,15 @@ class ProcessesEngine(AlgorithmEngine):
     """One real process for each node."""
 
     name = "processes"
-    about = "one real process for each node, joined by pipes, in real time; a crash is a SIGKILL"
+    about = "one real process for each node, joined by pipes; a crash is a SIGKILL"
     supports_cluster = True
+    options = AlgorithmEngine.options | list_options(Engines.PROCESSES)
+
+    def make_grid(self, options: Options, plans: Sequence[Faults], profile: str) -> Settings:
+        grid = super().make_grid(options, plans, profile)
+        if grid.clock == Clock.WALL or explain_wall_clock(grid):
+            return replace(grid, clock=Clock.WALL.value, check_clock=False)
+        return grid
 
     def check_sizes(self, sizes: Sequence[int]) -> None:
         with reading("--nodes"):
@@ -65,7 +78,7 @@ class ProcessesEngine(AlgorithmEngine):
         return MIN_DELTA
 
     def find_delta(self, grid: Settings, n: int, manifest: Mapping[str, Any]) -> float:
-        if grid.delta == "auto":
+        if is_calibrated(grid):
             calibration = manifest.get("calibration", {}).get(str(n))
             if calibration:
                 measured: float = calibration["delta_s"]
@@ -83,10 +96,11 @@ class ProcessesEngine(AlgorithmEngine):
         manifest: Mapping[str, Any],
     ) -> Scenario:
         scenario = super().make_scenario(grid, algorithm, n, fault, rep, manifest)
+        if grid.clock == Clock.VIRTUAL:
+            scenario = replace(scenario, virtual_clock=True)
         if not scenario.has_perfect_detector:  # heartbeats go on for as long as the trial does
             return scenario
-        elections = 1 + len(scenario.plan.injections)
-        return replace(scenario, limit=MIN_MESSAGE_LIMIT + 50 * n**2 * elections)
+        return replace(scenario, limit=limit_messages(scenario))
 
     def play(self, scenario: Scenario) -> tuple[Execution, Iterable[Event]]:
         with LauncherClient((scenario.algorithm,)) as pool:
@@ -109,13 +123,13 @@ class ProcessesEngine(AlgorithmEngine):
         names = sorted({name for grid in grids for name in grid.algorithms})
         with LauncherClient((*names, HOP_ALGORITHM, BURST)) as pool:
             first = grids[0].nodes[0] if is_measured else min(*sizes, MAX_BURST_NODES)
-            if first <= MAX_FULL_MESH:
+            if first <= MAX_FULL_MESH and grids[0].clock == Clock.WALL:
                 pool.prepare(first)  # the caller can do other work meanwhile
             yield TrialScheduler(self, pool, () if is_measured else sizes)
 
     def record(self, grid: Settings) -> tuple[Trial, Log]:
         with LauncherClient((*grid.algorithms, HOP_ALGORITHM, BURST)) as pool:
-            measured = measure_delta(pool, grid.nodes) if grid.delta == "auto" else {}
+            measured = measure_delta(pool, grid.nodes) if is_calibrated(grid) else {}
             manifest = {"calibration": to_builtins(measured, str_keys=True)}
             scenario = self.make_only_scenario(grid, manifest)
             pool.run(scenario)  # a warm-up, as in a run
@@ -130,14 +144,23 @@ class ProcessesEngine(AlgorithmEngine):
 
     def estimate_seconds(self, scenario: Scenario) -> float:
         estimate = estimate_cost(scenario, scenario.latency or TYPICAL_HOP)
+        if scenario.virtual_clock:
+            work = VIRTUAL_SECONDS_PER_NODE * scenario.n
+            work += VIRTUAL_SECONDS_PER_MESSAGE * estimate.messages
+            return work / count_cores()
         if waits_for_links(scenario) or mostly_waits(scenario):
             waiting = estimate.duration_s / estimate_concurrency(scenario)
             return waiting + CPU_SECONDS_PER_NODE * scenario.n / count_cores()
         return SECONDS_PER_TRIAL + estimate.duration_s + SECONDS_PER_MESSAGE * estimate.messages
 
 
+def is_calibrated(grid: Settings) -> bool:
+    """Return whether δ is measured. On the virtual clock, it does not depend on the cores."""
+    return grid.delta == "auto" and grid.clock == Clock.WALL
+
+
 def uncalibrated_sizes(grids: Sequence[Settings], manifest: Mapping[str, Any]) -> set[int]:
     """Return the sizes that need a calibrated δ and have none in the manifest."""
     known = {int(n) for n in manifest.get("calibration", {})}
-    needed = {n for grid in grids if grid.delta == "auto" for n in grid.nodes}
+    needed = {n for grid in grids if is_calibrated(grid) for n in grid.nodes}
     return needed - known

@@ -45,15 +45,19 @@ class LauncherClient(Testbed):
 
     All algorithms must be named at the start, because they are loaded before the nodes are forked.
     Use it as a context manager: leaving it terminates every process.
+
+    With a `fixed_cost_ns` for each step in place of its CPU time, virtual trials repeat exactly.
     """
 
     name = "processes"
     deterministic = False
 
-    def __init__(self, algorithms: tuple[str, ...]) -> None:
+    def __init__(self, algorithms: tuple[str, ...], fixed_cost_ns: int | None = None) -> None:
+        self.fixed_cost_ns = fixed_cost_ns
         self.algorithms = algorithms
         self.origins = list_origins(algorithms)
         self.ring = False
+        self.is_virtual = False
         self.opened: Opened | None = None
         self.prepared: Open | None = None
         # Only Linux can end the launcher and the nodes with their parents
@@ -113,14 +117,29 @@ class LauncherClient(Testbed):
             raise HarnessError(reply.reason)
         return reply
 
-    def prepare(self, n: int, ring: bool = False) -> None:
+    def describe_cluster(self, n: int, ring: bool, is_virtual: bool) -> Open:
+        return Open(
+            n,
+            self.algorithms,
+            ring,
+            origins=self.origins,
+            is_virtual=is_virtual,
+            fixed_cost_ns=self.fixed_cost_ns,
+        )
+
+    def prepare(self, n: int, ring: bool = False, is_virtual: bool = False) -> None:
         """Ask for a cluster of n nodes without waiting; the next request waits for it."""
-        request = Open(n, self.algorithms, ring, origins=self.origins)
+        request = self.describe_cluster(n, ring, is_virtual)
         self.send(request)
         self.prepared = request
 
     def open(
-        self, n: int, ring: bool = False, logging: bool = True, lasting: bool = False
+        self,
+        n: int,
+        ring: bool = False,
+        logging: bool = True,
+        lasting: bool = False,
+        is_virtual: bool = False,
     ) -> Opened:
         """Replace the current cluster, if any, by a new one of n nodes.
 
@@ -128,10 +147,12 @@ class LauncherClient(Testbed):
         which have room for hours if `lasting`.
         """
         self.n = 0  # no cluster is open if the new one cannot start
-        self.send(Open(n, self.algorithms, ring, logging, lasting, self.origins))
+        request = self.describe_cluster(n, ring, is_virtual)
+        self.send(msgspec.structs.replace(request, logging=logging, lasting=lasting))
         opened: Opened = self.receive()
         self.n = n
         self.ring = ring
+        self.is_virtual = is_virtual
         self.opened = opened
         return opened
 
@@ -147,8 +168,10 @@ class LauncherClient(Testbed):
 
     def begin(self, scenario: Scenario) -> None:
         """Begin a trial, on a new cluster if the one that is open does not suit it."""
-        if self.n != scenario.n or (self.ring and not stays_on_ring(scenario)):
-            self.open(scenario.n, needs_ring_cluster(scenario))
+        is_virtual = bool(scenario.virtual_clock)
+        lacks_pipes = self.ring and not stays_on_ring(scenario)
+        if (self.n, self.is_virtual) != (scenario.n, is_virtual) or lacks_pipes:
+            self.open(scenario.n, needs_ring_cluster(scenario), is_virtual=is_virtual)
         self.request = Observe(scenario)
         self.send(self.request)
 

@@ -41,6 +41,7 @@ def list_warm_ups(scenarios: Sequence[Scenario]) -> list[Scenario]:
         delta=1.0,
         horizon=MEASUREMENT_TIMEOUT,
         latency="10us",
+        virtual_clock=scenarios[0].virtual_clock,
     )
     programs = {it.algorithm: it for it in scenarios if is_program(it.algorithm)}
     return [ring, *map(without_faults, programs.values())]
@@ -96,11 +97,12 @@ class LauncherPool(ExitStack):
         workers = self.workers[:count]
         n = scenarios[0].n
         ring = needs_ring_cluster(scenarios[0])
+        is_virtual = bool(scenarios[0].virtual_clock)  # a pool serves one clock
         unready = [worker for worker in workers if (worker.n, worker.ring) != (n, ring)]
         for worker in unready:
-            worker.prepare(n, ring)
+            worker.prepare(n, ring, is_virtual)
         for worker in unready:
-            worker.open(n, ring)
+            worker.open(n, ring, is_virtual=is_virtual)
         for warm_up in list_warm_ups(scenarios):
             for worker in workers:
                 worker.begin(warm_up)
@@ -114,6 +116,8 @@ class LauncherPool(ExitStack):
         """Run waiting trials until none is left or more workers are needed; leave none running."""
         has_spare_capacity()  # the next reading then leaves out the start of the workers
         checked = time.monotonic()
+        _, first = waiting[0]
+        stagger = 0.0 if first.virtual_clock else STAGGER_S
         while waiting and self.ready:
             may_grow = self.concurrency < limit and self.concurrency <= len(self.ready)
             if may_grow and time.monotonic() >= checked + WORKER_START_INTERVAL_S:
@@ -129,7 +133,7 @@ class LauncherPool(ExitStack):
                 index, scenario = self.take_next(waiting, at_once)
                 self.running[free[0]] = (index, scenario)
                 free[0].begin(scenario)
-            yield from self.collect(STAGGER_S if free else WORKER_START_INTERVAL_S)
+            yield from self.collect(stagger if free else WORKER_START_INTERVAL_S)
         while self.running:
             yield from self.collect(None)
 

@@ -4,13 +4,14 @@ import math
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
-from itertools import groupby
+from itertools import chain, groupby
 from statistics import median
 from typing import Any
 
 from msgspec import to_builtins
 
 from bench._support.host.info import count_cores
+from bench._support.host.node_capacity import count_fitting_clusters
 from bench._support.host.platforms import IS_LINUX
 from bench.engines.algorithm_engine import AlgorithmEngine
 from bench.engines.base.interface import Finished, Job, Planned
@@ -117,15 +118,16 @@ def samples_memory(planned: Planned) -> bool:
 def cell_key(planned: Planned) -> tuple[object, ...]:
     """Return the key of a trial's cell, whose trials are compared with one another."""
     scenario = planned.scenario
-    return scenario.n, scenario.fault, scenario.detector, scenario.latency
+    return scenario.n, scenario.fault, scenario.detector, scenario.latency, scenario.virtual_clock
 
 
 @dataclass
 class TrialScheduler:
     """Runs trials on real processes on this machine.
 
-    Trials that mostly wait run concurrently. The others run alone, because an election of a few ms
-    takes twice as long beside other trials.
+    On the virtual clock, trials use all cores. On the wall clock, those that mostly wait run
+    concurrently. The others run alone, because an election of a few ms takes twice as long beside
+    other trials.
 
     The cost of concurrency is below the spread of the trials: after a crash, rings of 16 elect in
     9.8 (7.9 to 13.0) ms instead of 8.5 (7.3 to 9.8), and are leaderless for 235 instead of 233 ms
@@ -148,7 +150,9 @@ class TrialScheduler:
         """Run trials; concurrent trials finish out of order."""
         trials = list(planned)
         memory = {it.trial: self.measure_memory(it.scenario) for it in trials if samples_memory(it)}
-        for row, kinds, log in self.run_in_phases(job, trials):
+        virtual = [it for it in trials if it.scenario.virtual_clock]
+        wall = [it for it in trials if not it.scenario.virtual_clock]
+        for row, kinds, log in chain(self.run_virtual(job, virtual), self.run_in_phases(job, wall)):
             if isinstance(row, Trial):
                 row.uss_kb = memory.get(row.trial)
             yield row, kinds, log
@@ -159,6 +163,17 @@ class TrialScheduler:
         if key not in self.uss_kb:
             self.uss_kb[key] = measure_uss_kb(self.pool, without_faults(scenario))
         return self.uss_kb[key]
+
+    def run_virtual(self, job: Job, trials: Sequence[Planned]) -> Iterator[Finished]:
+        """Run virtual trials, the largest first, on all cores and within the memory."""
+        planned = sorted(trials, key=lambda it: -it.scenario.n)
+        scenarios = [one.scenario for one in planned]
+        most = count_cores() + 1  # a worker is idle while its last trial is evaluated
+        fitting = {n: count_fitting_clusters(n, most) for n in {it.n for it in scenarios}}
+        with LauncherPool(self.pool.algorithms, lambda it: fitting[it.n]) as workers:
+            for index, seen in workers.run(scenarios, least=most, idle_percent=0):
+                one = planned[index]
+                yield self.engine.finish(job, one, *read_observation(seen, one.scenario))
 
     def run_in_phases(self, job: Job, trials: Sequence[Planned]) -> Iterator[Finished]:
         """Run half of the trials that need the machine alone, all that wait, and the other half.

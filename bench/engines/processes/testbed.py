@@ -5,6 +5,7 @@ from collections.abc import Callable
 
 from msgspec.structs import replace
 
+from bench._support.host.stalls import MACHINE_OVERLOADED
 from bench.engines.processes.collect.build_execution import make_execution
 from bench.engines.processes.ipc.launcher_protocol import (
     Observation,
@@ -39,7 +40,9 @@ class Testbed(ABC):
 
 
 def without_faults(scenario: Scenario) -> Scenario:
-    return replace(scenario, faults=WITHOUT_FAULTS, detector=Detector.PERFECT, latency="")
+    """Return the quickest election like this one. Delays cost time only on the wall clock."""
+    latency = scenario.latency if scenario.virtual_clock else ""
+    return replace(scenario, faults=WITHOUT_FAULTS, detector=Detector.PERFECT, latency=latency)
 
 
 def observe_undisturbed(first: Observation, again: Callable[[], Observation]) -> Observation:
@@ -50,7 +53,8 @@ def observe_undisturbed(first: Observation, again: Callable[[], Observation]) ->
     """
     observation = first
     for _ in range(MAX_ATTEMPTS - 1):
-        if observation.stop == StopReason.KILLED:
+        is_overloaded = observation.error.startswith(MACHINE_OVERLOADED)  # it would be again
+        if observation.stop == StopReason.KILLED and not is_overloaded:
             observation = again()
     if observation.stop == StopReason.HANGS:
         raise BadInputError(observation.error)

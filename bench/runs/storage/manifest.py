@@ -66,6 +66,14 @@ class Excluded(Struct, frozen=True):
     reason: str
 
 
+class ClockPair(Struct):
+    """The election latency or the downtime of one trial on both clocks."""
+
+    trial: int
+    virtual_s: Annotated[float, Meta(gt=0)]
+    wall_s: float | None  # None if the repetition did not finish
+
+
 class Manifest(Struct):
     """The manifest of a run. What an older run lacks has its default."""
 
@@ -102,6 +110,7 @@ class Manifest(Struct):
     order: dict[str, int] = {}  # the seed and rounds of the shuffle
     continued: int = 0
     other_load: float | None = None  # cores
+    clock_check: list[ClockPair] = []
     trials: int | None = None  # of a finished run
     maxima: dict[str, float] = {}  # of the float columns of `trials.csv`, once it is finished
     repeats: list[int] = []  # simulations of a merged run that are left out, as another is equal

@@ -283,6 +283,18 @@ def compute_mean_delay(text: str, delta: float) -> float:
     return seconds(text)
 
 
+def compute_shortest_delay(text: str) -> float:
+    """Return the least delay (s) of a hop under a latency model, as `make_sampler` takes it."""
+    match text.split(":"):
+        case _ if measured := measured_network(text):
+            return min(measured.delays_ns) / 1e9
+        case ["" | "0" | "exp" | "lognormal", *_]:
+            return 0.0
+        case ["uniform", low, _]:
+            return seconds(low)
+    return seconds(text)
+
+
 def default_latency_bound(text: str, delta: float) -> float:
     """Return b (ns) of the default latency, 1 + floor(b * u) with u uniform in [0, 1).
 

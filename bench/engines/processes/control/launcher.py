@@ -22,7 +22,9 @@ from bench._support.host.node_capacity import read_descriptor_limit
 from bench.engines.processes.control.interactive_trial import InteractiveTrialRunner, decode_request
 from bench.engines.processes.control.local_nodes import LocalNodes
 from bench.engines.processes.control.nodes import TrialAbortedError
+from bench.engines.processes.control.overload import OverloadDetector
 from bench.engines.processes.control.trial_runner import TrialRunner
+from bench.engines.processes.control.virtual_nodes import VirtualNodes
 from bench.engines.processes.ipc import pipe_frames
 from bench.engines.processes.ipc.launcher_protocol import (
     SHUTDOWN,
@@ -116,7 +118,10 @@ class Launcher:
             case Observe(scenario):
                 if self.nodes is None:
                     return Failure("no cluster is open")
-                return TrialRunner(self.nodes, scenario).run()
+                runner = TrialRunner(self.nodes, scenario)
+                if not scenario.virtual_clock:
+                    runner.quiescence.overload = OverloadDetector(self.nodes, scenario)
+                return runner.run()
             case ObserveLive(scenario):
                 if self.nodes is None:
                     return Failure("no cluster is open")
@@ -137,9 +142,12 @@ class Launcher:
         for name in request.algorithms:
             get_codec(name)
         began = time.monotonic()
-        self.nodes = LocalNodes(
-            request.n, self.connection, request.ring, request.logging, request.lasting
-        )
+        if request.is_virtual:
+            self.nodes = VirtualNodes(request, self.connection)
+        else:
+            self.nodes = LocalNodes(
+                request.n, self.connection, request.ring, request.logging, request.lasting
+            )
         return Opened(time.monotonic() - began, tuple(self.nodes.pids.values()))
 
     def stop(self) -> None:

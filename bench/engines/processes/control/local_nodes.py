@@ -164,19 +164,26 @@ class LocalNodes(Nodes):
         if position != first:
             os.close(self.inboxes[first])  # frees a low descriptor for the node's own inbox
         worker = self.make_worker(position)
-        signal.signal(signal.SIGCONT, worker.read_network)
+        signal.signal(signal.SIGCONT, lambda *_: self.on_continue(worker))
         self.acknowledged[position] = self.command_number
         worker.run()
 
     def make_worker(self, position: Position) -> Worker:
         """Return the event loop of a new node process."""
-        inbox = self.inboxes[position]
-        claim = self.claim[0]
+        self.close_other_pipes(position)
+        return Worker(position, self.inboxes[position], self.outboxes, self.memory, self.claim[0])
+
+    def close_other_pipes(self, position: Position, *kept: int) -> None:
+        """Close what a new node on a ring does not need, except the descriptors `kept`."""
         if self.ring:
+            inbox = self.inboxes[position]
             before = self.outboxes[position - 1]
             after = self.outboxes[(position + 1) % self.n]
-            close_all_but(inbox, before, after, claim, last=self.max_descriptor)
-        return Worker(position, inbox, self.outboxes, self.memory, claim)
+            close_all_but(inbox, before, after, self.claim[0], *kept, last=self.max_descriptor)
+
+    def on_continue(self, worker: Worker) -> None:
+        """Handle SIGCONT in a node process."""
+        worker.read_network()
 
     def kill(self, position: Position) -> None:
         pid = self.pids[position]

@@ -1,5 +1,6 @@
 """Define how a trial controls its nodes, on this machine (`LocalNodes`) or on other hosts."""
 
+import time
 from abc import ABC, abstractmethod
 from collections.abc import Collection, Iterable
 
@@ -123,6 +124,16 @@ class Nodes(ABC):
     def max_stall(self) -> float:
         """Return the seconds for which the launcher may not run; many nodes delay it longer."""
         return MAX_STALL * (1 + self.n / 1000)
+
+    # -- the launcher's clock: real time, unless `VirtualNodes` replaces these three ---------------
+
+    def now(self) -> int:
+        """Return the time (ns)."""
+        return time.monotonic_ns()
+
+    def await_events(self, pause: float, until: float) -> None:
+        """Let the nodes work for about `pause` seconds, but not beyond the time `until` (s)."""
+        self.sleep(max(0.0, min(pause, until - self.now() / 1e9)))
 
     def sleep(self, pause: float) -> None:
         """Sleep for `pause` seconds.

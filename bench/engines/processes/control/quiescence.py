@@ -1,13 +1,13 @@
 """Detect the termination of a trial from the counters in shared memory."""
 
 import math
-import time
 import zlib
 from array import array
 from typing import NamedTuple
 
 from algorithms.model import Position
 from bench.engines.processes.control.nodes import Nodes
+from bench.engines.processes.control.overload import OverloadDetector
 from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.ipc.pipe_frames import NodeCommand
 from bench.trial.execution_record import FOREVER, StopReason
@@ -18,6 +18,13 @@ MAX_WATCHDOG_NODES = 256  # most idle nodes that are signalled while others exch
 CHECK_INTERVAL = 0.02  # seconds between checks that all nodes are alive
 MIN_POLL_INTERVAL = 5e-5  # seconds between two readings
 HELD_POLL_INTERVAL = 0.005  # the same while the last heartbeats arrive
+MIN_MESSAGE_LIMIT = 30_000  # three nodes send them within seconds
+
+
+def limit_messages(scenario: Scenario) -> int:
+    """Return a number of messages that is far more than the elections of a trial need."""
+    elections = 1 + len(scenario.plan.injections)
+    return MIN_MESSAGE_LIMIT + 50 * scenario.n**2 * elections
 
 
 class Reading(NamedTuple):
@@ -36,16 +43,17 @@ class QuiescenceDetector:
     """Observes one trial and detects quiescence.
 
     Attributes:
-        deadline: the horizon (s, monotonic); infinite until the nodes are ready.
+        deadline: the horizon (s); infinite until the nodes are ready.
         check_interval: seconds between checks that all nodes are alive.
         implicit: leader ids that are ignored when checking agreement.
         measuring: whether the measured interval has begun.
         dirty: whether messages to or from a dead node may unbalance the sums.
         unchanged: time (ns) of the last change before a trial with heartbeats settled.
         known: what the detectors suspected at the last reading.
-        changed: when that last changed (s, monotonic).
-        watchdog_time: when `check_idle_nodes` last ran (s, monotonic).
+        changed: when that last changed (s).
+        watchdog_time: when `check_idle_nodes` last ran (s).
         watchdog_traffic: the traffic words at that time; empty before the first.
+        overload: watches a measured trial on the wall clock of this machine.
     """
 
     def __init__(self, nodes: Nodes, scenario: Scenario) -> None:
@@ -67,14 +75,20 @@ class QuiescenceDetector:
         self.unchanged = FOREVER
         self.known: dict[Position, int] = {}
         self.changed = 0.0
-        self.watchdog_time = time.monotonic()
+        self.watchdog_time = self.now()
         self.watchdog_traffic: list[int] = []
+        self.overload: OverloadDetector | None = None
+
+    def now(self) -> float:
+        """Return the time (s) on the clock of the trial."""
+        return self.nodes.now() / 1e9
 
     # -- nodes that hang or die --------------------------------------------------------------------
 
     def check_idle_nodes(self, now: float, traffic: list[int]) -> None:
         """Trigger the watchdog of idle nodes, at most once a second."""
-        if now < self.watchdog_time + LOOK_EVERY:
+        # On the virtual clock, no handler runs during a reading
+        if self.scenario.virtual_clock or now < self.watchdog_time + LOOK_EVERY:
             return
         idle: list[Position] = []
         if self.watchdog_traffic:
@@ -106,7 +120,7 @@ class QuiescenceDetector:
     def note_suspects(self) -> None:
         """Record what the detectors suspect, as a change."""
         self.known = self.suspects()
-        self.changed = time.monotonic()
+        self.changed = self.now()
 
     # -- quiescence -------------------------------------------------------------------------
 
@@ -171,7 +185,7 @@ class QuiescenceDetector:
         return sum(self.memory.column(shm.RECEIVED)) + sum(self.memory.column(shm.TIMEOUTS))
 
     def await_quiescence(self, until: float = math.inf, for_quiet: bool = True) -> StopReason:
-        """Wait for quiescence, the time `until` (s, monotonic) or the horizon.
+        """Wait for quiescence, the time `until` (s) or the horizon.
 
         Nodes with heartbeats are quiescent only in a deadlock. They have settled once all agree on
         a leader and only heartbeats have arrived for one timeout. Unless it is asked to stop at
@@ -184,7 +198,7 @@ class QuiescenceDetector:
         self.nodes.stalls.tick()
         while True:
             wait.sleep()
-            now = time.monotonic()
+            now = self.now()
             if now >= until:
                 return StopReason.DUE
             stop = wait.stop_reason(now, self.read_counters())
@@ -194,7 +208,7 @@ class QuiescenceDetector:
     def await_held_messages(self) -> None:
         """Wait until no node holds a delayed message, once heartbeats have stopped."""
         self.nodes.stalls.tick()
-        while self.read_counters().pending == shm.WORKING and time.monotonic() < self.deadline:
+        while self.read_counters().pending == shm.WORKING and self.now() < self.deadline:
             if self.paused:  # it would hold its messages forever
                 return
             self.nodes.sleep(HELD_POLL_INTERVAL)
@@ -217,7 +231,7 @@ class QuiescenceDetector:
         # Otherwise a node may still suspect another, or act on it
         is_done = are_right and self.agreed_leader() is not None
         timeout = times.period if is_done else 2 * times.timeout
-        if time.monotonic() - self.changed < timeout:
+        if self.now() - self.changed < timeout:
             self.nodes.sleep(times.period / 4)
             return None
         return StopReason.QUIESCENT if are_right else StopReason.SETTLED
@@ -234,28 +248,37 @@ class QuiescenceWait:
         heartbeat = scenario.own_heartbeat
         # Seconds without a change until nodes with heartbeats have settled; the others need none
         self.settle_time = 0.0 if heartbeat is None else heartbeat.timeout
-        self.began = time.monotonic()
+        self.began = self.detector.now()
         self.checked = self.began  # when all nodes were last seen alive
         self.changed = self.began  # when anything but heartbeats last changed
         self.seen: tuple[list[int], list[int]] | None = None  # traffic and leaders since then
+        self.sent = 0  # messages at the last reading
 
         # Until the measured interval begins, a wait is like that of a trial without a fault
         fault = scenario.fault if detector.measuring else "none"
         self.key = (scenario.algorithm, fault)  # of such waits in `nodes.waits`
         self.last_took = detector.nodes.waits.get(self.key, 0.0)
         self.pause = 0.0
-        if until == math.inf and heartbeat is None:
+        if until == math.inf and heartbeat is None and not scenario.virtual_clock:
             # To save CPU, sleep for most of the time that the last such wait took
             self.pause = 0.8 * self.last_took
 
     def sleep(self) -> None:
         """Sleep until the next reading, but not beyond a deadline."""
-        if self.pause > 0:
-            left = min(self.detector.deadline, self.until) - time.monotonic()
-            self.detector.nodes.sleep(max(0.0, min(self.pause, left)))
+        if self.pause == 0:
+            return
+        until = min(self.detector.deadline, self.until)
+        if self.detector.now() < self.settles:
+            until = min(until, self.settles)
+        self.detector.nodes.await_events(self.pause, until)
+
+    @property
+    def settles(self) -> float:
+        """Return when (s) nodes with heartbeats have settled, if nothing changes any more."""
+        return self.changed + self.settle_time
 
     def stop_reason(self, now: float, reading: Reading) -> StopReason | None:
-        """Return why the wait ends at `now` (s, monotonic), or None."""
+        """Return why the wait ends at `now` (s), or None."""
         detector = self.detector
         nodes = detector.nodes
         self.note_change(reading.traffic)
@@ -270,11 +293,19 @@ class QuiescenceWait:
         if is_quiet:
             self.record_duration()
             return StopReason.SETTLED if self.settle_time else StopReason.QUIESCENT
-        limit = detector.scenario.limit
-        if now > detector.deadline or 0 < limit < reading.sent:
+        self.sent = reading.sent
+        if now > detector.deadline or self.has_too_many_messages(reading):
             return StopReason.HORIZON
         self.pause = self.choose_pause(now, reading)
         return None
+
+    def has_too_many_messages(self, reading: Reading) -> bool:
+        """Return whether the trial ends as if at its horizon."""
+        scenario = self.detector.scenario
+        # Messages that multiply would cost each node a whole virtual horizon of CPU time
+        if scenario.virtual_clock and reading.in_flight > limit_messages(scenario):
+            return True
+        return 0 < scenario.limit < self.sent
 
     def note_change(self, traffic: list[int]) -> None:
         """Record when anything but heartbeats last changed, if nodes have heartbeats."""
@@ -285,7 +316,7 @@ class QuiescenceWait:
         seen = (handled, self.detector.leader_ids())
         if seen != self.seen:
             self.seen = seen
-            self.changed = time.monotonic()
+            self.changed = self.detector.now()
 
     def check_alive(self, now: float, reading: Reading) -> None:
         """Check for dead and hung nodes, periodically or when one has failed."""
@@ -297,6 +328,8 @@ class QuiescenceWait:
         detector.nodes.drain()
         self.checked = now
         detector.check_idle_nodes(now, reading.traffic)
+        if detector.overload is not None:
+            detector.overload.check()
 
     def is_quiescent(self, now: float, reading: Reading) -> bool:
         """Return whether the trial is quiescent, testing the cheap conditions first."""
@@ -306,13 +339,15 @@ class QuiescenceWait:
         # Messages to dead nodes are in flight until they are drained
         if reading.in_flight and not detector.dirty and not detector.nodes.can_drain():
             return False
-        if self.settle_time and not self.has_settled(now):
-            return False
-        return detector.is_quiescent()
+        if self.settle_time:
+            return self.has_settled(now) and detector.is_quiescent()
+        # A new message may not have been read yet, and markers would wake all nodes to find it
+        is_unread = reading.in_flight and reading.sent != self.sent
+        return not is_unread and detector.is_quiescent()
 
     def has_settled(self, now: float) -> bool:
         """Return whether nodes with heartbeats have agreed on a leader for long enough."""
-        if self.seen is None or now - self.changed < self.settle_time:
+        if self.seen is None or now < self.settles:
             return False
         # A node may have won since the last reading, and the trial would then end before that
         _, leaders = self.seen
@@ -320,7 +355,7 @@ class QuiescenceWait:
 
     def record_duration(self) -> None:
         """Record how long the wait took and when the last change happened."""
-        took = time.monotonic() - self.began
+        took = self.detector.now() - self.began
         if self.last_took:
             took = min(took, 2 * self.last_took)  # a long one may be an outlier
         self.detector.nodes.waits[self.key] = took

@@ -8,7 +8,7 @@ from collections.abc import Collection
 from msgspec import UNSET
 
 from algorithms.model import Position
-from bench._support.host.stalls import describe_stall
+from bench._support.host.stalls import MACHINE_OVERLOADED, describe_stall
 from bench.engines.base.fault_injector import FaultInjector, InteractiveInput
 from bench.engines.processes.control.nodes import (
     ACK_TIMEOUT,
@@ -75,8 +75,9 @@ class TrialRunner:
         if stop not in COMPLETE:  # so that nothing changes while it is read
             self.nodes.kill_all()
         seen = self.observe(stop, error, alive)
-        is_stalled = stalls.longest > self.nodes.max_stall
-        if is_stalled and user is None and stop != StopReason.HANGS:
+        is_stalled = stalls.longest > self.nodes.max_stall and not self.scenario.virtual_clock
+        has_other_cause = stop == StopReason.HANGS or error.startswith(MACHINE_OVERLOADED)
+        if is_stalled and user is None and not has_other_cause:
             seen.stop = StopReason.KILLED
             seen.error = describe_stall(stalls.longest)
         return seen
@@ -134,7 +135,7 @@ class TrialRunner:
 
     @property
     def clock(self) -> int:
-        return time.monotonic_ns()
+        return self.nodes.now()
 
     @property
     def live(self) -> tuple[Position, ...]:
@@ -158,7 +159,7 @@ class TrialRunner:
         flags = 0 if settled else pipe_frames.BEGINS
         self.nodes.send_command(NodeCommand.RESET, live, initiators, flags=flags)
         self.nodes.wait(live, self.reset_timeout)
-        self.quiescence.deadline = time.monotonic() + self.scenario.horizon
+        self.quiescence.deadline = self.quiescence.now() + self.scenario.horizon
         began = self.count_from_now()
         self.quiescence.measuring = not settled
         has_detectors = self.scenario.detector_timing is not None
@@ -175,10 +176,15 @@ class TrialRunner:
         return now + -since % int(timing.period * 1e9)
 
     def begin(self) -> int:
+        if timing := self.scenario.detector_timing:
+            # As in the simulator, the set-up lasts whole periods. Within the first, which is
+            # shorter, the last heartbeat does not tell when the next is due
+            elapsed = (self.clock - self.injector.began) / 1e9
+            self.nodes.sleep(-elapsed % timing.period)
         self.nodes.run_command(NodeCommand.BEGIN, self.scenario.live)
         # Only now, because on a busy machine the nodes take most of a period to answer
         if self.scenario.phase is not UNSET and self.scenario.plan.crash_point is None:
-            self.nodes.stalls.sleep((self.next_heartbeat() - self.clock) / 1e9)
+            self.nodes.sleep((self.next_heartbeat() - self.clock) / 1e9)
         self.quiescence.measuring = True
         self.quiet = True
         return self.count_from_now()
@@ -223,7 +229,7 @@ class TrialRunner:
     # -- what the fault injector does -------------------------------------------------------
 
     def mark_injection(self, fired: FiredFault, first: bool) -> None:
-        self.quiescence.changed = time.monotonic()
+        self.quiescence.changed = self.quiescence.now()
 
     def crash(self, position: Position) -> None:
         if position in self.pids:  # unless it killed itself
@@ -269,7 +275,11 @@ class TrialRunner:
         others = self.unpaused(others)
         for victim in victims:
             self.nodes.send_command(NodeCommand.SUSPECT, others, number=victim)
-        self.nodes.wait(others)
+        if self.scenario.virtual_clock:
+            # All know in the same instant, so none has to wait for another's long handler
+            self.quiescence.dirty = True
+        else:
+            self.nodes.wait(others)
         self.nodes.send_command(NodeCommand.WAKE, others)
 
     def trust(self, position: Position, others: tuple[Position, ...]) -> None:

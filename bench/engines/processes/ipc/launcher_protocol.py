@@ -27,6 +27,8 @@ class Open(msgspec.Struct, tag=True):
     logging: bool = True
     lasting: bool = False
     origins: tuple[Origin, ...] = ()  # of the user's algorithms
+    is_virtual: bool = False  # whether its trials run on the virtual clock
+    fixed_cost_ns: int | None = None  # of each step on that clock, in place of its CPU time
 
 
 class Observe(msgspec.Struct, tag=True):

@@ -65,7 +65,7 @@ class Record(NamedTuple):
     check: int = 0  # checksum of the key's excluded positions (ELECT), or the frame's time (SEND)
     # The message (SEND) or the timer's name (TIMER), cut at `BODY_BYTES`; anything may follow it
     body: bytes = b""
-    time: int = 0  # CLOCK_MONOTONIC, in ns, when the event began that it belongs to
+    time: int = 0  # on the node's clock, in ns, when the event began that it belongs to
 
     @property
     def work(self) -> int:

@@ -7,7 +7,6 @@ import os
 import select
 import signal
 import struct
-import time
 import zlib
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
@@ -38,16 +37,16 @@ from bench.engines.processes.ipc.shared_memory import (
     TRAFFIC,
     SharedMemory,
 )
+from bench.engines.processes.node.clocks import FD_SETSIZE, NodeClock, WallClock
 from bench.engines.processes.node.counters_and_log import RECORD_SIZE, Journal
 from bench.engines.processes.node.delay_queue import DelayQueue
 from bench.engines.processes.node.transport import Transport
 from bench.errors import HandlerTimeoutError
-from bench.trial.execution_record import name_kinds
+from bench.trial.execution_record import FOREVER, name_kinds
 from bench.trial.failure_detector import HeartbeatDetector
 from bench.trial.faults.drift import DriftingClock
 from bench.trial.scenario import Scenario
 
-FD_SETSIZE = 1024  # select accepts only lower descriptors
 HEADER_SIZE = pipe_frames.HEADER.size
 DUE_SIZE = pipe_frames.DUE.size
 IS_FRAGMENT = MORE_FOLLOWS | CONTINUES
@@ -73,7 +72,7 @@ class EventLoop(Journal, ABC):
     __slots__ = {
         "check": "a checksum of `down`",
         "claim": "see above",
-        "clock": "returns the time (ns)",
+        "clock": "`now` of the `node_clock`",
         "codec": "of the algorithm",
         "decoders": "those of the codec",
         "deepest": "length of the longest chain of messages that ends with one from here",
@@ -97,6 +96,7 @@ class EventLoop(Journal, ABC):
         "last_kind": "its kind",
         "max_hop": "the longest time (ns) that a message took to get here",
         "node": "the instance of the algorithm",
+        "node_clock": "the wall clock, or a virtual one",
         "noticed": "positions that the detector has come to suspect, before the node is notified",
         "own_id": "of the node",
         "pieces": "what has arrived of long messages, by source",
@@ -106,6 +106,7 @@ class EventLoop(Journal, ABC):
         "scenario": "of the trial",
         "sends_left": "until this node kills itself; 0 if that is not planned",
         "sequence": "the number of the last message sent",
+        "shortest_timer": "of those that the node has set (ns)",
         "silenced": "whether the node hears and does nothing any more",
         "slow": "how long (s) it waits before it handles a message",
         "timers": "when each is due (ns), by name",
@@ -129,6 +130,7 @@ class EventLoop(Journal, ABC):
     depth: int
     deepest: int
     max_hop: int
+    shortest_timer: int
     last: Message | None
     pieces: dict[Position, bytearray]
     slow: float
@@ -137,7 +139,7 @@ class EventLoop(Journal, ABC):
     dies_after: bool
     silenced: bool
 
-    def __init__(  # noqa: PLR0913 (the last is optional)
+    def __init__(  # noqa: PLR0913 (the last two are optional)
         self,
         position: Position,
         inbox: int,
@@ -145,12 +147,12 @@ class EventLoop(Journal, ABC):
         memory: SharedMemory,
         claim: int,
         io: pipe_frames.FrameIO = pipe_frames.PIPES,
+        clock: NodeClock | None = None,
     ) -> None:
         super().__init__(position, memory)
-        # `wait` needs a low descriptor, and `dup` returns the lowest that is free
+        # The wall clock needs a low descriptor, and `dup` returns the lowest that is free
         self.inbox = inbox if inbox < FD_SETSIZE else os.dup(inbox)
         self.claim = claim
-        self.clock = memory.clock
         self.read = io.read
         self.generation = -1
         self.traffic = 0
@@ -162,6 +164,8 @@ class EventLoop(Journal, ABC):
         self.poll = select.poll()
         self.poll.register(self.inbox, select.POLLIN)
         self.transport = Transport(position, outboxes, self.poll, io)
+        self.node_clock: NodeClock = clock or WallClock(memory.clock, self.inbox, self.transport)
+        self.clock = self.node_clock.now
         self.detector: HeartbeatDetector | None = None
 
     @abstractmethod
@@ -196,8 +200,7 @@ class EventLoop(Journal, ABC):
     def poll_once(self) -> None:
         """Wait for the next message or deadline, and handle it."""
         transport = self.transport
-        ready = self.wait()
-        has_message = ready.pop(self.inbox, 0)
+        has_message, has_room = self.node_clock.wait(self.next_deadline())
         if has_message:
             self.receive(self.read(self.inbox))
         # Messages come before timers: one may be what a timer waits for
@@ -206,7 +209,7 @@ class EventLoop(Journal, ABC):
             self.fire(self.clock())
         if self.detector is not None and self.detector.due <= self.clock():
             self.tick_detector(self.clock())
-        if ready and transport.queues:
+        if has_room and transport.queues:
             transport.flush()
             self.publish_pending()
 
@@ -220,27 +223,14 @@ class EventLoop(Journal, ABC):
         self.publish_pending()
         return True
 
-    def wait(self) -> dict[int, int]:
-        """Wait for input or the next deadline, and return the ready descriptors."""
-        timeout = self.next_timeout_ms()
-        if timeout is None or self.inbox >= FD_SETSIZE:
-            return dict(self.poll.poll(timeout))
-        # Only `poll` watches full inboxes, but it would round a fraction of a millisecond up
-        if self.transport.queues and timeout >= 1:
-            return dict(self.poll.poll(int(timeout)))
-        select.select([self.inbox], [], [], timeout / 1e3)
-        return dict(self.poll.poll(0))
-
-    def next_timeout_ms(self) -> float | None:
-        """Return the milliseconds until the next deadline, or None if there is none."""
-        due = list(self.timers.values())
+    def next_deadline(self) -> int:
+        """Return when (ns) the next timer, message or heartbeat is due; `FOREVER` if none is."""
+        due = [FOREVER, *self.timers.values()]
         if self.delayed.held:
             due.append(self.delayed.held[0].due)
         if self.detector is not None:
             due.append(self.detector.due)
-        if not due:
-            return None
-        return max(0.0, (min(due) - self.clock()) / 1e6)
+        return min(due)
 
     def fire(self, now: int) -> None:
         """Fire the earliest timer, if it is due."""
@@ -363,7 +353,7 @@ class EventLoop(Journal, ABC):
                 down = struct.unpack_from(f"<{excluded}H", body, end_of_body)
                 body = body[:end_of_body]
             if self.slow:
-                time.sleep(self.slow)
+                self.node_clock.sleep(self.slow)
             if self.noticed and kind <= self.heartbeat_kind:  # it is no further suspicion
                 self.notify_suspicions()
 
@@ -406,7 +396,7 @@ class EventLoop(Journal, ABC):
 
     # -- effects -----------------------------------------------------------------------------------
 
-    def apply(self, now: int) -> None:  # noqa: C901, PLR0912 (see `receive`)
+    def apply(self, now: int) -> None:  # noqa: C901, PLR0912, PLR0915 (see `receive`)
         """Execute the effects of one event in order; its handler began at `now` (ns)."""
         node = self.node
         done = self.clock()
@@ -448,8 +438,10 @@ class EventLoop(Journal, ABC):
                 if self.sends_left and self.is_fatal_victory(effect):
                     self.die()
             elif type(effect) is SetTimer:
-                delay_ns = min(effect.delay * self.delta_ns, MAX_DELAY_NS)
-                self.timers[effect.name] = done + int(delay_ns)
+                delay_ns = int(min(effect.delay * self.delta_ns, MAX_DELAY_NS))
+                self.timers[effect.name] = done + delay_ns
+                if 0 < delay_ns < self.shortest_timer:
+                    self.shortest_timer = self.words[shm.SHORTEST_TIMER] = delay_ns
             elif type(effect) is CancelTimer:
                 self.timers.pop(effect.name, None)
             elif type(effect) is Save:

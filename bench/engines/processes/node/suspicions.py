@@ -40,6 +40,12 @@ class SuspectingLoop(EventLoop):
         self.suspected.add(position)
         self.publish_pending()
 
+    def note_recovery(self, position: Position) -> None:
+        """Trust a node again, unless one of its heartbeats has already ended the suspicion."""
+        if position in self.suspected:
+            self.suspected.remove(position)
+            self.trust(position)
+
     def suspicions_to_handle(self, *victims: Position) -> list[Position]:
         """Return the suspicions that this node acts on, given these new `victims`."""
         leader = self.node.leader

@@ -63,6 +63,8 @@ class Transport:
         plan = self.scenario.plan
         degrades = any(isinstance(it.action, Degrade) for it in plan.injections)
         self.may_delay = has_latency or has_extra_delay or is_held_up or degrades
+        # On the virtual clock, a receiver may be behind the sender, and must not act before it
+        self.may_delay |= bool(self.scenario.virtual_clock)
         self.has_link_faults = self.may_delay or bool(link_faults.loss or link_faults.duplicate)
         self.set_network(())
         if not self.has_link_faults:

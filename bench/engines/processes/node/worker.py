@@ -20,6 +20,7 @@ from bench.engines.processes.ipc.pipe_frames import (
 from bench.engines.processes.node.counters_and_log import RECORD_SIZE
 from bench.engines.processes.node.event_loop import ONE_SENT
 from bench.engines.processes.node.suspicions import SuspectingLoop
+from bench.trial.execution_record import FOREVER
 from bench.trial.failure_detector import Heartbeat
 from bench.trial.network.latency import use_measurements
 
@@ -38,7 +39,8 @@ class Worker(SuspectingLoop):
             return
         match command:
             case NodeCommand.RESET:
-                self.handle_reset(generation, number, flags)
+                with self.node_clock.setting_up():
+                    self.handle_reset(generation, number, flags)
             case NodeCommand.WAKE:
                 self.wake()
                 self.start_detector()
@@ -47,8 +49,7 @@ class Worker(SuspectingLoop):
             case NodeCommand.SUSPECT:
                 self.note_crash(number, is_old=bool(flags & pipe_frames.RECOVERS))
             case NodeCommand.TRUST:
-                self.suspected.discard(number)
-                self.trust(number)
+                self.note_recovery(number)
             case NodeCommand.CUT | NodeCommand.HEAL:
                 self.read_network()
                 down = len(self.transport.links.down)
@@ -118,6 +119,7 @@ class Worker(SuspectingLoop):
         self.down = b""
         self.check = 0
         self.timers.clear()
+        self.shortest_timer = FOREVER
         self.ready.clear()
         self.noticed.clear()
         make_node = node_maker(self.scenario, self.scenario.steady)

@@ -1,0 +1,31 @@
+"""Name the clocks of real processes, and say where the virtual one cannot serve."""
+
+from enum import StrEnum
+
+from bench.engines.base.interface import Settings
+from bench.engines.base.overlay import has_delays
+from bench.trial.network.latency import compute_mean_delay, is_model
+from bench.trial.scenario import is_program
+
+
+class Clock(StrEnum):
+    """The values of `--clock`."""
+
+    WALL = "wall"  # real time, which includes the wait for a core
+    VIRTUAL = "virtual"  # as if each node had a machine: link delays, timers and its own work
+
+
+def explain_wall_clock(grid: Settings) -> str | None:
+    """Return why a grid cannot run on the virtual clock, with a hint, or None if it can."""
+    if grid.engine != "processes":
+        return f"it is only for the engine processes, and this is {grid.engine}; leave it out"
+    latency = grid.link_latency
+    if not has_delays(grid) or (is_model(latency) and compute_mean_delay(latency, 1.0) == 0):
+        return "it needs a delay on all links; add for example --latency 20ms"
+    if program := next(filter(is_program, grid.algorithms), None):
+        return f"it cannot count the CPU time of the external program {program}; use --clock wall"
+    from bench._support.host.work_meter import can_measure_work  # Windows cannot import it
+
+    if not can_measure_work():
+        return "this system does not report CPU time precisely enough; use --clock wall"
+    return None
