@@ -11,6 +11,7 @@ from operator import attrgetter
 from typing import Any
 
 from algorithms.model import Node
+from algorithms.quorum.raft import Appended, Raft
 
 RENAMED = {
     "bully": {"begin": "_hold_election", "adopt": "_enter_epoch"},
@@ -33,8 +34,7 @@ def restore_old_names(catalogue: Mapping[str, type[Node]]) -> None:
             setattr(algorithm, old, getattr(algorithm, new))
         on_subclass(algorithm, partial(redirect_to_overrides, renamed))
 
-    raft = catalogue["raft"]
-    on_subclass(raft, partial(count_heartbeat_replies, raft))
+    on_subclass(Raft, count_heartbeat_replies)
     lamport = catalogue["lamport"]
     on_subclass(lamport, partial(share_clock, lamport))
     carry_clock_by_its_old_name(lamport)
@@ -70,14 +70,24 @@ def list_definitions(subclass: type[Node], name: str) -> list[object]:
     return [vars(base)[name] for base in subclass.__mro__ if name in vars(base)]
 
 
-def count_heartbeat_replies(raft: Any, subclass: Any) -> None:
-    """Call an override of `count` for `Appended`, too, which `on_vote` used to handle."""
-    if subclass.count is raft.count:
+class CountingRaft(Raft):
+    """Handles `Appended` like a vote, as Raft used to."""
+
+    claims = Raft.claims
+    on_appended: Any = Raft.on_vote
+
+
+def count_heartbeat_replies(subclass: Any) -> None:
+    """Call an override of `count` for `Appended`, too."""
+    if subclass.count is Raft._count_votes or issubclass(subclass, CountingRaft):
         return
-    # On Raft itself, where `super()` finds it. Raft's own `count` does nothing for a leader
-    raft.on_appended = raft.on_vote
+    # Directly before Raft, where `super()` finds it
+    bases = list(subclass.__bases__)
+    last = max(place for place, base in enumerate(bases) if issubclass(base, Raft))
+    bases.insert(last if bases[last] is Raft else last + 1, CountingRaft)
+    subclass.__bases__ = tuple(bases)
     for kind in subclass.messages:
-        if kind.__name__ == "Appended":
+        if kind.__name__ == Appended.__name__:
             subclass._handlers[kind] = subclass.on_appended
 
 

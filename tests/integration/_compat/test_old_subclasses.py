@@ -4,9 +4,11 @@ from zlib import crc32
 
 import pytest
 
+from algorithms import ALGORITHMS
+from algorithms._compat.old_names import RENAMED
 from algorithms.complete.lamport import Lamport
 from algorithms.model import View
-from algorithms.quorum.raft import Raft
+from algorithms.quorum.raft import Appended, Raft
 from bench.engines.simulate.run_trial import Simulate
 from bench.runs.storage.reader import read_rows
 from bench.trial.faults.parser import parse_joined
@@ -84,3 +86,32 @@ def test_a_subclass_of_lamport_carries_its_clock_by_the_old_name():
     node.mode = "clock"
     node.tick()
     assert node.state_for_next_election() == {"clock": 1}
+
+
+@pytest.mark.parametrize("name", RENAMED)
+def test_defining_a_subclass_leaves_the_built_in_alone(name):
+    built_in = ALGORITHMS[name]
+    before = dict(vars(built_in)), dict(built_in._handlers)
+    type("Mine", (built_in,), dict.fromkeys(RENAMED[name], lambda self: None))
+    assert (vars(built_in), built_in._handlers) == before
+    assert Raft.on_appended is not Raft.on_vote  # nor did the subclass of an earlier test change it
+
+
+def test_a_reply_reaches_count_through_an_inherited_handler():
+    calls = []
+
+    class Parent(Raft):
+        def on_appended(self, port, msg):
+            calls.append("reply")
+            super().on_appended(port, msg)
+
+    class Counts(Parent):
+        def count(self):
+            calls.append("count")
+
+    class Child(Counts): ...
+
+    node = Child(View(1, (2,), 2, ""))
+    node.awaited = Appended(0)
+    node.deliver(1, 2, None, Appended(0))
+    assert calls == ["reply", "count"]
