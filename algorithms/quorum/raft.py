@@ -170,10 +170,10 @@ class Raft(PayloadReplica):
             self._reset_election_timer()
         self._become_follower()
         self.leader = None
-        # The term rises, first on stable storage, and the vote is free again
-        self.save(Voted(term, 0))
+        # The term rises, and the vote is free again
         self.epoch = term
         self.voted = 0
+        self.save(Voted(self.epoch, self.voted))
 
     # -- followers ---------------------------------------------------------------------------------
 
@@ -191,9 +191,9 @@ class Raft(PayloadReplica):
         # In plain Raft, a server always `_consents`
         granted = current and free and self.is_up_to_date(msg) and self._consents(port, msg)
         if granted:
-            # Saved before the reply, so that it cannot vote again in this term after a crash
-            self.save(Voted(self.epoch, port))
             self.voted = port
+            # Saved before the reply, so that it cannot vote again in this term after a crash
+            self.save(Voted(self.epoch, self.voted))
             self._reset_election_timer()
         self.send(port, Vote(self.epoch, granted))
 
@@ -237,9 +237,9 @@ class Raft(PayloadReplica):
             next_term = self.epoch + 1
             self._send_to_all(RequestVote(next_term, *self.log))
             # The term rises, and the candidate votes for itself
-            self.save(Voted(next_term, self.id))
             self.epoch = next_term
             self.voted = self.id
+            self.save(Voted(self.epoch, self.voted))
             self.awaited = Vote(self.epoch, True)
         else:
             self._send_to_all(RequestPreVote(self.epoch, *self.log))

@@ -37,6 +37,23 @@ def votes_once_through_a_crash(node_class: type[Node]) -> bool:
     )
 
 
+def votes_once_a_term(node_class: type[Node]) -> bool:
+    node = server(node_class)
+    return grants(node, 3, 1) and not grants(node, 4, 1)
+
+
+def votes_for_itself(node_class: type[Node]) -> bool:
+    node = server(node_class)
+    node.fire("election")
+    take(node)
+    return not grants(node, 3, 1)
+
+
+def votes_again_in_a_later_term(node_class: type[Node]) -> bool:
+    node = server(node_class)
+    return grants(node, 3, 1) and grants(node, 4, 2)
+
+
 def counts_votes_of_this_term(node_class: type[Node]) -> bool:
     """Votes of an earlier candidacy do not make a leader."""
     node = server(node_class)
@@ -109,7 +126,10 @@ def hears_no_candidate_while_it_is_led(node_class: type[Node]) -> bool:
 
 
 RULES: dict[Callable[[type[Node]], bool], tuple[str, str]] = {  # a rule, and an error that breaks it
-    votes_once_through_a_crash: ("self.save(Voted(self.epoch, port))", "pass"),
+    votes_once_through_a_crash: ("self.save(Voted(self.epoch, self.voted))\n            self._reset", "self._reset"),
+    votes_once_a_term: ("self.voted = port", "pass"),
+    votes_for_itself: ("self.voted = self.id", "pass"),
+    votes_again_in_a_later_term: ("self.voted = 0\n        self.save", "self.save"),
     counts_votes_of_this_term: (f"{ON_VOTE}if msg == self.awaited:", f"{ON_VOTE}if msg.granted:"),
     compares_terms_before_lengths: (
         "(msg.log_term, msg.log_index) >= self.log",
