@@ -24,8 +24,8 @@ from bench.runs.start_or_resume import describe_source_changes
 from bench.runs.storage.reader import read_manifest, read_rows, stored_events
 from bench.runs.storage.rerun_commands import format_replay, format_resume
 from bench.runs.storage.writer import Run
+from bench.runs.stored_trials import describe_corrections
 from bench.runs.sweep import store_projections, sweep
-from bench.trial.corrected_faults import list_corrections
 from bench.trial.row import Row, SystemTrial, list_cells
 from bench.trial.tolerated_failure_rate import FailureRateTracker
 
@@ -290,7 +290,7 @@ def replay_and_show(
         click.echo(f"trace: {out.absolute()}", err=True)
     stored = next((row for row in read_rows(folder) if row.trial == trial), row)
     edits = describe_source_changes(read_manifest(folder), row.algorithm)
-    for change in (*edits, *list_corrections([stored])):
+    for change in (*edits, *describe_corrections(read_manifest(folder), [stored])):
         click.echo(f"election-bench: {change}", err=True)
     if as_json:
         click.echo(msgspec.json.encode(list_cells(row)), file=as_json)

@@ -140,7 +140,7 @@ class CaseResult(msgspec.Struct):
     has_declared_parameters: bool = True  # False if the gate has made up a value
     is_noise: bool = False  # whether a worst case differs from `before` only by chance
     counts_heartbeats: bool = False  # whether its sampled `messages` are heartbeats
-    correction: str | None = None  # of its fault, which keeps its means from being compared
+    correction: str | None = None  # of the suite, which keeps its means from being compared
 
     @property
     def n(self) -> int:

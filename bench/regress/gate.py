@@ -47,7 +47,9 @@ from bench.regress.sampled_checks import (
     withhold_praise,
 )
 from bench.regress.worst_cases import WorstCaseJob, check_worst_cases
-from bench.trial.corrected_faults import StoredTrial, describe_correction
+from bench.runs.code_version import list_built_in_files
+from bench.trial.corrections import StoredTrial, find_unrepeatable, list_corrections
+from bench.trial.parameter_units import join_parameters
 from bench.trial.resolve import parse_parameters
 from bench.trial.scenario import Scenario, check_ids, find_algorithm
 
@@ -154,17 +156,19 @@ def compare_case(
     result.name = label + result.name
     result.algorithm = name
     before = known.get(result.name)
-    is_outdated = has_old_rules(known, label) and had_new_links(name, result.name)
+    is_outdated = needs_old_setting(name, result.name, schema_of(known, label))
     if isinstance(before, int) and not result.varies and not is_outdated:
         result.before = before
     return result
 
 
-def had_new_links(algorithm: str, case: str) -> bool:
-    """Return whether the old rules gave an exact case new links around a dead node."""
+def needs_old_setting(algorithm: str, case: str, schema: int) -> bool:
+    """Return whether only an old setting repeats a baseline's count. Exact cases take none."""
     model = find_algorithm(algorithm).model
     has_dead_node = case.split()[-2] in ("strongest-dead", "leader-crash", "return", "detected")
-    return has_dead_node and model.topology == "any" and model.failures == "none"
+    is_rerun_on_graph = model.topology == "any" and model.failures == "none"
+    stored = StoredTrial(schema, has_dead=has_dead_node, is_on_graph=is_rerun_on_graph)
+    return any(correction.undone_by for correction in list_corrections(stored))
 
 
 def stored_worst_cases(label: str, known: Mapping[str, Entry]) -> dict[str, WorstFound]:
@@ -195,15 +199,19 @@ def baseline_samples(
     """
     samples = dict[SampledCase, CountSample]()
     for name, label in labels.items():
+        schema = schema_of(known, label)
+        files = list_built_in_files(name)
         for case, entry in known.items():
             if not isinstance(entry, CountSample) or algorithm_label(case) != label:
                 continue
             with suppress(ValueError):
                 situation = parse_case_name(name, case.removeprefix(label))
-                stored = StoredTrial(situation.fault)
+                parameters = join_parameters(dict(situation.parameters))
+                stored = StoredTrial(schema, situation.fault, files=files, parameters=parameters)
+                correction = find_unrepeatable(stored)
                 situation = replace(
                     situation,
-                    correction=describe_correction(stored, schema_of(known, label)),
+                    correction=correction.reason if correction else None,
                     old_rules=has_old_rules(known, label),
                     has_fixed_ids=not entry.checked,
                     window=entry.window,

@@ -1,13 +1,19 @@
 """Tell whether the algorithms of a run have changed, so that it never pools two versions."""
 
-from collections.abc import Collection, Mapping
-from contextlib import suppress
+from collections.abc import Collection, Iterable, Mapping
 from typing import NamedTuple
 
 from algorithms import ALGORITHMS
 from bench.runs.storage.manifest import Earlier, Manifest, Sources
-from bench.trial.labels import declared_defaults
-from bench.trial.loader.checksums import find_changed, hash_sources
+from bench.trial.labels import declared_defaults, is_one_shot
+from bench.trial.loader.checksums import (
+    BUILT_IN_ROOT,
+    REELECTION,
+    find_changed,
+    find_sources,
+    hash_file,
+    hash_sources,
+)
 from bench.trial.parameter_units import normalize_value
 from bench.trial.resolve import find_algorithm, is_users_code
 
@@ -57,13 +63,35 @@ class CodeVersion(NamedTuple):
         return changes
 
 
+def list_built_in_files(algorithm: str) -> frozenset[str]:
+    """Load an algorithm, and list the files below `algorithms/` that count as part of it."""
+    own = find_sources(algorithm) if algorithm in ALGORITHMS else {}
+    return frozenset((*own, *_hash_bases(algorithm)))
+
+
+def list_stored_files(algorithm: str, manifests: Iterable[Manifest]) -> frozenset[str]:
+    """List those files as far as some runs recorded them, without loading a user's code."""
+    if algorithm in ALGORITHMS:
+        return list_built_in_files(algorithm)
+    files = set[str]()
+    for manifest in manifests:
+        files.update(manifest.bases.get(algorithm, ()))
+        if algorithm in manifest.one_shot:
+            files.add(REELECTION)
+    return frozenset(files)
+
+
 def _hash_bases(algorithm: str) -> dict[str, str]:
-    """Return the checksums of the built-in algorithms from which a user's algorithm derives."""
+    """Hash the built-in code from which an algorithm derives, or that reruns it."""
+    try:
+        node_class = find_algorithm(algorithm)
+    except ValueError:  # a real system
+        return {}
     checksums = dict[str, str]()
-    if is_users_code(algorithm):
-        with suppress(ValueError):  # a real system
-            ancestors = find_algorithm(algorithm).__mro__
-            for name, built_in in ALGORITHMS.items():
-                if built_in in ancestors:
-                    checksums |= hash_sources(name)
+    for name, built_in in ALGORITHMS.items():
+        if is_users_code(algorithm) and built_in in node_class.__mro__:
+            checksums |= hash_sources(name)
+    models = [node_class.model, *(variant.model for variant in node_class.named_variants)]
+    if any(map(is_one_shot, models)):
+        checksums[REELECTION] = hash_file(BUILT_IN_ROOT / REELECTION)
     return checksums

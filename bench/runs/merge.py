@@ -12,9 +12,10 @@ from typing import Any, NamedTuple
 
 import msgspec
 
+from algorithms import ALGORITHMS
 from bench.engines.base.interface import Settings
 from bench.errors import BadInputError
-from bench.runs.code_version import CodeVersion
+from bench.runs.code_version import CodeVersion, list_stored_files
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.repeated_trials import Part, drop_repeated
 from bench.runs.start_or_resume import choose_folder
@@ -28,10 +29,13 @@ from bench.runs.storage.reader import (
     stored_events,
 )
 from bench.runs.storage.writer import Run
-from bench.trial.corrected_faults import CORRECTED_ALGORITHMS
+from bench.trial.corrections import CORRECTIONS, Correction
 from bench.trial.events import Log
 from bench.trial.network.measurements import strip_additions
 from bench.trial.row import SCHEMA, KindCount, SystemTrial, Trial
+
+# Release 0.8.0 merged any versions from before its corrections, and those runs must still merge
+LAST_LENIENT_SCHEMA = 8
 
 
 class Joined(NamedTuple):
@@ -107,27 +111,43 @@ def join_settings(settings: Iterable[Settings]) -> Settings:
     return msgspec.structs.replace(alone[0], also=tuple(alone[1:]))
 
 
-def drop_corrected_sources(parts: Sequence[Part]) -> list[Part]:
-    """Copy the runs, without the old checksum of an algorithm that another has as corrected.
+def set_corrected_code_aside(parts: Sequence[Part]) -> list[Part]:
+    """Copy the runs, and rename the old checksums of an algorithm that another has as corrected.
 
-    Its older trials get cells of their own, so they need not keep all the others from merging.
+    Its older trials get cells of their own, so their code need only agree among themselves.
     """
     copies = [part._replace(manifest=deepcopy(part.manifest)) for part in parts]
-    for name, (schema, _) in CORRECTED_ALGORITHMS.items():
-        # By their rows, because a merge of older runs has today's schema
-        newest = [
-            max((it.schema for it in part.rows if it.algorithm == name), default=0)
-            for part in copies
-        ]
-        for part, own in zip(copies, newest, strict=True):
-            if own < schema <= max(newest):
-                part.manifest.sources.pop(name, None)
+    for name in sorted({name for part in parts for name in part.manifest.sources}):
+        files = list_stored_files(name, (part.manifest for part in parts))
+        for correction in CORRECTIONS:
+            if correction.replaced_file not in files:
+                continue
+            older = [part for part in copies if newest_schema(part, name) < correction.since]
+            if len(older) < len(copies):
+                for part in older:
+                    rename_checksums(part, name, correction)
     return copies
+
+
+def newest_schema(part: Part, algorithm: str) -> int:
+    """Return the latest schema of an algorithm's rows. That of a merge's manifest is today's."""
+    return max((row.schema for row in part.rows if row.algorithm == algorithm), default=0)
+
+
+def rename_checksums(part: Part, algorithm: str, correction: Correction) -> None:
+    """Store the checksums of an algorithm's built-in code as those from before a correction."""
+    manifest = part.manifest
+    checksums = manifest.bases.pop(algorithm, {})
+    if algorithm in ALGORITHMS:
+        checksums |= manifest.sources.pop(algorithm, {})
+    has_run = any(row.algorithm == algorithm for row in part.rows)
+    if checksums and has_run and correction.since > LAST_LENIENT_SCHEMA:
+        manifest.bases[f"{algorithm} {correction.label}"] = checksums
 
 
 def join_manifests(parts: Sequence[Part]) -> Manifest:
     """Merge the manifests; raise BadInputError if the runs are incompatible."""
-    parts = drop_corrected_sources(parts)
+    parts = set_corrected_code_aside(parts)
     joined = parts[0].manifest
     for folder, manifest, _ in parts[1:]:
         changed = CodeVersion.stored_in(joined).list_changes(CodeVersion.stored_in(manifest))
@@ -137,7 +157,8 @@ def join_manifests(parts: Sequence[Part]) -> Manifest:
                 f"{changed[0]} differs between {parts[0].folder} and {folder}; compare them instead"
             )
         joined.sources |= manifest.sources
-        joined.bases |= manifest.bases
+        for name, checksums in manifest.bases.items():  # an older run may lack one of them
+            joined.bases.setdefault(name, {}).update(checksums)
         joined.revisions |= manifest.revisions
         joined.labels |= manifest.labels
         joined.needs |= manifest.needs

@@ -16,10 +16,10 @@ from bench._support.plural import pluralize
 from bench.engines.base.interface import Settings
 from bench.errors import ElectionBenchWarning
 from bench.runs.engine_registry import get_engine
-from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.row_conditions import format_condition, name_initiator
 from bench.runs.storage.manifest import Manifest
-from bench.trial.corrected_faults import correction_of
+from bench.runs.stored_trials import TrialReader
+from bench.trial.corrections import list_corrections
 from bench.trial.ids_initiators_seed import NAMED_INITIATORS
 from bench.trial.row import GRID_COLUMNS, OPTION_COLUMNS, Row, SystemTrial, Trial, list_cells
 
@@ -47,23 +47,23 @@ def trial_key(row: Row) -> Hashable:
     """Return a key that is equal for the same trial in different runs."""
     ignored = RUN_SPECIFIC_COLUMNS if is_simulated(row) else {"trial"}
     values = (cell for name, cell in list_cells(row).items() if name not in ignored)
-    rounded = (round(it, DECIMALS) if type(it) is float else it for it in values)
-    return correction_of(row), *rounded
+    return tuple(round(it, DECIMALS) if type(it) is float else it for it in values)
 
 
-def list_keys(part: Part) -> list[Hashable]:
-    """Return the key of each trial of a run, with the conditions of a simulated one.
+def list_keys(part: Part, parts: Sequence[Part]) -> list[Hashable]:
+    """Return the key of each trial of a run, with its corrections and a simulation's conditions.
 
     Two cells may share some simulations, such as those that end before either horizon. Without
     them, one cell would keep a biased sample.
     """
-    schedule = Schedule(part.manifest.settings or Settings(algorithms=(), nodes=()), {})
+    reader = TrialReader(part.manifest, *(it.manifest for it in parts))
+    schedule = reader.schedule
     keys = list[Hashable]()
     for row in part.rows:
         # Older rows lack the columns of some options, so these are read from the grid
         grid = schedule.grid_of(row.trial) if schedule.total else schedule.settings
         conditions = list_conditions(row, grid) if is_simulated(row) else ()
-        keys.append((trial_key(row), conditions))
+        keys.append((trial_key(row), conditions, list_corrections(reader.read_row(row))))
     return keys
 
 
@@ -78,7 +78,7 @@ def list_conditions(row: Row, grid: Settings) -> tuple[str, ...]:
 
 def drop_repeated(parts: Sequence[Part]) -> list[Part]:
     """Return the runs with each trial once, and warn of what is left out."""
-    keys = {part.folder: list_keys(part) for part in parts}
+    keys = {part.folder: list_keys(part, parts) for part in parts}
     needed = find_needed(parts, keys)
     owners = dict[Hashable, Path]()
     kept = dict[Path, Part]()

@@ -24,7 +24,7 @@ from bench.runs.projection.find_costs import find_costs
 from bench.runs.storage.manifest import Earlier, Machine, Manifest
 from bench.runs.storage.reader import read_manifest, read_rows
 from bench.runs.storage.writer import Run
-from bench.trial.corrected_faults import list_corrections
+from bench.runs.stored_trials import describe_corrections
 from bench.trial.labels import (
     declared_labels,
     declared_needs,
@@ -147,7 +147,7 @@ def has_all_checksums(now: Checksums, before: Checksums) -> bool:
 def warn_of_corrections(folder: Path) -> None:
     """Warn of the faults whose rules have been corrected since a run stored its trials."""
     with suppress(BadInputError):  # the manifest is enough to repeat a run
-        for line in list_corrections(read_rows(folder)):
+        for line in describe_corrections(read_manifest(folder), read_rows(folder)):
             print(f"election-bench: {line}", file=sys.stderr)
 
 

@@ -14,9 +14,9 @@ Schema history
     5  unlucky; a paused node does not lead, and times include the work of handlers; refused_acts,
        and what a lease costs the servers (service_cpu, service_writes_s)
     6  link_delay, which `fault` held on real processes; the rules that `Scenario.old_rules` names
-    7  a fault may name nodes, a start and a length; the rules that `corrected_faults.py` names;
+    7  a fault may name nodes, a start and a length; the rules that `corrections.py` names;
        cut_outcome and cut_shape
-    8  further rules of `corrected_faults.py`, mostly for link faults; failover_s under those
+    8  further rules of `corrections.py`, mostly for link faults; failover_s under those
 """
 
 from typing import Any

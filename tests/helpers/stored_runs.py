@@ -1,11 +1,13 @@
 """Provide copies of stored runs: a new one, and one of each schema."""
 
+import json
 import shutil
 from pathlib import Path
 
 import pytest
 
 from bench.runs.storage.reader import read_manifest
+from bench.trial.loader.checksums import hash_sources
 from bench.trial.row import SCHEMA
 from tests import ROOT
 from tests.helpers.in_process import succeed
@@ -25,6 +27,17 @@ def repeat_run(stored: Path, out: Path) -> Path:
     """Run the command that wrote a stored run, with today's code."""
     _program, *words, _out = read_manifest(stored).command.split()
     succeed(*words, str(out))
+    return out
+
+
+def copy_as_unedited(stored: Path, out: Path, *algorithms: str) -> Path:
+    """Copy a run with today's checksums of some algorithms, whose edits only a release records."""
+    path = shutil.copytree(stored, out) / "manifest.json"
+    manifest = json.loads(path.read_text())
+    for name in algorithms:
+        manifest["sources"][name] = hash_sources(name)
+        manifest.get("bases", {}).pop(name, None)
+    path.write_text(json.dumps(manifest))
     return out
 
 

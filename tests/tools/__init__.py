@@ -8,7 +8,7 @@ mutants/             make mutants         plant bugs in the algorithms, to test 
 mutation.py          make mutation        plant bugs in the suite, to test its tests
 fuzz_engines/        make doubt           hold the engines against each other
 fuzz_claims/         make doubt           hold what reports say against their rows
-equivalent_code.py   python -m            record whether an edited algorithm behaves as before
+equivalent_code.py   python -m            for a release: record the edited algorithms that behave as before
 versions.py          make versions        pin the dependencies, in `tests/constraints.txt`
 wine.py              make test-windows    run the wheel with a Windows Python
 """

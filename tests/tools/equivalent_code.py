@@ -1,47 +1,155 @@
-"""Record whether edited built-in algorithms behave as before, so that their stored runs still merge, or do not."""
+"""Record that the edited built-in algorithms behave as in the last release, so that its runs still merge.
+
+Both versions simulate the release's default profile and the small sampled cases of its baseline.
+Nothing is recorded if a row differs that no correction covers.
+"""
 
 import argparse
-from collections.abc import Iterable
+import csv
+import io
+import json
+import subprocess
+import sys
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any
+from zipfile import ZipFile
 
 from algorithms import ALGORITHMS
-from bench.trial.loader.checksums import hash_sources
+from bench._support.git import call_git
+from bench.regress.baseline import read_baseline
+from bench.regress.gate import baseline_samples
+from bench.runs.code_version import list_built_in_files
+from bench.runs.repeated_trials import RUN_SPECIFIC_COLUMNS
+from bench.runs.storage.reader import read_manifest, read_rows
+from bench.runs.stored_trials import TrialReader
+from bench.trial.corrections import CORRECTIONS, list_corrections
+from bench.trial.loader.checksums import hash_file
 from bench.trial.loader.equivalent_code import TABLE, FileVersion, read_versions
+from tests import ROOT
 
-COMMAND = "python -m tests.tools.equivalent_code"
-
-
-def find_unrecorded(algorithms: Iterable[str], table: Path = TABLE) -> dict[str, str]:
-    """Return today's checksums that the table lacks, by file."""
-    known = {version.checksum for version in read_versions(table)}
-    checksums = dict[str, str]()
-    for algorithm in algorithms:
-        checksums |= hash_sources(algorithm)
-    return {file: checksum for file, checksum in checksums.items() if checksum not in known}
+MAX_NODES = 8
+SHARED_OPTIONS = {"trials": 5, "delta": "1ms", "horizon": "500ms"}
+# The variations of the baseline whose names are options of `run`
+VARIATIONS = ("initiators=one", "initiators=random:3", "ids=ascending", "ids=descending", "dead=1")
 
 
-def record(checksums: dict[str, str], same_behaviour: bool, table: Path = TABLE) -> None:
-    """Add a version of each file, which behaves like its last recorded one or starts a new behaviour."""
-    versions = read_versions(table)
-    last = {version.file: version.behaves_like for version in versions}
-    for file, checksum in checksums.items():
-        behaves_like = last.get(file, checksum) if same_behaviour else checksum
-        versions.append(FileVersion(file, checksum, behaves_like))
-    versions.sort(key=lambda version: version.file)
-    lines = ["\t".join(row) + "\n" for row in (FileVersion._fields, *versions)]
-    table.write_text("".join(lines), encoding="utf-8", newline="\n")
+def write_profile(baseline: Path, profile: Path) -> Path:
+    """Write the small sampled cases of a baseline as a profile."""
+    faults = defaultdict[str, list[str]](list)  # by the other options of their grid
+    for case in baseline_samples({name: name for name in ALGORITHMS}, read_baseline(baseline).entries):
+        if case.n > MAX_NODES or case.variation not in (None, *VARIATIONS):
+            continue
+        options: dict[str, Any] = {"algorithms": [case.algorithm], "nodes": [case.n], "detector": case.detector}
+        options["param"] = [f"{case.algorithm}.{name}={text}" for name, text in case.parameters]
+        if case.variation:
+            name, value = case.variation.split("=")
+            options[name] = value
+        faults[format_toml(options)].append(case.fault)
+    grids = [options + format_toml({"faults": ",".join(own)}) for options, own in faults.items()]
+    # The further grids inherit from the first
+    first = format_toml(SHARED_OPTIONS | {"algorithms": ["bully"], "nodes": [1], "faults": "none"})
+    profile.write_text("[[also]]\n".join([first, *grids]), encoding="utf-8")
+    return profile
+
+
+def format_toml(options: Mapping[str, Any]) -> str:
+    return "".join(f"{name} = {json.dumps(value)}\n" for name, value in options.items())
+
+
+def simulate(checkout: Path, profile: Path, out: Path) -> Path:
+    """Run a profile with the code of a checkout."""
+    command = [
+        sys.executable,
+        "-m",
+        "bench",
+        "run",
+        "-e",
+        "simulate",
+        "--no-report",
+        "--profile",
+        str(profile),
+        "-o",
+        str(out),
+    ]
+    done = subprocess.run(command, cwd=checkout, capture_output=True, text=True, check=False)
+    # Not by the exit code: a trial that violates a property is compared like any other
+    if not (out / "manifest.json").exists() or not read_manifest(out).finished:
+        sys.exit(f"{checkout} could not run {profile.name}:\n{done.stderr}")
+    return out
+
+
+def read_cells(run: Path) -> dict[int, dict[str, str]]:
+    """Return the columns that a run has stored of each trial, and its counts by message type."""
+    with (run / "trials.csv").open(encoding="utf-8-sig", newline="") as file:
+        trials = {int(row["trial"]): row for row in csv.DictReader(file)}
+    with (run / "kinds.csv").open(encoding="utf-8-sig", newline="") as file:
+        for row in csv.DictReader(file):
+            trials[int(row["trial"])][row["kind"]] = f"{row['count']} {row['bytes']}"
+    return trials
+
+
+def list_unexplained(old: Path, new: Path) -> Iterator[str]:
+    """Describe each trial that differs between two runs of a profile, although no correction covers it."""
+    reader = TrialReader(read_manifest(old))
+    before, after = read_cells(old), read_cells(new)
+    for row in read_rows(old):
+        now = after.get(row.trial, {})
+        columns = [name for name, cell in before[row.trial].items() if now.get(name) != cell]
+        columns = [name for name in columns if name not in RUN_SPECIFIC_COLUMNS]
+        if columns and not list_corrections(reader.read_row(row)):
+            what = f"other {columns[0]}" if now else "missing"
+            yield " ".join(filter(None, (row.algorithm, row.parameters, f"under {row.fault}: {what}")))
+
+
+def list_edits(release: Path, schema: int) -> Iterator[FileVersion]:
+    """Pair each edited file with its version in a release, unless a later correction replaces it."""
+    files = {file for name in ALGORITHMS for file in list_built_in_files(name)}
+    replaced = {it.replaced_file for it in CORRECTIONS if it.since > schema}
+    for file in sorted(files - replaced):
+        old, new = (checkout / "algorithms" / file for checkout in (release, ROOT))
+        if old.exists() and hash_file(old) != hash_file(new):
+            yield FileVersion(file, hash_file(new), behaves_like=hash_file(old))
+
+
+def record(edits: Iterable[FileVersion], table: Path) -> None:
+    """Add versions to the table, each with the first one that behaves like it."""
+    versions = {version.checksum: version for version in read_versions(table)}
+    for edit in edits:
+        first = versions.get(edit.behaves_like, edit).behaves_like
+        versions.setdefault(edit.checksum, edit._replace(behaves_like=first))
+    rows = [FileVersion._fields, *sorted(versions.values(), key=lambda version: version.file)]
+    table.write_text("".join("\t".join(row) + "\n" for row in rows), encoding="utf-8", newline="\n")
+
+
+def check_and_record(release: Path, profiles: Iterable[Path], table: Path = TABLE) -> None:
+    """Record the edits since the checkout `release`, or exit with the trials that differ."""
+    for profile in profiles:
+        old = simulate(release, profile, release / f"{profile.stem}-then")
+        new = simulate(ROOT, profile, release / f"{profile.stem}-now")
+        if unexplained := Counter(list_unexplained(old, new)):
+            lines = [f"{count:5} × {text}" for text, count in unexplained.items()]
+            sys.exit("\n".join([*lines, "nothing recorded: undo the change, or list it in bench/trial/corrections.py"]))
+        print(f"{profile.stem}: {read_manifest(old).trials:,} trials are as before, or covered by a correction")
+    edits = list(list_edits(release, read_manifest(old).schema))
+    record(edits, table)
+    print(f"equivalent: {', '.join(edit.file for edit in edits) or 'nothing to record'}")
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(prog=COMMAND, description=__doc__)
-    parser.add_argument("behaviour", choices=("same", "new"), help="same: every simulated row is as before")
-    parser.add_argument("algorithms", nargs="*", help="default: all whose files were edited")
-    arguments = parser.parse_args()
-    if unknown := set(arguments.algorithms) - ALGORITHMS.keys():
-        parser.error(f"not a built-in algorithm: {', '.join(sorted(unknown))}")
-    checksums = find_unrecorded(arguments.algorithms or ALGORITHMS)
-    record(checksums, same_behaviour=arguments.behaviour == "same")
-    print(f"{arguments.behaviour} behaviour: {', '.join(checksums) or 'nothing to record'}")
+    parser = argparse.ArgumentParser(prog="python -m tests.tools.equivalent_code", description=__doc__)
+    parser.add_argument("revision", help="the commit of the last release")
+    try:
+        archive = call_git(ROOT, "archive", "--format=zip", parser.parse_args().revision)
+    except OSError as error:
+        parser.error(str(error))
+    with TemporaryDirectory() as folder:
+        release = Path(folder)
+        ZipFile(io.BytesIO(archive)).extractall(release)
+        cases = write_profile(release / "results/baseline.json", release / "baseline.toml")
+        check_and_record(release, [release / "bench/profiles/default.toml", cases])
 
 
 if __name__ == "__main__":

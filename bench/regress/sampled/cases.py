@@ -118,7 +118,7 @@ class SampledCase(msgspec.Struct, frozen=True):
     parameters: tuple[tuple[str, str], ...] = ()
     variation: str | None = None  # a key of `VARIATIONS`
     old_rules: bool = False  # of the `Scenario`: an older baseline is compared under its own
-    correction: str | None = None  # of its fault, since the baseline was written
+    correction: str | None = None  # of the suite, since the baseline was written
     # Whether it repeats a case of an older baseline: with the same large ids in every trial, and
     # with sends in the order of the code
     has_fixed_ids: bool = False

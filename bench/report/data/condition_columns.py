@@ -11,6 +11,7 @@ import numpy as np
 import pandas as pd
 
 from bench.engines.base.interface import PageSection, Settings
+from bench.report.data.corrected_trials import name_rules
 from bench.report.data.grouping import (
     Values,
     has_heartbeats,
@@ -19,11 +20,9 @@ from bench.report.data.grouping import (
     mark_measured,
     read_schedule,
 )
-from bench.report.data.old_network import OLD_NETWORK, mark_beside_newer
 from bench.run_options import CONDITION_OPTIONS
 from bench.runs.row_conditions import format_condition, name_initiator
 from bench.runs.storage.manifest import Manifest
-from bench.trial.corrected_faults import CORRECTIONS, StoredTrial, corrected_in
 from bench.trial.ids_initiators_seed import NAMED_INITIATORS, SPREAD
 from bench.trial.network.topology import names_graph, shorten
 from bench.trial.row import OPTION_COLUMNS
@@ -66,37 +65,7 @@ def add_conditions(trials: pd.DataFrame, manifest: Manifest) -> None:
     is_routed &= (trials["topology"] == DEFAULTS.topology) & (trials["overlay"] == "")
     trials["routing"] = is_routed.map({True: "over the graph", False: ""})
 
-    trials["rules"] = ""
-    for schema in reversed(CORRECTIONS):  # a trial is named after its earliest correction
-        newer_faults = trials.loc[trials["schema"] >= schema, "fault_spec"].unique()
-        is_apart = mark_corrected(trials, schema) & trials["fault_spec"].isin(newer_faults)
-        trials["rules"] = trials["rules"].mask(is_apart, f"before schema {schema}")
-    trials["rules"] = trials["rules"].mask(mark_beside_newer(trials, manifest), OLD_NETWORK)
-
-
-def mark_corrected(trials: pd.DataFrame, schema: int) -> "pd.Series[bool]":
-    """Mark the older trials of each cell in which one ran under a rule that `schema` corrected."""
-    cell = ["algorithm", "parameters", "n", "fault_spec", "engine"]
-    is_older = trials["schema"] < schema
-    if not is_older.any():
-        return is_older
-    older = trials[is_older]
-    stored = map(
-        StoredTrial,
-        older["fault_spec"],
-        older["algorithm"],
-        older["link_delay"],
-        older["stop"],
-        older["wall_s"].notna(),
-        older["real"],
-        older["requests"].notna(),
-        older["no_quorum"].fillna(False),
-        (older["leader_changes"].fillna(0) > 0) & older["failover_s"].isna(),
-    )
-    reasons = (corrected_in(schema, trial) for trial in stored)
-    marks = pd.Series(list(map(bool, reasons)), older.index, dtype=bool)
-    in_cell = marks.groupby([older[column] for column in cell]).transform("any")
-    return in_cell.reindex(trials.index, fill_value=False)
+    trials["rules"] = name_rules(trials, manifest)
 
 
 def _locate_grids(trials: pd.DataFrame, manifest: Manifest) -> tuple[list[Settings], Values]:

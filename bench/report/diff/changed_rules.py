@@ -1,9 +1,7 @@
-"""Tell a change of the suite from a change of an algorithm, between runs of two versions.
+"""Restate the conditions of an older run, so that its cells pair with those of the same command.
 
-Schema 6 corrected what the suite does in some trials: see `Scenario.old_rules`. Real processes also
-got a link delay that belongs to the network, and a pause that ends when its node has caught up.
-Schemas 7 and 8 corrected some faults: see `corrected_faults.py`.
-Faults on single links got another default detector: see `detector_choice.py`.
+Before schema 6, a link delay was stored as a fault. Faults on single links had another default
+detector: see `detector_choice.py`.
 """
 
 import re
@@ -11,8 +9,8 @@ from dataclasses import replace
 
 import pandas as pd
 
-from bench.report.data.detection import has_pulse, list_detectors
-from bench.report.data.grouping import is_graph, map_faults, mark_faults, mark_measured
+from bench.report.data.detection import list_detectors
+from bench.report.data.grouping import map_faults, mark_measured
 from bench.report.data.results import Results
 from bench.trial.detector_choice import choose_detector
 from bench.trial.faults.spec import read_fault
@@ -79,20 +77,3 @@ def select_restated(run: Results) -> pd.DataFrame:
     if RESTATED not in trials:
         return trials.iloc[:0]
     return trials[trials[RESTATED] & list_detectors(run).notna()]
-
-
-def select_affected(before: Results, after: Results) -> pd.DataFrame:
-    """Return the trials of `before` that schema 6 changed, if only one run is older than it."""
-    trials = before.trials
-    if has_old_rules(before) == has_old_rules(after):
-        return trials.iloc[:0]
-    hits_nodes = mark_faults(trials, lambda fault: bool(fault.node_faults))
-    has_own_heartbeats = trials["algorithm"].map(lambda name: has_pulse(before, name))
-    loses_links = is_graph(trials["topology"]) & (hits_nodes | (trials["dead"] != ""))
-    has_link_faults = mark_faults(trials, lambda fault: bool(fault.link_faults))
-    is_delayed = has_link_faults | (trials["link_delay"] != "")
-    is_paused = mark_faults(trials, lambda fault: fault.pauses)
-
-    is_affected = list_detectors(before).notna() | has_own_heartbeats | loses_links
-    is_affected |= mark_measured(trials) & (is_paused | (is_delayed & hits_nodes))
-    return trials[is_affected & ~trials["real"]]

@@ -14,26 +14,26 @@ import pandas as pd
 
 from algorithms import ALGORITHMS
 from bench.errors import BadInputError
-from bench.report.data.condition_columns import CONDITIONS, DEFAULTS, mark_corrected
+from bench.report.data.condition_columns import CONDITIONS, DEFAULTS
 from bench.report.data.condition_keys import LOOSE_CONDITIONS, key_across_runs
 from bench.report.data.conditions import NamedConditions, describe_across_runs, name_keys
+from bench.report.data.corrected_trials import are_equally_old, divide_trials
 from bench.report.data.grouping import (
+    CELL_COLUMNS,
     CellKey,
     group_trials,
     map_faults,
     name_comparable_parameters,
 )
-from bench.report.data.old_network import mark_old_network
 from bench.report.data.results import Results
 from bench.report.diff.changed_rules import (
     restate_detector,
     restate_link_delay,
-    select_affected,
     select_restated,
 )
 from bench.run_options import CONDITION_OPTIONS, name_flag
 from bench.runs.storage.rerun_commands import format_resume
-from bench.trial.corrected_faults import CORRECTIONS
+from bench.runs.stored_trials import TrialReader
 from bench.trial.execution_record import StopReason
 from bench.trial.failure_detector import Detector
 from bench.trial.faults.spec import read_fault
@@ -271,14 +271,14 @@ def overlay_runs(results: Results, older: Results) -> Results:
 
 def find_affected(before: Results, after: Results) -> set[CellKey]:
     """Return the cells that the suite runs or measures in another way in the two runs."""
-    cells = find_cells(select_affected(before, after))
-    for run in (before, after):
-        cells |= find_cells(select_restated(run))
-    for older, newer in ((before.trials, after.trials), (after.trials, before.trials)):
-        for schema in CORRECTIONS:
-            corrected = find_cells(older[mark_corrected(older, schema)])
-            cells |= corrected & find_cells(newer[newer["schema"] >= schema])
-    for old, new in ((before, after), (after, before)):
-        outdated = find_cells(old.trials[mark_old_network(old.trials, old.metadata, new.metadata)])
-        cells |= outdated & find_cells(new.trials[~mark_old_network(new.trials, new.metadata)])
+    cells = find_cells(select_restated(before)) | find_cells(select_restated(after))
+    if are_equally_old((before.trials, before.metadata), (after.trials, after.metadata)):
+        return cells
+    first = divide_trials(before.trials, TrialReader(before.metadata, after.metadata))
+    second = divide_trials(after.trials, TrialReader(after.metadata, before.metadata))
+    ours = before.trials[CELL_COLUMNS]
+    theirs = after.trials[CELL_COLUMNS]
+    for one, other in zip(first.values(), second.values(), strict=True):
+        cells |= find_cells(ours[one.is_outdated]) & find_cells(theirs[other.is_newer])
+        cells |= find_cells(ours[one.is_newer]) & find_cells(theirs[other.is_outdated])
     return cells

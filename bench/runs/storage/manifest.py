@@ -75,7 +75,7 @@ class Manifest(Struct):
     command: str = ""
     settings: Settings | None = None
     sources: Sources = {}
-    bases: Sources = {}  # of the built-in algorithms from which a user's algorithm derives
+    bases: Sources = {}  # of the built-in code from which an algorithm derives, or that reruns it
     revision: str = ""  # of the suite, if it runs from a checkout
     revisions: dict[str, str] = {}  # of each user's algorithm that git tracks; + if it was edited
     machine: Machine = field(default_factory=Machine)

@@ -13,6 +13,8 @@ from bench.trial.loader.equivalent_code import canonical_checksum
 from bench.trial.loader.origin import find_origin, hash_content, origins, read_content
 
 Checksums = Mapping[str, Mapping[str, str]]  # by algorithm and file
+BUILT_IN_ROOT = Path(SUITE_ROOT, "algorithms")
+REELECTION = "reelection.py"  # part of the algorithms that it reruns
 MAX_SHOWN = 60  # characters of a constant's value
 EQUALS = " = "  # between a constant's label and its value, in place of a file's path
 
@@ -27,7 +29,7 @@ def find_sources(algorithm: str) -> dict[str, Path]:
         return {}
     top = os.path.commonpath([file.parent for file in origin.files])
     if algorithm in ALGORITHMS:
-        top = os.path.realpath(os.path.join(SUITE_ROOT, "algorithms"))
+        top = os.path.realpath(BUILT_IN_ROOT)
     return {Path(os.path.relpath(file, top)).as_posix(): file for file in origin.files}
 
 
@@ -38,6 +40,10 @@ def hash_sources(algorithm: str) -> dict[str, str]:
         for label, literal in origins[algorithm].constants.items():
             contents[f"{label}{EQUALS}{literal[:MAX_SHOWN]}"] = literal.encode()
     return {name: hash_content(content) for name, content in contents.items()}
+
+
+def hash_file(path: Path) -> str:
+    return hash_content(read_content(path))
 
 
 def has_constants(checksums: Checksums) -> bool:
@@ -54,6 +60,10 @@ def find_changed(before: Checksums, now: Checksums) -> list[str]:
     """List the algorithm files that were changed, added or removed since `before`."""
     changed = set[str]()
     for algorithm in before.keys() & now.keys():
-        different = canonicalize(before[algorithm]).items() ^ canonicalize(now[algorithm]).items()
-        changed.update(file for file, _ in different)
+        old = canonicalize(before[algorithm])
+        new = canonicalize(now[algorithm])
+        different = {file for file, _ in old.items() ^ new.items()}
+        if REELECTION not in old.keys() & new.keys():  # older runs did not store its checksum
+            different.discard(REELECTION)
+        changed |= different
     return sorted(changed)

@@ -1,5 +1,6 @@
 """Say which versions of a built-in algorithm's file behave alike, although their checksums differ.
 
+They may differ in trials that a correction sets apart. At a release,
 `python -m tests.tools.equivalent_code` adds the rows of the table.
 """
 

@@ -4,10 +4,11 @@ import pytest
 
 from bench.regress.baseline import Identity
 from bench.regress.exact_cases import Status
-from bench.regress.gate import baseline_samples
+from bench.regress.gate import baseline_samples, needs_old_setting
 from bench.regress.output import write_gate_junit, write_gate_summary
 from bench.regress.sampled.mean_comparison import CountSample, Mean
 from bench.regress.sampled_checks import compare_sampled_case
+from bench.trial.row import SCHEMA
 
 
 def make_sample(messages=10, failed=0.0):
@@ -36,3 +37,18 @@ def test_the_outputs_for_ci_say_what_was_not_compared(tmp_path):
     for write in (write_gate_junit, write_gate_summary):
         write(tmp_path / write.__name__, results)
         assert "messages were not compared" in (tmp_path / write.__name__).read_text()
+
+
+@pytest.mark.parametrize(("schema", "status"), [(7, Status.UNCHANGED), (SCHEMA, Status.WORSE)])
+def test_nor_do_those_of_a_corrected_algorithm(schema, status):
+    name = "zookeeper_fle"
+    known = {f"{name} is": Identity((), schema=schema), f"{name} under none n=6": make_sample()}
+    ((case, before),) = baseline_samples({name: name}, known).items()
+    assert compare_sampled_case(name, case, before, make_sample(20), limit=5).status == status
+
+
+@pytest.mark.parametrize(
+    ("schema", "case", "is_outdated"), [(0, "leader-crash", True), (0, "best", False), (6, "leader-crash", False)]
+)
+def test_an_exact_count_is_outdated_if_its_graph_had_new_links(schema, case, is_outdated):
+    assert needs_old_setting("flood_max", f"flood_max {case} n=4", schema) == is_outdated

@@ -1,5 +1,6 @@
 """Runs of two versions of a built-in algorithm are pooled only if both are recorded to behave alike."""
 
+import json
 from pathlib import Path
 
 import pytest
@@ -8,17 +9,27 @@ from algorithms import ALGORITHMS
 from bench import BadInputError, api
 from bench.report.data.load import load_results
 from bench.report.diff.notes import list_edited, note_conditions
-from bench.runs.merge import join_runs
+from bench.runs.code_version import list_built_in_files
+from bench.runs.merge import join_runs, store_joined
 from bench.runs.start_or_resume import describe_source_changes, resume_run
 from bench.runs.storage.reader import read_manifest
 from bench.runs.stored_settings import settings_of
-from bench.trial.corrected_faults import CORRECTED_ALGORITHMS
-from bench.trial.loader.checksums import find_changed, hash_sources
-from bench.trial.loader.equivalent_code import FileVersion, read_versions
+from bench.trial.corrections import CORRECTIONS, Correction
+from bench.trial.loader import equivalent_code
+from bench.trial.loader.checksums import REELECTION, find_changed, hash_sources
+from bench.trial.loader.equivalent_code import read_versions
+from bench.trial.row import SCHEMA
 from tests import ROOT
-from tests.tools.equivalent_code import COMMAND, find_unrecorded, record
 
 RELEASE = ROOT / "tests/stored_runs/release-0.7.0"  # one trial of every algorithm
+
+
+@pytest.fixture(autouse=True)
+def recorded_ring(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Take today's Ring for equivalent to that of the release, as the next release will record it."""
+    (old,) = read_manifest(RELEASE).sources["ring"].values()
+    (new,) = hash_sources("ring").values()
+    monkeypatch.setitem(equivalent_code._read_pairs(), new, old)
 
 
 def run_now(folder: Path, algorithms: str) -> Path:
@@ -49,18 +60,18 @@ def write_subclass(folder: Path, built_in: str) -> str:
     return f"{file}:Mine"
 
 
-def test_every_edit_of_a_built_in_algorithm_is_recorded() -> None:
-    edited = " ".join(name for name in ALGORITHMS if find_unrecorded([name]))
-    assert not edited, (
-        f"If all simulated rows are as before, run `{COMMAND} same {edited}`, so that stored runs still merge. "
-        "For a new algorithm or a change of behaviour, write `new` instead of `same`."
-    )
+def test_only_the_corrected_algorithm_differs_between_two_releases() -> None:
+    recorded = {version.file: version.checksum for version in read_versions()}
+    old = read_manifest(RELEASE).sources
+    new = {name: {file: recorded[file] for file in files} for name, files in old.items()}
+    changed = set(find_changed(old, new))
+    assert {"quorum/zookeeper_fle.py"} <= changed <= {it.replaced_file for it in CORRECTIONS}
 
 
-def test_replay_warns_only_of_the_algorithms_that_were_corrected() -> None:
+def test_replay_warns_only_of_code_that_is_not_equivalent() -> None:
     manifest = read_manifest(RELEASE)
-    changed = {name for name in manifest.sources if any(describe_source_changes(manifest, name))}
-    assert changed == CORRECTED_ALGORITHMS.keys()
+    assert not any(describe_source_changes(manifest, "ring"))
+    assert any(describe_source_changes(manifest, "zookeeper_fle"))
 
 
 def test_a_run_of_the_release_merges_in_either_order(tmp_path: Path) -> None:
@@ -106,10 +117,44 @@ def test_an_edit_that_is_not_recorded_is_a_change() -> None:
     assert find_changed(read_manifest(RELEASE).sources, {"ring": {"ring/ring.py": "0" * 64}}) == ["ring/ring.py"]
 
 
-def test_a_refactoring_behaves_like_the_last_correction_before_it(tmp_path: Path) -> None:
-    table = tmp_path / "table.tsv"
-    table.write_text("\t".join(FileVersion._fields))
-    for checksum, same_behaviour in (("a", True), ("b", True), ("c", True), ("d", False), ("e", True)):
-        record({"ring/ring.py": checksum}, same_behaviour, table)
-    assert [version.behaves_like for version in read_versions(table)] == ["a", "a", "a", "d", "d"]
-    assert find_unrecorded(["ring"], table) == hash_sources("ring")
+def store_reelection(run: Path, checksum: str | None) -> Path:
+    """Give a run another checksum of `reelection.py`, or none."""
+    manifest = json.loads((run / "manifest.json").read_text())
+    for files in manifest["bases"].values():
+        del files[REELECTION]
+        if checksum:
+            files[REELECTION] = checksum
+    (run / "manifest.json").write_text(json.dumps(manifest))
+    return run
+
+
+@pytest.mark.filterwarnings("ignore::bench.errors.ElectionBenchWarning")  # about the repeated trials
+@pytest.mark.parametrize("subclass", [False, True])
+def test_reelection_is_part_of_an_algorithm_unless_a_run_lacks_its_checksum(subclass: bool, tmp_path: Path) -> None:
+    name = write_subclass(tmp_path, "ring") if subclass else "ring"
+    new = run_now(tmp_path / "new", name)
+    lacking = store_reelection(run_now(tmp_path / "lacking", name), None)
+    edited = store_reelection(run_now(tmp_path / "edited", name), "0" * 64)
+    assert join_runs([new, lacking]).rows
+    with pytest.raises(BadInputError, match=r"reelection.py differs"):
+        join_runs([new, lacking, edited])
+    resume(lacking, name)
+    with pytest.raises(BadInputError, match=r"reelection.py has changed"):
+        resume(edited, name)
+
+
+def test_reelection_is_no_part_of_an_algorithm_that_handles_crashes() -> None:
+    assert list_built_in_files("raft") == {"quorum/raft.py"}
+
+
+def test_a_correction_does_not_pool_two_versions_from_before_it(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    correction = Correction(SCHEMA, "planted", file="ring/ring.py")
+    monkeypatch.setattr("bench.runs.merge.CORRECTIONS", [correction])
+    monkeypatch.setattr("bench.runs.merge.LAST_LENIENT_SCHEMA", 0)
+    older = RELEASE.with_name("schema-5")
+    new = run_now(tmp_path / "new", "ring")
+    store_joined([older, new], str(tmp_path / "both"), "").close()
+    with pytest.raises(BadInputError, match=r"ring.py differs"):
+        join_runs([tmp_path / "both", RELEASE.with_name("schema-7-cuts")])

@@ -1,6 +1,5 @@
 """Schema 7 corrected some combinations of faults. The run in `corrected_faults` was stored before that."""
 
-import json
 import shutil
 import subprocess
 import sys
@@ -14,6 +13,7 @@ from bench.report.diff.compare import compare_runs
 from bench.report.diff.comparison import Difference
 from tests import ROOT
 from tests.helpers.in_process import succeed
+from tests.helpers.stored_runs import copy_as_unedited
 
 STORED = ROOT / "tests" / "stored_runs" / "corrected_faults"
 SAME, CUT, PAUSE = FAULTS = ("leader-crash", "leader-crash+partition:majority,for=600ms", "strike:pause,at=300ms")
@@ -56,10 +56,7 @@ def test_replay_of_a_run_names_each_corrected_fault(tmp_path):
 
 @pytest.mark.filterwarnings("ignore::bench.errors.ElectionBenchWarning")  # about the repeated trials
 def test_a_merge_keeps_both_rules_apart(today, tmp_path):
-    # Only runs of the same source merge, and Raft's has been edited since
-    run = shutil.copytree(STORED, tmp_path / "run")
-    stored, current = (json.loads((folder / "manifest.json").read_text()) for folder in (run, today))
-    (run / "manifest.json").write_text(json.dumps(stored | {"sources": current["sources"]}))
+    run = copy_as_unedited(STORED, tmp_path / "run", "raft")
     assert count_by_cell(run, today) == {SAME: [4], CUT: [4, 4], PAUSE: [4, 4]}
 
 

@@ -6,15 +6,19 @@ from msgspec.structs import replace
 from bench.report.data.load import load_results
 from bench.report.diff.compare import compare_runs
 from bench.report.diff.comparison import Difference
-from bench.runs.storage.reader import read_rows
-from bench.trial.corrected_faults import correction_of
+from bench.runs.storage.reader import read_manifest, read_rows
+from bench.runs.stored_trials import describe_corrections
 from tests import ROOT
 from tests.helpers.in_process import succeed
-from tests.helpers.stored_runs import repeat_run
+from tests.helpers.stored_runs import copy_as_unedited, repeat_run
 
 STORED = ROOT / "tests" / "stored_runs" / "corrected_link_faults"
 SAME = ("loss:0.3", "loss:0.01,on=leader,for=200ms")
 CORRECTED = ("loss:0.3+loss:0.3", "delay:5ms+delay:5ms", "delay:10ms", "reorder:0.5", "loss:0.999,on=leader,for=400ms")
+
+
+def correction_of(row):
+    return next(iter(describe_corrections(read_manifest(STORED), [row])), None)
 
 
 @pytest.fixture(scope="module")
@@ -47,8 +51,9 @@ def test_replay_says_that_the_rules_have_changed(fault):
 
 
 @pytest.mark.filterwarnings("ignore::bench.errors.ElectionBenchWarning")  # about the repeated trials
-def test_a_merge_keeps_both_rules_apart(today):
-    rules = load_results(STORED, today).trials.groupby("fault_spec")["rules"].agg(set)
+def test_a_merge_keeps_both_rules_apart(today, tmp_path):
+    run = copy_as_unedited(STORED, tmp_path / "run", "raft")
+    rules = load_results(run, today).trials.groupby("fault_spec")["rules"].agg(set)
     assert rules.to_dict() == {it: {""} for it in SAME} | {it: {"", "before schema 8"} for it in CORRECTED}
 
 

@@ -13,6 +13,7 @@ from bench.runs.storage.reader import read_manifest, read_rows
 from bench.trial.resolve import forget_loaded
 from tests import ROOT
 from tests.helpers.in_process import succeed
+from tests.helpers.stored_runs import copy_as_unedited
 
 # δ (ms) as it was stored, and as it is today
 DELTAS = {
@@ -89,8 +90,9 @@ def test_compare_blames_no_algorithm_for_the_new_rules(stored, name):
 def test_a_merge_keeps_the_trials_of_both_rules_apart_and_replays_each(stored, no_figures):
     today = run_today(stored / "by_position")
     assert load_results(stored / "by_position").faults == ["none"]
-    assert len(load_results(today, stored / "by_position").faults) == 2
-    succeed("report", "today", "by_position", "-o", "both")
+    older = copy_as_unedited(stored / "by_position", stored / "older", "bully")
+    assert len(load_results(today, older).faults) == 2
+    succeed("report", "today", "older", "-o", "both")
     for row in read_rows(stored / "both"):
         assert rerun_trial(stored / "both", row.trial, "")[0].leader_distance_s == row.leader_distance_s
 

@@ -1,0 +1,76 @@
+"""Mark the loaded trials on either side of each correction of the suite."""
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+import numpy as np
+import pandas as pd
+
+from bench.report.data.grouping import has_heartbeats
+from bench.runs.storage.manifest import Manifest
+from bench.runs.stored_trials import READ_COLUMNS, TrialReader, list_old_settings
+from bench.trial.corrections import CORRECTIONS, Correction, OldSetting, StoredTrial
+
+# A correction that concerns one trial concerns all that agree with it in these. Otherwise, those
+# that it picks by their outcome would leave a biased sample
+CELL = ("algorithm", "parameters", "n", "fault_spec", "engine", "topology", "dead", "link_delay")
+
+
+class Sides(NamedTuple):
+    """How one correction divides the trials of a run."""
+
+    is_outdated: "pd.Series[bool]"  # it ran before the correction, which concerns its cell
+    is_newer: "pd.Series[bool]"  # it ran with the correction
+
+
+def are_equally_old(*runs: tuple[pd.DataFrame, Manifest]) -> bool:
+    """Return whether no correction can lie between any two trials, without reading each."""
+    schemas = set[int]()
+    settings = set[frozenset[OldSetting]]()
+    for trials, manifest in runs:
+        schemas.update(trials["schema"].unique())
+        if manifest.settings:
+            settings.update(map(list_old_settings, manifest.settings.grids))
+    return len(schemas) <= 1 and len(settings) <= 1
+
+
+def divide_trials(trials: pd.DataFrame, reader: TrialReader) -> dict[Correction, Sides]:
+    """Return the sides of each correction."""
+    # A run can have millions of trials, but few that differ to a correction
+    distinct = dict[StoredTrial, int]()
+    places = [distinct.setdefault(it, len(distinct)) for it in _read_trials(trials, reader)]
+    cells = trials.groupby([*(trials[it] for it in CELL), has_heartbeats(trials)]).ngroup()
+
+    def spread(marks: Sequence[bool]) -> "pd.Series[bool]":
+        return pd.Series(np.array(marks)[places], trials.index, dtype=bool)
+
+    sides = {}
+    for correction in CORRECTIONS:
+        is_older = spread([correction.is_newer_than(it) for it in distinct])
+        is_concerned = is_older & spread([correction.concerns(it) for it in distinct])
+        sides[correction] = Sides(is_older & cells.isin(cells[is_concerned]), ~is_older)
+    return sides
+
+
+def _read_trials(trials: pd.DataFrame, reader: TrialReader) -> Iterator[StoredTrial]:
+    rows = trials[["fault_spec", "real", *READ_COLUMNS]].itertuples(index=False)
+    for fault, is_real, *values in rows:
+        cells = (None if pd.isna(it) else it for it in values)
+        yield reader.read_cells(dict(zip(READ_COLUMNS, cells, strict=True)), fault, is_real)
+
+
+def name_rules(trials: pd.DataFrame, manifest: Manifest) -> "pd.Series[str]":
+    """Compute column `rules`, which sets outdated trials apart from newer ones of their fault."""
+    unnamed = pd.Series("", trials.index, dtype="str")
+    if are_equally_old((trials, manifest)):
+        return unnamed
+    # A trial is named after its earliest correction, which implies the later ones. An old setting
+    # does not imply them, since a resumed run keeps it. So each has a name of its own
+    names: dict[OldSetting | None, pd.Series[str]] = defaultdict(unnamed.copy)
+    faults = trials["fault_spec"]
+    for correction, sides in reversed(divide_trials(trials, TrialReader(manifest)).items()):
+        is_apart = sides.is_outdated & faults.isin(faults[sides.is_newer].unique())
+        names[correction.undone_by].loc[is_apart] = correction.label
+    joined = [" and ".join(sorted(set(it) - {""})) for it in zip(*names.values(), strict=True)]
+    return pd.Series(joined, trials.index, dtype="str")

@@ -1,0 +1,250 @@
+"""List the corrections of the suite, which say what stored trials differ from today's.
+
+Merges, `compare`, resume, replay and the gate all read `CORRECTIONS`.
+"""
+
+from collections.abc import Callable
+from enum import StrEnum
+from functools import cache
+from itertools import permutations
+from typing import NamedTuple
+
+from bench.trial.faults.parser import Fault, list_steady_delays
+from bench.trial.faults.plan import Crash, Cut, Leave
+from bench.trial.faults.spec import FaultSpec, read_fault
+
+SLOW_ANSWER_S = 2.5  # a shorter pause of a real server was taken for one
+# These crash nodes at any time, wherever they stand in the text
+EARLY_CRASHES = ("crash", "crash-at", "winner-crash", "churn")
+
+
+class OldSetting(StrEnum):
+    """A field of `Settings` with which today's code repeats trials as they ran."""
+
+    RULES = "old_rules"
+    NETWORK = "old_network"
+
+
+class StoredTrial(NamedTuple):
+    """What the corrections depend on. A baseline knows only some of it."""
+
+    schema: int
+    fault: str = "none"
+    old_settings: frozenset[OldSetting] = frozenset()
+    files: frozenset[str] = frozenset()  # below algorithms/, whose code it ran
+    parameters: str = ""
+    link_delay: str = ""
+    has_nodes: bool = False  # whether an algorithm ran on real processes
+    is_real: bool = False  # a real system or a recipe
+    has_requests: bool = False  # as only a recipe has
+    has_detector: bool = False  # whether the suite's heartbeats ran
+    has_own_heartbeats: bool = False
+    has_dead: bool = False
+    is_on_graph: bool = False
+    has_other_network: bool = False  # whether `OldSetting.NETWORK` matters to it
+    ran_out: bool = False  # whether it reached its horizon
+    no_quorum: bool = False
+    lacks_failover: bool = False  # whether its leader was replaced, but it has no failover time
+
+    @property
+    def spec(self) -> FaultSpec:
+        return read_fault(self.fault)
+
+
+class Correction(NamedTuple):
+    """A change after which some trials run, or are measured, in another way."""
+
+    since: int  # the first schema that has it
+    reason: str
+    applies: Callable[[StoredTrial], bool] | None = None  # None for all trials
+    file: str | None = None  # below algorithms/; limits it to the trials that ran this code
+    undone_by: OldSetting | None = None  # None if the old behaviour is gone
+
+    @property
+    def label(self) -> str:
+        """Return what the column `rules` calls the trials before it."""
+        if self.undone_by == OldSetting.NETWORK:  # that came in the middle of a schema
+            return "before 0.7.0"
+        return f"before schema {self.since}"
+
+    @property
+    def replaced_file(self) -> str | None:
+        """Return its file, if it sets all older trials of that file apart."""
+        return None if self.applies else self.file
+
+    def is_newer_than(self, trial: StoredTrial) -> bool:
+        return trial.schema < self.since or self.undone_by in trial.old_settings
+
+    def concerns(self, trial: StoredTrial) -> bool:
+        """Return whether it matters to such a trial, however old that is."""
+        if self.file and self.file not in trial.files:
+            return False
+        return self.applies is None or self.applies(trial)
+
+
+# Oldest first
+CORRECTIONS = (
+    Correction(
+        6,
+        "heartbeats no longer name the winner, and each detector has its own timeout",
+        lambda it: it.has_detector,
+        undone_by=OldSetting.RULES,
+    ),
+    Correction(
+        6,
+        "the wait for the first timeout is no longer part of the election",
+        lambda it: it.has_own_heartbeats,
+        undone_by=OldSetting.RULES,
+    ),
+    Correction(
+        6,
+        "a graph no longer gets new links around a node that is down",
+        lambda it: it.is_on_graph and (it.has_dead or bool(it.spec.node_faults)),
+        undone_by=OldSetting.RULES,
+    ),
+    Correction(
+        6,
+        "the link delay of real processes now belongs to the network",
+        lambda it: it.has_nodes and _hits_delayed_nodes(it),
+        undone_by=OldSetting.RULES,
+    ),
+    Correction(
+        6,
+        "a pause now ends when its process has caught up",
+        lambda it: it.has_nodes and it.spec.pauses,
+    ),
+    Correction(
+        7,
+        "a cut now takes its roles from the live nodes, and keeps its links",
+        lambda it: _cuts_late(it.spec),
+    ),
+    Correction(
+        7,
+        "a link that is down now stays down",
+        lambda it: (it.has_nodes or it.is_real) and _disturbs_cut(it.spec),
+    ),
+    Correction(7, "a node that never resumes now counts as down", lambda it: it.spec.never_resumes),
+    Correction(
+        7,
+        "no model covers a cut without an end",
+        lambda it: any(map(_is_endless_strike, _list_cuts(it.spec))),
+    ),
+    Correction(
+        7,
+        "the horizon now covers all faults",
+        lambda it: it.ran_out and (len(it.spec.actions) > 2 or "cascade" in it.spec.names),
+    ),
+    Correction(
+        7,
+        "an algorithm must now recover after its faults",
+        lambda it: it.ran_out and _is_transient(it.spec),
+    ),
+    Correction(
+        7,
+        "a briefly paused server no longer counts as leading",
+        lambda it: it.is_real and not it.has_requests and _pauses_briefly(it.spec),
+    ),
+    Correction(
+        7,
+        "δ now covers only occupied places, and names join the files of a network",
+        lambda it: it.has_other_network,
+        undone_by=OldSetting.NETWORK,
+    ),
+    Correction(8, "it now counts its quorums as ZooKeeper does", file="quorum/zookeeper_fle.py"),
+    Correction(
+        8, "reorder now has the rate that was asked for", lambda it: "reorder" in it.spec.names
+    ),
+    Correction(
+        8, "two link faults of one kind now both apply", lambda it: _repeats_link_fault(it.spec)
+    ),
+    Correction(
+        8,
+        "a delay that equals --latency now raises δ",
+        lambda it: list_steady_delays(it.spec.parts) == [it.link_delay],
+    ),
+    Correction(
+        8,
+        "a failover under a link fault now has a time",
+        lambda it: it.spec.impairs_links and it.lacks_failover,
+    ),
+    Correction(
+        8,
+        "the shutdown at the horizon no longer counts",
+        lambda it: it.has_nodes and it.ran_out and not it.no_quorum,
+    ),
+)
+
+
+@cache
+def list_corrections(trial: StoredTrial) -> tuple[Correction, ...]:
+    """List the corrections by which a stored trial differs from a new one."""
+    return tuple(it for it in CORRECTIONS if it.is_newer_than(trial) and it.concerns(trial))
+
+
+def find_unrepeatable(trial: StoredTrial) -> Correction | None:
+    """Return the first correction that keeps today's code from repeating a trial, or None."""
+    return next((it for it in list_corrections(trial) if not it.undone_by), None)
+
+
+# -- the faults that they concern ----------------------------------------------------------------
+
+
+def _hits_delayed_nodes(trial: StoredTrial) -> bool:
+    is_delayed = bool(trial.link_delay or trial.spec.link_faults)
+    return is_delayed and bool(trial.spec.node_faults)
+
+
+def _list_cuts(spec: FaultSpec) -> list[Fault]:
+    return [part for part in spec.parts if _does(part, Cut) or part.name == "service-cut"]
+
+
+def _pauses(spec: FaultSpec) -> bool:
+    return spec.pauses or "random-pauses" in spec.names
+
+
+def _pauses_briefly(spec: FaultSpec) -> bool:
+    return spec.pauses and spec.interruption_s < SLOW_ANSWER_S
+
+
+def _disturbs_cut(spec: FaultSpec) -> bool:
+    """Return whether a cut meets another cut, a pause or a restart."""
+    cuts = len(_list_cuts(spec))
+    is_disturbed = cuts > 1 or _pauses(spec) or any(map(_restarts, spec.parts))
+    return cuts > 0 and is_disturbed
+
+
+def _is_transient(spec: FaultSpec) -> bool:
+    interrupts = bool(_list_cuts(spec)) or _pauses(spec) or "false-suspicion" in spec.names
+    return interrupts and not spec.loss
+
+
+def _repeats_link_fault(spec: FaultSpec) -> bool:
+    names = [part.name for part in spec.link_faults]
+    return any(names.count(name) > 1 for name in ("loss", "delay", "duplicate"))
+
+
+def _cuts_late(spec: FaultSpec) -> bool:
+    """Return whether a node may be down when a cut begins whose links depend on that."""
+    for (place, cut), (other_place, crash) in permutations(enumerate(spec.parts), 2):
+        is_early = crash.name in EARLY_CRASHES
+        if not (_does(cut, Cut) and (is_early or _does(crash, Crash, Leave))):
+            continue
+        if cut.parameters.get("", "cut") in ("cut", "leader-alone", "one-way"):
+            continue  # these have no role but the leader's
+        is_timed = {"at", "flap"} & {*cut.parameters, *crash.parameters}
+        if other_place < place or is_early or is_timed or spec.pauses:
+            return True
+    return False
+
+
+def _does(fault: Fault, *kinds: type) -> bool:
+    return any(isinstance(action, kinds) for action in read_fault(str(fault)).actions)
+
+
+def _restarts(fault: Fault) -> bool:
+    has_end = not fault.parameters.keys().isdisjoint(("after", "every", "for"))
+    return fault.name == "churn" or (has_end and _does(fault, Crash))
+
+
+def _is_endless_strike(fault: Fault) -> bool:
+    return fault.name == "strike" and "for" not in fault.parameters

@@ -1,0 +1,95 @@
+"""A merge and `compare` obey each correction."""
+
+import msgspec
+import pytest
+
+from algorithms import ALGORITHMS
+from bench.engines.base.interface import Settings
+from bench.report.data.load import load_results
+from bench.report.diff.compare import compare_runs
+from bench.runs.storage.manifest import Manifest
+from bench.runs.stored_trials import TrialReader
+from bench.trial.corrections import CORRECTIONS
+from bench.trial.row import SCHEMA
+from tests.helpers.fake_runs import write_run
+from tests.helpers.written_runs import FAILED, SIMULATED, system_trials, trials
+
+FAULTS = [
+    "pause:leader,for=1s",
+    "leader-crash+partition:majority,for=1s",
+    "cut:leader-f1,for=1s+cut:f1-f2,for=2s",
+    "strike:pause,at=300ms",
+    "strike:cut,at=300ms",
+    "reorder:0.5",
+    "loss:0.1+loss:0.1",
+]
+# Each correction is tested with the first of these that it concerns
+EXAMPLES = [
+    *trials(list(ALGORITHMS), **SIMULATED),
+    *trials(fault=FAULTS),
+    *trials(fault=["cascade:2", "partition:halves,for=1s"], **FAILED),
+    *trials(fault=["leader-crash", "delay:5ms"], link_delay="5ms"),
+    *trials(fault="loss:0.9,on=leader,for=1s", leader_changes=1),
+    *trials(detector="heartbeat:period=50ms,timeout=250ms"),
+    *trials(n=3, link_delay="five-regions"),
+    *trials("flood_max", topology="grid", dead="1"),
+    *system_trials(fault="pause:leader,for=1s"),
+]
+
+
+def make_settings(row, **old):
+    latency = getattr(row, "link_delay", "")
+    return Settings(algorithms=(row.algorithm,), nodes=(row.n,), faults=(row.fault,), trials=1, latency=latency, **old)
+
+
+def store(folder, row, schema, **old):
+    row = msgspec.structs.replace(row, schema=schema, seed=sum(folder.name.encode()))
+    return write_run(folder, [row], settings=msgspec.to_builtins(make_settings(row, **old)))
+
+
+def find_example(correction):
+    for row in EXAMPLES:
+        reader = TrialReader(Manifest(settings=make_settings(row, old_network=True)))
+        if correction.concerns(reader.read_row(row)):
+            return row
+    pytest.fail("add a trial that this correction concerns to EXAMPLES")
+
+
+def judge(*runs):
+    """Return whether a merge keeps two runs apart, and whether `compare` blames the suite."""
+    is_apart = load_results(*runs).trials["fault"].nunique() == 2
+    return is_apart, any("the suite itself" in note for note in compare_runs(*runs).notes)
+
+
+@pytest.mark.parametrize("correction", CORRECTIONS, ids=lambda it: it.reason)
+def test_older_trials_stay_apart_and_blame_no_algorithm(correction, tmp_path, monkeypatch):
+    assert correction.since <= SCHEMA, "raise SCHEMA"
+    # No other one may stand in for it
+    monkeypatch.setattr("bench.report.data.corrected_trials.CORRECTIONS", [correction])
+    row = find_example(correction)
+    setting = {correction.undone_by.value: True} if correction.undone_by else {}
+    old = store(tmp_path / "old", row, correction.since - 1, **setting)
+    new = store(tmp_path / "new", row, correction.since)
+    assert judge(old, new) == (True, True)
+    # A resumed run has today's schema, but keeps its old setting
+    resumed = store(tmp_path / "resumed", row, SCHEMA, **setting)
+    assert judge(new, resumed) == (bool(setting), bool(setting))
+
+
+def test_the_oldest_come_first():
+    schemas = [it.since for it in CORRECTIONS]
+    assert schemas == sorted(schemas)
+
+
+@pytest.mark.parametrize(("heartbeats", "differs"), [(0, False), (9, True)])
+def test_the_rows_show_heartbeats_that_no_manifest_declares(heartbeats, differs, tmp_path):
+    (row,) = trials("mine.py:Mine", detector_messages=heartbeats)
+    assert judge(store(tmp_path / "old", row, 5), store(tmp_path / "new", row, 8)) == (differs, differs)
+
+
+def test_an_old_setting_does_not_hide_a_later_correction(tmp_path):
+    (row,) = trials("raft", fault="reorder:0.5")
+    old = store(tmp_path / "old", row, 5, old_rules=True)
+    resumed = store(tmp_path / "resumed", row, 8, old_rules=True)
+    rules = load_results(old, resumed, store(tmp_path / "new", row, 8)).trials["rules"]
+    assert rules.tolist() == ["before schema 6 and before schema 8", "before schema 6", ""]

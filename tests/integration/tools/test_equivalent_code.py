@@ -1,0 +1,74 @@
+"""A release records an edit as equivalent only if corrections cover all rows that it changes."""
+
+import shutil
+
+import pandas as pd
+import pytest
+
+from bench.trial.loader.checksums import hash_file
+from bench.trial.loader.equivalent_code import FileVersion, read_versions
+from tests import ROOT
+from tests.helpers.fake_runs import make_trial, write_run
+from tests.helpers.in_process import succeed
+from tests.tools.equivalent_code import check_and_record, list_edits, list_unexplained, record, write_profile
+
+
+@pytest.fixture
+def table(tmp_path):
+    (tmp_path / "table.tsv").write_text("\t".join(FileVersion._fields))
+    return tmp_path / "table.tsv"
+
+
+@pytest.fixture
+def release(tmp_path):
+    """A copy of today's code, with a small profile."""
+    for package in ("algorithms", "bench"):
+        shutil.copytree(ROOT / package, tmp_path / package, ignore=shutil.ignore_patterns("docs"))
+    (tmp_path / "small.toml").write_text('algorithms = ["raft"]\nnodes = [3]\nfaults = "none"\ntrials = 2')
+    return tmp_path
+
+
+def append(release, file, line):
+    path = release / "algorithms" / file
+    path.write_bytes(path.read_bytes() + line.encode())
+    return hash_file(path)
+
+
+@pytest.mark.parametrize("file", ["quorum/raft.py", "reelection.py"])
+def test_a_comment_is_recorded(file, release, table):
+    old = append(release, file, "# a comment")
+    check_and_record(release, [release / "small.toml"], table)
+    assert read_versions(table) == [(file, hash_file(ROOT / "algorithms" / file), old)]
+
+
+def test_another_behaviour_is_refused(release, table):
+    append(release, "quorum/raft.py", "Raft.time_until_candidacy = lambda self: 5 + self.id")
+    with pytest.raises(SystemExit, match="raft under none: other"):
+        check_and_record(release, [release / "small.toml"], table)
+    assert not read_versions(table)
+
+
+def test_a_file_that_a_correction_replaces_is_not_recorded(release):
+    append(release, "quorum/zookeeper_fle.py", "# a comment")
+    assert not list(list_edits(release, schema=7))
+
+
+def test_only_corrections_and_new_columns_excuse_a_difference(tmp_path):
+    faults = ("none", "reorder:0.5", "loss:0.1", "loss:0.2")
+    old = write_run(tmp_path / "old", [make_trial(at, fault=it, schema=7) for at, it in enumerate(faults)])
+    cells = pd.read_csv(old / "trials.csv", dtype=str)
+    cells.drop(columns="uss_kb").to_csv(old / "trials.csv", index=False)
+    changed = [make_trial(at, fault=faults[at], messages=1) for at in (1, 2)]
+    new = write_run(tmp_path / "new", [make_trial(0, uss_kb=1), *changed])
+    assert list(list_unexplained(old, new)) == ["bully under loss:0.1: other messages", "bully under loss:0.2: missing"]
+
+
+def test_equivalence_carries_over_several_releases(table):
+    for new, old in ("ba", "cb", "cb", "ed"):
+        record([FileVersion("ring/ring.py", new, old)], table)
+    assert [it.checksum + it.behaves_like for it in read_versions(table)] == ["ba", "ca", "ed"]
+
+
+def test_the_baseline_makes_a_valid_profile(tmp_path):
+    profile = write_profile(ROOT / "results/baseline.json", tmp_path / "baseline.toml")
+    assert "trials" in succeed("run", "-e", "simulate", "--profile", str(profile), "--dry-run").output
