@@ -8,6 +8,7 @@ from bench.engines.algorithm_engine import AlgorithmEngine
 from bench.engines.base.interface import Settings
 from bench.engines.base.options import Options
 from bench.errors import BadInputError
+from bench.run_options import Engines, list_options
 from bench.trial.events import Event
 from bench.trial.execution_record import Execution
 from bench.trial.faults.parser import Faults
@@ -20,6 +21,7 @@ class UnsupportedProcessesEngine(AlgorithmEngine):
     name = "processes"
     about = "one real process for each node; only on Linux, macOS and WSL"
     reason = f"{NEEDS_FORK}; run and trace can use -e simulate"
+    options = AlgorithmEngine.options | list_options(Engines.PROCESSES)  # of its stored runs
 
     def refuse(self) -> NoReturn:
         raise BadInputError(self.reason)
@@ -38,3 +40,4 @@ class UnsupportedHostsEngine(UnsupportedProcessesEngine):
     about = "one real process for each node, on several machines; only on Linux"
     reason = "--engine: real hosts need Linux; run the command on one of them"
     spans_hosts = True
+    options = AlgorithmEngine.options

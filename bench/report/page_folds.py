@@ -9,6 +9,7 @@ from bench.report.data.figure_subsets import (
     select_simulated_loss,
 )
 from bench.report.data.results import Results
+from bench.report.narrative.clocks import describe_clock_check
 from bench.report.table.axis_summary import list_size_grids, summarise_sweep
 from bench.report.table.condition_phrases import Phrases, list_conditions
 from bench.report.table.details import make_detail_grid
@@ -99,4 +100,6 @@ def _list_conditions(main: Results, sheets: list[Sheet]) -> Phrases:
     needs = {sheets[0].label(name): sheets[0].list_needs(name) for name in main.algorithms}
     if phrases := [f"{label} needs {', '.join(own)}" for label, own in needs.items() if own]:
         conditions["Assumptions"] = "; ".join(phrases)
+    if check := describe_clock_check(main.metadata.clock_check):
+        conditions["Clock check"] = check
     return conditions

@@ -44,6 +44,11 @@ def get_engine(name: str) -> Engine:
     return _load(ENGINES[name])
 
 
+def has_clock(name: str) -> bool:
+    """Return whether `--clock` applies to an engine, which a stored run may name."""
+    return name in ENGINES and "clock" in get_engine(name).options
+
+
 def select_engine(name: str, chosen: Engine) -> tuple[Engine, str]:
     """Return the engine for an algorithm or real system, and its kind in `faults.KINDS`.
 

@@ -1,6 +1,7 @@
 """Name the conditions of a trial, alike when it is stored, merged and loaded."""
 
 from bench.engines.base.interface import Settings
+from bench.runs.engine_registry import has_clock
 from bench.trial.ids_initiators_seed import SPREAD
 from bench.trial.network.topology import names_graph
 from bench.trial.parameter_units import normalize_value
@@ -8,7 +9,7 @@ from bench.trial.parameter_units import normalize_value
 
 def format_condition(grid: Settings, option: str) -> str:
     """Return the cell of a grid's option. All spellings of a horizon give the same."""
-    if option == "clock" and grid.engine == "simulate":  # it has neither clock
+    if option == "clock" and not has_clock(grid.engine):
         return ""
     text = str(getattr(grid, option))
     return normalize_value(text) if option == "horizon" else text

@@ -19,6 +19,7 @@ from bench.runs.engine_registry import (
     check_distributable,
     check_local,
     get_engine,
+    has_clock,
 )
 from bench.runs.graph_checks import check_against_graphs
 from bench.runs.grids import ADAPT_DETECTOR, COMMON_OPTIONS, build_grids, join_grids
@@ -95,6 +96,9 @@ def check_typed_clock(settings: Settings, options: Mapping[str, Any]) -> None:
         return
     measured = [grid for grid in settings.grids if not get_engine(grid.engine).repeatable]
     for grid in measured or settings.grids:
+        if not has_clock(grid.engine):
+            only = f"it is only for the engine processes, and not for {grid.engine}"
+            raise BadInputError(f"--clock virtual: {only}; leave it out")
         if reason := explain_wall_clock(grid):
             raise BadInputError(f"--clock virtual: {reason}")
 

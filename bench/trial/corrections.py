@@ -172,6 +172,11 @@ CORRECTIONS = (
         "the shutdown at the horizon no longer counts",
         lambda it: it.has_nodes and it.ran_out and not it.no_quorum,
     ),
+    Correction(
+        9,
+        "a false suspicion that a heartbeat has ended is no longer ended again",
+        lambda it: it.has_nodes and it.has_detector and "false-suspicion" in it.spec.names,
+    ),
 )
 
 

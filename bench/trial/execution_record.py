@@ -1,6 +1,6 @@
 """Hold what an engine observed of a trial, and track leadership as it changes.
 
-Times are in ns of one clock: CLOCK_MONOTONIC on real processes, virtual time in a simulation.
+Times are in ns of one clock: CLOCK_MONOTONIC, the virtual clock, or that of a simulation.
 """
 
 from collections import Counter, defaultdict

@@ -206,7 +206,7 @@ class Trial(Row, kw_only=True):
     option_horizon: str = ""
     option_costs: str = ""
     leaders: int | None = None  # how many led at the end; a paused node does not
-    option_clock: str = ""  # empty in a simulation
+    option_clock: str = ""  # empty unless the engine is `processes`
     # Not one column, but one for each node property: the leader's values by `leader_column`
     leader_values: dict[str, float] = {}
 

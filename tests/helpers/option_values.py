@@ -22,6 +22,7 @@ OTHER_VALUES = {
     "algorithms": ("bully", "ring"),
     "faults": ("none", "leader-crash"),
     "engine": ("simulate", "processes"),
+    "clock": ("wall", "virtual"),
     "trials": (2, 3),
-    **dict.fromkeys(("within_model", "even_phases", "independent_faults"), (False, True)),
+    **dict.fromkeys(("within_model", "even_phases", "independent_faults", "check_clock"), (False, True)),
 }

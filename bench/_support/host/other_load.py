@@ -5,9 +5,23 @@ The load average cannot tell: it includes the run's own processes.
 
 import os
 import time
+from contextlib import suppress
 from math import isnan, nan
 
 from bench._support.host.platforms import IS_WINDOWS
+
+_orphans_cpu_s: list[float] = []  # of our processes that another process has reaped
+
+
+def note_orphans(parent: int) -> None:
+    """Count the CPU time of a process's children as ours, before it is killed and loses them."""
+    import psutil
+
+    with suppress(psutil.Error, OSError):
+        for child in psutil.Process(parent).children(recursive=True):
+            with suppress(psutil.Error):
+                times = child.cpu_times()
+                _orphans_cpu_s.append(times.user + times.system)
 
 
 def read_foreign_cpu_seconds() -> float:
@@ -28,7 +42,8 @@ def read_foreign_cpu_seconds() -> float:
     not_busy = ("idle", "iowait", "guest", "guest_nice")
     busy: float = sum(seconds for name, seconds in times.items() if name not in not_busy)
     own = os.times()
-    return busy - own.user - own.system - own.children_user - own.children_system
+    children = own.children_user + own.children_system + sum(_orphans_cpu_s)
+    return busy - own.user - own.system - children
 
 
 class OtherLoad:

@@ -17,8 +17,6 @@ class Clock(StrEnum):
 
 def explain_wall_clock(grid: Settings) -> str | None:
     """Return why a grid cannot run on the virtual clock, with a hint, or None if it can."""
-    if grid.engine != "processes":
-        return f"it is only for the engine processes, and this is {grid.engine}; leave it out"
     latency = grid.link_latency
     if not has_delays(grid) or (is_model(latency) and compute_mean_delay(latency, 1.0) == 0):
         return "it needs a delay on all links; add for example --latency 20ms"

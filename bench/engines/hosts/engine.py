@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec import to_builtins
 
+from bench.engines.algorithm_engine import AlgorithmEngine
 from bench.engines.base.interface import Finished, Job, LiveTrial, Planned, Session, Settings
 from bench.engines.hosts.host_pool import HostPool
 from bench.engines.hosts.remote_host import start_hosts
@@ -37,6 +38,7 @@ class HostsEngine(ProcessesEngine):
     name = "hosts"
     about = "one real process for each node, on the machines of --cluster, joined by TCP"
     spans_hosts = True
+    options = AlgorithmEngine.options  # hosts have only the wall clock
 
     def check_sizes(self, sizes: Sequence[int]) -> None:
         if max(sizes) > MAX_NODES:

@@ -7,6 +7,7 @@ from typing import Any, Self
 import msgspec
 
 from bench._support.host.children import GuardedGroup, await_child, kill_child
+from bench._support.host.other_load import note_orphans
 from bench._support.host.platforms import IS_LINUX
 from bench.engines.processes.control.nodes import ACK_TIMEOUT
 from bench.engines.processes.control.start_launcher import launch
@@ -82,11 +83,12 @@ class LauncherClient(Testbed):
             with suppress(OSError):  # it may have ended before
                 self.pipe.send_bytes(SHUTDOWN)
                 hangs = not self.pipe.poll(ACK_TIMEOUT)  # until the end of the file
-        self.pipe.close()
         if hangs:
+            note_orphans(self.launcher)
             kill_child(self.launcher)
         else:
             await_child(self.launcher)
+        self.pipe.close()
         if self.group is not None:
             self.group.close()
             self.group = None

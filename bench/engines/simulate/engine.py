@@ -42,7 +42,7 @@ class SimulateEngine(AlgorithmEngine):
     """The same algorithms in virtual time, seeded and repeatable."""
 
     name = "simulate"
-    about = "all nodes in one process, in virtual time; the same seed gives the same result"
+    about = "all nodes in one process, in simulated time; the same seed gives the same result"
     repeatable = takes_latency = supports_cluster = True
     options = AlgorithmEngine.options | list_options(Engines.SIMULATOR)
 

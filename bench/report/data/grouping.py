@@ -15,6 +15,7 @@ import pandas as pd
 from algorithms import ALGORITHMS
 from algorithms.model import NamedVariant, Node
 from bench import services
+from bench.engines.base.clock import Clock
 from bench.engines.base.interface import Settings
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.storage.manifest import Manifest
@@ -173,6 +174,16 @@ def depends_on_delta(trials: pd.DataFrame) -> "pd.Series[bool]":
 def mark_measured(trials: pd.DataFrame) -> "pd.Series[bool]":
     """Mark the trials of algorithms on real processes."""
     return trials["wall_s"].notna() & ~trials["real"]
+
+
+def mark_virtual(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the trials of real processes on the virtual clock."""
+    return trials["option_clock"] == Clock.VIRTUAL
+
+
+def depends_on_load(trials: pd.DataFrame) -> bool:
+    """Return whether other programs can have changed a time: whether any is of the wall clock."""
+    return bool((trials["wall_s"].notna() & ~mark_virtual(trials)).any())
 
 
 def mark_delayed(trials: pd.DataFrame) -> "pd.Series[bool]":

@@ -17,7 +17,13 @@ from bench.report.data.condition_columns import add_conditions, choose_sections
 from bench.report.data.condition_keys import key_within_run
 from bench.report.data.conditions import describe_within_run, name_keys, separate_link_delay
 from bench.report.data.frames import Frames, check_memory, make_frames, stream_frames
-from bench.report.data.grouping import count_logged, find_link_delay, map_faults, mark_faults
+from bench.report.data.grouping import (
+    count_logged,
+    find_link_delay,
+    map_faults,
+    mark_faults,
+    mark_virtual,
+)
 from bench.report.data.results import Results, may_average
 from bench.report.data.swept_parameter import add_swept_values
 from bench.runs.merge import join_runs
@@ -211,7 +217,7 @@ def _mark_cpu_bound(trials: pd.DataFrame, manifest: Manifest) -> "pd.Series[bool
     busy_s = trials["cpu_s"] / free_cores
     # With heartbeats, the CPU time is spread over a trial that mostly waits
     is_election_only = trials["detector_messages"] == 0
-    is_one_machine = trials["clock_error_s"].isna()
+    is_one_machine = trials["clock_error_s"].isna() & ~mark_virtual(trials)
     return is_election_only & is_one_machine & (busy_s >= CPU_BOUND_FRACTION * trials["latency_s"])
 
 
@@ -219,7 +225,8 @@ def _relative_traffic(trials: pd.DataFrame) -> "pd.Series[float]":
     """Compute column `traffic`, as `Results` describes it."""
     detectors = trials["detector"]
     lengths = {detector: _heartbeat_period(detector) for detector in detectors.unique()}
-    periods = trials["wall_s"] / detectors.map(lengths)
+    lasted = trials["wall_s"].mask(mark_virtual(trials), trials["observed_s"])
+    periods = lasted / detectors.map(lengths)
     in_one = trials["detector_messages"] / periods
     usual = 2 * trials["n"] - 1
     return in_one / usual

@@ -271,7 +271,7 @@ class Results:
 
     @cached_property
     def simulated(self) -> bool:
-        """Return whether all trials ran in virtual time.
+        """Return whether all trials ran in the simulator.
 
         Their times then describe a network, not a machine.
         """

@@ -34,6 +34,7 @@ from bench.report.diff.omissions import (
     describe_inconclusive,
     describe_invalid,
     describe_lacking_kinds,
+    describe_other_clock,
     describe_other_parameters,
     describe_uncounted,
     describe_unmeasured,
@@ -54,6 +55,7 @@ from bench.report.diff.paired_cells import (
 from bench.report.diff.samples import (
     compare_measures,
     count_needed_trials,
+    find_other_clock,
     keep_shared_measures,
 )
 from bench.report.diff.traffic import add_traffic, name_larger_types, withhold_praise
@@ -94,7 +96,9 @@ def compare_results(before: Results, after: Results) -> Comparison:
         changes += compare_measures(before, after, exact, unpooled=affected)
         caveats += describe_unmeasured(before, after, changes)
         missed = find_untimed(before, changes) | find_untimed(after, changes)
-        if untimed := len(shared & missed):
+        other_clock = find_other_clock(before, after)
+        caveats += describe_other_clock(other_clock, shared)
+        if untimed := len((shared & missed) - other_clock):
             what = f"a time could not be compared in {untimed} of {len(shared)} cells"
             needed = count_needed_trials(before, after, LATENCY.column)
             notes.append(f"{what}: they have too few finished trials; {needed} would do")

@@ -106,7 +106,8 @@ def _describe_loose_conditions(before: Results, after: Results) -> Iterator[str]
         column = CONDITIONS[name]
         then, now = old[column].first().align(new[column].first(), join="inner")
         for was, value in sorted(set(zip(then, now, strict=True))):
-            if was != value:
+            is_other_engine = name == "clock" and "" in (was, value)
+            if was != value and not is_other_engine:
                 both = f"{was or 'the default'} before, and {value or 'the default'} after"
                 yield f"other {name_flag(name)}: {both}"
 

@@ -160,6 +160,12 @@ def describe_unmeasured(
         yield "idle rates not compared: that needs new trials with -f none"
 
 
+def describe_other_clock(cells: set[CellKey], shared: set[CellKey]) -> Iterator[str]:
+    if cells:
+        where = f"{len(cells)} of {len(shared)} cells"
+        yield f"the clocks differ, so only counts and outcomes are compared in {where}"
+
+
 def describe_lacking_kinds(*runs: Results) -> Iterator[Omission]:
     for run in runs:
         if lacking := len(find_lacking_kinds(run)):

@@ -112,9 +112,9 @@ def _predictable_trials(results: Results) -> "pd.Series[bool]":
     # An algorithm with timeouts takes more messages if a hop was slow
     prompt = trials["max_hop_s"] <= trials["delta_s"]
     is_repeatable = prompt | pd.Series(list(asynchronous), trials.index, dtype=bool)
-    # One with heartbeats takes more the longer it runs, except in virtual time
-    is_virtual = trials["wall_s"].isna()
-    is_repeatable &= is_virtual | ~trials["algorithm"].isin(periodic)
+    # One with heartbeats takes more the longer it runs, except in a simulation
+    is_simulated = trials["wall_s"].isna()
+    is_repeatable &= is_simulated | ~trials["algorithm"].isin(periodic)
     plain = results.find_trials(lambda it: it.has_theorems)
     is_within_model = trials["within_model"].eq(True)
     return trials["finished"] & is_within_model & plain & is_repeatable

@@ -7,7 +7,13 @@ from typing import NamedTuple
 import numpy as np
 import pandas as pd
 
-from bench.report.data.grouping import CellKey, Values, has_heartbeats
+from bench.report.data.grouping import (
+    CellKey,
+    Values,
+    depends_on_load,
+    has_heartbeats,
+    mark_virtual,
+)
 from bench.report.data.measures import DOWNTIME, HOPS, MESSAGES
 from bench.report.data.results import Results
 from bench.report.data.statistic import Sample
@@ -21,6 +27,7 @@ from bench.report.diff.comparison import (
     Difference,
 )
 from bench.report.diff.evidence import ByTrial, Evidence, Finding, key_trials, weigh_evidence
+from bench.report.diff.paired_cells import find_cells
 from bench.report.diff.significance import (
     Ratio,
     count_enough_trials,
@@ -67,12 +74,21 @@ def compare_measures(
 ) -> list[ComparedValue]:
     """Compare counts and times as samples; not the messages of cells whose counts are `exact`."""
     changes = []
+    other_clock = find_other_clock(before, after)
     for family in FAMILIES:
         measured = [column for column in family if _is_measured(column, before, after)]
         for column in measured:
             without = exact if column == MESSAGES.column else set()
+            if column not in (*GATED, *COUNTS):
+                without = other_clock
             changes += compare_measure(before, after, column, without, len(measured), unpooled)
     return changes
+
+
+def find_other_clock(before: Results, after: Results) -> set[CellKey]:
+    """Return the cells that only one of the runs has on the virtual clock."""
+    old, new = (find_cells(run.trials[mark_virtual(run.trials)]) for run in (before, after))
+    return (old ^ new) & find_cells(before.trials) & find_cells(after.trials)
 
 
 def _is_measured(column: str, *runs: Results) -> bool:
@@ -289,7 +305,8 @@ def slowdown_margin(before: Results, after: Results) -> float:
         return 1.0
     for results in (before, after):
         machine = results.metadata.machine
-        if machine.load and machine.load[0] > (machine.cores or 1):
+        was_busy = machine.load and machine.load[0] > (machine.cores or 1)
+        if was_busy and depends_on_load(results.trials):
             return MARGIN_IF_BUSY
     return MARGIN_IF_QUIET
 

@@ -7,7 +7,7 @@ import msgspec
 import numpy as np
 import pandas as pd
 
-from bench.report.data.grouping import CellKey, Values, mark_faults
+from bench.report.data.grouping import CellKey, Values, mark_faults, mark_virtual
 from bench.report.data.measures import DOWNTIME, LATENCY
 from bench.report.data.results import Results
 from bench.report.data.statistic import Sample
@@ -67,7 +67,8 @@ def _add_columns(run: Results, are_timed: bool, renamed: set[str]) -> Results:
         # Older rows do not tell an algorithm's heartbeats from a detector's, unless it has no other
         # messages, nor how long a simulation lasted
         counted = counted * np.nan
-        seconds = trials["wall_s"].fillna(1).where((trials["messages"] == 0) & (heartbeats > 0))
+        lasted = trials["wall_s"].mask(mark_virtual(trials), seconds)
+        seconds = lasted.fillna(1).where((trials["messages"] == 0) & (heartbeats > 0))
 
     payload = _add_payload(run.kinds).groupby(["is_periodic", "trial"])["payload"].sum()
     is_complete = ~trials["trial"].isin(find_lacking_kinds(run)) & trials["messages"].notna()

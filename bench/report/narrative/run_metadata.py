@@ -10,7 +10,12 @@ from msgspec.structs import replace
 import bench.services as services
 from bench._support.shell_commands import format_argument, format_arguments, format_invocation
 from bench.engines.base.interface import Settings
-from bench.report.data.grouping import depends_on_delta, read_schedule
+from bench.report.data.grouping import (
+    depends_on_delta,
+    depends_on_load,
+    mark_virtual,
+    read_schedule,
+)
 from bench.report.data.results import Results
 from bench.report.narrative.hosts_network import format_busy_hosts, list_host_facts
 from bench.runs.storage.python_call import UNKNOWN_CALL
@@ -168,7 +173,7 @@ def format_unfinished(results: Results) -> str:
 
 def format_busy_machine(results: Results) -> str | None:
     """Return a warning if other processes competed with the measured trials, else None."""
-    if results.simulated:
+    if not depends_on_load(results.trials):
         return None
     if results.spans_hosts:
         return format_busy_hosts(results)
@@ -183,7 +188,8 @@ def format_busy_machine(results: Results) -> str | None:
         evidence = f"load average {load:.1f} at the start"
     if not is_busy:
         return None
-    return f"The machine was busy ({evidence}): times are inflated."
+    times = "times on the wall clock" if mark_virtual(results.trials).any() else "times"
+    return f"The machine was busy ({evidence}): {times} are inflated."
 
 
 def format_delta(trials: pd.DataFrame) -> str | None:

@@ -9,6 +9,7 @@ from bench.report.data.condition_columns import read_conditions
 from bench.report.data.grouping import CELL_COLUMNS, is_graph
 from bench.report.data.measures import MESSAGES
 from bench.report.data.results import Results
+from bench.report.narrative.clocks import describe_clocks
 from bench.report.narrative.run_metadata import (
     format_delta,
     list_unlabelled_parameters,
@@ -57,6 +58,7 @@ def list_conditions(
     delta = format_delta(trials)
     conditions = {
         "Trials": f"{values} {engines}",
+        "Clock": describe_clocks(trials),
         **dict(_describe_shared(read_conditions(trials), results)),
         "Overlay": describe_overlays(results.select(is_shown)),
         "Options": "; ".join(list_unusual_options(results, trials)),
@@ -84,13 +86,13 @@ def summarise_conditions(
     statistic: str = "Medians",
     counts: Sequence[int] = (),
 ) -> str:
-    """Return a line such as `Medians of 5 trials on real processes · links of 20 ms`."""
+    """Return a line such as `Medians of 5 trials in simulation · links of 20 ms`."""
     conditions = list_conditions(results, sections, statistic, counts)
-    return " · ".join(filter(None, [conditions["Trials"], _shorten_links(conditions)]))
+    return " · ".join(filter(None, [conditions["Trials"], *_shorten_setting(conditions)]))
 
 
 def format_headline(results: Results, sections: Sequence[Section]) -> str:
-    """Return a line such as `Six algorithms on real processes · links of 20 ms`."""
+    """Return a line such as `Six algorithms in simulation · links of 20 ms`."""
     count = len({results.variant(name).algorithm for name in results.algorithms})
     engines = join_names(ENGINE_LABELS[engine] for engine in results.trials["engine"].unique())
     parts = [capitalize(f"{spell_number(count)} algorithm{'s' if count > 1 else ''} {engines}")]
@@ -98,8 +100,13 @@ def format_headline(results: Results, sections: Sequence[Section]) -> str:
     graphs = read_conditions(results.trials)["topology"].unique()
     if len(graphs) == 1 and graphs[0]:
         parts.append(f"graph {graphs[0]}")
-    parts += [_shorten_links(list_conditions(results, sections)), describe_timeout(sections)]
+    parts += [*_shorten_setting(list_conditions(results, sections)), describe_timeout(sections)]
     return " · ".join(filter(None, parts))
+
+
+def _shorten_setting(conditions: Phrases) -> list[str]:
+    """Return the clock, without what it counts, and the links."""
+    return [re.sub(r" \(.*?\)", "", conditions.get("Clock", "")), _shorten_links(conditions)]
 
 
 def _shorten_links(conditions: Phrases) -> str:

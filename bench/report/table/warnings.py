@@ -10,6 +10,7 @@ from bench._support.plural import pluralize
 from bench.report.data.classification import Outcome, mark_outcome
 from bench.report.data.grouping import mark_every_cut, mark_faults
 from bench.report.data.results import Results, keep_rows
+from bench.report.narrative.clocks import name_clocks
 from bench.report.narrative.run_metadata import format_busy_machine, format_unfinished
 from bench.trial.execution_record import StopReason, TrialVerdict
 from bench.trial.format_names_and_units import fault_title, format_availability, name_some
@@ -42,6 +43,7 @@ def list_warnings(results: Results, counts_failures: bool = True) -> Iterator[Ru
     for text in (
         describe_disconnection(book.main),
         describe_unpaired(book.main),
+        describe_other_clock(book.main),
         format_unfinished(results),
         format_busy_machine(results),
     ):
@@ -57,6 +59,16 @@ def describe_unpaired(book: Results) -> str | None:
     labels = [book.variant(it).label for it in book.algorithms if it not in book.before.algorithms]
     reason = "the older run has no trials with the same parameters and conditions"
     return f"Not compared: {name_some(labels)}, for which {reason}." if labels else None
+
+
+def describe_other_clock(book: Results) -> str | None:
+    """Say that an older run has another clock, which would otherwise pass for a change."""
+    if book.before is None:
+        return None
+    old, new = name_clocks(book.before.trials), name_clocks(book.trials)
+    if not old or old == new:
+        return None
+    return f"The older run used the {old}, and this one the {new}: compare counts, not times."
 
 
 def describe_disconnection(results: Results) -> str | None:

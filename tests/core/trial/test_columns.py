@@ -93,7 +93,7 @@ def a_leader_crashes() -> tuple[Columns, Columns]:
         max_hop=7 * MS,
     )
     return asdict(row), {
-        "schema": 8,
+        "schema": 9,
         "link_delay": "20ms",
         "run": "written",
         "trial": 7,
@@ -425,7 +425,7 @@ def the_second_shape_among_three():
 @written
 def conditions_from_the_grid():
     options = {"ids": "worst", "initiators": "0,2", "latency": "5ms", "detector": "heartbeat", "delta": "9ms"}
-    options |= {"properties": "battery=20/90/50", "horizon": "900ms", "costs": "results/pipes"}
+    options |= {"properties": "battery=20/90/50", "horizon": "900ms", "costs": "results/pipes", "clock": "virtual"}
     row = make_trial(0)
     add_conditions(row, Settings(algorithms=(), nodes=(), section="tables", **options))
     return asdict(row), {f"option_{name}": text for name, text in options.items()} | {"section": "tables"}

@@ -49,6 +49,8 @@ def run_pair(tmp_path_factory):
             measured = [run(f"pipes{n}", {"engine": "processes", "nodes": n}) for n in (4, 8)]
             others = {"cores": "1", "costs": measured[0]}
             values = values or measured
+        if name == "clock":
+            others = {"engine": "processes", "latency": "1ms", "delta": "200ms"}
         return [run(f"{name}{at}", others | {name: value}) for at, value in enumerate(values)]
 
     return pair
@@ -102,7 +104,8 @@ def test_compare_names_the_condition_in_which_runs_differ(name, run_pair):
         overlay_runs(load_results(second), load_results(first))
 
 
-@pytest.mark.parametrize("name", OPTION_COLUMNS)
+# These runs are simulated; tests/integration/runs/test_clocks.py has the clock
+@pytest.mark.parametrize("name", [name for name in OPTION_COLUMNS if name != "clock"])
 def test_a_stored_run_without_the_column_of_a_condition_still_compares(name, run_pair, tmp_path):
     given, other = run_pair(name)
     default, _ = run_pair("seed")

@@ -47,6 +47,9 @@ study-endurance: setup $(BIN)/patroni # the recipes under continuous faults; nee
 study-coverage: setup # how often one run's intervals cover the other runs' medians: ARGS='RUN RUN'
 	$(BIN)/python -m tests.tools.studies.coverage $(ARGS)
 
+study-virtual-clock: setup # the virtual clock beside the simulator, up to 256 nodes and under load; needs an idle machine
+	$(BIN)/python -m tests.tools.studies.virtual_clock $(ARGS)
+
 study-link-delay: setup # the times of make bench beside trials that run alone, and beside simulation; needs an idle machine
 	$(BIN)/python -m tests.tools.studies.link_delay $(ARGS)
 

@@ -23,6 +23,7 @@ from matplotlib.transforms import offset_copy
 from bench.report.data.aggregates import tally_trials
 from bench.report.data.grouping import CELL_COLUMNS
 from bench.report.data.results import Results
+from bench.report.narrative.clocks import name_clocks
 from bench.report.plots.drawing.style import Style, algorithm_style, darken
 from bench.report.table.by_axis import AxisTable
 from bench.trace.figure_style_and_save import GREY
@@ -169,7 +170,9 @@ def describe_conditions(
     engines = results.trials.loc[~results.trials["real"], "engine"].unique()
     where = " and ".join(ENGINE_LABELS[engine] for engine in engines)
     trials = f"{format_trial_counts(counts[counts > 0])} each {where}".strip()
-    return capitalize(" · ".join(filter(None, [*words, delta, trials])))
+    return capitalize(
+        " · ".join(filter(None, [*words, delta, trials, name_clocks(results.trials)]))
+    )
 
 
 def make_figure(

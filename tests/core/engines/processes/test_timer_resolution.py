@@ -10,7 +10,7 @@ from unittest.mock import Mock
 import pytest
 
 from bench.engines.processes.ipc.shared_memory import SharedMemory
-from bench.engines.processes.node.event_loop import FD_SETSIZE
+from bench.engines.processes.node.clocks import FD_SETSIZE
 from bench.engines.processes.node.worker import Worker
 
 
@@ -22,8 +22,8 @@ def worker(monkeypatch):
     reader, writer = os.pipe()
     high = fcntl.fcntl(reader, fcntl.F_DUPFD_CLOEXEC, FD_SETSIZE)
     node = Worker(0, high, [writer], SharedMemory(1, 10), claim=reader)
-    node.clock = lambda: 0
-    node.poll = Mock(poll=Mock(return_value=[]))
+    node.node_clock.now = lambda: 0
+    node.node_clock.poll = Mock(return_value=[])
     monkeypatch.setattr(select, "select", Mock())
     yield node
     for descriptor in {reader, writer, high, node.inbox}:
@@ -33,7 +33,7 @@ def worker(monkeypatch):
 
 def test_a_node_with_a_high_descriptor_waits_for_the_exact_time(worker):
     worker.timers["soon"] = 2_500_000
-    worker.wait()
+    worker.node_clock.wait(worker.next_deadline())
     select.select.assert_called_once_with([worker.inbox], [], [], 0.0025)
     assert worker.inbox < FD_SETSIZE
 
@@ -41,8 +41,8 @@ def test_a_node_with_a_high_descriptor_waits_for_the_exact_time(worker):
 def test_a_node_that_waits_for_a_full_inbox_does_not_round_up(worker):
     worker.transport.queues[0] = deque([b"frame"])
     worker.timers["soon"] = 2_500_000
-    worker.wait()
-    worker.poll.poll.assert_called_once_with(2)
-    worker.clock = lambda: 2_000_000
-    worker.wait()
+    worker.node_clock.wait(worker.next_deadline())
+    worker.node_clock.poll.assert_called_once_with(2)
+    worker.node_clock.now = lambda: 2_000_000
+    worker.node_clock.wait(worker.next_deadline())
     select.select.assert_called_once_with([worker.inbox], [], [], 0.0005)
