@@ -87,7 +87,11 @@ def find_first_difference(real, simulated):
     differences = []
     for position in range(5):
         ours, theirs = (
-            [it for it in events if it.node == position and it.time > 0 and it.what in ("send", "receive", "trust")]
+            [
+                it
+                for it in events
+                if it.node == position and it.time > INSTANT_NS and it.what in ("send", "receive", "trust")
+            ]
             for events in (real, simulated)
         )
         for one, other in zip(ours, theirs, strict=False):
