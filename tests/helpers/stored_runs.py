@@ -30,11 +30,11 @@ def repeat_run(stored: Path, out: Path) -> Path:
     return out
 
 
-def copy_as_unedited(stored: Path, out: Path, *algorithms: str) -> Path:
-    """Copy a run with today's checksums of some algorithms, whose edits only a release records."""
+def copy_as_unedited(stored: Path, out: Path) -> Path:
+    """Copy a run with today's checksums of its algorithms, whose edits only a release records."""
     path = shutil.copytree(stored, out) / "manifest.json"
     manifest = json.loads(path.read_text())
-    for name in algorithms:
+    for name in manifest["sources"]:
         manifest["sources"][name] = hash_sources(name)
         manifest.get("bases", {}).pop(name, None)
     path.write_text(json.dumps(manifest))

@@ -10,6 +10,7 @@ import io
 import json
 import subprocess
 import sys
+import tomllib
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
@@ -19,7 +20,7 @@ from zipfile import ZipFile
 
 from algorithms import ALGORITHMS
 from bench._support.git import call_git
-from bench.regress.baseline import read_baseline
+from bench.regress.baseline import algorithm_label, read_baseline
 from bench.regress.gate import baseline_samples
 from bench.runs.code_version import list_built_in_files
 from bench.runs.repeated_trials import RUN_SPECIFIC_COLUMNS
@@ -31,12 +32,12 @@ from bench.trial.loader.equivalent_code import TABLE, FileVersion, read_versions
 from tests import ROOT
 
 MAX_NODES = 8
-SHARED_OPTIONS = {"trials": 5, "delta": "1ms", "horizon": "500ms"}
+SHARED_OPTIONS = {"engine": "simulate", "trials": 5, "delta": "1ms", "horizon": "500ms"}
 # The variations of the baseline whose names are options of `run`
 VARIATIONS = ("initiators=one", "initiators=random:3", "ids=ascending", "ids=descending", "dead=1")
 
 
-def write_profile(baseline: Path, profile: Path) -> Path:
+def write_baseline_profile(baseline: Path, profile: Path) -> Path:
     """Write the small sampled cases of a baseline as a profile."""
     faults = defaultdict[str, list[str]](list)  # by the other options of their grid
     for case in baseline_samples({name: name for name in ALGORITHMS}, read_baseline(baseline).entries):
@@ -55,25 +56,28 @@ def write_profile(baseline: Path, profile: Path) -> Path:
     return profile
 
 
+def write_default_profile(release: Path, profile: Path) -> Path:
+    """Write a release's default profile for the simulator. `--engine` would leave out the grids that name one."""
+    known = {algorithm_label(case) for case in read_baseline(release / "results/baseline.json").entries}
+    text = (release / "bench/profiles/default.toml").read_text(encoding="utf-8")
+    first = tomllib.loads(text)
+    grids = [first, *first.pop("also")]
+    for grid in grids:
+        grid["engine"] = "simulate"
+        grid.pop("fewer_trials", None)
+        if grid.get("algorithms") == ["all"]:  # a new algorithm would shift the numbers of the trials
+            grid["algorithms"] = sorted(known & ALGORITHMS.keys())
+    profile.write_text("[[also]]\n".join(map(format_toml, grids)), encoding="utf-8")
+    return profile
+
+
 def format_toml(options: Mapping[str, Any]) -> str:
     return "".join(f"{name} = {json.dumps(value)}\n" for name, value in options.items())
 
 
 def simulate(checkout: Path, profile: Path, out: Path) -> Path:
     """Run a profile with the code of a checkout."""
-    command = [
-        sys.executable,
-        "-m",
-        "bench",
-        "run",
-        "-e",
-        "simulate",
-        "--no-report",
-        "--profile",
-        str(profile),
-        "-o",
-        str(out),
-    ]
+    command = [sys.executable, "-m", "bench", "run", "--no-report", "--profile", str(profile), "-o", str(out)]
     done = subprocess.run(command, cwd=checkout, capture_output=True, text=True, check=False)
     # Not by the exit code: a trial that violates a property is compared like any other
     if not (out / "manifest.json").exists() or not read_manifest(out).finished:
@@ -148,8 +152,9 @@ def main() -> None:
     with TemporaryDirectory() as folder:
         release = Path(folder)
         ZipFile(io.BytesIO(archive)).extractall(release)
-        cases = write_profile(release / "results/baseline.json", release / "baseline.toml")
-        check_and_record(release, [release / "bench/profiles/default.toml", cases])
+        cases = write_baseline_profile(release / "results/baseline.json", release / "baseline.toml")
+        default = write_default_profile(release, release / "default.toml")
+        check_and_record(release, [default, cases])
 
 
 if __name__ == "__main__":

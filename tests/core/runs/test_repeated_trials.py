@@ -13,7 +13,7 @@ from bench.runs.start_or_resume import resume_run, start_run
 from bench.runs.storage.reader import read_kinds, read_manifest, read_rows
 from bench.runs.sweep import sweep
 from tests.helpers.fake_runs import make_trial
-from tests.helpers.stored_runs import WITHOUT_LEADERS, repeat_run
+from tests.helpers.stored_runs import WITHOUT_LEADERS, copy_as_unedited, repeat_run
 
 RING = {"algorithms": "ring", "nodes": "3", "faults": "none", "trials": "3"}
 
@@ -85,6 +85,7 @@ def test_equal_simulations_count_once_also_after_a_resume(tmp_path):
 
 @pytest.mark.parametrize("older", WITHOUT_LEADERS, ids=lambda folder: folder.name)
 def test_a_simulation_that_did_not_count_its_leaders_is_the_same_trial(tmp_path, older):
+    older = copy_as_unedited(older, tmp_path / older.name)
     newer = repeat_run(older, tmp_path / "newer")
     assert all(row.leaders is None for row in read_rows(older))
     assert all(row.leaders is not None for row in read_rows(newer))

@@ -56,7 +56,7 @@ def test_replay_of_a_run_names_each_corrected_fault(tmp_path):
 
 @pytest.mark.filterwarnings("ignore::bench.errors.ElectionBenchWarning")  # about the repeated trials
 def test_a_merge_keeps_both_rules_apart(today, tmp_path):
-    run = copy_as_unedited(STORED, tmp_path / "run", "raft")
+    run = copy_as_unedited(STORED, tmp_path / "run")
     assert count_by_cell(run, today) == {SAME: [4], CUT: [4, 4], PAUSE: [4, 4]}
 
 

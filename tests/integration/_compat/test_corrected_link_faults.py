@@ -52,7 +52,7 @@ def test_replay_says_that_the_rules_have_changed(fault):
 
 @pytest.mark.filterwarnings("ignore::bench.errors.ElectionBenchWarning")  # about the repeated trials
 def test_a_merge_keeps_both_rules_apart(today, tmp_path):
-    run = copy_as_unedited(STORED, tmp_path / "run", "raft")
+    run = copy_as_unedited(STORED, tmp_path / "run")
     rules = load_results(run, today).trials.groupby("fault_spec")["rules"].agg(set)
     assert rules.to_dict() == {it: {""} for it in SAME} | {it: {"", "before schema 8"} for it in CORRECTED}
 

@@ -90,7 +90,7 @@ def test_compare_blames_no_algorithm_for_the_new_rules(stored, name):
 def test_a_merge_keeps_the_trials_of_both_rules_apart_and_replays_each(stored, no_figures):
     today = run_today(stored / "by_position")
     assert load_results(stored / "by_position").faults == ["none"]
-    older = copy_as_unedited(stored / "by_position", stored / "older", "bully")
+    older = copy_as_unedited(stored / "by_position", stored / "older")
     assert len(load_results(today, older).faults) == 2
     succeed("report", "today", "older", "-o", "both")
     for row in read_rows(stored / "both"):

@@ -62,7 +62,8 @@ def test_code_that_changed_is_not_mixed_unless_told(own: str, tmp_path: Path) ->
     assert len(read_rows(out)) == 4
     manifest = msgspec.json.decode((out / "manifest.json").read_bytes())
     assert manifest["sources"] == {own: hash_sources(own)}
-    assert manifest["earlier"] == [{"trials": 2, "sources": msgspec.json.decode(before)["sources"]}]
+    began = msgspec.json.decode(before)
+    assert manifest["earlier"] == [{"trials": 2, "sources": began["sources"], "bases": began["bases"]}]
     assert bench("run", "-a", own, "--mixed", code=2).stderr.startswith("election-bench: --mixed: it needs --resume")
 
 

@@ -1,16 +1,25 @@
 """A release records an edit as equivalent only if corrections cover all rows that it changes."""
 
 import shutil
+import tomllib
 
 import pandas as pd
 import pytest
 
+from algorithms import ALGORITHMS
 from bench.trial.loader.checksums import hash_file
 from bench.trial.loader.equivalent_code import FileVersion, read_versions
 from tests import ROOT
 from tests.helpers.fake_runs import make_trial, write_run
 from tests.helpers.in_process import succeed
-from tests.tools.equivalent_code import check_and_record, list_edits, list_unexplained, record, write_profile
+from tests.tools.equivalent_code import (
+    check_and_record,
+    list_edits,
+    list_unexplained,
+    record,
+    write_baseline_profile,
+    write_default_profile,
+)
 
 
 @pytest.fixture
@@ -24,7 +33,9 @@ def release(tmp_path):
     """A copy of today's code, with a small profile."""
     for package in ("algorithms", "bench"):
         shutil.copytree(ROOT / package, tmp_path / package, ignore=shutil.ignore_patterns("docs"))
-    (tmp_path / "small.toml").write_text('algorithms = ["raft"]\nnodes = [3]\nfaults = "none"\ntrials = 2')
+    (tmp_path / "small.toml").write_text(
+        'engine = "simulate"\nalgorithms = ["raft"]\nnodes = [3]\nfaults = "none"\ntrials = 2'
+    )
     return tmp_path
 
 
@@ -69,6 +80,11 @@ def test_equivalence_carries_over_several_releases(table):
     assert [it.checksum + it.behaves_like for it in read_versions(table)] == ["ba", "ca", "ed"]
 
 
-def test_the_baseline_makes_a_valid_profile(tmp_path):
-    profile = write_profile(ROOT / "results/baseline.json", tmp_path / "baseline.toml")
-    assert "trials" in succeed("run", "-e", "simulate", "--profile", str(profile), "--dry-run").output
+@pytest.mark.parametrize(
+    ("write", "source"), [(write_baseline_profile, "results/baseline.json"), (write_default_profile, ".")]
+)
+def test_each_profile_simulates_every_algorithm(write, source, tmp_path):
+    profile = write(ROOT / source, tmp_path / "profile.toml")
+    succeed("run", "--profile", str(profile), "--dry-run")
+    grids = tomllib.loads(profile.read_text())["also"]
+    assert {name for grid in grids for name in grid.get("algorithms", ())} == ALGORITHMS.keys()
