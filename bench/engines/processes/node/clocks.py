@@ -57,7 +57,9 @@ class WallClock:
         elif self.transport.queues and timeout_ms >= 1:
             events = self.poll(int(timeout_ms))
         else:
-            select.select([self.inbox], [], [], timeout_ms / 1e3)
+            readable, _, _ = select.select([self.inbox], [], [], timeout_ms / 1e3)
+            if not self.transport.queues:
+                return bool(readable), False
             events = self.poll(0)
         has_frames = self.inbox in dict(events)
         return has_frames, len(events) > has_frames

@@ -24,7 +24,7 @@ def worker(monkeypatch):
     node = Worker(0, high, [writer], SharedMemory(1, 10), claim=reader)
     node.node_clock.now = lambda: 0
     node.node_clock.poll = Mock(return_value=[])
-    monkeypatch.setattr(select, "select", Mock())
+    monkeypatch.setattr(select, "select", Mock(return_value=([], [], [])))
     yield node
     for descriptor in {reader, writer, high, node.inbox}:
         os.close(descriptor)
