@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 import msgspec
 
 from algorithms import ALGORITHMS
+from bench.engines.base.clock import Clock
 from bench.engines.base.interface import Settings
 from bench.errors import BadInputError
 from bench.runs.code_version import CodeVersion, list_stored_files
@@ -61,6 +62,7 @@ def join_runs(folders: Sequence[Path]) -> Joined:
     manifest = join_manifests(parts)
     manifest.settings = join_settings(settings)
     manifest.repeats = []
+    manifest.other_load = max(list_wall_clock_loads(parts), default=manifest.other_load)
 
     rows = list[Trial | SystemTrial]()
     kinds = list[KindCount]()
@@ -75,6 +77,15 @@ def join_runs(folders: Sequence[Path]) -> Joined:
         kept += [(part.folder, trial, renumber(trial)) for trial in events]
     manifest.trials = len(rows) if manifest.finished else None
     return Joined(manifest, rows, kinds, read_logs(kept))
+
+
+def list_wall_clock_loads(parts: Iterable[Part]) -> Iterator[float]:
+    """Yield the other load of each run whose times it may have changed."""
+    for _, manifest, rows in parts:
+        measured = (row for row in rows if isinstance(row, Trial) and row.wall_s is not None)
+        has_wall_clock = any(row.option_clock != Clock.VIRTUAL for row in measured)
+        if has_wall_clock and manifest.other_load is not None:
+            yield manifest.other_load
 
 
 def renumber_all(

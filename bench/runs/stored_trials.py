@@ -20,7 +20,7 @@ from bench.trial.row import Row, SystemTrial
 READ_COLUMNS = (
     *("schema", "trial", "algorithm", "parameters", "topology", "dead", "detector", "link_delay"),
     *("stop", "wall_s", "requests", "no_quorum", "leader_changes", "failover_s"),
-    "detector_messages",
+    *("detector_messages", "n"),
 )
 
 
@@ -58,6 +58,7 @@ class TrialReader:
             old_settings=old_settings,
             files=self.files_of(cells["algorithm"]),
             parameters=cells["parameters"],
+            n=cells["n"],
             link_delay=cells["link_delay"] or "",
             has_nodes=cells["wall_s"] is not None and not is_real,
             is_real=is_real,

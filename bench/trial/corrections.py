@@ -33,6 +33,7 @@ class StoredTrial(NamedTuple):
     old_settings: frozenset[OldSetting] = frozenset()
     files: frozenset[str] = frozenset()  # below algorithms/, whose code it ran
     parameters: str = ""
+    n: int = 0
     link_delay: str = ""
     has_nodes: bool = False  # whether an algorithm ran on real processes
     is_real: bool = False  # a real system or a recipe
@@ -176,6 +177,11 @@ CORRECTIONS = (
         9,
         "a false suspicion that a heartbeat has ended is no longer ended again",
         lambda it: it.has_nodes and it.has_detector and "false-suspicion" in it.spec.names,
+    ),
+    Correction(
+        9,
+        "the suspicions on a large simulated ring are no longer taken for multiplying messages",
+        lambda it: it.has_detector and it.ran_out and it.n > 100 and not it.has_nodes,
     ),
 )
 

@@ -130,6 +130,9 @@ class SimulationState:
         if self.node_class.model.topology.endswith("ring"):
             links = 10 * scenario.n
         self.max_in_flight = MAX_IN_FLIGHT + 2 * links
+        if scenario.detector_timing is not None:
+            # Also on a ring, each node tells all others of a suspicion
+            self.max_in_flight = max(self.max_in_flight, 2 * scenario.n**2)
         self.check_interval = RUNAWAY_CHECK_INTERVAL + 10 * scenario.n
 
         self.monitor = Monitor(scenario.ids, self.node_class.model)

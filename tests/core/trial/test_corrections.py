@@ -31,6 +31,7 @@ EXAMPLES = [
     *trials(fault=["leader-crash", "delay:5ms"], link_delay="5ms"),
     *trials(fault="loss:0.9,on=leader,for=1s", leader_changes=1),
     *trials(fault=["none", "false-suspicion"], detector="heartbeat:period=50ms,timeout=250ms"),
+    *trials("ring", n=160, detector="heartbeat:period=50ms,timeout=250ms", **SIMULATED | FAILED),
     *trials(n=3, link_delay="five-regions"),
     *trials("flood_max", topology="grid", dead="1"),
     *system_trials(fault="pause:leader,for=1s"),

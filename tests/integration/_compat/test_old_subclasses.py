@@ -33,7 +33,9 @@ SENT = {
 
 
 @pytest.mark.parametrize("name", SENT)
-def test_it_sends_what_it_sent(name):
+def test_it_sends_what_it_sent(name, monkeypatch):
+    # The constants of that release: this tests the old names, and the transcripts test the algorithms
+    monkeypatch.setattr("algorithms.complete.lamport.OBJECTION_TIMEOUT", 2)
     crash = parse_joined("leader-crash")
     scenario = Scenario(
         algorithm=f"{OLD}/{name}", ids=(1, 2, 3), seed=1, delta=0.001, horizon=60, latency="1ms", faults=crash

@@ -54,6 +54,13 @@ def test_a_merge_keeps_the_clocks_apart(virtual, wall):
     }
 
 
+def test_a_merge_has_the_load_of_its_run_on_the_wall_clock(virtual, wall, tmp_path):
+    for run, load in ((virtual, 1.9), (wall, 0.1)):
+        path = shutil.copytree(run.folder, tmp_path / run.folder.name) / "manifest.json"
+        path.write_text(json.dumps(json.loads(path.read_text()) | {"other_load": load}))
+    assert api.read(tmp_path / "virtual", tmp_path / "wall").metadata.other_load == 0.1
+
+
 def test_an_older_run_has_the_wall_clock(wall, tmp_path):
     manifest = json.loads((wall.folder / "manifest.json").read_text()) | {"schema": 8}
     del manifest["settings"]["clock"], manifest["settings"]["check_clock"]

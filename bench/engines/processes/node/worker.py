@@ -42,8 +42,8 @@ class Worker(SuspectingLoop):
                 with self.node_clock.setting_up():
                     self.handle_reset(generation, number, flags)
             case NodeCommand.WAKE:
+                self.start_detector()  # first, or a long `on_start` would shift its heartbeats
                 self.wake()
-                self.start_detector()
             case NodeCommand.BEGIN:
                 self.begin()
             case NodeCommand.SUSPECT:

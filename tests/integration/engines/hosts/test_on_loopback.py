@@ -90,6 +90,13 @@ def check_timeline(address):
     assert played.row.faults_fired == 6
 
 
+def check_virtual_clock(address, out):
+    """Each host runs whole trials. Their links are so slow that only a virtual clock gets to the end."""
+    grid = ("-a", "bully", "-n", "3", "-f", "none,leader-crash", "-t", "1", "--latency", "1h", "--clock", "virtual")
+    bench("run", "--cluster", address, *grid, "--no-report", "-o", str(out))
+    assert [(row["option_clock"], row["verdict"]) for row in rows(out)] == [("virtual", "elected")] * 2
+
+
 def check_lost_host(address, workers, out):
     words = ("run", "--cluster", address, "--no-report", "-o", str(out))
     grid = ("-e", "hosts", "-a", "chang_roberts", "-n", "3", "-f", "none", "-t", "40")
@@ -123,6 +130,7 @@ def test_elections_span_two_hosts_and_a_run_survives_the_loss_of_one(cluster, tm
     address, workers = cluster
     check_trials(address)
     check_timeline(address)
+    check_virtual_clock(address, tmp_path / "virtual")
     await_no_nodes(workers)
     check_lost_host(address, workers, tmp_path / "run")
 
