@@ -37,7 +37,7 @@ def summary_table(run: Path | Results, width: int = 80) -> Table:
     results = run if isinstance(run, Results) else load_results(run.resolve())
     blocks = list_blocks(results, is_brief=True)
     texts = [block for block in blocks if isinstance(block, Entry)]
-    titles = [line for it in texts if it.tone is Tone.TITLE for line in wrap(it.text, width)]
+    titles = [line for it in texts if it.tone is Tone.TITLE for line in _wrap_title(it.text, width)]
     findings = [block for block in blocks if isinstance(block, Finding)]
     paragraphs = [[*map(Text, titles)], [*_format_findings(findings, width)]]
     for grid in (block for block in blocks if isinstance(block, Grid)):
@@ -59,6 +59,19 @@ def summary_table(run: Path | Results, width: int = 80) -> Table:
     table.caption = Text("\n").join([*remarks, Text()])
     table.caption_justify = "left"
     return table
+
+
+def _wrap_title(title: str, width: int) -> list[str]:
+    """Break a title between its parts, and within one only if that is too long for a line."""
+    first, *parts = title.split(" · ")
+    lines = [first]
+    for part in parts:
+        joined = f"{lines[-1]} · {part}"
+        if len(joined) <= width:
+            lines[-1] = joined
+        else:
+            lines.append(part)
+    return [piece for line in lines for piece in wrap(line, width)]
 
 
 def _format_findings(findings: list[Finding], width: int) -> Iterator[Text]:

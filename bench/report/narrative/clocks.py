@@ -6,28 +6,21 @@ import pandas as pd
 
 from bench._support.plural import pluralize
 from bench.engines.base.clock import Clock
+from bench.report.data.grouping import mark_virtual
 from bench.runs.storage.manifest import ClockPair
 
-MEANINGS = {
-    Clock.VIRTUAL: "as if each node had its own machine",
-    Clock.WALL: "including the wait for a core",
-}
-
-
-def list_clocks(trials: pd.DataFrame) -> list[Clock]:
-    """List the clocks of the trials whose engine has a choice."""
-    used = set(trials["option_clock"].unique())
-    return [clock for clock in MEANINGS if clock in used]
+VIRTUAL_MEANING = " (as if each node had its own machine)"
 
 
 def name_clocks(trials: pd.DataFrame) -> str:
-    """Return the words for a subtitle, such as `virtual clock`; an empty string if none apply."""
-    return " and ".join(f"{clock} clock" for clock in list_clocks(trials))
+    """Return words such as `virtual clock`; an empty string if no trial's engine has a choice."""
+    used = trials["option_clock"].unique()
+    return " and ".join(f"{clock} clock" for clock in Clock if clock in used)
 
 
 def describe_clocks(trials: pd.DataFrame) -> str:
-    """Return the same, with what each clock counts."""
-    return " and ".join(f"{clock} clock ({MEANINGS[clock]})" for clock in list_clocks(trials))
+    """Return the same, with what the virtual clock means."""
+    return name_clocks(trials) + (VIRTUAL_MEANING if mark_virtual(trials).any() else "")
 
 
 def describe_clock_check(pairs: list[ClockPair]) -> str | None:

@@ -9,7 +9,7 @@ from bench.report.data.condition_columns import read_conditions
 from bench.report.data.grouping import CELL_COLUMNS, is_graph
 from bench.report.data.measures import MESSAGES
 from bench.report.data.results import Results
-from bench.report.narrative.clocks import describe_clocks
+from bench.report.narrative.clocks import VIRTUAL_MEANING, describe_clocks
 from bench.report.narrative.run_metadata import (
     format_delta,
     list_unlabelled_parameters,
@@ -88,7 +88,8 @@ def summarise_conditions(
 ) -> str:
     """Return a line such as `Medians of 5 trials in simulation · links of 20 ms`."""
     conditions = list_conditions(results, sections, statistic, counts)
-    return " · ".join(filter(None, [conditions["Trials"], *_shorten_setting(conditions)]))
+    clock = conditions.get("Clock", "").replace(VIRTUAL_MEANING, "")
+    return " · ".join(filter(None, [conditions["Trials"], clock, _shorten_links(conditions)]))
 
 
 def format_headline(results: Results, sections: Sequence[Section]) -> str:
@@ -100,13 +101,9 @@ def format_headline(results: Results, sections: Sequence[Section]) -> str:
     graphs = read_conditions(results.trials)["topology"].unique()
     if len(graphs) == 1 and graphs[0]:
         parts.append(f"graph {graphs[0]}")
-    parts += [*_shorten_setting(list_conditions(results, sections)), describe_timeout(sections)]
+    conditions = list_conditions(results, sections)
+    parts += [conditions.get("Clock", ""), _shorten_links(conditions), describe_timeout(sections)]
     return " · ".join(filter(None, parts))
-
-
-def _shorten_setting(conditions: Phrases) -> list[str]:
-    """Return the clock, without what it counts, and the links."""
-    return [re.sub(r" \(.*?\)", "", conditions.get("Clock", "")), _shorten_links(conditions)]
 
 
 def _shorten_links(conditions: Phrases) -> str:

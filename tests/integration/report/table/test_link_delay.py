@@ -1,5 +1,7 @@
 """A run's link delay is a condition, and its cells say what belongs to the harness."""
 
+import re
+
 import pytest
 
 from bench import api
@@ -103,8 +105,9 @@ def test_the_short_summary_keeps_a_livelock():
 def test_the_summary_of_make_bench_has_the_main_columns_and_three_sentences():
     table = summary_table(load_results(ROOT / "results" / "reference"), width=100)
     rows = [*map(str, table.columns[0].cells)]
-    assert rows[0].startswith("Six algorithms on real processes · links of 20 ms · timeouts from 250 ms · medians of")
-    findings = rows[2 : rows.index("", 2)]
+    headline = r"Six algorithms on real processes · \w+ clock.* · links of 20 ms · timeouts from 250 ms · medians of"
+    assert re.match(headline, " · ".join(rows[:2]))
+    findings = rows[3 : rows.index("", 3)]
     assert [row[:17].strip() for row in findings if row[0] != " "] == ["Uniqueness", "Fault tolerance", "Termination"]
     assert len(findings) <= 4
     (heads,) = (row.split() for row in rows if row.startswith("5 nodes"))
