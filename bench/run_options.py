@@ -258,8 +258,8 @@ RUN_OPTIONS = {
         Role.CONDITION,
         Flag(
             "--clock",
-            "Of real processes: wall (real time), or virtual (as if each node had its own "
-            "machine; it needs --latency).",
+            "How real processes are timed: wall (real time), or virtual (as if each node had its "
+            "own machine; needs --latency). --profile default has virtual.",
             metavar="CLOCK",
         ),
         Value("parse_clock", str, '"virtual"'),

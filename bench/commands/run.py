@@ -282,11 +282,11 @@ def replay_and_show(
     With `out`, also write its trace to that file.
     """
     if out is None:
-        row, _ = rerun_trial(folder, trial, named)
+        row, scenario = rerun_trial(folder, trial, named)
     else:
         from bench.trace.print_or_export import save
 
-        row, _ = rerun_trial(folder, trial, named, keep=lambda log: save(log, out))
+        row, scenario = rerun_trial(folder, trial, named, keep=lambda log: save(log, out))
         click.echo(f"trace: {out.absolute()}", err=True)
     stored = next((row for row in read_rows(folder) if row.trial == trial), row)
     edits = describe_source_changes(read_manifest(folder), row.algorithm)
@@ -295,7 +295,8 @@ def replay_and_show(
     if as_json:
         click.echo(msgspec.json.encode(list_cells(row)), file=as_json)
         return int(row.is_broken)
-    what = (row.algorithm, f"n={row.n}", row.fault, row.detector, f"seed {row.seed}")
+    clock = "virtual clock" if scenario.virtual_clock else ""
+    what = (row.algorithm, f"n={row.n}", row.fault, row.detector, clock, f"seed {row.seed}")
     click.echo(", ".join(filter(None, what)))
     for column in REPLAY_COLUMNS:
         if hasattr(row, column) and (column != "cut_outcome" or stored.cut_outcome):

@@ -48,7 +48,7 @@ def explain_overload(rows: Sequence[Trial]) -> str:
     """Say in one line that this machine could not keep up with some trials, and what helps."""
     first = min(rows, key=lambda row: row.n)
     invalid = f"{pluralize(len(rows), 'trial is', 'trials are')} invalid"
-    advice = "--clock virtual" if first.link_delay else "--clock virtual --latency 1ms"
+    advice = "--clock virtual" if first.link_delay else "--clock virtual and a --latency below δ"
     if any(is_program(row.algorithm) for row in rows):
         advice = "fewer nodes, or a longer --delta"
     return f"n={first.n}: {first.error}, so {invalid}; use {advice}"

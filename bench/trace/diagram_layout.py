@@ -17,7 +17,6 @@ from bench.trace.narration import describe_without_heartbeats
 from bench.trial.events import Event, Log, Span
 from bench.trial.execution_record import FOREVER, EventKind
 from bench.trial.format_names_and_units import (
-    ENGINE_LABELS,
     algorithm_label,
     fault_label,
     format_ms,
@@ -116,7 +115,7 @@ def make_diagram_data(log: Log) -> DiagramData:
         log.label or algorithm_label(scenario.algorithm),
         f"n = {scenario.n}",
         fault_label(scenario.fault),
-        ENGINE_LABELS[log.engine],
+        log.engine_label,
     )
     subtitle = log.outcome
     if hidden := len(log.heartbeats):

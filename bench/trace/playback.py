@@ -28,7 +28,6 @@ from bench.trace.playback_schema import (
 from bench.trial.events import LINK_EVENTS, REACTION_EVENTS, Event, Log, State
 from bench.trial.execution_record import EventKind
 from bench.trial.format_names_and_units import (
-    ENGINE_LABELS,
     algorithm_label,
     fault_label,
     format_ms,
@@ -153,7 +152,7 @@ class PlaybackBuilder:
         what = "interactive faults" if by_hand else fault_label(scenario.fault)
         return Playback(
             title=f"{log.label or algorithm_label(scenario.algorithm)}, {scenario.n} nodes, {what}",
-            subtitle=ENGINE_LABELS[log.engine],
+            subtitle=log.engine_label,
             ids=self.ids,
             dead=scenario.dead,
             clock=log.clock,

@@ -35,6 +35,8 @@ def format_trace(log: Log) -> str:
     if log.leader is None:
         end = log.verdict.replace("_", " ")
     what = f"{log.label or scenario.algorithm}, n={scenario.n}, {scenario.fault}, {log.engine}"
+    if scenario.virtual_clock:
+        what += ", virtual clock"
     counts = f"{pluralize(log.messages, 'message')}, {pluralize(log.violations, 'violation')}"
     lines = [f"{what}, seed {scenario.seed}: {end}, {counts}"]
     if hidden := len(log.heartbeats):

@@ -36,6 +36,7 @@ from bench.trial.faults.catalogue import partition_of
 from bench.trial.faults.partitions import resolve_links
 from bench.trial.faults.plan import Cut, Leader
 from bench.trial.faults.whom import Roles
+from bench.trial.format_names_and_units import ENGINE_LABELS
 from bench.trial.labels import own_label
 from bench.trial.network.link_sets import Links, are_among
 from bench.trial.row import Trial
@@ -165,6 +166,12 @@ class Log(msgspec.Struct, kw_only=True):
     # State changes by event index, or None if they were not computed
     states: dict[int, State] | None = None
     events: list[Event] = []
+
+    @property
+    def engine_label(self) -> str:
+        """Return where the trial ran, as in `on real processes, virtual clock`."""
+        label = ENGINE_LABELS[self.engine]
+        return f"{label}, virtual clock" if self.scenario.virtual_clock else label
 
     @property
     def timeless(self) -> bool:

@@ -108,7 +108,9 @@ class Row(msgspec.Struct, kw_only=True):
         """
         if self.stop == StopReason.KILLED:
             if self.is_overloaded:
-                return f"in which {MACHINE_OVERLOADED} (--clock virtual avoids that)"
+                return (
+                    f"in which {MACHINE_OVERLOADED} (--clock virtual with a --latency avoids that)"
+                )
             is_stalled = self.error.startswith(MACHINE_STALLED)
             return f"in which {MACHINE_STALLED}" if is_stalled else "killed from outside"
         succeeded = self.is_elected and not self.violations

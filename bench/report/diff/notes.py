@@ -9,7 +9,7 @@ import numpy as np
 from algorithms import ALGORITHMS
 from bench.report.data.condition_columns import CONDITIONS
 from bench.report.data.condition_keys import LOOSE_CONDITIONS
-from bench.report.data.grouping import CELL_COLUMNS, CellKey
+from bench.report.data.grouping import CELL_COLUMNS, CellKey, depends_on_load
 from bench.report.data.results import Results
 from bench.report.data.statistic import MEDIAN
 from bench.report.data.winners import list_winner_measures
@@ -37,7 +37,8 @@ def note_conditions(before: Results, after: Results, aliases: dict[str, str]) ->
         notes.append(f"other defaults: {', '.join(defaults)}")
     if files := list_other_networks(before, after):
         notes.append(f"another network under the same name: {', '.join(files)}")
-    if slowdown_margin(before, after) == MARGIN_IF_BUSY:
+    has_wall_times = all(depends_on_load(run.trials) for run in (before, after))
+    if has_wall_times and slowdown_margin(before, after) == MARGIN_IF_BUSY:
         factor = f"a factor of {MARGIN_IF_BUSY:g}"
         notes.append(f"the machine was busy: only times that differ by more than {factor} count")
     notes += _describe_loose_conditions(before, after)

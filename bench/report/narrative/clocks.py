@@ -28,11 +28,12 @@ def describe_clock_check(pairs: list[ClockPair]) -> str | None:
     if not pairs:
         return None
     repeated = f"{pluralize(len(pairs), 'trial')} among five nodes ran again on the wall clock"
-    differences = [abs(it.wall_s / it.virtual_s - 1) for it in pairs if it.wall_s is not None]
+    differences = [it.wall_s / it.virtual_s - 1 for it in pairs if it.wall_s is not None]
     if not differences:
         return f"{repeated}, and none finished there"
-    spread = f"a median of {median(differences):.1%}, and at most {max(differences):.1%}"
-    text = f"{repeated}: their latency or downtime differed by {spread}"
+    spread = f"{median(differences):+.1%} ({min(differences):+.1%} to {max(differences):+.1%})"
+    text = f"{repeated}, where the wait for a core counts"
+    text += f": their latency or downtime changed by a median of {spread}"
     if unfinished := len(pairs) - len(differences):
         text += f"; {unfinished} did not finish there"
     return text

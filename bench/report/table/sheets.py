@@ -95,11 +95,11 @@ def list_sheets(results: Results) -> list[Sheet]:
 
 
 def default_sheet(sheets: Sequence[Sheet]) -> Sheet:
-    """Return the sheet with the most cells; of several, the one with the most nodes."""
+    """Return the sheet with the most cells that have valid trials; of several, the largest size."""
 
     def extent(sheet: Sheet) -> tuple[int, int]:
-        cells = sum(len(section.endings) for section in sheet.sections)
-        return cells, sheet.n
+        endings = (it for section in sheet.sections for it in section.endings.values())
+        return sum(ending.trials > 0 for ending in endings), sheet.n
 
     return max(sheets, key=extent)
 

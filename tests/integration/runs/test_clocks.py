@@ -16,6 +16,7 @@ import pytest
 from bench import api
 from bench._support.host import other_load
 from bench._support.host.platforms import IS_LINUX
+from bench._support.host.stalls import MACHINE_OVERLOADED
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.errors import BadInputError, HarnessError
 from bench.report.diff.compare import compare_results
@@ -23,6 +24,7 @@ from bench.report.diff.comparison import TIME_COLUMNS
 from bench.report.diff.paired_cells import overlay_runs
 from bench.report.narrative.clocks import describe_clock_check
 from bench.report.narrative.run_metadata import format_busy_machine
+from bench.report.table.sheets import default_sheet, list_sheets
 from bench.report.table.warnings import list_warnings
 from bench.runs.single_trial import rerun_trial
 from bench.runs.storage.manifest import ClockPair
@@ -30,6 +32,7 @@ from tests import ROOT
 from tests.helpers.in_process import succeed
 from tests.helpers.virtual_trials import plan, run_real
 from tests.helpers.waiting import wait_until
+from tests.helpers.written_runs import run_of, trials
 
 OPTIONS = {"algorithms": "ring", "nodes": 5, "faults": "none", "trials": 12, "latency": "2ms", "delta": "1s"}
 RUN = [sys.executable, "-m", "bench", "run", "--no-report"]
@@ -75,6 +78,14 @@ def test_an_older_run_has_the_wall_clock(wall, tmp_path):
 def test_a_trial_replays_on_its_own_clock(virtual):
     row, scenario = rerun_trial(virtual.folder, 0, "")
     assert (row.option_clock, scenario.virtual_clock) == ("virtual", True)
+    for command in ("replay", "trace"):
+        assert "virtual clock" in succeed(command, str(virtual.folder), "0").output
+
+
+def test_the_table_shows_a_size_that_did_not_overload_the_machine(tmp_path):
+    overloaded = trials(n=64, stop="killed", verdict="unknown", error=MACHINE_OVERLOADED)
+    results = run_of(tmp_path / "run", trials(n=3), overloaded)
+    assert default_sheet(list_sheets(results)).n == 3
 
 
 def test_compare_pairs_the_clocks_only_for_counts_and_outcomes(virtual, wall):
@@ -107,9 +118,9 @@ def test_the_check_is_on_the_page_and_in_no_row(virtual):
     assert "1 trial among five nodes ran again on the wall clock" in page
 
 
-def test_the_check_gives_the_median_and_the_largest_difference():
+def test_the_check_gives_the_median_and_the_range():
     pairs = [ClockPair(0, 2.0, wall_s) for wall_s in (2.02, 1.96, 2.2, None)]
-    assert describe_clock_check(pairs).endswith("a median of 2.0%, and at most 10.0%; 1 did not finish there")
+    assert describe_clock_check(pairs).endswith("a median of +1.0% (-2.0% to +10.0%); 1 did not finish there")
 
 
 def test_the_check_cannot_fail_a_run(tmp_path, monkeypatch):
