@@ -258,9 +258,9 @@ RUN_OPTIONS = {
         Role.CONDITION,
         Flag(
             "--clock",
-            "How real processes are timed: wall (real time), or virtual (as if each node had its "
-            "own machine; needs --latency). --profile default has virtual.",
+            "wall (real time), or virtual: as if each node had its own machine.",
             metavar="CLOCK",
+            shows_default=False,
         ),
         Value("parse_clock", str, '"virtual"'),
         default="wall",

@@ -166,6 +166,8 @@ class TrialScheduler:
 
     def run_virtual(self, job: Job, trials: Sequence[Planned]) -> Iterator[Finished]:
         """Run virtual trials, the largest first, on all cores and within the memory."""
+        if not trials:
+            return
         planned = sorted(trials, key=lambda it: -it.scenario.n)
         scenarios = [one.scenario for one in planned]
         most = count_cores() + 1  # a worker is idle while its last trial is evaluated

@@ -32,6 +32,7 @@ VALUES = {
     "--profile": ("quick", "faults"),
     "--ids": ("ascending", "descending"),
     "--initiators": ("one", "0"),
+    "--clock": ("wall", "virtual"),
     "--dead": ("1", "2"),
     "--topology": ("torus", "hypercube"),
     "--property": ("battery=20", "battery=uniform:10:100"),

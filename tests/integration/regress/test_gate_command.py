@@ -146,8 +146,8 @@ with LauncherClient(("chang_roberts",)) as engine:
 def test_real_nodes_that_hear_of_a_return_twice_are_seen(tmp_path: Path) -> None:
     for part in ("algorithms", "bench"):
         copytree(ROOT / part, tmp_path / part, ignore=ignore_patterns("docs", "__pycache__"))
-    attempt = tmp_path / "bench" / "engines" / "processes" / "control" / "trial_runner.py"
-    (line,) = (line for line in attempt.read_text().splitlines(keepends=True) if "NodeCommand.TRUST" in line)
+    attempt = tmp_path / "bench" / "engines" / "processes" / "node" / "suspicions.py"
+    (line,) = (line for line in attempt.read_text().splitlines(keepends=True) if "node.on_trust(" in line)
     attempt.write_text(attempt.read_text().replace(line, line + line))
     said = subprocess.run([sys.executable, "-c", DOUBLE_NEWS], cwd=tmp_path, capture_output=True, text=True).stdout
     assert said == "Newer: 2 sent, 1 in simulation\n"

@@ -7,7 +7,7 @@ from tests.helpers.deadlocks import LAST_BEAT
 
 
 def test_a_leader_that_wins_during_a_reading_has_not_settled():
-    detector = MagicMock(scenario=LAST_BEAT)
+    detector = MagicMock(scenario=LAST_BEAT, now=lambda: 1.0)
     wait = QuiescenceWait(detector, until=0, for_quiet=True)
     detector.leader_ids.return_value = [0]
     wait.note_change([0])
