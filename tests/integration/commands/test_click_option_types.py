@@ -200,7 +200,9 @@ def understand(monkeypatch, tmp_path):
 
 
 @pytest.mark.parametrize(("command", "name"), OPTIONS.values(), ids=[*OPTIONS])
-def test_each_form_of_an_option_means_the_same_or_is_refused_in_a_line(understand, command, name):
+def test_each_form_of_an_option_means_the_same_or_is_refused_in_a_line(understand, command, name, monkeypatch):
+    if name == "--clock":  # only real processes on delayed links have a choice
+        monkeypatch.setitem(NEEDS, command, (*NEEDS["run"], "--latency", "1ms"))
     one, two = VALUES.get(name, ("one", "two"))
     meant, other = understand(command, name, one), understand(command, name, two)
     assert isinstance(meant, tuple), meant
