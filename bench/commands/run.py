@@ -15,6 +15,7 @@ from bench._support.ci_output import append_markdown
 from bench._support.plural import pluralize
 from bench._support.shell_commands import format_command
 from bench.commands.progress import Progress, estimate_tail
+from bench.engines.base.clock import Clock
 from bench.engines.base.interface import Planned, Settings
 from bench.errors import HarnessError
 from bench.runs.plan.time_budget import TimeBudget
@@ -26,7 +27,7 @@ from bench.runs.storage.rerun_commands import format_replay, format_resume
 from bench.runs.storage.writer import Run
 from bench.runs.stored_trials import describe_corrections
 from bench.runs.sweep import store_projections, sweep
-from bench.trial.row import Row, SystemTrial, list_cells
+from bench.trial.row import Row, SystemTrial, Trial, list_cells
 from bench.trial.tolerated_failure_rate import FailureRateTracker
 
 if TYPE_CHECKING:
@@ -282,11 +283,11 @@ def replay_and_show(
     With `out`, also write its trace to that file.
     """
     if out is None:
-        row, scenario = rerun_trial(folder, trial, named)
+        row, _ = rerun_trial(folder, trial, named)
     else:
         from bench.trace.print_or_export import save
 
-        row, scenario = rerun_trial(folder, trial, named, keep=lambda log: save(log, out))
+        row, _ = rerun_trial(folder, trial, named, keep=lambda log: save(log, out))
         click.echo(f"trace: {out.absolute()}", err=True)
     stored = next((row for row in read_rows(folder) if row.trial == trial), row)
     edits = describe_source_changes(read_manifest(folder), row.algorithm)
@@ -295,7 +296,8 @@ def replay_and_show(
     if as_json:
         click.echo(msgspec.json.encode(list_cells(row)), file=as_json)
         return int(row.is_broken)
-    clock = "virtual clock" if scenario.virtual_clock else ""
+    is_virtual = isinstance(row, Trial) and row.option_clock == Clock.VIRTUAL
+    clock = "virtual clock" if is_virtual else ""
     what = (row.algorithm, f"n={row.n}", row.fault, row.detector, clock, f"seed {row.seed}")
     click.echo(", ".join(filter(None, what)))
     for column in REPLAY_COLUMNS:
