@@ -39,6 +39,9 @@ def explain_horizon(row: Row, scenario: Scenario) -> str | None:
         return None
     if read_fault(row.fault).is_final and count_most_down(row.fault_log) == len(scenario.live):
         return f"{row.algorithm}, n={row.n}, {row.fault}: no node is left; for=TIME restarts them"
+    if row.guard:
+        reasons = (diagnose_nontermination(scenario), f"stopped at the limit of {row.guard}")
+        return f"{row.algorithm}, n={row.n}, {row.fault}: {'; '.join(filter(None, reasons))}"
     cut_off = f"stopped at the horizon of {scenario.horizon:.4g} s; allow more time with --horizon"
     reason = diagnose_nontermination(scenario) or cut_off
     return f"{row.algorithm}, n={row.n}, {row.fault}: {reason}"
@@ -52,6 +55,13 @@ def explain_overload(rows: Sequence[Trial]) -> str:
     if any(is_program(row.algorithm) for row in rows):
         advice = "fewer nodes, or a longer --delta"
     return f"n={first.n}: {first.error}, so {invalid}; use {advice}"
+
+
+def explain_limit(rows: Sequence[Trial]) -> str:
+    """Say in one line which limit of the suite made some trials of an algorithm invalid."""
+    first = min(rows, key=lambda row: row.n)
+    invalid = f"{pluralize(len(rows), 'trial is', 'trials are')} invalid"
+    return f"{first.algorithm}, n={first.n}: {invalid}, {first.error}"
 
 
 def format_exclusions(exclusions: Iterable[Excluded]) -> Iterator[str]:
@@ -83,7 +93,8 @@ def describe_failure(row: Row) -> str:
         return row.verdict
     if row.stop == StopReason.HORIZON:
         progress = f"{pluralize(row.messages, 'message')} in {pluralize(row.epochs, 'election')}"
-        return f"it does not end: {progress} when the horizon stopped the trial"
+        limit = f"the limit of {row.guard}" if row.guard else "the horizon"
+        return f"it does not end: {progress} when {limit} stopped the trial"
     stuck = DEADLOCK if row.is_deadlock else "nothing more happens"
     if row.verdict == TrialVerdict.SPLIT:
         return f"{stuck}, and not all have the same live leader"
@@ -137,6 +148,7 @@ class RunWarnings:
         # Those that ran with `heartbeat:direct`
         self.direct = set[tuple[str, int]]()
         self.overloaded = list[Trial]()
+        self.beyond_limit = defaultdict[str, list[Trial]](list)  # by algorithm
 
     def note(self, planned: Planned, row: Row) -> None:
         """Note a trial that has just ended."""
@@ -146,7 +158,12 @@ class RunWarnings:
             return
         if row.is_overloaded:
             self.overloaded.append(row)
-            return
+        elif row.is_beyond_limit:
+            self.beyond_limit[row.algorithm].append(row)
+        else:
+            self.note_election(planned, row)
+
+    def note_election(self, planned: Planned, row: Trial) -> None:
         for fault, injected in (("loss", row.dropped), ("duplicate", row.duplicated)):
             if any(it.name == fault and it.values[""] for it in planned.scenario.faults):
                 self.affected[row.fault, fault] += injected
@@ -166,6 +183,7 @@ class RunWarnings:
         """Yield each warning as one line. A brief run has a lost quorum in its table instead."""
         if self.overloaded:
             yield explain_overload(self.overloaded)
+        yield from map(explain_limit, self.beyond_limit.values())
         for (plan, fault), injected in self.affected.items():
             if injected == 0:
                 yield f"{plan}: {fault} affected no message in any trial, so it changed nothing"

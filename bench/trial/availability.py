@@ -1,8 +1,8 @@
 """Measure downtime, leader changes and failover time from a trial's leadership history.
 
 A leader *serves* while it is up, not paused, and followed by a quorum over links that work in both
-directions. A quorum is a majority: of all nodes if the algorithm elects by majority, otherwise of
-the nodes that are up.
+directions; an algorithm for graphs needs a path of such links and nodes. A quorum is a majority: of
+all nodes if the algorithm elects by majority, otherwise of the nodes that are up.
 """
 
 from collections import defaultdict
@@ -11,7 +11,7 @@ from itertools import groupby
 from operator import itemgetter
 from typing import NamedTuple
 
-from algorithms.model import Id, Position
+from algorithms.model import Id, Model, Position
 from bench.trial.execution_record import (
     COMPLETE,
     FOREVER,
@@ -56,8 +56,9 @@ class Availability(NamedTuple):
 class ClusterState:
     """Which nodes lead, follow, are down or paused, and which links are cut, at one time."""
 
-    def __init__(self, scenario: Scenario, by_majority: bool) -> None:
+    def __init__(self, scenario: Scenario, by_majority: bool, model: Model | None = None) -> None:
         self.scenario = scenario
+        self.model = model  # None for a real system
         self.by_majority = by_majority  # whether the algorithm elects by a majority of all nodes
         self.leading: dict[Position, LeadershipInterval] = {}
         self.followed: dict[Position, Id | None] = {}
@@ -100,12 +101,11 @@ class ClusterState:
                 self.paused.discard(fired.position)
             case EventKind.CUT:
                 self.cuts.append(fired)
-                self.lost_peers.clear()
             case EventKind.HEAL:
                 healed = [cut for cut in self.cuts if cut.name == fired.name]
                 if healed:
                     self.cuts.remove(healed[0])
-                self.lost_peers.clear()
+        self.lost_peers.clear()
 
     def note_impairment(self, fired: FiredFault) -> None:
         """Keep what `impaired_since` needs to know of a fault."""
@@ -117,11 +117,30 @@ class ClusterState:
             self.impairments.append(fired)
 
     def unreachable(self, leader: Position) -> set[Position]:
-        """Return the nodes whose link to a leader is down in either direction."""
+        """Return the nodes that cannot exchange messages with a leader."""
         if leader not in self.lost_peers:
-            links = (group for cut in self.cuts for group in cut.links)
-            self.lost_peers[leader] = peers_of(leader, links)
+            is_on_graph = self.model is not None and self.model.is_on_graph
+            find = self.find_pathless if is_on_graph else self.find_cut_peers
+            self.lost_peers[leader] = find(leader)
         return self.lost_peers[leader]
+
+    def find_cut_peers(self, node: Position) -> set[Position]:
+        """Return the nodes whose link to a node is down in either direction."""
+        return peers_of(node, (group for cut in self.cuts for group in cut.links))
+
+    def find_pathless(self, leader: Position) -> set[Position]:
+        """Return the nodes to which the algorithm's graph has no working path from a leader."""
+        if not (self.down or self.paused or self.cuts):
+            return set()
+        neighbours = self.scenario.graph_without(self.down, self.model).neighbours
+        pathless = set(range(self.scenario.n)) - {leader}
+        relays = [leader]
+        while relays:
+            relay = relays.pop()
+            reached = pathless.intersection(neighbours[relay]) - self.find_cut_peers(relay)
+            pathless -= reached
+            relays += reached - self.paused
+        return pathless
 
     @property
     def quorum(self) -> int:
@@ -152,11 +171,11 @@ class ClusterState:
 
     def serves(self, leader: Position) -> bool:
         """Return whether a leader can act, and a quorum follows it."""
+        groups = [self.followers[name] for name in (self.scenario.ids[leader], ANOTHER_NODE)]
+        if sum(map(len, groups)) < self.quorum:
+            return False  # without a search of the graph
         absent = self.down | self.paused | self.unreachable(leader)
-        support = 0
-        for name in (self.scenario.ids[leader], ANOTHER_NODE):
-            followers = self.followers[name]
-            support += len(followers) - len(followers & absent)
+        support = sum(len(followers) - len(followers & absent) for followers in groups)
         return leader not in absent and support >= self.quorum
 
     def serving(self) -> LeadershipInterval | None:
@@ -319,7 +338,7 @@ def replay(
     timing = scenario.heartbeats
     timeout = timing.timeout if timing else HOPS_PER_TIMEOUT * scenario.delta
     succession = Succession(begin, int(timeout * 1e9))
-    state = ClusterState(scenario, elects_by_majority(scenario))
+    state = ClusterState(scenario, elects_by_majority(scenario), scenario.node_class.model)
     served = 0
     was_served = False
     for time, changes in group_changes(execution.monitor, execution.fired):
@@ -379,7 +398,7 @@ def measure_availability(execution: Execution, scenario: Scenario) -> Availabili
         observed = max(observed, int(scenario.horizon * 1e9))
     # A crash on lossy links is timed from the crash, even if the loss deposed a leader before it
     failover = succession.link_failover if succession.failover is None else succession.failover
-    return Availability(
+    measured = Availability(
         observed_s=observed / 1e9,
         availability=served / observed if observed else None,
         leader_changes=succession.changes,
@@ -389,3 +408,6 @@ def measure_availability(execution: Execution, scenario: Scenario) -> Availabili
         downtime_s=(observed - served) / 1e9,
         serves_at_end=succession.is_serving,
     )
+    if execution.guard:  # the sooner a storm is stopped, the better it would score
+        return measured._replace(availability=None, downtime_s=None)
+    return measured

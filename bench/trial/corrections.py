@@ -60,6 +60,8 @@ class Correction(NamedTuple):
     applies: Callable[[StoredTrial], bool] | None = None  # None for all trials
     file: str | None = None  # below algorithms/; limits it to the trials that ran this code
     undone_by: OldSetting | None = None  # None if the old behaviour is gone
+    # If it changes only these columns, older trials still pool with newer ones, but without them
+    columns: tuple[str, ...] = ()
 
     @property
     def label(self) -> str:
@@ -188,8 +190,9 @@ CORRECTIONS = (
 
 @cache
 def list_corrections(trial: StoredTrial) -> tuple[Correction, ...]:
-    """List the corrections by which a stored trial differs from a new one."""
-    return tuple(it for it in CORRECTIONS if it.is_newer_than(trial) and it.concerns(trial))
+    """List the corrections by which a stored trial differs from a new one, as a whole."""
+    newer = (it for it in CORRECTIONS if it.is_newer_than(trial) and not it.columns)
+    return tuple(it for it in newer if it.concerns(trial))
 
 
 def find_unrepeatable(trial: StoredTrial) -> Correction | None:

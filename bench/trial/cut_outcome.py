@@ -137,7 +137,7 @@ def measure_cut_outcome(execution: Execution, scenario: Scenario) -> CutOutcome 
 
 
 def _list_leaderships(execution: Execution, scenario: Scenario) -> Iterator[Leadership]:
-    state = ClusterState(scenario, elects_by_majority(scenario))
+    state = ClusterState(scenario, elects_by_majority(scenario), scenario.node_class.model)
     for time, changes in group_changes(execution.monitor, execution.fired):
         for change in changes:
             state.apply(change)

@@ -22,6 +22,7 @@ from typing import Any
 import msgspec
 
 from algorithms.model import Id, Message, Position
+from algorithms.theorem import Topology
 from bench._support.plural import pluralize
 from bench.trial.execution_record import (
     Conflict,
@@ -160,6 +161,8 @@ class Log(msgspec.Struct, kw_only=True):
     label: str | None = None  # that a user's algorithm or a named variant declares
     # Whether a node that elects 0 follows a leader that it cannot name; older logs do not say
     is_implicit: bool = False
+    # Of the algorithm's model. Older logs do not say, and their rows took all nodes for linked
+    topology: Topology = "complete"
     is_deadlock: bool = False  # as of the row
     error: str = ""  # that ended the trial, with its node named by id
     wrong_steps: list[WrongStep] = []  # one for each violation whose event was kept, in order
@@ -383,6 +386,7 @@ def make_log(events: Iterable[Event], execution: Execution, row: Trial, scenario
         left_out=left_out + execution.log_lost,
         label=own_label(scenario.algorithm, scenario.parameters),
         is_implicit=scenario.node_class.model.election == "implicit",
+        topology=scenario.node_class.model.topology,
         is_deadlock=row.is_deadlock,
         error=describe_error(row.error, scenario),
         wrong_steps=wrong_steps,

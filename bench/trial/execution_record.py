@@ -83,7 +83,7 @@ class StopReason(StoredWord):
     SETTLED = "settled"  # heartbeats continue, but nothing changes any more
     HORIZON = "horizon"  # the time limit was reached
     ERROR = "error"  # a node raised an exception, or a server failed
-    KILLED = "killed"  # something outside the suite kept killing nodes
+    KILLED = "killed"  # by the machine, from outside, or at a limit of the suite
     HANGS = "hangs"  # a handler does not return, which ends the command
     DUE = "due"  # the deadline of a wait was reached
     SELF_CRASHED = "self-crashed"  # a node killed itself at its crash point
@@ -436,14 +436,21 @@ class Execution(msgspec.Struct, kw_only=True):
     timeouts: int = 0
     depth: int = 0
     max_hop: int = 0
+    max_detector_hop: int = 0  # of the suite's heartbeats, where a busy machine can delay them
     live: tuple[Position, ...] = ()  # positions that were up at the end
-    # What each position drew, if the algorithm declares a message for that
-    draws: dict[Position, tuple[int, ...]] = {}
+    # What each position drew, if the algorithm declares a message for that; None if unknown
+    draws: dict[Position, tuple[int, ...]] | None = {}
     monitor: Monitor
     # Columns of the row that only the engine can fill, such as `wall_s` and `host`
     measured: dict[str, Any] = {}
     log_lost: int = 0  # records that did not fit into a log
     history_is_partial: bool = False  # whether the monitor missed events for that reason
+    guard: str = ""  # as the column
+
+    @property
+    def slowest_hop(self) -> int:
+        """Return the longest time (ns) of any message, by which the network's timing is judged."""
+        return max(self.max_hop, self.max_detector_hop)
 
 
 def kinds_of(node_class: type[Node]) -> list[type[Message]]:

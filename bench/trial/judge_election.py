@@ -72,7 +72,7 @@ def is_within_model(model: Model, execution: Execution, scenario: Scenario) -> b
     if model.safety == "lease" and (scenario.plan.drift or has_forgotten):
         return False
 
-    is_punctual = execution.max_hop <= round(scenario.delta * 1e9)
+    is_punctual = execution.slowest_hop <= round(scenario.delta * 1e9)
     timely = is_punctual and not execution.false_suspicions and not scenario.plan.drift
     if model.timing == "synchronous" and not timely:
         return False

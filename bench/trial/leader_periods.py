@@ -68,7 +68,7 @@ def _list_switches(log: Log, by_majority: bool) -> Iterator[int]:
     """Yield the times (ns) at which downtime ends and begins, in turn."""
     injections = [event for event in log.events if event.what in FAULT_EVENTS]
     faults = [FiredFault(it.text, it.what, it.node, it.time, links=it.links) for it in injections]
-    state = ClusterState(log.scenario, by_majority)
+    state = ClusterState(log.scenario, by_majority, _read_model(log))
     was_served = False
     for time, changes in group_changes(_replay_views(log), faults):
         for change in changes:
@@ -94,11 +94,11 @@ def _replay_views(log: Log) -> Monitor:
 
 
 def _read_model(log: Log) -> Model:
-    """Return a model that says whether the election is implicit, which decides what 0 means."""
+    """Return a model with the topology, and with whether a leader of 0 means another node."""
     if log.scenario.algorithm in ALGORITHMS:
-        return ALGORITHMS[log.scenario.algorithm].model
+        return replace(ALGORITHMS[log.scenario.algorithm].model, topology=log.topology)
     return Model(
-        "any",
+        log.topology,
         "asynchronous",
         "lossy",
         "crash",

@@ -198,6 +198,7 @@ def make_row(  # noqa: PLR0913
         no_quorum=bool(execution.live) and not scenario.can_elect(len(execution.live)),
         **measure_availability(execution, scenario)._asdict(),
         cut_outcome=measure_cut_outcome(execution, scenario) or "",
+        guard=execution.guard,
         log_lost=execution.log_lost,
         leader_values=read_leader_values(scenario, outcome.leader),
         **execution.measured,

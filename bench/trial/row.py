@@ -17,7 +17,7 @@ Schema history
     7  a fault may name nodes, a start and a length; the rules that `corrections.py` names;
        cut_outcome and cut_shape
     8  further rules of `corrections.py`, mostly for link faults; failover_s under those
-    9  option_clock; times of real processes may be those of the virtual clock
+    9  option_clock and guard; times of real processes may be those of the virtual clock
 """
 
 from typing import Any
@@ -29,6 +29,7 @@ from bench.trial.execution_record import (
     StopReason,
     TrialVerdict,
 )
+from bench.trial.limits import BEYOND_LIMIT
 
 SCHEMA = 9
 NEW_RULES_SCHEMA = 6  # what is older ran under `Scenario.old_rules`
@@ -101,12 +102,19 @@ class Row(msgspec.Struct, kw_only=True):
         return self.error.startswith(MACHINE_OVERLOADED)
 
     @property
+    def is_beyond_limit(self) -> bool:
+        """Return whether the trial needed more room than the suite has."""
+        return self.error.startswith(BEYOND_LIMIT)
+
+    @property
     def invalid_reason(self) -> str | None:
         """Return why the harness could not run the trial validly, or None.
 
         An election that failed before its fault could be injected failed by itself, and is valid.
         """
         if self.stop == StopReason.KILLED:
+            if self.is_beyond_limit:
+                return BEYOND_LIMIT
             if self.is_overloaded:
                 return (
                     f"in which {MACHINE_OVERLOADED} (--clock virtual with a --latency avoids that)"
@@ -209,6 +217,7 @@ class Trial(Row, kw_only=True):
     option_costs: str = ""
     leaders: int | None = None  # how many led at the end; a paused node does not
     option_clock: str = ""  # empty unless the engine is `processes`
+    guard: str = ""  # that stopped the trial before its horizon, such as `31,250 messages`
     # Not one column, but one for each node property: the leader's values by `leader_column`
     leader_values: dict[str, float] = {}
 

@@ -32,7 +32,7 @@ def has_stabilized(execution: Execution, scenario: Scenario) -> bool:
     detector = scenario.detector_timing
     if detector and detector.timeout < detector.period + scenario.delta:
         return False  # it suspects live nodes without any fault
-    is_punctual = execution.max_hop <= round(scenario.delta * 1e9)
+    is_punctual = execution.slowest_hop <= round(scenario.delta * 1e9)
     if not is_punctual and not (happened & DELAYING and _has_timely_links(scenario)):
         return False
     return not ends_with_faulty_links(execution) and _had_time_to_recover(execution, scenario)

@@ -66,3 +66,10 @@ class Bulky(Greeting):
 class Multiplying(Greeting):
     def on_hello(self, port, msg):
         self.broadcast(msg)
+
+
+class MultiplyingUnderLeader(Greeting):
+    def on_hello(self, port, msg):
+        if self.leader is None:
+            super().on_hello(port, msg)
+        self.broadcast(msg)

@@ -13,6 +13,7 @@ from bench.errors import (
     HarnessError,
 )
 from bench.trial.guards.handler_timeout import LOOK_EVERY, LOOKS
+from bench.trial.limits import LimitError
 from bench.trial.loader.tracebacks import name_error as name_error
 from bench.trial.scenario import Scenario
 
@@ -42,6 +43,8 @@ def format_handler_error(
     scenario: Scenario, position: Position, event: str, error: BaseException
 ) -> str:
     """Describe an exception that an algorithm raised: at which node, event and line."""
+    if isinstance(error, LimitError):
+        return str(error)
     module, line = find_line(scenario.node_class, error)
     if isinstance(error, MemoryError):
         trial = f"{scenario.algorithm} on {scenario.n:,} nodes"

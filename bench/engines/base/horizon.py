@@ -10,10 +10,11 @@ ROUNDS = 40  # hops, and timeouts of the algorithm, for which a trial has time
 SUSPICIONS = 20  # the same for heartbeat timeouts
 TIMEOUTS_PER_TURN = 4  # the same for each election between faults that wait for one another
 SECONDS_PER_MESSAGE = 2e-4
+LAPS = 10  # of n hops, for each election on a ring or a graph; Hirschberg-Sinclair takes up to 6
 
 
 def choose_horizon(scenario: Scenario, only_durations: bool) -> float:
-    """Return seconds that suffice for n² messages and many timeouts after the last fault.
+    """Return seconds that suffice for n² messages, n hops and many timeouts after the last fault.
 
     With `only_durations`, only the timeouts that are given with a unit count, as in older runs.
     """
@@ -27,6 +28,9 @@ def choose_horizon(scenario: Scenario, only_durations: bool) -> float:
     if scenario.heartbeats and not only_durations:
         elections = TIMEOUTS_PER_TURN * (2 + len(plan.turns))
         horizon = max(horizon, max(SUSPICIONS, elections) * scenario.heartbeats.timeout)
+    if scenario.node_class.model.topology != "complete" and not only_durations:
+        lap = scenario.n * scenario.delta
+        horizon = max(horizon, LAPS * lap * (1 + plan.settled + len(plan.turns)))
     return horizon + plan.length + scenario.bound_delays(plan.spikes)
 
 

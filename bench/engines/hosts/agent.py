@@ -7,6 +7,7 @@ with it, when the worker ends or the connection to the controller is lost.
 import os
 import socket
 import time
+import zlib
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
@@ -182,7 +183,7 @@ class HostGroup(LocalNodes):
         return Status(
             spans,
             self.pids,
-            words={it: self.memory.words_of(it).tobytes() for it in self.positions},
+            words={it: zlib.compress(self.memory.words_of(it), 1) for it in self.positions},
             logs={it: self.memory.read_log(it).tobytes() for it in logged},
             drained=self.drained,
             load=os.getloadavg()[0],

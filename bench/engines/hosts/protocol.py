@@ -131,7 +131,7 @@ class Status(msgspec.Struct, tag=True):
 
     spans: list[tuple[int, int]]  # when each moment began and ended
     pids: dict[Position, int]
-    words: dict[Position, bytes]
+    words: dict[Position, bytes]  # compressed, since most are 0 and they share the nodes' links
     logs: dict[Position, bytes]
     drained: int
     load: float

@@ -5,6 +5,7 @@ reply renews a local copy of the nodes' words. Times are in ns of the controller
 """
 
 import time
+import zlib
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Sequence
 
@@ -99,7 +100,7 @@ class RemoteNodes(Nodes):
         for status in self.statuses:
             self.pids.update(status.pids)
             for position, words in status.words.items():
-                self.memory.words_of(position)[:] = memoryview(words).cast("Q")
+                self.memory.words_of(position)[:] = memoryview(zlib.decompress(words)).cast("Q")
             for moment, (began, ended) in zip(moments, status.spans, strict=False):
                 if moment.time is not None and moment.steps:
                     self.lateness = max(self.lateness, began - moment.time)

@@ -14,9 +14,9 @@ from bench.engines.base.clock import Clock, explain_wall_clock
 from bench.engines.base.interface import LiveTrial, Session, Settings
 from bench.engines.base.options import Options
 from bench.engines.processes.collect.build_execution import read_observation
-from bench.engines.processes.control.quiescence import limit_messages
 from bench.engines.processes.dask_session import DaskSession
 from bench.engines.processes.interactive import LiveProcesses
+from bench.engines.processes.ipc.message_kinds import check_message_types
 from bench.engines.processes.launcher_client import MAX_FULL_MESH, LauncherClient
 from bench.engines.processes.measure_hop_bound import (
     BURST,
@@ -37,6 +37,7 @@ from bench.run_options import Engines, list_options
 from bench.trial.events import Event, Log
 from bench.trial.execution_record import Execution
 from bench.trial.faults.parser import Faults
+from bench.trial.limits import limit_total_messages
 from bench.trial.row import Trial
 from bench.trial.scenario import Scenario
 
@@ -66,6 +67,8 @@ class ProcessesEngine(AlgorithmEngine):
 
     def make_grid(self, options: Options, plans: Sequence[Faults], profile: str) -> Settings:
         grid = super().make_grid(options, plans, profile)
+        for algorithm in grid.algorithms:
+            check_message_types(algorithm)
         if grid.clock == Clock.WALL or explain_wall_clock(grid):
             return replace(grid, clock=Clock.WALL.value, check_clock=False)
         return grid
@@ -100,7 +103,7 @@ class ProcessesEngine(AlgorithmEngine):
             scenario = replace(scenario, virtual_clock=True)
         if not scenario.has_perfect_detector:  # heartbeats go on for as long as the trial does
             return scenario
-        return replace(scenario, limit=limit_messages(scenario))
+        return replace(scenario, limit=limit_total_messages(scenario))
 
     def play(self, scenario: Scenario) -> tuple[Execution, Iterable[Event]]:
         with LauncherClient((scenario.algorithm,)) as pool:

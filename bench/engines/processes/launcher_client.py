@@ -20,6 +20,7 @@ from bench.engines.processes.ipc.launcher_protocol import (
     Open,
     Opened,
 )
+from bench.engines.processes.ipc.message_kinds import check_message_types
 from bench.engines.processes.testbed import Testbed, observe_undisturbed
 from bench.errors import HarnessError
 from bench.trial.resolve import list_origins
@@ -170,6 +171,7 @@ class LauncherClient(Testbed):
 
     def begin(self, scenario: Scenario) -> None:
         """Begin a trial, on a new cluster if the one that is open does not suit it."""
+        check_message_types(scenario.algorithm)
         is_virtual = bool(scenario.virtual_clock)
         lacks_pipes = self.ring and not stays_on_ring(scenario)
         if (self.n, self.is_virtual) != (scenario.n, is_virtual) or lacks_pipes:

@@ -15,6 +15,7 @@ from bench.errors import BadInputError
 from bench.trial.execution_record import Execution, StopReason
 from bench.trial.failure_detector import Detector
 from bench.trial.faults.parser import Fault
+from bench.trial.limits import BEYOND_LIMIT
 from bench.trial.scenario import Scenario
 
 MAX_ATTEMPTS = 3  # at a trial that something outside the suite disturbs
@@ -53,8 +54,8 @@ def observe_undisturbed(first: Observation, again: Callable[[], Observation]) ->
     """
     observation = first
     for _ in range(MAX_ATTEMPTS - 1):
-        is_overloaded = observation.error.startswith(MACHINE_OVERLOADED)  # it would be again
-        if observation.stop == StopReason.KILLED and not is_overloaded:
+        would_recur = observation.error.startswith((MACHINE_OVERLOADED, BEYOND_LIMIT))
+        if observation.stop == StopReason.KILLED and not would_recur:
             observation = again()
     if observation.stop == StopReason.HANGS:
         raise BadInputError(observation.error)

@@ -41,6 +41,7 @@ from bench.engines.simulate.state import (
     TIME,
     QueuedEvent,
     SimulationState,
+    count_own_messages,
 )
 
 Put = Callable[[list[QueuedEvent], QueuedEvent], object]
@@ -79,11 +80,18 @@ class EventLoop(SimulationState):
         handle = self.handle_events_with_faults if self.uses_fault_model else self.handle_events
         while not self.runaway:
             received = self.received
-            now = self.now
+            now = self.reached_time()
             if handle(limit):
                 return not self.heap
             self.check_runaway(len(self.heap) + len(self.fault_model.queued()), received, now)
         return False
+
+    def reached_time(self) -> int:
+        # The work of detectors does not move `now`
+        return self.heap[0][TIME] if self.uses_fault_model and self.heap else self.now
+
+    def count_in_flight(self) -> int:
+        return super().count_in_flight() + count_own_messages(self.fault_model.queued())
 
     # This function also sends the messages, and copies attributes to local names: with calls in
     # between, an election took nearly twice as long. Only rare cases have functions of their own.
@@ -246,6 +254,9 @@ class EventLoop(SimulationState):
                 if is_cancelled:
                     continue
             handle(event)
+            # Duplicates multiply quickly if an algorithm forwards them
+            if len(heap) > self.next_census:
+                self.check_in_flight(len(heap))
         return False
 
     def handle_event(self, event: QueuedEvent) -> None:  # noqa: C901, PLR0912 (as `handle_events`)

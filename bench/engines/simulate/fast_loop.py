@@ -159,6 +159,9 @@ class FastSimulation(Simulation):
             source, _ = node.links[port]
         return source
 
+    def count_in_flight(self) -> int:
+        return len(self.pending())
+
     def pending(self) -> list[bool]:
         return [event[NODE] is None for event in self.heap if event[MSG] is not None]
 

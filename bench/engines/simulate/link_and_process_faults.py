@@ -238,7 +238,7 @@ class FaultModel:
     # -- sends -------------------------------------------------------------------------------------
 
     # Takes separate arguments, because an object for each message would cost time, as would calls
-    def transmit(  # noqa: C901, PLR0912, PLR0913
+    def transmit(  # noqa: C901, PLR0913
         self,
         now: int,
         source: Position,
@@ -295,8 +295,6 @@ class FaultModel:
         state.arrivals[link] = time
         state.order = order = state.order + 1
         heappush(state.heap, (time, order, target, source, port, key, depth, msg, tally, now))
-        if len(state.heap) > state.max_in_flight:
-            state.runaway = True
         return True
 
     def is_retry_in_vain(self, target: Position) -> bool:
@@ -371,10 +369,7 @@ class FaultModel:
         if faults.reorder:
             self.note_arrival(link, time)
         state.order = order = state.order + 1
-        heap = state.heap
-        heappush(heap, (time, order, target, source, port, key, depth, msg, tally, now))
-        if len(heap) > state.max_in_flight:
-            state.runaway = True  # duplicates can multiply if an algorithm forwards them
+        heappush(state.heap, (time, order, target, source, port, key, depth, msg, tally, now))
 
     def draw_hold(self, source: Position, hop: int, rate: float) -> int | None:
         """Return the ns that a reordered message is held up, or None if it keeps its place."""

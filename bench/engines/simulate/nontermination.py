@@ -89,10 +89,10 @@ def explain_runaway(
     simulation: Simulation, total: int, recent: Sequence[tuple[str, int]]
 ) -> str | None:
     """Describe a message storm or a zero-delay timer loop, or return None."""
-    in_flight = len(simulation.pending())
+    in_flight = simulation.count_in_flight()
     if total and in_flight > max(MIN_EVIDENCE, STORM_RATIO * total):
         kind, _ = recent[-1]
         return f"messages multiply forever: {kind}, {in_flight:,} in flight after {total:,}"
-    if simulation.runaway:
+    if simulation.runaway and simulation.stalled:
         return "timers fire forever, and no time passes"
     return None

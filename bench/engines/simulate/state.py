@@ -2,7 +2,7 @@
 
 import random
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from heapq import heappush
 from typing import Any, Final
 
@@ -12,8 +12,10 @@ from algorithms.model import Effect, Message, Node, Periodic, Position
 from bench.engines.base.handler_errors import make_node
 from bench.engines.base.node_factory import node_maker
 from bench.trial.execution_record import Execution, Monitor, classify, kinds_of
+from bench.trial.failure_detector import Heartbeat, Suspicion
 from bench.trial.faults.plan import Plan
 from bench.trial.guards.handler_timeout import watch_handlers
+from bench.trial.limits import MAX_BURST, LimitError, limit_in_flight
 from bench.trial.network.latency import (
     default_latency_bound,
     make_sampler,
@@ -35,9 +37,7 @@ ON_CORE = -8  # a node that has a core continues; only for `CpuScheduler`
 # Added to the order of timers: a message that arrives at the same time is handled first
 AFTER_MESSAGES = 1 << 60
 
-# A trial is abandoned with this many messages in flight, far more than a small election needs. The
-# limit grows with the number of links
-MAX_IN_FLIGHT = 20_000
+MAX_OTHER_EVENTS = 2 * MAX_BURST  # in the queue, that are not the algorithm's
 RUNAWAY_CHECK_INTERVAL = 100_000  # events; grows with the number of nodes
 
 # An event in the heap. It is a plain tuple because the loops unpack millions of them
@@ -62,6 +62,12 @@ MESSAGE: Final = 7
 TALLY: Final = 8
 
 Tally = list[Any]  # [number of such messages sent, their handler]
+
+
+def count_own_messages(events: Iterable[QueuedEvent]) -> int:
+    """Count the messages of the algorithm among some events."""
+    kinds = (type(event[MESSAGE]) for event in events if event[SOURCE] >= 0)
+    return sum(kind not in (Heartbeat, Suspicion) for kind in kinds)
 
 
 class Tallies(dict[tuple[type[Message], int], Tally]):
@@ -126,13 +132,9 @@ class SimulationState:
 
         # Whether it cannot terminate: messages multiply, or timers fire while no time passes
         self.runaway = False
-        links = scenario.n**2
-        if self.node_class.model.topology.endswith("ring"):
-            links = 10 * scenario.n
-        self.max_in_flight = MAX_IN_FLIGHT + 2 * links
-        if scenario.detector_timing is not None:
-            # Also on a ring, each node tells all others of a suspicion
-            self.max_in_flight = max(self.max_in_flight, 2 * scenario.n**2)
+        self.max_in_flight = limit_in_flight(scenario)
+        self.next_census = self.max_in_flight  # queued events at which those in flight are counted
+        self.stalled = 0  # events since a message last arrived, or time last passed
         self.check_interval = RUNAWAY_CHECK_INTERVAL + 10 * scenario.n
 
         self.monitor = Monitor(scenario.ids, self.node_class.model)
@@ -164,14 +166,50 @@ class SimulationState:
         self.draws: dict[Position, dict[Message, int]] = {}
         self.monitor.begin()
 
+    # -- guards ------------------------------------------------------------------------------------
+
     def check_runaway(self, waiting: int, received: int, now: int) -> None:
         """Decide whether the election is a runaway, after `check_interval` events.
 
         `waiting` is the number of pending events. `received` and `now` are the message count and
-        the time (ns) at the previous check.
+        the `reached_time` (ns) at the previous check.
         """
-        stands_still = self.received == received and self.now - now < self.delta
-        self.runaway = waiting > self.max_in_flight or stands_still
+        stands_still = self.received == received and self.reached_time() - now < self.delta
+        self.stalled = self.stalled + self.check_interval if stands_still else 0
+        # Each node may have a few suspicions or timers for each other one, all at once
+        if self.stalled > min(4 * self.scenario.n**2, MAX_BURST + self.check_interval):
+            self.stop_at_guard(f"{self.stalled:,} events in which no time passes")
+        if waiting > self.next_census:
+            self.check_in_flight(waiting)
+
+    def check_in_flight(self, waiting: int) -> None:
+        """Stop the trial if too many of the `waiting` events are the algorithm's own.
+
+        Raises:
+            LimitError: if the others would exhaust the memory.
+        """
+        own = self.count_in_flight() + len(self.timers)
+        if own > self.max_in_flight:
+            self.stop_at_guard(f"{self.max_in_flight:,} pending messages and timers")
+        elif waiting - own > max(MAX_OTHER_EVENTS, self.max_in_flight):
+            queued = f"over {MAX_OTHER_EVENTS:,} heartbeats and suspicions are queued"
+            raise LimitError(f"{queued}; use fewer nodes")
+        # Counting takes time, so the queue must first grow by a part of its length
+        self.next_census = waiting + max(self.max_in_flight - own, (waiting - own) // 2)
+
+    def stop_at_guard(self, guard: str) -> None:
+        self.runaway = True
+        self.execution.guard = guard
+
+    def reached_time(self) -> int:
+        """Return the time (ns) up to which all events have been handled."""
+        return self.now
+
+    def count_in_flight(self) -> int:
+        """Count the algorithm's messages in flight, without those of the suite's detector."""
+        return count_own_messages(self.heap)
+
+    # -- nodes and events --------------------------------------------------------------------------
 
     @property
     def live(self) -> tuple[Position, ...]:

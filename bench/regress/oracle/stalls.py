@@ -38,5 +38,5 @@ def run_watched(run: Callable[[Scenario], Execution], scenario: Scenario) -> tup
     finally:
         ended.set()
     gaps = [later - earlier for earlier, later in pairwise([*ticks, time.monotonic()])]
-    longest = max(max(gaps) - TICK, execution.max_hop / 1e9)
+    longest = max(max(gaps) - TICK, execution.slowest_hop / 1e9)
     return execution, longest > scenario.delta or execution.stop == StopReason.KILLED

@@ -9,7 +9,9 @@ from msgspec.structs import replace
 from algorithms.model import Arrangement, Claims, Node, Periodic, Position
 from algorithms.parameter import declared_properties
 from bench.engines.simulate.run_trial import Simulate
+from bench.errors import BadInputError
 from bench.regress.oracle.stalls import StalledError, run_watched
+from bench.trial.events import SHOWN_BYTES
 from bench.trial.execution_record import EventKind, Execution, StopReason, TrialVerdict
 from bench.trial.judge_election import may_fail
 from bench.trial.measure_row import make_row
@@ -72,6 +74,9 @@ def arrangement_of(scenario: Scenario, execution: Execution | None = None) -> Ar
     if execution is not None:
         initiators = execution.initiators
         crashed = {fired.position for fired in execution.fired if fired.what == EventKind.CRASH}
+        if execution.draws is None:
+            room = f"real nodes log {SHOWN_BYTES} bytes of a message, with its class name"
+            raise BadInputError(f"{scenario.algorithm}: claims.drawn cannot be read: {room}")
         draws = execution.draws
     arrangement = make_arrangement(
         scenario.node_class,

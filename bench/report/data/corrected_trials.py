@@ -35,8 +35,10 @@ def are_equally_old(*runs: tuple[pd.DataFrame, Manifest]) -> bool:
     return len(schemas) <= 1 and len(settings) <= 1
 
 
-def divide_trials(trials: pd.DataFrame, reader: TrialReader) -> dict[Correction, Sides]:
-    """Return the sides of each correction."""
+def divide_trials(
+    trials: pd.DataFrame, reader: TrialReader, of_columns: bool = False
+) -> dict[Correction, Sides]:
+    """Return the sides of each correction of whole trials, or of each `of_columns`."""
     # A run can have millions of trials, but few that differ to a correction
     distinct = dict[StoredTrial, int]()
     places = [distinct.setdefault(it, len(distinct)) for it in _read_trials(trials, reader)]
@@ -47,6 +49,8 @@ def divide_trials(trials: pd.DataFrame, reader: TrialReader) -> dict[Correction,
 
     sides = {}
     for correction in CORRECTIONS:
+        if bool(correction.columns) != of_columns:
+            continue
         is_older = spread([correction.is_newer_than(it) for it in distinct])
         is_concerned = is_older & spread([correction.concerns(it) for it in distinct])
         sides[correction] = Sides(is_older & cells.isin(cells[is_concerned]), ~is_older)
@@ -60,6 +64,21 @@ def _read_trials(trials: pd.DataFrame, reader: TrialReader) -> Iterator[StoredTr
         yield reader.read_cells(dict(zip(READ_COLUMNS, cells, strict=True)), fault, is_real)
 
 
+def clear_outdated_columns(trials: pd.DataFrame, manifest: Manifest) -> None:
+    """Empty the values that were measured in another way than in newer trials of their fault."""
+    if are_equally_old((trials, manifest)):
+        return
+    for correction, sides in divide_trials(trials, TrialReader(manifest), of_columns=True).items():
+        is_apart = _mark_apart(trials, sides)
+        for column in trials.columns.intersection(list(correction.columns)):
+            trials[column] = trials[column].mask(is_apart)
+
+
+def _mark_apart(trials: pd.DataFrame, sides: Sides) -> "pd.Series[bool]":
+    faults = trials["fault_spec"]
+    return sides.is_outdated & faults.isin(faults[sides.is_newer].unique())
+
+
 def name_rules(trials: pd.DataFrame, manifest: Manifest) -> "pd.Series[str]":
     """Compute column `rules`, which sets outdated trials apart from newer ones of their fault."""
     unnamed = pd.Series("", trials.index, dtype="str")
@@ -68,9 +87,7 @@ def name_rules(trials: pd.DataFrame, manifest: Manifest) -> "pd.Series[str]":
     # A trial is named after its earliest correction, which implies the later ones. An old setting
     # does not imply them, since a resumed run keeps it. So each has a name of its own
     names: dict[OldSetting | None, pd.Series[str]] = defaultdict(unnamed.copy)
-    faults = trials["fault_spec"]
     for correction, sides in reversed(divide_trials(trials, TrialReader(manifest)).items()):
-        is_apart = sides.is_outdated & faults.isin(faults[sides.is_newer].unique())
-        names[correction.undone_by].loc[is_apart] = correction.label
+        names[correction.undone_by].loc[_mark_apart(trials, sides)] = correction.label
     joined = [" and ".join(sorted(set(it) - {""})) for it in zip(*names.values(), strict=True)]
     return pd.Series(joined, trials.index, dtype="str")

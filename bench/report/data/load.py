@@ -16,6 +16,7 @@ from bench.report.data.classification import (
 from bench.report.data.condition_columns import add_conditions, choose_sections
 from bench.report.data.condition_keys import key_within_run
 from bench.report.data.conditions import describe_within_run, name_keys, separate_link_delay
+from bench.report.data.corrected_trials import clear_outdated_columns
 from bench.report.data.frames import Frames, check_memory, make_frames, stream_frames
 from bench.report.data.grouping import (
     count_logged,
@@ -80,6 +81,7 @@ def load_results(
     add_swept_values(trials)
     trials["cpu_bound"] = _mark_cpu_bound(trials, manifest)
     add_conditions(trials, manifest)
+    clear_outdated_columns(trials, manifest)
     delay = find_link_delay(trials)
     keys = key_within_run(trials, delay)
     trials["fault"], named = name_keys(trials, keys, describe_within_run)
@@ -146,8 +148,9 @@ def _add_times(trials: pd.DataFrame) -> None:
     trials["on_other_host"] = False
     # That of a first election must not pass for the downtime after a fault
     trials["downtime_s"] = trials["downtime_s"].mask(mark_unreached(trials))
-    # Otherwise a trial would be rewarded for ending early without a leader
-    trials["downtime_s"] = trials["downtime_s"].mask(trials["serves_at_end"].isin([False]), np.inf)
+    # Otherwise a trial would be rewarded for ending early, without a leader or in a storm
+    is_unbounded = trials["serves_at_end"].isin([False]) | (trials["guard"] != "")
+    trials["downtime_s"] = trials["downtime_s"].mask(is_unbounded, np.inf)
     # Across hosts, so short a split brain may be an error of the clocks, or may be real
     is_uncertain = trials["overlap_s"].between(0, trials["clock_error_s"], inclusive="right")
     trials.loc[is_uncertain, "overlap_s"] = np.nan
@@ -225,8 +228,10 @@ def _relative_traffic(trials: pd.DataFrame) -> "pd.Series[float]":
     """Compute column `traffic`, as `Results` describes it."""
     detectors = trials["detector"]
     lengths = {detector: _heartbeat_period(detector) for detector in detectors.unique()}
-    lasted = trials["wall_s"].mask(mark_virtual(trials), trials["observed_s"])
-    periods = lasted / detectors.map(lengths)
+    period = detectors.map(lengths)
+    # Heartbeats go on for about a period after the last event
+    lasted = trials["wall_s"].mask(mark_virtual(trials), trials["observed_s"] + period)
+    periods = lasted / period
     in_one = trials["detector_messages"] / periods
     usual = 2 * trials["n"] - 1
     return in_one / usual

@@ -153,9 +153,12 @@ class Cell(NamedTuple):
     @property
     def text(self) -> str:
         """Return the value without its unit, or a dash."""
-        if self.is_leaderless:
-            return f"no leader in {self.ending.leaderless:,} of {self.ending.trials:,}"
-        return self.format_value(self.value)
+        if not self.is_leaderless:
+            return self.format_value(self.value)
+        ending = self.ending
+        if not ending.leaderless:  # a guard stopped them while a leader served
+            return f"unfinished in {ending.trials - ending.elected:,} of {ending.trials:,}"
+        return f"no leader in {ending.leaderless:,} of {ending.trials:,}"
 
     @property
     def quantity(self) -> str:

@@ -45,6 +45,7 @@ class Mark(Enum):
     NO_AGREEMENT = "ended without agreement"
     UNSTABLE = f"had {REPEATED_ELECTIONS}"
     HORIZON = "did not finish before the horizon"
+    GUARD = "ran into the limit on messages and timers"
     NO_QUORUM = "waits for a majority"
 
     @property
@@ -85,9 +86,10 @@ class Tally(NamedTuple):
     stale: int = 0
     stale_lasting: int = 0
     uncounted: int = 0  # older rows, whose two leaders may have lasted
-    unfinished: int = 0  # the next three are some of these
+    unfinished: int = 0  # the next four are some of these
     unstable: int = 0
     stopped: int = 0
+    guarded: int = 0
     without_quorum: int = 0
     split_s: float = 0.0  # the longest, like the next
     stale_s: float = 0.0
@@ -120,6 +122,7 @@ def list_tallies(results: Results) -> dict[CellKey, Tally]:
         "unfinished": ~trials["elected"] | is_leaderless | is_unstable,
         "unstable": is_unstable,
         "stopped": is_stopped,
+        "guarded": trials["guard"] != "",
         "without_quorum": is_leaderless & trials["has_quorum"] & trials["no_quorum"].isin([True]),
     }
     lengths = {"split_s": overlap.where(is_split), "stale_s": overlap.where(is_stale)}
@@ -140,6 +143,8 @@ def measure_fault_tolerance(time: Cell, tally: Tally) -> PatternCell:
         )
     if mark:
         return PatternCell("no leader", None, mark, tally.leaderless, time.ending.trials)
+    if tally.guarded:
+        return PatternCell("stopped", None, Mark.GUARD, tally.guarded, time.ending.trials)
     return NOT_TIMED if tally.tested else UNTESTED
 
 
@@ -169,6 +174,7 @@ def measure_termination(ending: Ending, tally: Tally) -> PatternCell:
     causes = {
         Mark.NO_QUORUM: tally.without_quorum,
         Mark.UNSTABLE: tally.unstable,
+        Mark.GUARD: tally.guarded,
         Mark.HORIZON: tally.stopped,
     }
     mark = next((cause for cause in causes if causes[cause] == count), Mark.NO_AGREEMENT)

@@ -21,6 +21,7 @@ REMARKS = {  # below a value
     Mark.STALE_LEADER: "stale leader in {}",
     Mark.UNSTABLE: REPEATED_ELECTIONS,
     Mark.HORIZON: "reached the horizon",
+    Mark.GUARD: "too many events",
     Mark.NO_QUORUM: Mark.NO_QUORUM.value,
 }
 

@@ -110,7 +110,7 @@ def describe_failures(results: Results) -> str | None:
     if not parts:
         return None
     text = f"Of the run's {pluralize(len(valid), 'trial')}, {', and '.join(parts)}"
-    if cut_off := (valid["stop"] == StopReason.HORIZON).sum():
+    if cut_off := ((valid["stop"] == StopReason.HORIZON) & (valid["guard"] == "")).sum():
         text += f"; the horizon stopped {cut_off:,}"
     return text
 
@@ -142,7 +142,7 @@ def explain_no_leader(results: Results) -> str:
         return f"{nobody}: {errors:,} ended in an error ({first})"
     if (trials["no_majority"] & mark_faults(trials, lambda fault: fault.is_final)).all():
         return f"{nobody}: no majority was left alive"
-    if (trials["stop"] == StopReason.HORIZON).all():
+    if (trials["stop"] == StopReason.HORIZON).all() and (trials["guard"] == "").any():
         why = "all reached the horizon before quiescence"
         return f"{nobody}: {why}; if they are only slow, allow more time with --horizon"
     ends: dict[str, str] = {
@@ -176,7 +176,10 @@ def _describe_bug(results: Results, broken: pd.DataFrame) -> str:
 
 
 def _describe_cut_off(results: Results, broken: pd.DataFrame) -> str:
-    """Say that the horizon ended these trials, which were safe until then."""
+    """Say that the horizon or a guard ended these trials, which were safe until then."""
+    if (broken["guard"] != "").all():
+        culprit = _format_culprit(results, broken)
+        return f"ran into the limit of {broken['guard'].iloc[0]}, which suggests a bug {culprit}"
     if (broken["option_horizon"] != "auto").all():
         return "did not terminate within --horizon, which may be too short"
     causes = f"--horizon must be longer, or there is a bug {_format_culprit(results, broken)}"

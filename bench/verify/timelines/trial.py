@@ -97,8 +97,7 @@ def is_flooded(scenario: Scenario) -> bool:
     """Return whether a simulation stops because too many messages are in flight."""
     simulation = make_simulation(scenario)
     simulation.run()
-    queued = len(simulation.heap) + len(simulation.fault_model.queued())
-    return queued > simulation.max_in_flight
+    return simulation.runaway and not simulation.stalled
 
 
 @contextmanager

@@ -63,6 +63,15 @@ def test_without_loading_the_algorithm(algorithm):
     assert strip.list_periods()[-1].is_served == row.serves_at_end
 
 
+def test_a_leader_without_a_path_to_its_followers():
+    scenario = replace(plan_trial("flood_max", 5, "crash:0", "perfect"), topology="star", ids=(1, 2, 3, 4, 5))
+    execution, events = record(scenario)
+    row, _ = make_row(execution, scenario, "", 0, 0, "simulate")
+    log = make_log(events, execution, row, scenario)
+    log.scenario = replace(scenario, algorithm="missing.py:Missing")
+    assert Strip("", log, False).list_periods()[-1].is_served is row.serves_at_end is False
+
+
 @pytest.mark.parametrize("folder", STORED, ids=lambda it: it.name)
 def test_in_stored_runs(folder):
     file = folder / "trials.csv"

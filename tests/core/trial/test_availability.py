@@ -322,3 +322,20 @@ def test_a_mild_fault_in_the_background_does_not_start_a_failover() -> None:
     deposed = simulate(make_scenario(fault="delay:1us,for=400ms+cut:f1,at=100ms,for=100ms"))
     assert deposed.leader_changes > 0
     assert deposed.failover_s is None
+
+
+@pytest.mark.parametrize(
+    ("algorithm", "topology", "fault", "downtime_ms"),
+    [
+        ("flood_max", "star", "crash", 90),
+        ("flood_max", "star", "pause", 90),
+        ("flood_max", "star", "cut", 90),
+        ("flood_max", "ring", "crash", 0),  # there is another path
+        ("bully", "star", "crash", 0),  # an overlay's messages still cross the node
+    ],
+)
+def test_on_a_graph_only_followers_with_a_path_count(algorithm, topology, fault, downtime_ms) -> None:
+    history = History(algorithm, 6, leader=5, topology=topology, routed=True)
+    history.inject(10, fault, 0)
+    found = history.measure()
+    assert (found.downtime_s, found.serves_at_end) == (downtime_ms / 1e3, not downtime_ms)

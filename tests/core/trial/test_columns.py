@@ -214,6 +214,14 @@ def leaders_depose_each_other_until_a_node_raises() -> tuple[Columns, Columns]:
 
 
 @written
+def a_guard_stops_a_storm_while_a_leader_serves() -> tuple[Columns, Columns]:
+    history = History("bully")
+    history.elect(10, leader=0, voters=[0, 1, 2])
+    row = history.row(stop=StopReason.HORIZON, guard="30,450 messages")
+    return asdict(row), {"guard": "30,450 messages", "downtime_s": None, "availability": None, "serves_at_end": True}
+
+
+@written
 def an_isolated_leader_never_steps_down() -> tuple[Columns, Columns]:
     history = History("raft", fault="cut:leader,for=80ms")
     history.elect(0, leader=0, voters=[0, 1, 2])
@@ -257,16 +265,16 @@ def processes_ran_other_trials_before() -> tuple[Columns, Columns]:
         make_scenario("bully", 4),
         node_state(CPU=(500 * MS, 502 * MS), SWITCHES=(100, 104), RSS=(900, 1000), TIMEOUTS=(8, 9), STALE=(3, 5)),
         node_state(CPU=(700 * MS, 703 * MS), SWITCHES=(200, 205), RSS=(900, 1200), MAX_HOP=(0, 4 * MS)),
-        # One that restarted counts from 0, and one that was killed left no final values
-        node_state(incarnations=1, CPU=(900 * MS, 10 * MS), SWITCHES=(300, 1), RSS=(900, 800)),
-        node_state(alive=False, CPU=(100 * MS, 900 * MS), SWITCHES=(1, 900), RSS=(900, 9000)),
+        # One that restarted counts, and so does one that was killed
+        node_state(incarnations=1, CPU=(900 * MS, 910 * MS), SWITCHES=(300, 301), RSS=(900, 900)),
+        node_state(alive=False, CPU=(100 * MS, 120 * MS), SWITCHES=(1, 8), RSS=(900, 9000), TIMEOUTS=(1, 31)),
     )
     return row, {
         "wall_s": 0.25,
-        "cpu_s": 0.002 + 0.003 + 0.010,
-        "ctx_switches": 4 + 5 + 1,
-        "max_rss_kb": 1200,
-        "timeouts": 1,
+        "cpu_s": 0.002 + 0.003 + 0.010 + 0.020,
+        "ctx_switches": 4 + 5 + 1 + 7,
+        "max_rss_kb": 9000,
+        "timeouts": 1 + 30,
         "stale_messages": 2,
         "max_hop_s": 0.004,
     }

@@ -10,17 +10,28 @@ import election_bench
 from click.testing import CliRunner
 
 from algorithms import model
+from algorithms.effects import TERMS_END
 from bench import services
 from bench._support.host.node_capacity import MAX_NODES
 from bench._support.text_files import MAX_FILE_BYTES, MAX_NESTING
 from bench.cli import cli
 from bench.engines.base.validate_grid import MAX_DIAMETER_NODES, MAX_GRAPH_NODES, MAX_INJECTIONS, MAX_OVERLAY_NODES
+from bench.engines.hosts import engine as hosts
+from bench.engines.processes.control.local_nodes import PAUSED_INBOX_BYTES
+from bench.engines.processes.control.nodes import ACK_TIMEOUT
+from bench.engines.processes.ipc.log_records import BODY_BYTES
+from bench.engines.processes.ipc.pipe_frames import READ_BYTES
+from bench.engines.processes.ipc.shared_memory import ERROR_BYTES, MAX_MESSAGE_TYPES
+from bench.engines.processes.ipc.stable_storage import SAVED_BYTES
 from bench.engines.simulate.engine import MAX_SIMULATED_NODES
+from bench.engines.simulate.state import MAX_OTHER_EVENTS
 from bench.runs.plan.parameter_sweep import MAX_COMBINATIONS
 from bench.runs.plan.trial_numbering import MAX_TRIALS
 from bench.trial.events import MAX_EVENTS
+from bench.trial.external import START_TIMEOUT
 from bench.trial.external.process import MAX_REPLY_BYTES
 from bench.trial.faults.catalogue import FAULTS, MAX_FLAPS, MAX_PAUSES, list_forms
+from bench.trial.guards.handler_timeout import LOOK_EVERY, LOOKS
 from bench.trial.network import measurements
 from bench.trial.network.graph_families import MAX_PAIRWISE_NODES
 from bench.verify.model_check import MAX_MEMORY
@@ -29,8 +40,10 @@ from tests.helpers.commands import bench
 from tests.tools.docs.formatting import format_table
 
 REFUSED = "exit code 2"
+INVALID = "the trial is invalid"
 LIMITS = (
     ("nodes on real processes", MAX_NODES, REFUSED),
+    ("nodes with `-e hosts`", hosts.MAX_NODES, REFUSED),
     ("nodes in a simulation", MAX_SIMULATED_NODES, REFUSED),
     ("nodes of an algorithm for any graph", MAX_GRAPH_NODES, REFUSED),
     ("nodes of an algorithm that knows the diameter", MAX_DIAMETER_NODES, REFUSED),
@@ -46,6 +59,23 @@ LIMITS = (
     ("times that a link flaps", MAX_FLAPS, REFUSED),
     ("bytes of a profile, `service.toml`, latency file or baseline", MAX_FILE_BYTES, REFUSED),
     ("levels of nesting in those files, and in `manifest.json`", MAX_NESTING, REFUSED),
+    ("seconds in one handler", LOOKS * LOOK_EVERY, REFUSED),
+    ("bits of an integer in a message", 64, "the trial fails"),
+    ("the term in `elect`", TERMS_END - 1, "the trial fails"),
+    ("`self.term` on real processes", TERMS_END - 1, INVALID),
+    ("message types of an algorithm on real processes", MAX_MESSAGE_TYPES, REFUSED),
+    ("bytes of a saved record on real processes", SAVED_BYTES, INVALID),
+    ("bytes of the message in `claims.drawn`, for a theorem's check on real processes", BODY_BYTES, REFUSED),
+    ("bytes of the error of a real node", ERROR_BYTES, "the text is cut"),
+    ("seconds in which a real node neither answers the harness nor handles a message", ACK_TIMEOUT, "the trial fails"),
+    (
+        "unread bytes in an inbox on the wall clock",
+        READ_BYTES,
+        f"messages wait in their sender; if that crashes, {INVALID}",
+    ),
+    ("the same for a paused node, on Linux", PAUSED_INBOX_BYTES, "likewise"),
+    ("queued heartbeats, suspicions and cancelled timers in a simulation", MAX_OTHER_EVENTS, INVALID),
+    ("seconds for an external program to start", START_TIMEOUT, REFUSED),
     ("bytes of one reply of an external program", MAX_REPLY_BYTES, "the trial fails"),
     ("levels of nesting in such a reply", MAX_NESTING, "the trial fails"),
     ("events in the log of a trial", MAX_EVENTS, "the log is truncated; counts stay exact"),

@@ -8,6 +8,7 @@ import msgspec
 from algorithms.model import Position
 from bench._support.host.info import host_and_load
 from bench.engines.processes.collect.confirm_faults import is_confirmed
+from bench.engines.processes.collect.exceeded_limits import find_exceeded_limit
 from bench.engines.processes.collect.idle_traffic import measure_idle_traffic
 from bench.engines.processes.collect.merge_logs import merge_events
 from bench.engines.processes.collect.message_accounting import (
@@ -39,6 +40,7 @@ from bench.trial.execution_record import (
     Execution,
     FiredFault,
     Monitor,
+    StopReason,
     classify,
     kinds_of,
 )
@@ -95,9 +97,27 @@ def build_monitor(observation: Observation, scenario: Scenario) -> Monitor:
             replay_record(monitor, time, position, it)
         elif time >= observation.began:
             monitor.wake(time)
+    if not begun:  # nothing has happened since the set-up
+        monitor.begin()
+    correct_intervals(monitor, observation, scenario)
+    return monitor
+
+
+def correct_intervals(monitor: Monitor, observation: Observation, scenario: Scenario) -> None:
+    """Remove from the leaderships the time that only the harness or the machine has added."""
+    crash_point = scenario.plan.crash_point
+    if crash_point and crash_point.is_at_victory:
+        shorten_fatal_victory(monitor, observation, crash_point.fault)
     if monitor.model.safety == "lease":
         end_leases_when_due(monitor, observation)
-    return monitor
+
+
+def shorten_fatal_victory(monitor: Monitor, observation: Observation, fault: str) -> None:
+    """Let a node that crashes as it wins lead for no time, although its crash takes some."""
+    crashes = {(it.position, it.time) for it in observation.fired if it.name == fault}
+    for interval in monitor.intervals:
+        if (interval.position, interval.end) in crashes:
+            interval.begin = interval.end
 
 
 def end_leases_when_due(monitor: Monitor, observation: Observation) -> None:
@@ -169,10 +189,13 @@ def count_false_suspicions(observation: Observation) -> int:
     return false
 
 
-def collect_draws(observation: Observation, scenario: Scenario) -> dict[Position, tuple[int, ...]]:
+def collect_draws(
+    observation: Observation, scenario: Scenario
+) -> dict[Position, tuple[int, ...]] | None:
     """Extract the random numbers that each position drew from its logged messages.
 
-    The result is empty unless the algorithm declares which message carries them.
+    The result is empty unless the algorithm declares which message carries them. It is None if a
+    log record has no room for that message.
     """
     node_class = scenario.node_class
     if not hasattr(node_class, "claims") or node_class.claims.drawn is None:
@@ -185,6 +208,8 @@ def collect_draws(observation: Observation, scenario: Scenario) -> dict[Position
         bodies = dict[bytes, None]()  # a set that keeps the order
         for record in records_of(state):
             is_draw = record.what == SEND and record.kind == kind
+            if is_draw and record.size > len(record.body):
+                return None
             if is_draw and record.time >= observation.counted_from:
                 bodies[record.body[: record.size]] = None
         values = [getattr(decode(body), "value") for body in bodies]  # noqa: B009
@@ -197,16 +222,17 @@ def compute_end_time(
 ) -> int:
     """Return the time (ns) at which the trial's last event finished.
 
-    If the trial settled, heartbeats and timers are ignored, because they never stop.
+    Heartbeats are ignored, because they never stop. So are timers, if the trial settled.
     """
     settles = observation.settled < FOREVER
-    end = observation.began
+    end = max([observation.began, *(fired.time for fired in observation.fired)])
     for state in observation.nodes:
         # Without heartbeats, a node handles one event after another
         for record in records_of(state) if detects else last_event(state.log):
             if record.time > observation.settled:
                 continue
-            if settles and is_idle(record, detector_kinds):
+            may_skip = settles or (record.what != TIMER and observation.stop in COMPLETE)
+            if may_skip and is_idle(record, detector_kinds):
                 continue
             end = max(end, record.time + record.work)
     return end
@@ -223,22 +249,15 @@ def is_idle(record: Record, detector_kinds: set[int]) -> bool:
 
 
 def sum_counter(states: Sequence[NodeState], word: int) -> int:
-    """Sum the growth of one counter over some nodes in the measured interval.
-
-    A restarted node counts from 0 again.
-    """
-    total = 0
-    for state in states:
-        total += state.after[word]
-        if not state.incarnations:
-            total -= state.before[word]
-    return total
+    """Sum the growth of one counter over some nodes in the measured interval."""
+    return sum(state.after[word] - state.before[word] for state in states)
 
 
 def make_execution(observation: Observation, scenario: Scenario) -> Execution:
     """Build the `Execution` of a trial from its observation."""
+    if limit := find_exceeded_limit(observation, scenario):
+        observation = msgspec.structs.replace(observation, stop=StopReason.KILLED, error=str(limit))
     nodes = observation.nodes
-    alive = [state for state in nodes if state.alive]
     detects = not scenario.has_perfect_detector
     is_exact = observation.stop in COMPLETE and not detects
     counts = [count_node(state, is_exact, observation.counted_from) for state in nodes]
@@ -276,24 +295,26 @@ def make_execution(observation: Observation, scenario: Scenario) -> Execution:
         false_suspicions=count_false_suspicions(observation),
         lost=deliveries.lost,
         in_flight=deliveries.in_flight,
-        stale=sum_counter(alive, shm.STALE),
-        timeouts=sum_counter(alive, shm.TIMEOUTS),
+        stale=sum_counter(nodes, shm.STALE),
+        timeouts=sum_counter(nodes, shm.TIMEOUTS),
         depth=max(words[shm.DEPTH] for words in counts),
         max_hop=max(state.after[shm.MAX_HOP] for state in nodes),
+        max_detector_hop=max(state.after[shm.MAX_DETECTOR_HOP] for state in nodes),
         live=tuple(position for position, state in enumerate(nodes) if state.alive),
         draws=collect_draws(observation, scenario),
         monitor=build_monitor(observation, scenario),
         measured={
             "wall_s": observation.wall,
-            "cpu_s": sum_counter(alive, shm.CPU) / 1e9,
-            "max_rss_kb": max((state.after[shm.RSS] for state in alive), default=0),
-            "ctx_switches": sum_counter(alive, shm.SWITCHES),
+            "cpu_s": sum_counter(nodes, shm.CPU) / 1e9,
+            "max_rss_kb": max(state.after[shm.RSS] for state in nodes),
+            "ctx_switches": sum_counter(nodes, shm.SWITCHES),
             **idle_traffic,
             **host_and_load(),
             **observation.columns,
         },
         log_lost=sum(state.after[shm.LOG_LOST] for state in nodes),
-        history_is_partial=any(state.after[shm.LOG_LOST] for state in nodes),
+        history_is_partial=any(state.after[shm.HISTORY_LOST] for state in nodes),
+        guard=observation.guard,
     )
 
 

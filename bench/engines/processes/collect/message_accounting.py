@@ -36,7 +36,7 @@ def count_node(state: NodeState, quiescent: bool, since: int) -> list[int]:
     is_updated = state.alive and quiescent and not state.incarnations
     if is_updated or state.after[shm.LOG_LOST]:
         words = [after - before for before, after in zip(state.before, state.after, strict=True)]
-        words[shm.DEPTH] = state.after[shm.DEPTH] if state.alive else 0
+        words[shm.DEPTH] = state.after[shm.DEPTH]
         return words
     words = [0] * shm.BLOCK_WORDS
     for record in records_of(state):
@@ -76,7 +76,7 @@ def match_messages(observation: Observation, sent: int, received: int, detects: 
     The identity sent + duplicated = received + dropped + lost + in_flight, with none in flight at
     quiescence, thus checks the counters instead of defining them. If a log overflowed, matching is
     impossible: the difference of the counters `sent` (without dropped messages) and `received` then
-    counts as in flight, and the row's `log_lost` shows it. With heartbeats (`detects`), some
+    counts as lost, or as in flight if the trial did not end. With heartbeats (`detects`), some
     messages are already in flight when the measured interval begins.
     """
     nodes = observation.nodes
@@ -85,7 +85,10 @@ def match_messages(observation: Observation, sent: int, received: int, detects: 
     if not died and not detects and observation.stop in COMPLETE:
         return Deliveries(received, lost=0, in_flight=0)
     if any(state.after[shm.LOG_LOST] for state in nodes):
-        return Deliveries(received, lost=0, in_flight=sent - received)
+        missing = max(0, sent - received)
+        if observation.stop in COMPLETE:
+            return Deliveries(sent - missing, lost=missing, in_flight=0)
+        return Deliveries(sent - missing, lost=0, in_flight=missing)
 
     copies = count_copies(observation)
     arrived = 0

@@ -4,6 +4,7 @@ The launcher creates their pipes, starts and kills them, and sends them commands
 """
 
 import ctypes
+import fcntl
 import gc
 import os
 import select
@@ -24,6 +25,7 @@ from bench.engines.processes.control.nodes import (
     ACK_TIMEOUT,
     ExternalKillError,
     Nodes,
+    ProgressDeadline,
     SuspendedError,
     TrialAbortedError,
 )
@@ -31,6 +33,12 @@ from bench.engines.processes.ipc import pipe_frames
 from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.ipc.log_records import CRASH_POINT, RECORD, last_record
 from bench.engines.processes.ipc.pipe_frames import NodeCommand
+from bench.engines.processes.ipc.resource_usage import (
+    Usage,
+    book_usage,
+    read_cpu_ns,
+    read_own_usage,
+)
 from bench.engines.processes.node.worker import Worker
 from bench.trial.guards.handler_timeout import LOOK_EVERY
 from bench.trial.scenario import Scenario
@@ -45,6 +53,10 @@ EXTERNAL_SIGNALS = (
     signal.SIGHUP,
     signal.SIGQUIT,
 )
+
+PAUSED_INBOX_BYTES = 1 << 20  # the most that Linux grants by default
+# A node is replaced once its peak RSS has grown by so much, or later trials would report that
+MAX_RSS_GROWTH_KB = 2000  # all built-in algorithms together add 1,200 [measured]
 
 # os.fork makes the interpreter and its libraries renew locks, threads and seeds in the child. A
 # process with one thread and no global randomness does not need that: it cost 110 memory pages a
@@ -64,6 +76,7 @@ class LocalNodes(Nodes):
         dead_inboxes: polls the inboxes of dead nodes, which the launcher drains.
         in_transit: delayed frames that were drained there, by position. They still arrive if the
             node recovers before they are due.
+        enlarged: the nodes whose inbox got more room for a pause.
         generation: the number of the last trial.
         command_number: the number of the last command.
     """
@@ -87,6 +100,7 @@ class LocalNodes(Nodes):
         os.set_blocking(self.claim[0], False)
         self.dead_inboxes = select.poll()
         self.in_transit = defaultdict[Position, list[bytes]](list)
+        self.enlarged = set[Position]()
         self.generation = 1
         self.command_number = 1
         try:
@@ -165,6 +179,7 @@ class LocalNodes(Nodes):
             os.close(self.inboxes[first])  # frees a low descriptor for the node's own inbox
         worker = self.make_worker(position)
         signal.signal(signal.SIGCONT, lambda *_: self.on_continue(worker))
+        worker.words[shm.FIRST_RSS] = read_own_usage().peak_rss_kb
         self.acknowledged[position] = self.command_number
         worker.run()
 
@@ -187,8 +202,11 @@ class LocalNodes(Nodes):
 
     def kill(self, position: Position) -> None:
         pid = self.pids[position]
+        cpu_ns = read_cpu_ns(pid)  # before it dies, which takes longer than most elections
         os.kill(pid, signal.SIGKILL)
-        os.waitpid(pid, 0)
+        _, _, final = os.wait4(pid, 0)
+        usage = Usage.of(final)
+        book_usage(self.memory.words_of(position), usage._replace(cpu_ns=cpu_ns or usage.cpu_ns))
         self.mark_dead(position)
         self.stalls.tick()
 
@@ -216,6 +234,8 @@ class LocalNodes(Nodes):
         os.kill(self.pids[position], signal.SIGSTOP)
         os.waitpid(self.pids[position], os.WUNTRACED)
         self.paused.add(position)
+        self.enlarged.add(position)
+        resize_pipe(self.inboxes[position], PAUSED_INBOX_BYTES)
 
     def resume(self, position: Position) -> None:
         self.paused.remove(position)
@@ -254,10 +274,12 @@ class LocalNodes(Nodes):
             ended, _ = os.waitpid(pid, os.WNOHANG)
             if ended:
                 self.mark_dead(position)
-            elif position not in wanted:
+            elif position not in wanted or self.has_grown(position):
                 self.kill(position)
         self.drain()
         self.in_transit.clear()
+        while self.enlarged:  # all pipes of a user share one quota
+            resize_pipe(self.inboxes[self.enlarged.pop()], pipe_frames.READ_BYTES)
         missing = [position for position in self.positions if position not in self.pids]
         for position in missing:
             self.memory.clear(position)
@@ -267,6 +289,10 @@ class LocalNodes(Nodes):
         self.generation += 1
         self.drained = 0
         self.self_crashed = []
+
+    def has_grown(self, position: Position) -> bool:
+        words = self.memory.words_of(position)
+        return words[shm.RSS] > words[shm.FIRST_RSS] + MAX_RSS_GROWTH_KB
 
     def drain(self) -> None:
         while ready := self.dead_inboxes.poll(0):
@@ -317,27 +343,27 @@ class LocalNodes(Nodes):
 
     def write(self, position: Position, frame: bytes) -> None:
         """Write a frame to an inbox, which may be full for a while."""
-        deadline = time.monotonic() + ACK_TIMEOUT
+        deadline = ProgressDeadline(self.memory, ACK_TIMEOUT)
         self.stalls.tick()
         while True:
             try:
                 os.write(self.outboxes[position], frame)
                 return
             except BlockingIOError:
-                if time.monotonic() > deadline:
+                if deadline.has_passed(position):
                     raise TrialAbortedError(f"node {position} does not read its inbox") from None
                 self.sleep(0.0005)
 
     def wait(self, of: Collection[Position], timeout: float = ACK_TIMEOUT) -> None:
         self.stalls.tick()
         triggered = time.monotonic()
-        deadline = triggered + timeout + 0.01 * self.n
+        deadline = ProgressDeadline(self.memory, timeout + 0.01 * self.n)
         pause = 2e-5
         waiting = self.unacknowledged(of)
         while waiting:
             self.check_alive(waiting)
             now = time.monotonic()
-            if now > deadline:
+            if deadline.has_passed(waiting[0]):
                 raise TrialAbortedError(f"node {waiting[0]} does not answer")
             if now >= triggered + LOOK_EVERY:
                 self.trigger_watchdog(waiting)
@@ -392,9 +418,16 @@ class LocalNodes(Nodes):
 
 def choose_capacity(n: int, lasting: bool) -> int:
     """Return the records per log; a `lasting` trial gets more if memory allows."""
-    usual = 16 * n + 100_000
+    usual = 20 * n + 125_000
     most = LOG_BYTES // RECORD.size // n
     return min(10 * usual if lasting else usual, most)
+
+
+def resize_pipe(descriptor: int, size: int) -> None:
+    """Give a pipe room for so many bytes, if the system allows that."""
+    if command := getattr(fcntl, "F_SETPIPE_SZ", None):
+        with suppress(OSError):
+            fcntl.fcntl(descriptor, command, size)
 
 
 def close_all_but(*kept: int, last: int) -> None:

@@ -28,6 +28,26 @@ class SuspendedError(ExternalKillError):
     """The launcher itself was suspended, as by Ctrl-Z or a closed laptop."""
 
 
+class ProgressDeadline:
+    """Passes once a node has handled no message for `timeout` seconds.
+
+    A command waits behind the messages in an inbox, and a slow node may need long for those.
+    """
+
+    def __init__(self, memory: SharedMemory, timeout: float) -> None:
+        self.memory = memory
+        self.timeout = timeout
+        self.progress: tuple[Position, int] | None = None
+        self.since = 0.0
+
+    def has_passed(self, position: Position) -> bool:
+        progress = (position, self.memory.column(shm.RECEIVED)[position])
+        if progress != self.progress:
+            self.progress = progress
+            self.since = time.monotonic()
+        return time.monotonic() > self.since + self.timeout
+
+
 class Nodes(ABC):
     """The n nodes of a trial as its runner sees them, on this machine or on others.
 

@@ -31,8 +31,10 @@ class OverloadDetector:
     def check(self) -> None:
         """Raise ExternalKillError if nodes have repeatedly waited longer than a timeout."""
         timeout = self.find_timeout()
+        column = self.nodes.memory.column
+        slowest_hop = max(*column(shm.MAX_HOP), *column(shm.MAX_DETECTOR_HOP))
         # Most trials end here, and so never pay for the kernel's statistics
-        if timeout is None or max(self.nodes.memory.column(shm.MAX_HOP)) <= timeout:
+        if timeout is None or slowest_hop <= timeout:
             return
         for pid in list(self.nodes.pids.values())[:MAX_WATCHED]:
             waits = read_core_waits(pid)

@@ -12,19 +12,13 @@ from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.ipc.pipe_frames import NodeCommand
 from bench.trial.execution_record import FOREVER, StopReason
 from bench.trial.guards.handler_timeout import LOOK_EVERY
+from bench.trial.limits import limit_messages
 from bench.trial.scenario import Scenario
 
 MAX_WATCHDOG_NODES = 256  # most idle nodes that are signalled while others exchange messages
 CHECK_INTERVAL = 0.02  # seconds between checks that all nodes are alive
 MIN_POLL_INTERVAL = 5e-5  # seconds between two readings
 HELD_POLL_INTERVAL = 0.005  # the same while the last heartbeats arrive
-MIN_MESSAGE_LIMIT = 30_000  # three nodes send them within seconds
-
-
-def limit_messages(scenario: Scenario) -> int:
-    """Return a number of messages that is far more than the elections of a trial need."""
-    elections = 1 + len(scenario.plan.injections)
-    return MIN_MESSAGE_LIMIT + 50 * scenario.n**2 * elections
 
 
 class Reading(NamedTuple):
@@ -77,6 +71,7 @@ class QuiescenceDetector:
         self.changed = 0.0
         self.watchdog_time = self.now()
         self.watchdog_traffic: list[int] = []
+        self.guard = ""  # that has stopped the trial
         self.overload: OverloadDetector | None = None
 
     def now(self) -> float:
@@ -294,18 +289,21 @@ class QuiescenceWait:
             self.record_duration()
             return StopReason.SETTLED if self.settle_time else StopReason.QUIESCENT
         self.sent = reading.sent
-        if now > detector.deadline or self.has_too_many_messages(reading):
+        detector.guard = self.find_guard(reading)
+        if now > detector.deadline or detector.guard:
             return StopReason.HORIZON
         self.pause = self.choose_pause(now, reading)
         return None
 
-    def has_too_many_messages(self, reading: Reading) -> bool:
-        """Return whether the trial ends as if at its horizon."""
+    def find_guard(self, reading: Reading) -> str:
+        """Return the guard that ends the trial as if at its horizon, or an empty string."""
         scenario = self.detector.scenario
         # Messages that multiply would cost each node a whole virtual horizon of CPU time
         if scenario.virtual_clock and reading.in_flight > limit_messages(scenario):
-            return True
-        return 0 < scenario.limit < self.sent
+            return f"{limit_messages(scenario):,} messages in flight"
+        if 0 < scenario.limit < self.sent:
+            return f"{scenario.limit:,} messages"
+        return ""
 
     def note_change(self, traffic: list[int]) -> None:
         """Record when anything but heartbeats last changed, if nodes have heartbeats."""

@@ -26,7 +26,10 @@ from bench.errors import OUT_OF_MEMORY
 from bench.trial.execution_record import COMPLETE, FOREVER, FiredFault, StopReason
 from bench.trial.external import START_TIMEOUT
 from bench.trial.faults.network_state import NetworkState
+from bench.trial.limits import BEYOND_LIMIT
 from bench.trial.scenario import Scenario, is_program
+
+LACKS_ROOM = (OUT_OF_MEMORY, BEYOND_LIMIT)  # how errors begin that are not the algorithm's
 
 
 class TrialRunner:
@@ -69,7 +72,7 @@ class TrialRunner:
             error = str(stuck)
             if any(self.memory.column(shm.HANGS)):
                 stop = StopReason.HANGS
-            elif isinstance(stuck, ExternalKillError) or error.startswith(OUT_OF_MEMORY):
+            elif isinstance(stuck, ExternalKillError) or error.startswith(LACKS_ROOM):
                 stop = StopReason.KILLED
         alive = set(self.pids)
         if stop not in COMPLETE:  # so that nothing changes while it is read
@@ -119,6 +122,7 @@ class TrialRunner:
             fired=injector.fired,
             nodes=[self.read_state(it, it in alive) for it in range(self.nodes.n)],
             settled=self.quiescence.unchanged if settles else FOREVER,
+            guard=self.quiescence.guard,
         )
 
     def read_state(self, position: Position, alive: bool) -> NodeState:

@@ -116,6 +116,7 @@ class Observation(msgspec.Struct, tag=True):
     nodes: list[NodeState]
     settled: int  # time of the last change before the trial settled (ns); later events are ignored
     columns: dict[str, str | float] = {}  # of the row, if the trial ran on several hosts
+    guard: str = ""
 
 
 class Snapshot(msgspec.Struct, tag=True):

@@ -26,6 +26,7 @@ TRUSTED = 10
 CRASH_POINT = 11  # the node kills itself now
 PARTITIONED = 12
 CAUGHT_UP = 13  # the node has handled all that waited for it during a pause
+INBOX_FULL = 14  # messages to the peer now wait in this node (value 1), or no longer do (0)
 
 COPIES = {SEND: 1, DROP: -1, DUPLICATE: 1}  # how each changes the number of copies of a message
 

@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING, NamedTuple, cast
 import msgspec
 
 from algorithms.model import Message
+from bench.engines.processes.ipc.shared_memory import MAX_MESSAGE_TYPES
+from bench.errors import BadInputError
 from bench.trial.execution_record import classify, kinds_of
 from bench.trial.scenario import find_algorithm, is_program
 
@@ -21,6 +23,14 @@ class Codec(NamedTuple):
     kind_of: dict[type[Message], int]  # their numbers
     decoders: Sequence[Callable[[bytes], Message]]
     detector_kinds: frozenset[int]  # kinds that are not election traffic
+
+
+def check_message_types(algorithm: str) -> None:
+    """Raise BadInputError if real nodes have too few counters for an algorithm."""
+    types = len(find_algorithm(algorithm).messages)
+    if types > MAX_MESSAGE_TYPES:
+        room = f"real processes count {MAX_MESSAGE_TYPES}, and -e simulate any number"
+        raise BadInputError(f"{algorithm} has {types} message types; {room}")
 
 
 @cache

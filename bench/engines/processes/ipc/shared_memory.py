@@ -3,7 +3,7 @@
 Each node is the only writer of its own block and log. The memory is one anonymous mapping, created
 before the forks, so it survives SIGKILL and costs no messages:
 
-    ids | scenario | network state | for each node: words, error, record | for each node: event log
+    ids | scenario | network state | for each node: words, error | for each node: event log
 
 All nodes read the same ids here. A tuple in each node took 84 bytes per id, 8 GB in all on a ring
 of 10,000 nodes [measured].
@@ -23,6 +23,7 @@ import msgspec
 
 from bench.engines.processes.ipc import pipe_frames
 from bench.engines.processes.ipc.log_records import RECORD
+from bench.engines.processes.ipc.stable_storage import StableStorage
 from bench.trial.faults.network_state import NetworkState
 from bench.trial.scenario import Scenario
 
@@ -50,8 +51,16 @@ LAST_BEAT = 18  # when its detector, or without one a timer, last sent heartbeat
 TOOK_OFFICE = 19  # when it last became the leader (ns)
 HELD = 20  # delayed frames that it held at the last marker, including heartbeats
 SHORTEST_TIMER = 21  # that it has set (ns); 0 if none
-SENT_BY_KIND = 22  # the first of several words, one for each kind of message
-MAX_KINDS = 32  # that an algorithm may have, including those of `Reelection` and the detector
+SAVED = 22  # where `StableStorage` has its record
+HISTORY_LOST = 23  # 1 if the log has lost a record that concerns no message
+CPU_READ = 24  # the CPU time and the switches of its current process, when they were last read
+SWITCHES_READ = 25
+FIRST_RSS = 26  # of that process before its first trial (kB)
+MAX_DETECTOR_HOP = 27  # as `MAX_HOP`, for the messages of the suite's detector
+RECEIVED_DEPTH = 28  # of the longest chain of messages that has reached it
+SENT_BY_KIND = 29  # the first of several words, one for each kind of message
+MAX_MESSAGE_TYPES = 100  # of an algorithm
+MAX_KINDS = MAX_MESSAGE_TYPES + 3  # with those of `Reelection` and the detector
 BYTES_BY_KIND = SENT_BY_KIND + MAX_KINDS
 BLOCK_WORDS = BYTES_BY_KIND + MAX_KINDS
 
@@ -62,11 +71,9 @@ FAILED = 2
 
 # -- the block of a node ---------------------------------------------------------------------------
 
-ERROR_BYTES = 1023  # room for the text, as in the next one; its length takes `LENGTH_BYTES` more
-SAVED_BYTES = 382
+ERROR_BYTES = 1023  # room for the text; its length takes `LENGTH_BYTES` more
 LENGTH_BYTES = 4
 ERROR = BLOCK_WORDS * 8  # where in a block the error is
-SAVED = ERROR + LENGTH_BYTES + ERROR_BYTES
 CACHE_LINE = 64  # bytes; no two blocks share a cache line
 
 
@@ -75,7 +82,7 @@ def align_to_cache_line(size: int) -> int:
     return -(-size // CACHE_LINE) * CACHE_LINE
 
 
-BLOCK_BYTES = align_to_cache_line(SAVED + LENGTH_BYTES + SAVED_BYTES)
+BLOCK_BYTES = align_to_cache_line(ERROR + LENGTH_BYTES + ERROR_BYTES)
 
 NETWORK_BYTES = 1 << 22  # a fault on the links takes at most 30 bytes for each node
 
@@ -100,6 +107,7 @@ class SharedMemory:
         self.ids = whole[: self.scenario].cast("q")
         self.words = whole[self.blocks : self.logs].cast("Q")
         self.log_words = whole[self.logs :].cast("q")
+        self.storage = StableStorage(self.column(SAVED))
 
     def write(self, start: int, what: str, data: bytes, room: int) -> None:
         """Store length-prefixed bytes; raise ValueError if they exceed `room`."""
@@ -153,10 +161,10 @@ class SharedMemory:
 
     def save(self, node: int, data: bytes) -> None:
         """Write a record to the stable storage of `node`."""
-        self.write(self.block_of(node) + SAVED, "a saved record", data, SAVED_BYTES)
+        self.storage.save(node, data)
 
     def read_saved(self, node: int) -> bytes:
-        return self.read_text(self.block_of(node) + SAVED)
+        return self.storage.read(node)
 
     def words_of(self, node: int) -> memoryview:
         first = node * (BLOCK_BYTES // 8)
@@ -167,12 +175,14 @@ class SharedMemory:
         return self.words[word :: BLOCK_BYTES // 8]
 
     def clear(self, node: int) -> None:
-        """Set all words of `node` to 0, except its acknowledgement; its log begins now."""
+        """Set all words of `node` to 0, except those of its process; its log begins now."""
         words = self.words_of(node)
         acknowledged = words[ACK]
+        first_rss = words[FIRST_RSS]
         start = self.block_of(node)
         self.map[start : start + BLOCK_BYTES] = bytes(BLOCK_BYTES)
         words[ACK] = acknowledged
+        words[FIRST_RSS] = first_rss
         words[SINCE] = self.clock()
 
     # -- event logs --------------------------------------------------------------------------------

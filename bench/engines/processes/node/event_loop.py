@@ -12,6 +12,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
 from typing import assert_never
 
+from algorithms.effects import TERMS_END
 from algorithms.model import CancelTimer, Elect, Key, Message, Node, Position, Save, Send, SetTimer
 from bench.engines.base.handler_errors import HANDLER_ERRORS, format_handler_error
 from bench.engines.processes.ipc import log_records as records
@@ -45,6 +46,7 @@ from bench.errors import HandlerTimeoutError
 from bench.trial.execution_record import FOREVER, name_kinds
 from bench.trial.failure_detector import HeartbeatDetector
 from bench.trial.faults.drift import DriftingClock
+from bench.trial.limits import LimitError
 from bench.trial.scenario import Scenario
 
 HEADER_SIZE = pipe_frames.HEADER.size
@@ -164,6 +166,7 @@ class EventLoop(Journal, ABC):
         self.poll = select.poll()
         self.poll.register(self.inbox, select.POLLIN)
         self.transport = Transport(position, outboxes, self.poll, io)
+        self.transport.on_full_inbox = self.log_full_inbox
         self.node_clock: NodeClock = clock or WallClock(memory.clock, self.inbox, self.transport)
         self.clock = self.node_clock.now
         self.detector: HeartbeatDetector | None = None
@@ -274,6 +277,7 @@ class EventLoop(Journal, ABC):
 
     def fail(self, event: str, error: BaseException) -> None:
         """Write a description of the exception to memory, and end the process."""
+        self.measure_usage()
         self.words[shm.HANGS] = isinstance(error, HandlerTimeoutError)
         description = format_handler_error(self.scenario, self.position, event, error)
         self.memory.write_error(self.position, description)
@@ -303,6 +307,13 @@ class EventLoop(Journal, ABC):
         if flags & MORE_FOLLOWS:
             return None
         return bytes(self.pieces.pop(source))
+
+    def note_hop(self, hop: int, kind: int) -> None:
+        """Keep the time (ns) of a message that was slower than all of the algorithm so far."""
+        if kind < self.heartbeat_kind:
+            self.max_hop = self.words[shm.MAX_HOP] = hop
+        elif hop > self.words[shm.MAX_DETECTOR_HOP]:
+            self.words[shm.MAX_DETECTOR_HOP] = hop
 
     # Every message passes through this loop, `apply` and `dispatch`, so they are not split up: with
     # a method for each step, a message took 1.03 times as much CPU time [measured].
@@ -359,12 +370,12 @@ class EventLoop(Journal, ABC):
 
             now = self.clock()
             if now - sent_ns > self.max_hop:
-                self.max_hop = words[shm.MAX_HOP] = now - sent_ns
+                self.note_hop(now - sent_ns, kind)
             if depth > self.depth:
-                self.depth = depth
+                self.depth = words[shm.RECEIVED_DEPTH] = depth
             words[RECEIVED] += 1
             at = self.log_next
-            if at < self.log_end:
+            if at < self.messages_end:
                 pack_received(self.map, at, RECEIVE, source, kind, sequence, number, now)
                 self.log_next = at + RECORD_SIZE
             elif self.logging:
@@ -406,6 +417,9 @@ class EventLoop(Journal, ABC):
             self.down = struct.pack(f"<{len(down)}H", *down)
             self.check = zlib.crc32(self.down)
         if node.epoch != self.epoch:
+            if not 0 <= node.epoch < TERMS_END:
+                room = "real processes keep 0 to 2^32 - 1, and -e simulate any"
+                raise LimitError(f"a node has the term {node.epoch}; {room}")
             self.epoch = node.epoch
             self.words[LEADER_ID] = 0
             work = (done - now) // 1000
@@ -460,8 +474,8 @@ class EventLoop(Journal, ABC):
         if at < self.log_end:
             pack_elected(self.map, at, ELECT, work, term, effect.leader, self.check, now)
             self.log_next = at + RECORD_SIZE
-        elif self.logging:
-            self.words[shm.LOG_LOST] += 1
+        else:
+            self.count_lost(is_message=False)
 
     # A message has many parts, and an object that holds them would cost more than the call
     def dispatch(  # noqa: PLR0913
@@ -502,7 +516,7 @@ class EventLoop(Journal, ABC):
         )
         frame += body + down
         at = self.log_next
-        if at < self.log_end:
+        if at < self.messages_end:
             pack_sent(self.map, at, SEND, peer, size, frame, now)
             self.log_next = at + RECORD_SIZE
         elif self.logging:
@@ -538,6 +552,9 @@ class EventLoop(Journal, ABC):
         self.log(Record(what, peer, 0, kind, self.sequence, number=number, time=now))
         self.words[word] += 1
 
+    def log_full_inbox(self, peer: Position, is_full: bool) -> None:
+        self.log(Record(records.INBOX_FULL, peer, value=is_full, time=self.clock()))
+
     def is_at_crash_point(self) -> bool:
         """Return whether the next send is this process's planned crash point."""
         crash_point = self.scenario.plan.crash_point
@@ -566,6 +583,7 @@ class EventLoop(Journal, ABC):
 
     def die(self) -> None:
         """Kill this process."""
+        self.measure_usage()
         # This timestamp is later than those of the event's other records
         self.log(Record(records.CRASH_POINT, time=self.clock()))
         os.kill(os.getpid(), signal.SIGKILL)

@@ -7,6 +7,7 @@ the time at which it is due, and waits in the `DelayQueue` of its receiver.
 import random
 import select
 from collections import deque
+from collections.abc import Callable
 
 from algorithms.model import Position
 from bench.engines.processes.ipc import pipe_frames
@@ -31,6 +32,8 @@ class Transport:
         self.outboxes = outboxes
         self.poll = poll
         self.queues: dict[Position, deque[bytes]] = {}  # frames for inboxes that are full
+        # Told when a queue begins and ends, since its frames would die with this process
+        self.on_full_inbox: Callable[[Position, bool], None] = lambda _peer, _is_full: None
         self.link_faults = LinkFaults()
         self.has_link_faults = False
 
@@ -132,6 +135,7 @@ class Transport:
                 queue = deque()
                 self.queues[peer] = queue
                 self.poll.register(self.outboxes[peer], select.POLLOUT)
+                self.on_full_inbox(peer, True)
         queue.append(frame)
 
     def flush(self) -> None:
@@ -145,4 +149,5 @@ class Transport:
             except BlockingIOError:
                 continue
             del self.queues[peer]
+            self.on_full_inbox(peer, False)
             self.poll.unregister(self.outboxes[peer])

@@ -7,6 +7,7 @@ from typing import assert_never
 
 import msgspec
 
+from algorithms.model import Message, SetTimer
 from bench.engines.base.handler_errors import HANDLER_ERRORS
 from bench.engines.base.node_factory import node_maker
 from bench.engines.processes.ipc import log_records as records
@@ -17,6 +18,7 @@ from bench.engines.processes.ipc.message_kinds import get_codec
 from bench.engines.processes.ipc.pipe_frames import (
     NodeCommand,
 )
+from bench.engines.processes.ipc.resource_usage import read_own_usage, skip_usage
 from bench.engines.processes.node.counters_and_log import RECORD_SIZE
 from bench.engines.processes.node.event_loop import ONE_SENT
 from bench.engines.processes.node.suspicions import SuspectingLoop
@@ -140,13 +142,14 @@ class Worker(SuspectingLoop):
             self.restore_counters()
             self.apply_link_faults()
             self.read_network()
-        self.measure_usage()
+        skip_usage(self.words, read_own_usage())
 
     def restore_counters(self) -> None:
         """Restore the counters and the log position of this node's previous incarnation."""
         words = self.words
         self.max_hop = words[shm.MAX_HOP]
         self.deepest = words[shm.DEPTH]
+        self.depth = words[shm.RECEIVED_DEPTH]
         words[shm.PENDING] = shm.NO_WORK
         words[shm.LEADER_ID] = 0
         words[shm.SUSPECTS] = 0
@@ -159,6 +162,8 @@ class Worker(SuspectingLoop):
             self.traffic += records.COPIES.get(record.what, 0) * ONE_SENT
             if record.what == RECEIVE:
                 self.traffic += 1
+        if words[shm.LOG_LOST]:
+            self.traffic = words[shm.TRAFFIC]
         words[shm.TRAFFIC] = self.traffic
 
     def begin(self) -> None:
@@ -166,6 +171,7 @@ class Worker(SuspectingLoop):
         self.depth = 0
         self.deepest = 0
         self.words[shm.DEPTH] = 0
+        self.words[shm.RECEIVED_DEPTH] = 0
         self.apply_link_faults()
         plan = self.scenario.plan
         if plan.crash_point is not None and plan.crash_point.position in (None, self.position):
@@ -202,8 +208,14 @@ class Worker(SuspectingLoop):
         saved = None
         if data and record_class is not None:
             saved = msgspec.msgpack.decode(data, type=record_class)
-        self.run_handler("on_recover", lambda: self.node.on_recover(saved), self.clock())
+        self.run_handler("on_recover", lambda: self.call_on_recover(saved), self.clock())
         self.start_detector()  # a heartbeat may have woken it, before the command to wake came
+
+    def call_on_recover(self, saved: Message | None) -> None:
+        self.node.on_recover(saved)
+        # A node that only sets timers is waiting, and has not entered an election
+        if all(type(effect) is SetTimer for effect in self.node.effects):
+            self.epoch = self.node.epoch
 
     def stop_heartbeats(self) -> None:
         """Stop heartbeats. Those in flight still arrive."""

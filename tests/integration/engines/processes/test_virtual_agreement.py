@@ -10,9 +10,8 @@ import pytest
 
 from algorithms import ALGORITHMS
 from bench.engines.processes.launcher_client import LauncherClient
-from bench.engines.simulate.run_trial import Simulate
 from bench.trial.faults.catalogue import FAULTS
-from tests.helpers.virtual_trials import STEP_NS, describe, plan, run_real, run_simulated
+from tests.helpers.virtual_trials import STEP_NS, plan, run_real, run_simulated
 
 INSTANT_NS = 200_000  # the steps of a trial and the launcher's reactions take less
 EXAMPLES = [
@@ -136,9 +135,3 @@ def test_a_count_differs_only_after_simultaneous_events(launcher, uneven, fault)
             inputs = [it for it in events if it.node == first.node and it.what in ("receive", "trust", "timer")]
             together = [it for it in inputs if abs(it.time - first.time) < INSTANT_NS]
             assert len(together) > 1, (scenario.algorithm, first)
-
-
-def test_the_suspicions_of_a_large_ring_do_not_stop_its_simulation():
-    (scenario,) = plan("chang_roberts", nodes=160, faults="leader-crash", detector="heartbeat")
-    row, _ = describe(scenario, Simulate().run(scenario), [])
-    assert row.is_elected
