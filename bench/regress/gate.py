@@ -17,6 +17,7 @@ from bench.regress.complexity_limits import Budget, check_scaling
 from bench.regress.exact_cases import CaseResult, WorstFound
 from bench.regress.exact_checks import check_cases
 from bench.regress.sampled.cases import (
+    HEARTBEATS,
     VARIATION_NODES,
     SampledCase,
     crashes_at_unknown_message,
@@ -48,7 +49,7 @@ from bench.regress.sampled_checks import (
 )
 from bench.regress.worst_cases import WorstCaseJob, check_worst_cases
 from bench.runs.code_version import list_built_in_files
-from bench.trial.corrections import StoredTrial, find_unrepeatable, list_corrections
+from bench.trial.corrections import OldSetting, StoredTrial, find_unrepeatable, list_corrections
 from bench.trial.parameter_units import join_parameters
 from bench.trial.resolve import parse_parameters
 from bench.trial.scenario import Scenario, check_ids, find_algorithm
@@ -206,13 +207,11 @@ def baseline_samples(
                 continue
             with suppress(ValueError):
                 situation = parse_case_name(name, case.removeprefix(label))
-                parameters = join_parameters(dict(situation.parameters))
-                stored = StoredTrial(schema, situation.fault, files=files, parameters=parameters)
-                correction = find_unrepeatable(stored)
+                situation = replace(situation, old_rules=has_old_rules(known, label))
+                correction = find_unrepeatable(as_stored_trial(situation, schema, files))
                 situation = replace(
                     situation,
                     correction=correction.reason if correction else None,
-                    old_rules=has_old_rules(known, label),
                     has_fixed_ids=not entry.checked,
                     window=entry.window,
                 )
@@ -221,6 +220,18 @@ def baseline_samples(
                 if not crashes_at_unknown_message(situation):
                     samples[situation] = entry
     return {case: samples[case] for case in sorted(samples, key=lambda case: case.n)}
+
+
+def as_stored_trial(case: SampledCase, schema: int, files: frozenset[str]) -> StoredTrial:
+    """Describe a case of a baseline to the corrections."""
+    return StoredTrial(
+        schema,
+        case.fault,
+        old_settings=frozenset([OldSetting.RULES] if case.old_rules else []),
+        files=files,
+        parameters=join_parameters(dict(case.parameters)),
+        has_detector=case.detector == HEARTBEATS,
+    )
 
 
 def compare_sampled_cases(

@@ -11,8 +11,8 @@ from bench.runs.old_network import may_differ
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.storage.manifest import Manifest
 from bench.trial.corrections import OldSetting, StoredTrial, find_unrepeatable
-from bench.trial.execution_record import StopReason
-from bench.trial.failure_detector import Detector
+from bench.trial.execution_record import StopReason, TrialVerdict
+from bench.trial.failure_detector import DIRECT, Detector
 from bench.trial.network.topology import names_graph
 from bench.trial.row import Row, SystemTrial
 
@@ -20,7 +20,7 @@ from bench.trial.row import Row, SystemTrial
 READ_COLUMNS = (
     *("schema", "trial", "algorithm", "parameters", "topology", "dead", "detector", "link_delay"),
     *("stop", "wall_s", "requests", "no_quorum", "leader_changes", "failover_s"),
-    *("detector_messages", "n"),
+    *("detector_messages", "n", "verdict", "within_model"),
 )
 
 
@@ -64,11 +64,14 @@ class TrialReader:
             is_real=is_real,
             has_requests=cells["requests"] is not None,
             has_detector=names_detector and not has_own_heartbeats,
+            is_direct=DIRECT in (cells["detector"] or ""),
             has_own_heartbeats=has_own_heartbeats,
             has_dead=bool(cells["dead"]),
             is_on_graph=names_graph(cells["topology"]) and not is_real,
             has_other_network=has_other_network,
             ran_out=cells["stop"] == StopReason.HORIZON,
+            has_settled=cells["stop"] == StopReason.SETTLED,
+            is_blamed=bool(cells["within_model"]) and cells["verdict"] != TrialVerdict.ELECTED,
             no_quorum=bool(cells["no_quorum"]),
             lacks_failover=bool(cells["leader_changes"]) and cells["failover_s"] is None,
         )

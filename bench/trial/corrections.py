@@ -39,11 +39,14 @@ class StoredTrial(NamedTuple):
     is_real: bool = False  # a real system or a recipe
     has_requests: bool = False  # as only a recipe has
     has_detector: bool = False  # whether the suite's heartbeats ran
+    is_direct: bool = False  # whether those were `heartbeat:direct`
     has_own_heartbeats: bool = False
     has_dead: bool = False
     is_on_graph: bool = False
     has_other_network: bool = False  # whether `OldSetting.NETWORK` matters to it
     ran_out: bool = False  # whether it reached its horizon
+    has_settled: bool = False
+    is_blamed: bool = False  # whether it elected no leader, although it was within the model
     no_quorum: bool = False
     lacks_failover: bool = False  # whether its leader was replaced, but it has no failover time
 
@@ -183,6 +186,21 @@ CORRECTIONS = (
         "the suspicions on a large simulated ring are no longer taken for multiplying messages",
         lambda it: it.has_detector and it.ran_out and it.n > 100 and not it.has_nodes,
     ),
+    Correction(
+        9,
+        "a restarted node now learns which nodes are down",
+        lambda it: _has_new_detector(it) and _may_restart_uninformed(it),
+    ),
+    Correction(
+        9,
+        "a restarted process that suspects a crashed node again no longer counts as wrong",
+        lambda it: it.has_nodes and it.has_detector and _restarts_among_faults(it.spec),
+    ),
+    Correction(
+        9,
+        "an election that fails while the detector stays wrong is now outside the model",
+        lambda it: _has_new_detector(it) and it.is_blamed and _may_end_misinformed(it),
+    ),
 )
 
 
@@ -203,6 +221,30 @@ def find_unrepeatable(trial: StoredTrial) -> Correction | None:
 def _hits_delayed_nodes(trial: StoredTrial) -> bool:
     is_delayed = bool(trial.link_delay or trial.spec.link_faults)
     return is_delayed and bool(trial.spec.node_faults)
+
+
+def _has_new_detector(trial: StoredTrial) -> bool:
+    """Return whether the suite's heartbeats ran, but not under the old rules, which are fixed."""
+    return trial.has_detector and OldSetting.RULES not in trial.old_settings
+
+
+def _may_restart_uninformed(trial: StoredTrial) -> bool:
+    if trial.has_dead:
+        return any(map(_restarts, trial.spec.parts))
+    return not trial.is_direct and _restarts_among_faults(trial.spec)
+
+
+def _restarts_among_faults(spec: FaultSpec) -> bool:
+    """Return whether a node may restart while another is down, or cannot answer in time."""
+    has_several = len(read_fault(spec.undelayed).parts) > 1 or "churn" in spec.names
+    return has_several and any(map(_restarts, spec.parts))
+
+
+def _may_end_misinformed(trial: StoredTrial) -> bool:
+    parts = trial.spec.parts
+    crashes = any(it.name in EARLY_CRASHES or _does(it, Crash) for it in parts)
+    may_miss_crash = crashes and len(parts) > 1 and not trial.is_direct
+    return trial.has_settled or (trial.ran_out and may_miss_crash)
 
 
 def _list_cuts(spec: FaultSpec) -> list[Fault]:

@@ -428,6 +428,8 @@ class Execution(msgspec.Struct, kw_only=True):
     duplicated: int = 0  # by the transport
     dropped: int = 0  # by the transport
     false_suspicions: int = 0  # how often a node began to suspect a live one
+    # Whether some node's heartbeat detector still trusted a crashed node at the end
+    has_missed_crash: bool = False
     # From here to `max_hop`: as the columns of `Trial`
     received: int = 0
     lost: int = 0

@@ -12,12 +12,15 @@ then probes the suspects in turn, and trusts any that answers.
 So it finds adjacent nodes one by one, with a timeout for each. With `probe=all`, one timeout finds
 them all: see `ProbingDetector`. With `direct`, no suspicion is passed on: see `DirectDetector`.
 
-A restarted node announces its crash, so every crash is detected, however short. When a node trusts
-its predecessor again, it reports which nodes between the two are down, because the predecessor may
-have missed that.
+A restarted node announces its crash, so every crash is detected, however short. Every live node
+answers that, so it also serves as a roll call: the restarted node suspects those that stay silent.
+To adopt another node's suspects would be faster, but they may have just restarted too.
 
-A suspicion is passed on only once. So a node that is down or isolated at that moment may never
-suspect a crashed node that it does not watch itself. `direct` has no such gap.
+When a node trusts its predecessor again, it reports which nodes between the two are down, because
+the predecessor may have missed that.
+
+A suspicion is passed on only once. If a link loses it, a node may never suspect a crashed node that
+it does not watch itself, and no algorithm is blamed for that. `direct` has no such gap.
 """
 
 import math
@@ -244,6 +247,8 @@ class HeartbeatDetector:
         checks_once_a_period: whether a timeout waits for that, as under the old rules.
         heard: when each watched node was last heard.
         asked: the suspect that was probed last.
+        absent: the nodes that have yet to answer the roll call after a restart.
+        answers_due, roll_call_ends: from when those are probed, and when they are suspected.
     """
 
     # Each argument is something that only the engine knows
@@ -269,6 +274,16 @@ class HeartbeatDetector:
         self.checks_once_a_period = False
         self.heard: dict[Position, int] = {}
         self.asked = position
+        self.absent: set[Position] = set()
+        self.answers_due = now
+        self.roll_call_ends = now
+
+    def begin_roll_call(self, now: int, round_trip: int) -> None:
+        """Expect every node to answer the announcement of a restart."""
+        self.absent = set(range(self.n)) - self.suspected - {self.position}
+        self.answers_due = now + round_trip
+        # A trial ends after two timeouts without a change, so this must take less
+        self.roll_call_ends = now + min(round_trip, self.timeout // 2) + self.timeout
 
     def neighbour(self, step: int) -> Position | None:
         """Return the nearest unsuspected position in one direction, or None."""
@@ -298,7 +313,21 @@ class HeartbeatDetector:
         if self.heard and not self.checks_once_a_period:
             # A heartbeat that arrives in the last instant is still in time
             self.due = min(self.due, min(self.heard.values()) + self.timeout + 1)
+        if self.absent:
+            self.continue_roll_call(now, begins_period, reaction)
         return reaction
+
+    def continue_roll_call(self, now: int, begins_period: bool, reaction: Reaction) -> None:
+        """Probe the nodes whose answers are overdue, and in the end suspect them."""
+        self.absent -= self.suspected  # an engine may have injected a suspicion
+        if now >= self.roll_call_ends:
+            for other in sorted(self.absent):
+                self.suspect(other, reaction)
+                self.broadcast(Suspicion(other), reaction, but=other)
+            return
+        self.due = min(self.due, self.roll_call_ends)
+        if begins_period and now > self.answers_due:
+            reaction.sends.extend((other, Suspicion(other)) for other in sorted(self.absent))
 
     def send_heartbeats(self, leader_id: Id, reaction: Reaction) -> None:
         """Send the heartbeats of one period."""
@@ -343,6 +372,8 @@ class HeartbeatDetector:
     def hear(self, source: Position, msg: Message, now: int) -> Reaction:
         """Handle a message from another node's detector."""
         self.heard[source] = now
+        if self.absent:
+            self.absent.discard(source)
         noticed = source in self.suspected
         if not noticed and type(msg) is Heartbeat:
             return NO_REACTION
@@ -380,6 +411,7 @@ class HeartbeatDetector:
     def suspect(self, other: Position, reaction: Reaction) -> None:
         """Suspect a node from now on."""
         self.suspected.add(other)
+        self.absent.discard(other)
         self.heard.pop(other, None)
         reaction.suspects.append(other)
 
@@ -470,6 +502,9 @@ class DirectDetector(HeartbeatDetector):
     def __init__(self, *arguments: Any) -> None:
         super().__init__(*arguments)
         self.others = [other for other in range(self.n) if other != self.position]
+
+    def begin_roll_call(self, now: int, round_trip: int) -> None:
+        """Hold no roll call: it watches all nodes anyway."""
 
     def send_heartbeats(self, leader_id: Id, reaction: Reaction) -> None:
         # A heartbeat right behind the notice of a crash would end the suspicion before a node acts

@@ -82,17 +82,35 @@ def is_within_model(model: Model, execution: Execution, scenario: Scenario) -> b
 
 
 def may_lack_leader(model: Model, execution: Execution, scenario: Scenario, timely: bool) -> bool:
-    """Return whether the network excuses an election that failed. It never excuses a violation."""
+    """Return whether network or detector excuse an election that failed, though no violation."""
+    if has_detector_failed(execution, scenario):
+        return has_no_leader(model, execution, scenario)
     if timely and not execution.dropped:
         return False
     if ends_with_faulty_links(execution):
-        outcome = compute_outcome(execution, scenario.ids, model.election == "implicit")
-        return outcome.leader is None
+        return has_no_leader(model, execution, scenario)
     # Partial synchrony guarantees liveness only once the network is timely. So the trial may reach
     # its horizon on links that stay late or keep losing messages
     if model.timing != "partially synchronous" or execution.stop != StopReason.HORIZON:
         return False
     return not has_stabilized(execution, scenario)
+
+
+def has_no_leader(model: Model, execution: Execution, scenario: Scenario) -> bool:
+    outcome = compute_outcome(execution, scenario.ids, model.election == "implicit")
+    return outcome.leader is None
+
+
+def has_detector_failed(execution: Execution, scenario: Scenario) -> bool:
+    """Return whether the heartbeat detector was not eventually perfect, as models assume."""
+    timing = scenario.detector_timing
+    if timing is None or scenario.old_rules:
+        return False
+    # Had all nodes suspected exactly the crashed ones, the trial would have ended as quiescent
+    if execution.stop == StopReason.SETTLED:
+        return True
+    since_crash_s = (execution.end - execution.monitor.last_crash) / 1e9
+    return execution.has_missed_crash and since_crash_s > 2 * timing.timeout
 
 
 def was_disconnected(execution: Execution, scenario: Scenario) -> bool:

@@ -86,6 +86,8 @@ def give_example(search: TimelineSearch) -> str:
         return "the graph falls apart"
     if model.timing == "synchronous" and model.pulse is None:
         return "a live node is suspected"
+    if len(search.detectors) > 1:
+        return "faulty links keep a node from learning of a crash"
     return "links stay too lossy or slow to elect"
 
 

@@ -167,6 +167,8 @@ def _make_alone(
     has_properties = bool(around.properties)
     has_surroundings = around.has_surroundings
     told = suspects_dead_nodes(model)
+    # A heartbeat detector restarts with these suspects, so it never reports them
+    is_told_again = scenario.detector_timing is not None and not scenario.old_rules
 
     # Nodes are as `Reelection` would make them for its first election, without those that are down
     reelected = model.failures == "none"
@@ -200,7 +202,7 @@ def _make_alone(
         node.key = key
         if not is_ring:
             node.links = links
-        if told and not incarnation:
+        if told and (is_told_again or not incarnation):
             node.suspected = frozenset(map(node.port_to, scenario.dead))
         if anonymous:
             node.circle = circle_ids

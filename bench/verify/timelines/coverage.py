@@ -8,7 +8,7 @@ from bench.engines.base.validate_grid import (
     needs_perfect_detector,
     undetectable_crash_reason,
 )
-from bench.trial.failure_detector import DIRECT, PROBE_ALL, Detector, DirectTiming
+from bench.trial.failure_detector import DIRECT, PROBE_ALL, Detector
 from bench.trial.faults.parser import Fault
 from bench.trial.faults.planner import is_covered
 from bench.trial.scenario import Scenario, allows_recovery
@@ -48,11 +48,6 @@ def list_kinds(scenario: Scenario, budgets: Budgets, is_timed: bool = True) -> l
         excluded.update(TAKES_DOWN)
     if not allows_recovery(node_class):
         excluded.add(Kind.RESTART)
-    timing = scenario.detector_timing
-    if timing and not isinstance(timing, DirectTiming):
-        # It passes a suspicion on only once. A node that is down or isolated at that moment may
-        # trust the crashed one forever, and that is no bug of the algorithm
-        excluded.add(Kind.CRASH)
 
     kinds = []
     for kind, example in list_examples(is_timed).items():

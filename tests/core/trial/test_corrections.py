@@ -32,6 +32,10 @@ EXAMPLES = [
     *trials(fault="loss:0.9,on=leader,for=1s", leader_changes=1),
     *trials(fault=["none", "false-suspicion"], detector="heartbeat:period=50ms,timeout=250ms"),
     *trials("ring", n=160, detector="heartbeat:period=50ms,timeout=250ms", **SIMULATED | FAILED),
+    *trials(fault="churn:rate=3,for=1s", detector="heartbeat:period=50ms,timeout=250ms"),
+    *trials(
+        fault="leader-crash+loss:0.1", detector="heartbeat:period=50ms,timeout=250ms", **FAILED | {"within_model": True}
+    ),
     *trials(n=3, link_delay="five-regions"),
     *trials("flood_max", topology="grid", dead="1"),
     *system_trials(fault="pause:leader,for=1s"),

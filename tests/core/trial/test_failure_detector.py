@@ -212,3 +212,17 @@ def test_an_injected_suspicion_leaves_no_timeout_due() -> None:
     detector.suspected.add(0)
     assert not detector.tick(30, None, 0).suspects
     assert detector.due > 30
+
+
+@pytest.mark.parametrize(("answer", "probes", "suspicions"), [(5, [], []), (25, [20], []), (None, [20, 30], [37])])
+def test_a_roll_call_probes_a_node_whose_answer_is_overdue_before_it_suspects_it(answer, probes, suspicions) -> None:
+    detector = make_detector(back=True)
+    detector.begin_roll_call(0, round_trip=12)
+    reactions = {}
+    for now in range(40):
+        for source in (0, 2, 3) if now == answer else (0, 2):
+            detector.hear(source, ALIVE, now)
+        if now == detector.due:
+            reactions[now] = detector.tick(now, None, 0)
+    assert [now for now, it in reactions.items() if (3, Suspicion(3)) in it.sends] == probes
+    assert [now for now, it in reactions.items() if it.suspects] == suspicions

@@ -166,10 +166,9 @@ def test_nodes_that_start_together_are_falsely_suspected_too():
     assert find(algorithm).judge() == Outcome.STUCK
 
 
-def test_a_detector_that_may_miss_a_crash_gets_only_restarts():
+def test_every_detector_gets_crashes_without_a_restart():
     trials = draw("paxos")
-    assert len({it.cluster.detector for it in trials}) == 4
-    assert {it.cluster.detector for it in trials if Kind.CRASH in list_kinds([it])} == {"perfect", "heartbeat:direct"}
+    assert len({it.cluster.detector for it in trials if Kind.CRASH in list_kinds([it])}) == 4
 
 
 # -- the verdict on a timeline ---------------------------------------------------------------------------------------

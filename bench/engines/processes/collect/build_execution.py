@@ -15,6 +15,7 @@ from bench.engines.processes.collect.message_accounting import (
     match_messages,
     records_of,
 )
+from bench.engines.processes.collect.missed_crashes import has_missed_crash, was_down
 from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.ipc.launcher_protocol import NodeState, Observation
 from bench.engines.processes.ipc.log_records import (
@@ -147,7 +148,7 @@ def replay_injection(monitor: Monitor, fired: FiredFault) -> None:
 
 
 def count_false_suspicions(observation: Observation) -> int:
-    """Count suspicions of nodes that had not crashed since they were last suspected.
+    """Count suspicions of live nodes that had not crashed since they were last suspected.
 
     A pause that ends does not count as a crash.
     """
@@ -163,7 +164,8 @@ def count_false_suspicions(observation: Observation) -> int:
             if not is_new:
                 continue
             since = last.get(record.peer, 0)
-            if not any(since < time <= record.time for time in crashes.get(record.peer, ())):
+            has_crashed = any(since < time <= record.time for time in crashes.get(record.peer, ()))
+            if not has_crashed and not was_down(observation, record.peer, record.time):
                 false += 1
             last[record.peer] = record.time
     return false
@@ -274,6 +276,7 @@ def make_execution(observation: Observation, scenario: Scenario) -> Execution:
         dropped=dropped,
         duplicated=duplicated,
         false_suspicions=count_false_suspicions(observation),
+        has_missed_crash=has_missed_crash(observation, scenario),
         lost=deliveries.lost,
         in_flight=deliveries.in_flight,
         stale=sum_counter(alive, shm.STALE),
