@@ -136,13 +136,18 @@ class Raft(PayloadReplica):
     def on_start(self) -> None:
         """Start as a follower, with the election timer running.
 
-        Deviation: only initiators do. The others start it when they vote or hear a leader.
+        Deviation: only initiators do. The others start it when they vote, refuse or hear a leader.
         """
         self.set_timer("election", self.time_until_candidacy())
 
     def _reset_election_timer(self) -> None:
         """Postpone the next candidacy by a new random timeout."""
         self.set_timer("election", self.time_until_candidacy())
+
+    def _ensure_election_timer(self) -> None:
+        """Start the timer of a server that is no initiator, but never postpone one that runs."""
+        if self.role != "leader" and "election" not in self.armed:
+            self._reset_election_timer()
 
     def on_timeout(self, name: str) -> None:
         """Send heartbeats as the leader, or start an election (step 1)."""
@@ -195,6 +200,8 @@ class Raft(PayloadReplica):
             # Saved before the reply, so that it cannot vote again in this term after a crash
             self.save(Voted(self.epoch, self.voted))
             self._reset_election_timer()
+        else:
+            self._ensure_election_timer()
         self.send(port, Vote(self.epoch, granted))
 
     def is_up_to_date(self, msg: RequestVote) -> bool:
@@ -310,6 +317,8 @@ class Raft(PayloadReplica):
         # Deviation: it refuses while it hears a leader, which etcd does only with CheckQuorum
         allowed = could_vote and not self.is_led and self.is_up_to_date(msg)
         granted = allowed and self._consents(port, msg)
+        if not granted:
+            self._ensure_election_timer()
         # A refusal carries this server's term, so that a candidate that is behind catches up
         term = msg.term if granted else self.epoch
         self.send(port, PreVote(term, granted))
@@ -373,12 +382,7 @@ class Raft(PayloadReplica):
 
     def _consents(self, port: Port, msg: RequestVote) -> bool:
         """Ask `supports_candidate` about a request that Raft's rules would grant."""
-        if self.supports_candidate(port, getattr(msg, "payload", None)):
-            return True
-        # A server that is no initiator has no timer yet, and would neither vote nor campaign
-        if "election" not in self.armed:
-            self._reset_election_timer()
-        return False
+        return bool(self.supports_candidate(port, getattr(msg, "payload", None)))
 
     def _shortest_timeout(self) -> float:
         """Return `timeout`, or the shorter one that the model of a variant declares."""

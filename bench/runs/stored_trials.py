@@ -14,13 +14,14 @@ from bench.trial.corrections import OldSetting, StoredTrial, find_unrepeatable
 from bench.trial.execution_record import StopReason, TrialVerdict
 from bench.trial.failure_detector import DIRECT, Detector
 from bench.trial.network.topology import names_graph
+from bench.trial.resolve import is_users_code
 from bench.trial.row import Row, SystemTrial
 
 # What `read_cells` needs, besides the fault
 READ_COLUMNS = (
     *("schema", "trial", "algorithm", "parameters", "topology", "dead", "detector", "link_delay"),
     *("stop", "wall_s", "requests", "no_quorum", "leader_changes", "failover_s"),
-    *("detector_messages", "n", "verdict", "within_model"),
+    *("detector_messages", "n", "verdict", "within_model", "option_initiators"),
 )
 
 
@@ -58,6 +59,8 @@ class TrialReader:
             old_settings=old_settings,
             files=self.files_of(cells["algorithm"]),
             parameters=cells["parameters"],
+            is_users_code=is_users_code(cells["algorithm"]),
+            all_start=(cells["option_initiators"] or self._get_initiators(block)) == "all",
             n=cells["n"],
             link_delay=cells["link_delay"] or "",
             has_nodes=cells["wall_s"] is not None and not is_real,
@@ -75,6 +78,10 @@ class TrialReader:
             no_quorum=bool(cells["no_quorum"]),
             lacks_failover=bool(cells["leader_changes"]) and cells["failover_s"] is None,
         )
+
+    def _get_initiators(self, index: int | None) -> str:
+        """Return the `--initiators` of a block, for rows that are older than that column."""
+        return "all" if index is None else self.schedule.blocks[index].grid.initiators
 
     def _read_block(self, index: int | None) -> tuple[frozenset[OldSetting], bool]:
         """Return the old settings of a block, and whether its network would differ today."""

@@ -33,6 +33,8 @@ class StoredTrial(NamedTuple):
     old_settings: frozenset[OldSetting] = frozenset()
     files: frozenset[str] = frozenset()  # below algorithms/, whose code it ran
     parameters: str = ""
+    is_users_code: bool = False
+    all_start: bool = True  # whether every node is an initiator
     n: int = 0
     link_delay: str = ""
     has_nodes: bool = False  # whether an algorithm ran on real processes
@@ -201,6 +203,13 @@ CORRECTIONS = (
         "an election that fails while the detector stays wrong is now outside the model",
         lambda it: _has_new_detector(it) and it.is_blamed and _may_end_misinformed(it),
     ),
+    Correction(
+        9,
+        "a server that refuses an older log now starts its election timer",
+        # A subclass may have older logs without the parameter
+        lambda it: _has_idle_nodes(it) and ("behind=" in it.parameters or it.is_users_code),
+        file="quorum/raft.py",
+    ),
 )
 
 
@@ -221,6 +230,11 @@ def find_unrepeatable(trial: StoredTrial) -> Correction | None:
 def _hits_delayed_nodes(trial: StoredTrial) -> bool:
     is_delayed = bool(trial.link_delay or trial.spec.link_faults)
     return is_delayed and bool(trial.spec.node_faults)
+
+
+def _has_idle_nodes(trial: StoredTrial) -> bool:
+    """Return whether some nodes do not start. Before a fault on a settled leader, all do."""
+    return not trial.all_start and not any(part.form.settled for part in trial.spec.parts)
 
 
 def _has_new_detector(trial: StoredTrial) -> bool:

@@ -9,7 +9,7 @@ from statistics import median
 import msgspec
 import pytest
 
-from algorithms.model import Node, Save, Send, View
+from algorithms.model import Node, Save, Send, SetTimer, View
 from algorithms.quorum.raft import PreVote, Raft
 from bench.engines.base.grid_scenario import make_grid_scenario
 from bench.engines.processes.launcher_client import LauncherClient
@@ -19,6 +19,7 @@ from bench.trial.execution_record import Execution
 from bench.trial.measure_row import make_row
 from bench.trial.row import Trial
 from tests.helpers.raft_steps import grants, hear, server, take
+from tests.helpers.timelines import simulate_timeline
 from tests.tools.mutants.catalogue import ON_VOTE, plant
 from tests.tools.studies.raft_paper import PUBLISHED, split_probability
 
@@ -226,3 +227,19 @@ def test_votes_split_as_often_as_ongaro_says(n: int, survivors: int, share: floa
     rows = crashes(trials, nodes=[n], dead=list(range(n - survivors - 1)), param=param, faults=faults, latency="0")
     split = sum(row.epochs > 1 for _, row in rows)
     assert abs(split / trials - chance) <= 4 * math.sqrt(chance * (1 - chance) / trials)
+
+
+@pytest.mark.parametrize("behind", [1, 2])
+@pytest.mark.parametrize("pre_vote", ["off", "on"])
+def test_a_leader_is_elected_although_the_only_initiator_has_an_older_log(behind, pre_vote) -> None:
+    parameters = [f"raft.behind={behind}", f"raft.pre_vote={pre_vote}"]
+    row = simulate_timeline("none", initiators="lowest", param=parameters).row
+    assert row.is_elected
+    assert row.leader > behind
+
+
+@pytest.mark.parametrize("kind", ["RequestVote", "RequestPreVote"])
+def test_a_refusal_postpones_no_timer_and_starts_none_at_a_leader(kind) -> None:
+    for node in (server(), leading(Raft, check_quorum=False)):
+        hear(node, 4, kind, 1, 0, 2)
+        assert SetTimer not in map(type, take(node))

@@ -36,6 +36,7 @@ EXAMPLES = [
     *trials(
         fault="leader-crash+loss:0.1", detector="heartbeat:period=50ms,timeout=250ms", **FAILED | {"within_model": True}
     ),
+    *trials("raft", parameters="behind=1", option_initiators="lowest"),
     *trials(n=3, link_delay="five-regions"),
     *trials("flood_max", topology="grid", dead="1"),
     *system_trials(fault="pause:leader,for=1s"),
