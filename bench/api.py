@@ -46,6 +46,7 @@ from bench.runs.storage.python_call import format_call
 from bench.runs.storage.reader import find_run
 from bench.runs.sweep import store_projections, sweep
 from bench.services import probe_program
+from bench.trial.guards.undeclared_knowledge import warn_of_undeclared
 from bench.trial.loader.name_classes import name_class
 from bench.trial.python_caller import loading_anew
 from bench.trial.resolve import SHARED_RNGS
@@ -201,8 +202,10 @@ def run(  # noqa: PLR0913 (the options of the command)
         settings = choose_settings(words | added, profile)
         started = start_run(settings, expand_home(str(out)), call)
         with closing(started), preserve_global_rng(settings.names):
-            for _ in sweep(started, settings, lambda missing: None, None, budget):
-                pass
+            finished = sweep(started, settings, lambda missing: None, None, budget)
+            failed = {it.algorithm for _, it in finished if isinstance(it, Trial) and it.is_broken}
+            for name in sorted(failed):
+                warn_of_undeclared(name)
             if settings.project:
                 store_projections(started, settings)
     return load_results(started.folder)

@@ -15,6 +15,7 @@ from bench.runs.projection.find_costs import find_costs
 from bench.runs.single_trial import single_trial_settings
 from bench.trial.execution_record import EventKind
 from bench.trial.fault_log import read_fault_log
+from bench.trial.guards.undeclared_knowledge import add_knowledge_hint
 from bench.trial.row import Trial
 
 # Columns whose medians go into `extra_info`
@@ -32,6 +33,7 @@ def benchmark_trials(benchmark: Any, options: dict[str, Any]) -> list[Trial]:
     for row in rows:
         if row.is_broken or not row.is_elected:
             reason = row.error or f"{row.verdict}, {row.violations} safety violations"
+            reason = add_knowledge_hint(reason, row.algorithm)
             raise AssertionError(f"trial {row.trial} (seed {row.seed}) failed: {reason}")
 
     first = rows[0]

@@ -27,6 +27,7 @@ from bench.runs.storage.rerun_commands import format_replay, format_resume
 from bench.runs.storage.writer import Run
 from bench.runs.stored_trials import describe_corrections
 from bench.runs.sweep import store_projections, sweep
+from bench.trial.guards.undeclared_knowledge import list_knowledge_hints
 from bench.trial.row import Row, SystemTrial, Trial, list_cells
 from bench.trial.tolerated_failure_rate import FailureRateTracker
 
@@ -261,6 +262,8 @@ def print_failures(run: Run, broken: Sequence[Row]) -> None:
     for row in broken[:MAX_LISTED_FAILURES]:
         where = f"trial {row.trial} ({row.algorithm}, n={row.n}, {row.fault})"
         parts = [describe_failure(row)]
+        if isinstance(row, Trial):
+            parts += list_knowledge_hints(row.algorithm)
         if row.trial in kept:
             parts.append(f"inspect: {format_command('trace', run.folder, row.trial)}")
         if replay := format_replay(run.folder, run.manifest, row.trial):

@@ -31,6 +31,7 @@ from bench.regress.reported_counts import (
 )
 from bench.regress.sampled.mean_comparison import format_count
 from bench.regress.show_side_by_side import list_changes
+from bench.trial.guards.undeclared_knowledge import add_knowledge_hint
 
 FAILING = (Status.BROKEN, Status.WORSE)
 NOT_STORED = (Status.LEFT_OUT, Status.WITHIN_LIMITS)
@@ -139,7 +140,8 @@ def show_outcome(results: Sequence[CaseResult], names: Iterable[str], verbose: b
     failing = first_by_algorithm(results, *FAILING)
     passing = [it for it in results if it.algorithm not in {case.algorithm for case in failing}]
     for result in failing:
-        click.echo(describe_case(result, brief=True))
+        line = describe_case(result, brief=True)
+        click.echo(add_knowledge_hint(line, result.algorithm) if result.wrong else line)
     for status in (Status.INVALID, Status.BETTER, Status.GONE):
         for result in first_by_algorithm(passing, status):
             click.echo(describe_case(result, brief=True))

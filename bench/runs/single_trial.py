@@ -24,8 +24,9 @@ from bench.runs.stored_settings import settings_of
 from bench.trial.events import Log
 from bench.trial.failure_detector import split_detectors
 from bench.trial.faults.spec import read_fault
+from bench.trial.guards.undeclared_knowledge import warn_of_undeclared
 from bench.trial.network.latency import forget_measurements
-from bench.trial.row import Row
+from bench.trial.row import Row, Trial
 from bench.trial.scenario import Scenario
 
 
@@ -55,6 +56,7 @@ def rerun_trial(
         ((row, _, log),) = session.run(job, planned.pick([trial]))
     add_conditions(row, grid)
     row.cut_shape = planned.shape_of(trial)
+    explain_if_broken(row)
     if keep:
         if log is None:
             why = "it is of a real system, or has too many events"
@@ -123,4 +125,11 @@ def run_one(options: Mapping[str, Any]) -> tuple[Log, bool]:
     for reason in (explain_horizon(row, log.scenario), row.error):
         if reason:
             print(f"election-bench: {reason}", file=sys.stderr)
+    explain_if_broken(row)
     return log, row.is_broken
+
+
+def explain_if_broken(row: Row) -> None:
+    """Warn of what the algorithm of a failed trial may have to declare."""
+    if isinstance(row, Trial) and row.is_broken:
+        warn_of_undeclared(row.algorithm)

@@ -19,6 +19,7 @@ from bench.engines.extremes.searched_ids import arrange_ids
 from bench.errors import BadInputError, reading
 from bench.regress.oracle.checked_simulation import DECLARE_IDS
 from bench.regress.verdict_output import conclude
+from bench.trial.guards.undeclared_knowledge import add_knowledge_hint
 from bench.trial.ids_initiators_seed import EXTREMES
 from bench.trial.scenario import allows_recovery, find_algorithm
 from bench.verify.counterexample import format_counterexample, make_counterexample_log
@@ -89,6 +90,8 @@ def verify_size(options: VerifyOptions, algorithm: str, n: int, write: Write) ->
             write(line)
     for limit in found.limits:
         write(f"limit: {limit}")
+    if found.outcome == Decision.FAIL:
+        return found._replace(reason=add_knowledge_hint(found.reason, algorithm))
     return found
 
 

@@ -24,6 +24,7 @@ from bench.errors import BadInputError
 from bench.regress.oracle.checked_simulation import CheckedSimulator, NonconformingError
 from bench.regress.oracle.theorem_check import Runner, claims_of
 from bench.regress.verdict_output import conclude, note_missing_parity
+from bench.trial.guards.undeclared_knowledge import add_knowledge_hint, warn_of_undeclared
 from bench.trial.resolve import is_program
 from bench.trial.scenario import find_algorithm
 from bench.verify.conformance.cost_checks import check_claims, check_witness
@@ -151,6 +152,8 @@ def run_conformance(algorithm: str, engine_name: str, as_json: TextIO | None = N
                 print(f"ok      {check.name}", flush=True)
             else:
                 print(f"FAILED  {check.name}: {wrong}", flush=True)
+    if any(failures.values()):
+        warn_of_undeclared(algorithm)
     return report_failures(failures, "check", as_json, rerun)
 
 
@@ -201,5 +204,5 @@ def find_first_failure(
             begin(check.name)
             wrong = run_check(check)
             if wrong is not None and not isinstance(wrong, RerunError):
-                return f"{check.name}: {wrong.what}"
+                return add_knowledge_hint(f"{check.name}: {wrong.what}", algorithm)
     return None

@@ -12,6 +12,7 @@ from algorithms.model import Message, Node
 from bench.regress.oracle.checked_simulation import raise_nonconforming
 from bench.regress.oracle.theorem_check import Runner
 from bench.trial.guards.forbid_shared_state import list_own_classes
+from bench.trial.guards.undeclared_knowledge import format_remedy
 from bench.trial.resolve import is_users_code
 from bench.trial.scenario import find_algorithm
 
@@ -158,7 +159,8 @@ def check_knowledge(algorithm: str, engine: Runner) -> None:
         for name in find_self_attributes(source):
             if name in hidden:
                 what = f"it reads self.{name}, which its model does not grant"
-                raise_nonconforming(what, "declare it in model, or do without", algorithm)
+                remedy = format_remedy(name) if name == "n" else "declare it in model"
+                raise_nonconforming(what, f"{remedy}, or do without", algorithm)
 
 
 def find_self_attributes(source: str) -> Iterator[str]:
