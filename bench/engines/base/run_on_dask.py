@@ -8,14 +8,22 @@ import time
 import warnings
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from functools import cache, partial
 from hashlib import sha256
 from pathlib import Path
 from typing import Any, TypeVar
 
+from bench._support.host.background_thread import repeating
 from bench._support.host.worker_pool import make_batches
 from bench._support.shell_commands import format_argument, format_install_command
-from bench.errors import BadInputError, HarnessError, UnrepeatableWarning, reading
+from bench.errors import (
+    BadInputError,
+    ElectionBenchWarning,
+    HarnessError,
+    UnrepeatableWarning,
+    reading,
+)
 from bench.trial.loader.origin import Origin, adopt, origins, strip_anchor
 from bench.trial.resolve import is_users_code, list_origins, refresh
 from bench.trial.scenario import find_algorithm, is_program, load_class
@@ -24,6 +32,7 @@ Task = TypeVar("Task")
 TaskResult = TypeVar("TaskResult")
 SCHEDULER_TIMEOUT = 30  # seconds in which a scheduler must answer, and have a worker
 JOIN_TIMEOUT = 5  # seconds after the last worker joined, in which another may follow
+WATCH_INTERVAL = 5  # seconds without a result, after which the workers are counted
 TASKS_AHEAD = 4  # queued per worker, so that none idles
 HOST_RESOURCE = "host"  # each machine has one, so that real processes never share it
 START_WORKER = "dask worker ADDRESS --nthreads 1 --dashboard-address 127.0.0.1:0"
@@ -252,7 +261,7 @@ class Cluster:
 
         If a worker dies, others rerun its tasks.
         """
-        workers = len(self.list_workers())
+        workers = max(1, len(self.list_workers()))
         return self.run(work, make_batches(tasks, workers), TASKS_AHEAD * workers)
 
     def map_on_hosts(
@@ -310,7 +319,7 @@ class Cluster:
             while waiting or futures:
                 while waiting and len(futures) < most:
                     futures.append(self.submit(work, waiting.popleft(), **options))
-                yield from futures.popleft().result()
+                yield from self.await_result(futures.popleft(), "resources" in options)
         except (CommClosedError, FutureCancelledError):
             raise HarnessError("the Dask scheduler is gone") from None
         except OSError as error:  # of a task, unless the connection is lost
@@ -322,6 +331,40 @@ class Cluster:
         finally:
             for future in futures:
                 future.cancel()
+
+    def await_result(self, future: Any, needs_host: bool) -> Any:
+        """Return the result of a task, and warn once if no worker is left that could run it.
+
+        The wait goes on, because a nanny or a batch system may replace the workers.
+        """
+        has_warned = False
+
+        def watch() -> None:
+            nonlocal has_warned
+            if not has_warned and self.lacks_workers(needs_host):
+                has_warned = True
+                self.warn_of_no_worker(needs_host)
+
+        # A timeout on `result` would also cancel a slow transfer
+        with repeating(watch, WATCH_INTERVAL):
+            return future.result()
+
+    def lacks_workers(self, needs_host: bool) -> bool:
+        """Return whether the scheduler answers, and has no suitable worker."""
+        with suppress(OSError, HarnessError):  # the task reports a lost scheduler
+            self.check_scheduler()
+            workers = self.list_workers().values()
+            if needs_host:
+                return not any(it["resources"].get(HOST_RESOURCE) for it in workers)
+            return not workers
+        return False
+
+    def warn_of_no_worker(self, needs_host: bool) -> None:
+        # The time also keeps Python from hiding a later warning as a repetition
+        what = f"no worker is left at {time.strftime('%X')}, so the run waits for one"
+        kept = "its rows are kept, and Ctrl-C prints how to resume"
+        advice = self.advise(START_HOST if needs_host else START_WORKERS)
+        warnings.warn(f"--cluster: {what}; {kept}; {advice}", ElectionBenchWarning, 2)
 
 
 def check_transferable(algorithms: Iterable[str]) -> None:

@@ -26,9 +26,10 @@ from bench.errors import HarnessError
 from bench.services.infra.netns import OUTSIDE, VirtualNetwork
 from tests import ROOT
 from tests.helpers.commands import COMMAND, bench
-from tests.helpers.dask_cluster import Machines, start
+from tests.helpers.dask_cluster import AS_HOST, Machines, start
 from tests.helpers.projects import CALLER, write_files
 from tests.helpers.run_rows import rows
+from tests.helpers.waiting import wait_until
 
 distributed = pytest.importorskip("distributed", reason="pip install 'election-bench[cluster]'")
 CLONE_NEWUTS = 0x04000000  # a host name of its own
@@ -280,3 +281,37 @@ def test_the_error_of_a_task_is_not_called_a_lost_scheduler(machines: Machines) 
     cluster = Cluster(machines.address, ())
     with cluster.client, pytest.raises(HarnessError, match=r"a task on the cluster failed: .*gone.csv"):
         list(cluster.map_in_order(os.stat, ["gone.csv"]))
+
+
+@pytest.mark.parametrize("is_replaced", [True, False], ids=["replaced", "resumed"])
+@pytest.mark.parametrize("engine", ["simulate", "processes"])
+def test_a_run_says_that_its_last_worker_is_lost(machines: Machines, tmp_path: Path, engine, is_replaced) -> None:
+    worker = machines.add_worker("lost", "--host", "127.0.0.1", *AS_HOST)
+    if engine == "processes":
+        machines.add_worker("no host", "--host", "127.0.0.1")
+    out = tmp_path / "run"
+    said = tmp_path / "said"
+    grid = ("-a", "chang_roberts", "-n", "2,3,4,5,6,7,8,9", "-f", "none,leader-crash", "-t", "25", "-e", engine)
+    words = (*COMMAND, "run", *grid, "--no-report", "--json", "-o", str(out), "--cluster", machines.address)
+    # The rows do not fit into the pipe, so the run cannot finish before they are read
+    with said.open("w") as errors, ThreadPoolExecutor() as pool:
+        run = subprocess.Popen(words, cwd=ROOT, stdout=subprocess.PIPE, stderr=errors)
+        try:
+            assert run.stdout.readline()
+            worker.kill()
+            ended = pool.submit(run.communicate)
+            wait_until(lambda: "no worker is left" in said.read_text(), "the warning")
+            kept = rows(out)
+            if is_replaced:
+                machines.add_worker("new", "--host", "127.0.0.1", *AS_HOST)
+            else:
+                run.terminate()
+            wait_until(ended.done, "the run", 300)
+        finally:
+            run.kill()
+    assert run.returncode == (0 if is_replaced else 130), said.read_text()
+    if not is_replaced:
+        assert "resume with" in said.read_text()
+        bench("run", "--resume", "--no-report", "-o", str(out))
+    assert 0 < len(kept) < len(rows(out)) == 400
+    assert rows(out)[: len(kept)] == kept
