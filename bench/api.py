@@ -46,11 +46,11 @@ from bench.runs.storage.python_call import format_call
 from bench.runs.storage.reader import find_run
 from bench.runs.sweep import store_projections, sweep
 from bench.services import probe_program
-from bench.trial.guards.undeclared_knowledge import warn_of_undeclared
 from bench.trial.loader.name_classes import name_class
 from bench.trial.python_caller import loading_anew
 from bench.trial.resolve import SHARED_RNGS
 from bench.trial.row import Trial
+from bench.trial.undeclared_knowledge import warn_of_undeclared
 
 if TYPE_CHECKING:
     from networkx import Graph

@@ -15,8 +15,8 @@ from bench.runs.projection.find_costs import find_costs
 from bench.runs.single_trial import single_trial_settings
 from bench.trial.execution_record import EventKind
 from bench.trial.fault_log import read_fault_log
-from bench.trial.guards.undeclared_knowledge import add_knowledge_hint
 from bench.trial.row import Trial
+from bench.trial.undeclared_knowledge import add_knowledge_hint
 
 # Columns whose medians go into `extra_info`
 COUNTS = ("messages", "announcements", "bytes", "causal_depth")

@@ -27,9 +27,9 @@ from bench.runs.storage.rerun_commands import format_replay, format_resume
 from bench.runs.storage.writer import Run
 from bench.runs.stored_trials import describe_corrections
 from bench.runs.sweep import store_projections, sweep
-from bench.trial.guards.undeclared_knowledge import list_knowledge_hints
 from bench.trial.row import Row, SystemTrial, Trial, list_cells
 from bench.trial.tolerated_failure_rate import FailureRateTracker
+from bench.trial.undeclared_knowledge import list_knowledge_hints
 
 if TYPE_CHECKING:
     from bench.engines.base.run_on_dask import Cluster

@@ -31,7 +31,7 @@ from bench.regress.reported_counts import (
 )
 from bench.regress.sampled.mean_comparison import format_count
 from bench.regress.show_side_by_side import list_changes
-from bench.trial.guards.undeclared_knowledge import add_knowledge_hint
+from bench.trial.undeclared_knowledge import add_knowledge_hint
 
 FAILING = (Status.BROKEN, Status.WORSE)
 NOT_STORED = (Status.LEFT_OUT, Status.WITHIN_LIMITS)

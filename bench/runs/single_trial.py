@@ -24,10 +24,10 @@ from bench.runs.stored_settings import settings_of
 from bench.trial.events import Log
 from bench.trial.failure_detector import split_detectors
 from bench.trial.faults.spec import read_fault
-from bench.trial.guards.undeclared_knowledge import warn_of_undeclared
 from bench.trial.network.latency import forget_measurements
 from bench.trial.row import Row, Trial
 from bench.trial.scenario import Scenario
+from bench.trial.undeclared_knowledge import warn_of_undeclared
 
 
 def rerun_trial(

@@ -19,9 +19,9 @@ from bench.engines.extremes.searched_ids import arrange_ids
 from bench.errors import BadInputError, reading
 from bench.regress.oracle.checked_simulation import DECLARE_IDS
 from bench.regress.verdict_output import conclude
-from bench.trial.guards.undeclared_knowledge import add_knowledge_hint
 from bench.trial.ids_initiators_seed import EXTREMES
 from bench.trial.scenario import allows_recovery, find_algorithm
+from bench.trial.undeclared_knowledge import add_knowledge_hint
 from bench.verify.counterexample import format_counterexample, make_counterexample_log
 from bench.verify.describe_search_limits import (
     describe_fixed,

@@ -24,9 +24,9 @@ from bench.errors import BadInputError
 from bench.regress.oracle.checked_simulation import CheckedSimulator, NonconformingError
 from bench.regress.oracle.theorem_check import Runner, claims_of
 from bench.regress.verdict_output import conclude, note_missing_parity
-from bench.trial.guards.undeclared_knowledge import add_knowledge_hint, warn_of_undeclared
 from bench.trial.resolve import is_program
 from bench.trial.scenario import find_algorithm
+from bench.trial.undeclared_knowledge import add_knowledge_hint, warn_of_undeclared
 from bench.verify.conformance.cost_checks import check_claims, check_witness
 from bench.verify.conformance.fault_checks import (
     check_adversity,

@@ -12,9 +12,9 @@ from algorithms.model import Message, Node
 from bench.regress.oracle.checked_simulation import raise_nonconforming
 from bench.regress.oracle.theorem_check import Runner
 from bench.trial.guards.forbid_shared_state import list_own_classes
-from bench.trial.guards.undeclared_knowledge import format_remedy
 from bench.trial.resolve import is_users_code
 from bench.trial.scenario import find_algorithm
+from bench.trial.undeclared_knowledge import format_remedy
 
 # Each opens a line of a comment or a docstring, beside the code that it describes
 LABELS = ("References", "Beyond the model", "Model", "Guarantees", "Complexity")
