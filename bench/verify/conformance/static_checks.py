@@ -14,6 +14,7 @@ from bench.regress.oracle.theorem_check import Runner
 from bench.trial.guards.forbid_shared_state import list_own_classes
 from bench.trial.resolve import is_users_code
 from bench.trial.scenario import find_algorithm
+from bench.trial.undeclared_knowledge import format_remedy
 
 # Each opens a line of a comment or a docstring, beside the code that it describes
 LABELS = ("References", "Beyond the model", "Model", "Guarantees", "Complexity")
@@ -158,7 +159,8 @@ def check_knowledge(algorithm: str, engine: Runner) -> None:
         for name in find_self_attributes(source):
             if name in hidden:
                 what = f"it reads self.{name}, which its model does not grant"
-                raise_nonconforming(what, "declare it in model, or do without", algorithm)
+                remedy = format_remedy(name) if name == "n" else "declare it in model"
+                raise_nonconforming(what, f"{remedy}, or do without", algorithm)
 
 
 def find_self_attributes(source: str) -> Iterator[str]:
