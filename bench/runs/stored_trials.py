@@ -22,7 +22,12 @@ READ_COLUMNS = (
     *("schema", "trial", "algorithm", "parameters", "topology", "dead", "detector", "link_delay"),
     *("stop", "wall_s", "requests", "no_quorum", "leader_changes", "failover_s"),
     *("detector_messages", "n", "verdict", "within_model", "option_initiators"),
+    *("overlay", "disconnected", "delta_s", "in_flight", "messages", "timeouts"),
+    *("error", "log_lost"),
 )
+# Before schema 9. The guards also counted messages to crashed nodes, so `in_flight` may be lower
+OLD_GUARDS = {"in_flight": 10_000, "messages": 30_000, "timeouts": 100_000}
+MIN_LONG_LAP_S = 1.0  # ten laps for each of two elections then take the shortest horizon
 
 
 class TrialReader:
@@ -53,6 +58,8 @@ class TrialReader:
         # Older manifests do not list the algorithms that have heartbeats of their own
         has_own_heartbeats = bool(cells["detector_messages"]) and not names_detector
         has_own_heartbeats |= cells["algorithm"] in self.own_heartbeats
+        is_on_graph = names_graph(cells["topology"]) and not is_real
+        lap_s = cells["n"] * (cells["delta_s"] or 0)
         return StoredTrial(
             schema=cells["schema"],
             fault=fault,
@@ -70,7 +77,12 @@ class TrialReader:
             is_direct=DIRECT in (cells["detector"] or ""),
             has_own_heartbeats=has_own_heartbeats,
             has_dead=bool(cells["dead"]),
-            is_on_graph=names_graph(cells["topology"]) and not is_real,
+            is_on_graph=is_on_graph,
+            uses_graph_links=is_on_graph and not cells["overlay"],
+            is_disconnected=bool(cells["disconnected"]),
+            has_long_laps=cells["topology"] != "complete" and lap_s > MIN_LONG_LAP_S,
+            is_flooded=any((cells[column] or 0) >= least for column, least in OLD_GUARDS.items()),
+            lacked_room=bool(cells["log_lost"]) or "does not fit" in (cells["error"] or ""),
             has_other_network=has_other_network,
             ran_out=cells["stop"] == StopReason.HORIZON,
             has_settled=cells["stop"] == StopReason.SETTLED,

@@ -45,6 +45,11 @@ class StoredTrial(NamedTuple):
     has_own_heartbeats: bool = False
     has_dead: bool = False
     is_on_graph: bool = False
+    uses_graph_links: bool = False  # unlike an overlay
+    is_disconnected: bool = False
+    has_long_laps: bool = False  # whether n hops on its ring or graph may decide the horizon
+    is_flooded: bool = False  # whether it had enough events for a guard
+    lacked_room: bool = False  # for a record, or in a log
     has_other_network: bool = False  # whether `OldSetting.NETWORK` matters to it
     ran_out: bool = False  # whether it reached its horizon
     has_settled: bool = False
@@ -187,8 +192,8 @@ CORRECTIONS = (
     ),
     Correction(
         9,
-        "the suspicions on a large simulated ring are no longer taken for multiplying messages",
-        lambda it: it.has_detector and it.ran_out and it.n > 100 and not it.has_nodes,
+        "guards now ignore the detector, and a trial that they stop has no finite downtime",
+        lambda it: it.ran_out and it.is_flooded,
     ),
     Correction(
         9,
@@ -197,7 +202,7 @@ CORRECTIONS = (
     ),
     Correction(
         9,
-        "a restarted process that suspects a crashed node again no longer counts as wrong",
+        "real processes now count false suspicions around a restart as the simulator does",
         lambda it: it.has_nodes and it.has_detector and _restarts_among_faults(it.spec),
     ),
     Correction(
@@ -211,6 +216,55 @@ CORRECTIONS = (
         # A subclass may have older logs without the parameter
         lambda it: _has_idle_nodes(it) and ("behind=" in it.parameters or it.is_users_code),
         file="quorum/raft.py",
+    ),
+    Correction(
+        9,
+        "the horizon now has time for the hops of a ring or a graph",
+        lambda it: it.ran_out and it.has_long_laps,
+    ),
+    Correction(
+        9,
+        "a large record or a full log is no longer blamed on the algorithm",
+        lambda it: it.has_nodes and it.lacked_room,
+    ),
+    Correction(
+        9,
+        "messages to a paused process no longer die with their sender",
+        lambda it: it.has_nodes and _pauses(it.spec) and _crashes(it.spec),
+    ),
+    Correction(
+        9,
+        "on a graph, only followers with a path to the leader now count",
+        lambda it: it.uses_graph_links and (it.is_disconnected or bool(_list_cuts(it.spec))),
+    ),
+    Correction(
+        9,
+        "real processes that have settled while they were watched no longer run one more timeout",
+        lambda it: it.has_nodes and it.has_own_heartbeats and _is_watched(it.spec),
+    ),
+    Correction(
+        9,
+        "the costs of real processes now include those that crash, and no restart",
+        lambda it: it.has_nodes and (it.ran_out or _crashes(it.spec)),
+        columns=("cpu_s", "ctx_switches", "max_rss_kb", "timeouts", "stale_messages"),
+    ),
+    Correction(
+        9,
+        "neither the set-up nor a restart of real processes now counts as an election",
+        lambda it: it.has_nodes and _may_count_idle_epoch(it.spec),
+        columns=("epochs", "churn", "causal_depth", "false_suspicions"),
+    ),
+    Correction(
+        9,
+        "a process that crashes as it wins no longer counts as a leader that served",
+        lambda it: it.has_nodes and "winner-crash" in it.spec.names,
+        columns=("leader_changes",),
+    ),
+    Correction(
+        9,
+        "the detector's messages no longer prolong a trial of real processes",
+        lambda it: it.has_nodes and it.has_detector,
+        columns=("quiet_s", "observed_s", "availability", "max_hop_s"),
     ),
 )
 
@@ -258,10 +312,26 @@ def _restarts_among_faults(spec: FaultSpec) -> bool:
 
 
 def _may_end_misinformed(trial: StoredTrial) -> bool:
-    parts = trial.spec.parts
-    crashes = any(it.name in EARLY_CRASHES or _does(it, Crash) for it in parts)
-    may_miss_crash = crashes and len(parts) > 1 and not trial.is_direct
+    may_miss_crash = _crashes(trial.spec) and len(trial.spec.parts) > 1 and not trial.is_direct
     return trial.has_settled or (trial.ran_out and may_miss_crash)
+
+
+def _crashes(spec: FaultSpec) -> bool:
+    return any(it.name in EARLY_CRASHES or _does(it, Crash) for it in spec.parts)
+
+
+def _is_watched(spec: FaultSpec) -> bool:
+    """Return whether a trial may go on for a set time after its last fault."""
+    is_observed = any(
+        it.name in ("none", "observe") and "for" in it.parameters for it in spec.parts
+    )
+    return is_observed or spec.impairs_links
+
+
+def _may_count_idle_epoch(spec: FaultSpec) -> bool:
+    """Return whether a node may restart, or no election may follow the set-up."""
+    has_set_up = any(part.form.settled for part in spec.parts)
+    return any(map(_restarts, spec.parts)) or (has_set_up and not spec.is_leader_crash)
 
 
 def _list_cuts(spec: FaultSpec) -> list[Fault]:

@@ -7,7 +7,7 @@ from typing import NamedTuple
 import numpy as np
 import pandas as pd
 
-from bench.report.data.grouping import has_heartbeats
+from bench.report.data.grouping import CELL_COLUMNS, has_heartbeats
 from bench.runs.storage.manifest import Manifest
 from bench.runs.stored_trials import READ_COLUMNS, TrialReader, list_old_settings
 from bench.trial.corrections import CORRECTIONS, Correction, OldSetting, StoredTrial
@@ -65,18 +65,14 @@ def _read_trials(trials: pd.DataFrame, reader: TrialReader) -> Iterator[StoredTr
 
 
 def clear_outdated_columns(trials: pd.DataFrame, manifest: Manifest) -> None:
-    """Empty the values that were measured in another way than in newer trials of their fault."""
+    """Empty the values that were measured in another way than in newer trials of their cell."""
     if are_equally_old((trials, manifest)):
         return
+    cells = trials.groupby(CELL_COLUMNS).ngroup()
     for correction, sides in divide_trials(trials, TrialReader(manifest), of_columns=True).items():
-        is_apart = _mark_apart(trials, sides)
+        is_pooled = sides.is_outdated & cells.isin(cells[sides.is_newer])
         for column in trials.columns.intersection(list(correction.columns)):
-            trials[column] = trials[column].mask(is_apart)
-
-
-def _mark_apart(trials: pd.DataFrame, sides: Sides) -> "pd.Series[bool]":
-    faults = trials["fault_spec"]
-    return sides.is_outdated & faults.isin(faults[sides.is_newer].unique())
+            trials[column] = trials[column].mask(is_pooled)
 
 
 def name_rules(trials: pd.DataFrame, manifest: Manifest) -> "pd.Series[str]":
@@ -87,7 +83,9 @@ def name_rules(trials: pd.DataFrame, manifest: Manifest) -> "pd.Series[str]":
     # A trial is named after its earliest correction, which implies the later ones. An old setting
     # does not imply them, since a resumed run keeps it. So each has a name of its own
     names: dict[OldSetting | None, pd.Series[str]] = defaultdict(unnamed.copy)
+    faults = trials["fault_spec"]
     for correction, sides in reversed(divide_trials(trials, TrialReader(manifest)).items()):
-        names[correction.undone_by].loc[_mark_apart(trials, sides)] = correction.label
+        is_apart = sides.is_outdated & faults.isin(faults[sides.is_newer].unique())
+        names[correction.undone_by].loc[is_apart] = correction.label
     joined = [" and ".join(sorted(set(it) - {""})) for it in zip(*names.values(), strict=True)]
     return pd.Series(joined, trials.index, dtype="str")

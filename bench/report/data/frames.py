@@ -44,8 +44,8 @@ KIND_COLUMNS = get_type_hints(KindCount)
 # No figure, table or sentence reads these, so compact frames leave them out
 UNREPORTED_COLUMNS = (
     *("term", "max_rss_kb", "false_suspicions", "announcements", "stale_messages", "sent"),
-    *("duplicated", "received", "dropped", "in_flight", "causal_depth", "churn"),
-    *("unlucky", "log_lost", "elections"),
+    *("duplicated", "received", "dropped", "causal_depth", "churn"),
+    *("unlucky", "elections"),
 )
 MIN_COMPACT_BYTES = 20_000_000  # of stored rows; smaller runs keep 64 bits
 

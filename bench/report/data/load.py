@@ -81,11 +81,11 @@ def load_results(
     add_swept_values(trials)
     trials["cpu_bound"] = _mark_cpu_bound(trials, manifest)
     add_conditions(trials, manifest)
-    clear_outdated_columns(trials, manifest)
     delay = find_link_delay(trials)
     keys = key_within_run(trials, delay)
     trials["fault"], named = name_keys(trials, keys, describe_within_run)
     named = separate_link_delay(trials, named)
+    clear_outdated_columns(trials, manifest)
     trials["finished"] = may_average(trials)
     trials[["void", "away"]] = trials[["invalid_reason", "on_other_host"]]  # their old names
     stored = manifest.as_stored()

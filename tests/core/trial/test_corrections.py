@@ -31,7 +31,11 @@ EXAMPLES = [
     *trials(fault=["leader-crash", "delay:5ms"], link_delay="5ms"),
     *trials(fault="loss:0.9,on=leader,for=1s", leader_changes=1),
     *trials(fault=["none", "false-suspicion"], detector="heartbeat:period=50ms,timeout=250ms"),
-    *trials("ring", n=160, detector="heartbeat:period=50ms,timeout=250ms", **SIMULATED | FAILED),
+    *trials("ring", n=160, topology="unidirectional ring", delta_s=0.05, in_flight=23_000, **SIMULATED | FAILED),
+    *trials(log_lost=5),
+    *trials("raft", fault="observe:for=1s"),
+    *trials(fault=["pause:f1,for=7s+crash:leader,at=6s", "winner-crash"]),
+    *trials("flood_max", topology="star", fault="crash:0", disconnected=True),
     *trials(fault="churn:rate=3,for=1s", detector="heartbeat:period=50ms,timeout=250ms"),
     *trials(
         fault="leader-crash+loss:0.1", detector="heartbeat:period=50ms,timeout=250ms", **FAILED | {"within_model": True}
@@ -67,7 +71,7 @@ def judge(*runs):
     return is_apart, any("the suite itself" in note for note in compare_runs(*runs).notes)
 
 
-@pytest.mark.parametrize("correction", CORRECTIONS, ids=lambda it: it.reason)
+@pytest.mark.parametrize("correction", [it for it in CORRECTIONS if not it.columns], ids=lambda it: it.reason)
 def test_older_trials_stay_apart_and_blame_no_algorithm(correction, tmp_path, monkeypatch):
     assert correction.since <= SCHEMA, "raise SCHEMA"
     # No other one may stand in for it
@@ -80,6 +84,18 @@ def test_older_trials_stay_apart_and_blame_no_algorithm(correction, tmp_path, mo
     # A resumed run has today's schema, but keeps its old setting
     resumed = store(tmp_path / "resumed", row, SCHEMA, **setting)
     assert judge(new, resumed) == (bool(setting), bool(setting))
+
+
+@pytest.mark.parametrize("correction", [it for it in CORRECTIONS if it.columns], ids=lambda it: it.reason)
+def test_older_trials_pool_without_their_outdated_columns(correction, tmp_path, monkeypatch):
+    monkeypatch.setattr("bench.report.data.corrected_trials.CORRECTIONS", [CORRECTIONS[0], correction])
+    columns = list(correction.columns)
+    row = msgspec.structs.replace(find_example(correction), **dict.fromkeys(columns, 1))
+    old = store(tmp_path / "old", row, correction.since - 1)
+    new = store(tmp_path / "new", row, correction.since)
+    assert judge(old, new) == (False, False)
+    assert load_results(old, new).trials[columns].count(axis=1).tolist() == [0, len(columns)]
+    assert load_results(old).trials[columns].count(axis=1).tolist() == [len(columns)]
 
 
 def test_the_oldest_come_first():

@@ -29,7 +29,7 @@ from bench.runs.plan.parameter_sweep import MAX_COMBINATIONS
 from bench.runs.plan.trial_numbering import MAX_TRIALS
 from bench.trial.events import MAX_EVENTS
 from bench.trial.external import START_TIMEOUT
-from bench.trial.external.process import MAX_REPLY_BYTES
+from bench.trial.external.process import ANSWERS_WITHIN, MAX_REPLY_BYTES
 from bench.trial.faults.catalogue import FAULTS, MAX_FLAPS, MAX_PAUSES, list_forms
 from bench.trial.guards.handler_timeout import LOOK_EVERY, LOOKS
 from bench.trial.network import measurements
@@ -75,7 +75,8 @@ LIMITS = (
     ),
     ("the same for a paused node, on Linux", PAUSED_INBOX_BYTES, "likewise"),
     ("queued heartbeats, suspicions and cancelled timers in a simulation", MAX_OTHER_EVENTS, INVALID),
-    ("seconds for an external program to start", START_TIMEOUT, REFUSED),
+    ("seconds for an external program to start", START_TIMEOUT, "the trial fails"),
+    ("seconds for it to answer", ANSWERS_WITHIN, "the trial fails"),
     ("bytes of one reply of an external program", MAX_REPLY_BYTES, "the trial fails"),
     ("levels of nesting in such a reply", MAX_NESTING, "the trial fails"),
     ("events in the log of a trial", MAX_EVENTS, "the log is truncated; counts stay exact"),

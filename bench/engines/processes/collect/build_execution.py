@@ -168,7 +168,7 @@ def replay_injection(monitor: Monitor, fired: FiredFault) -> None:
 
 
 def count_false_suspicions(observation: Observation) -> int:
-    """Count suspicions of live nodes that had not crashed since they were last suspected.
+    """Count suspicions of live nodes, except the notice of a crash that is already over.
 
     A pause that ends does not count as a crash.
     """
@@ -185,7 +185,8 @@ def count_false_suspicions(observation: Observation) -> int:
                 continue
             since = last.get(record.peer, 0)
             has_crashed = any(since < time <= record.time for time in crashes.get(record.peer, ()))
-            if not has_crashed and not was_down(observation, record.peer, record.time):
+            is_notice = has_crashed and not record.check
+            if not is_notice and not was_down(observation, record.peer, record.time):
                 false += 1
             last[record.peer] = record.time
     return false

@@ -23,7 +23,7 @@ def has_missed_crash(observation: Observation, scenario: Scenario) -> bool:
     if scenario.detector_timing is None or not crashed:
         return False
     for position, state in enumerate(observation.nodes):
-        is_known = state.alive and not state.after[shm.LOG_LOST]
+        is_known = state.alive and not state.after[shm.HISTORY_LOST]
         if is_known and crashed - read_suspects(observation, position):
             return True
     return False

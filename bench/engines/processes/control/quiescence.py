@@ -71,6 +71,7 @@ class QuiescenceDetector:
         self.changed = 0.0
         self.watchdog_time = self.now()
         self.watchdog_traffic: list[int] = []
+        self.last_wait: QuiescenceWait | None = None
         self.guard = ""  # that has stopped the trial
         self.overload: OverloadDetector | None = None
 
@@ -190,6 +191,11 @@ class QuiescenceDetector:
             quiescent or settled; horizon; due at `until`; self-crashed at a crash point.
         """
         wait = QuiescenceWait(self, until, for_quiet)
+        # Unless a fault came between two waits, the nodes need not settle all over again
+        if self.last_wait is not None and self.last_wait.began >= self.changed:
+            wait.seen = self.last_wait.seen
+            wait.changed = self.last_wait.changed
+        self.last_wait = wait
         self.nodes.stalls.tick()
         while True:
             wait.sleep()
@@ -357,7 +363,7 @@ class QuiescenceWait:
         if self.last_took:
             took = min(took, 2 * self.last_took)  # a long one may be an outlier
         self.detector.nodes.waits[self.key] = took
-        self.detector.unchanged = int(self.changed * 1e9)
+        self.detector.unchanged = int(max(self.changed, self.began) * 1e9)
 
     def choose_pause(self, now: float, reading: Reading) -> float:
         """Return the seconds until the next reading, which grow with the time waited."""

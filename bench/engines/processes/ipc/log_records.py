@@ -63,7 +63,9 @@ class Record(NamedTuple):
     # Leader (ELECT), how many links are cut (CUT_OFF), the frame's port (SEND), how many ns late
     # it fired (TIMER), or 1 if the node acts on a suspicion that the log already has (SUSPECTED)
     value: int = 0
-    check: int = 0  # checksum of the key's excluded positions (ELECT), or the frame's time (SEND)
+    # Checksum of the key's excluded positions (ELECT), the frame's time (SEND), or 1 if the cause
+    # is some detector's timeout, and no notice of a crash (SUSPECTED)
+    check: int = 0
     # The message (SEND) or the timer's name (TIMER), cut at `BODY_BYTES`; anything may follow it
     body: bytes = b""
     time: int = 0  # on the node's clock, in ns, when the event began that it belongs to

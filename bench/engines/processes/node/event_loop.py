@@ -99,7 +99,7 @@ class EventLoop(Journal, ABC):
         "max_hop": "the longest time (ns) that a message took to get here",
         "node": "the instance of the algorithm",
         "node_clock": "the wall clock, or a virtual one",
-        "noticed": "positions that the detector has come to suspect, before the node is notified",
+        "noticed": "new suspects of which the node is not notified yet, and whether by a timeout",
         "own_id": "of the node",
         "pieces": "what has arrived of long messages, by source",
         "poll": "waits for messages, and for room in full inboxes",
@@ -160,7 +160,7 @@ class EventLoop(Journal, ABC):
         self.traffic = 0
         self.timers: dict[str, int] = {}
         self.ready: list[Callable[[], None]] = []
-        self.noticed: list[Position] = []
+        self.noticed: dict[Position, bool] = {}
         self.delayed = DelayQueue()
         self.is_ending = False
         self.poll = select.poll()

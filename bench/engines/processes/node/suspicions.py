@@ -101,8 +101,8 @@ class SuspectingLoop(EventLoop):
                 self.changed = now
                 self.suspect(followed, again=True)
 
-    def react(self, reaction: Reaction, now: int) -> None:
-        """Execute the detector's output: send its messages, and note whom it suspects."""
+    def react(self, reaction: Reaction, now: int, source: Position | None = None) -> None:
+        """Execute the detector's output; `source` sent the message that caused it, if any."""
         for target, msg in reaction.sends:
             kind = self.kind_of[type(msg)]
             self.dispatch(target, kind, pipe_frames.encode(msg), ~self.position, 0, now, now)
@@ -110,7 +110,7 @@ class SuspectingLoop(EventLoop):
             self.trust(position)
         for position in reaction.suspects:
             self.node.suspected |= {self.node.port_to(position)}
-            self.noticed.append(position)
+            self.noticed[position] = position != source  # unless it has announced its own crash
         if reaction.trusts or reaction.suspects:
             self.changed = now
             self.publish_suspects()
@@ -123,9 +123,10 @@ class SuspectingLoop(EventLoop):
         other nodes get a suspicion before the election that it starts, and start that themselves.
         """
         noticed = [position for position in self.noticed if position in self.suspected]
-        self.noticed.clear()
         for position in noticed:
-            self.log(Record(records.SUSPECTED, position, time=self.clock()))
+            by_timeout = self.noticed[position]
+            self.log(Record(records.SUSPECTED, position, check=by_timeout, time=self.clock()))
+        self.noticed.clear()
         for position in noticed:
             for victim in self.suspicions_to_handle(position):
                 if victim == position:
@@ -145,7 +146,7 @@ class SuspectingLoop(EventLoop):
         if self.detector is None:
             return
         msg = self.decoders[kind](body)
-        self.react(self.detector.hear(source, msg, now), now)
+        self.react(self.detector.hear(source, msg, now), now, source)
         if isinstance(msg, Heartbeat) and msg.leader and isinstance(self.node, Reelection):
             hear = partial(self.node.hear_leader, source, key, msg.leader)
             self.run_handler("a heartbeat", hear, now)

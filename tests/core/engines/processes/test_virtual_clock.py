@@ -102,3 +102,10 @@ def test_a_message_is_never_early_and_at_most_a_window_late(fixed):
     _, events = run_real(fixed, scenario)
     hops = list_hops(events)
     assert 2000 <= min(hops) <= max(hops) <= 2000 + choose_window(scenario)
+
+
+@pytest.mark.parametrize("fault", ["crash-at:any,nth=1,node=0", "strike:crash,at=2s,node=0"])
+def test_the_cpu_time_of_a_node_that_crashes_counts(measured, fault):
+    (scenario,) = plan(WORKING, nodes=2, faults=fault)
+    row, _ = run_real(measured, scenario)
+    assert row.cpu_s >= 2 * WORK_S  # each works once, and a lone survivor holds no election

@@ -4,6 +4,7 @@ Every link has another delay, so few events are simultaneous. Those that are, su
 message from one sender, have no order in the model, and the engines may take them in different ones.
 """
 
+import re
 from random import Random
 
 import pytest
@@ -11,6 +12,7 @@ import pytest
 from algorithms import ALGORITHMS
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.trial.faults.catalogue import FAULTS
+from bench.trial.row import list_cells
 from tests.helpers.virtual_trials import STEP_NS, plan, run_real, run_simulated
 
 INSTANT_NS = 200_000  # the steps of a trial and the launcher's reactions take less
@@ -45,11 +47,39 @@ WITH_SIMULTANEOUS_EVENTS = [
     "cut:leader-f1,for=710ms",
     "partition:halves,for=1510ms+crash:f1,at=310ms,for=410ms",
 ]
+HOARDING = "tests.user_algorithms.demanding:Hoarding"
+
+# Every column that is not named here must be equal, also one that is added later
+OF_THE_MACHINE = {"wall_s", "cpu_s", "ctx_switches", "max_rss_kb", "host", "load"}
+# Heartbeats go on until an engine has seen that the trial is over
+HEARTBEAT_COUNTS = {"detector_messages", "sent", "received", "lost", "dropped"}
+HEARTBEAT_RATES = {"idle_messages_s", "idle_bytes_s"}
+LENGTH = {"observed_s", "availability", "quiet_s"}
+PHASES = {"detect_s", "elect_s", "waited_s", "agree_s", "quiet_s"}
+# What the schedule decides, by a word of the fault or by the algorithm
+BY_SCHEDULE = {
+    # The next crash comes when an engine has seen the agreement, perhaps in its very instant
+    "cascade": LENGTH | {"failover_s", "leader_changes"},
+    # It crashes as the others start, and its links carry only messages that are lost
+    "crash-at": PHASES | {"leader_changes", "max_hop_s", "overlap_s"},
+    "winner-crash omega": PHASES,
+    # Here the last heartbeats cause events, or are the slowest messages
+    "loss": LENGTH,
+    "false-suspicion": LENGTH,
+    "pause raft": {"quiet_s"},
+    "reorder raft": {"max_hop_s"},
+    # Only the simulator can tell an undecided node from one that has declined, and waits for it
+    "loss sublinear": HEARTBEAT_COUNTS,
+    # After a pause, all that has waited is simultaneous
+    "pause": {"causal_depth"},
+    # Its followers decide in the instant of a suspicion, before or after a message
+    "sublinear": {"causal_depth", "leader_changes", "spurious_elections"},
+}
 
 
 @pytest.fixture(scope="module")
 def launcher():
-    with LauncherClient(tuple(ALGORITHMS), fixed_cost_ns=STEP_NS) as client:
+    with LauncherClient((*ALGORITHMS, HOARDING), fixed_cost_ns=STEP_NS) as client:
         yield client
 
 
@@ -71,15 +101,44 @@ def summarise(row):
     return row.verdict, row.violations, row.faults_fired, row.unaccounted, row.error
 
 
+def read_columns(row):
+    columns = list_cells(row)
+    columns["fault_log"] = re.sub(r" after [\d.]+s", "", row.fault_log)
+    # A fraction of a short time would magnify an instant
+    columns["availability"] = (row.availability or 0.0) * row.observed_s
+    return columns
+
+
+def expect_columns(simulated, scenario):
+    """Return what each column of real processes must equal, unless the schedule decides it."""
+    names = {scenario.algorithm, *(it.name for it in scenario.faults)}
+    decided = [columns for words, columns in BY_SCHEDULE.items() if names.issuperset(words.split())]
+    left_out = OF_THE_MACHINE.union(HEARTBEAT_RATES if scenario.detector_timing else (), *decided)
+    expected = {}
+    for column, value in read_columns(simulated).items():
+        tolerance = INSTANT_NS / 1e9 if isinstance(value, float) else 0
+        if column in HEARTBEAT_COUNTS and scenario.heartbeats:
+            tolerance = 3 * scenario.n * (scenario.n - 1)  # three periods in which each node sends to all
+        elif column == "timeouts" and scenario.own_heartbeat:
+            tolerance = 2 * scenario.n  # one period at each end
+        elif column in LENGTH and simulated.lost:
+            tolerance = simulated.max_hop_s  # no process sees when a message reaches a dead one
+        elif column in HEARTBEAT_RATES and value:
+            tolerance = 0.001 * value
+        if column not in left_out:
+            expected[column] = pytest.approx(value, abs=tolerance) if tolerance else value
+    return expected
+
+
 def assert_equal(launcher, scenario):
     real, _ = run_real(launcher, scenario)
     simulated, _ = run_simulated(scenario)
     where = (scenario.algorithm, scenario.detector)
     assert summarise(real) == summarise(simulated), where
     if simulated.stop != "horizon":
-        assert (real.leader, real.messages) == (simulated.leader, simulated.messages), where
-    if simulated.is_elected:
-        assert real.downtime_s == pytest.approx(simulated.downtime_s, abs=INSTANT_NS / 1e9), where
+        expected = expect_columns(simulated, scenario)
+        assert {column: value for column, value in read_columns(real).items() if column in expected} == expected, where
+    return real
 
 
 def find_first_difference(real, simulated):
@@ -109,9 +168,14 @@ def test_every_kind_of_fault_has_an_example():
 
 
 @pytest.mark.parametrize("fault", EXAMPLES)
-def test_all_algorithms_repeat_their_simulation(launcher, uneven, fault):
-    for scenario in plan_all(faults=fault, latency=uneven):
-        assert_equal(launcher, scenario)
+def test_every_column_describes_its_own_trial_as_the_simulator_does(launcher, uneven, fault):
+    costly, _ = run_real(launcher, *plan(HOARDING))
+    rows = [assert_equal(launcher, scenario) for scenario in plan_all(faults=fault, latency=uneven)]
+    for row in rows:
+        assert 0 < row.max_rss_kb < costly.max_rss_kb - 25_000, "memory of an earlier trial"
+        # One node runs at a time, so a sum that began earlier would soon exceed the trial's length
+        assert 0 < row.cpu_s < 2 * row.wall_s
+        assert row.ctx_switches > 0
 
 
 @pytest.mark.parametrize(
