@@ -19,7 +19,6 @@ from bench.regress.exact_checks import check_cases
 from bench.regress.sampled.cases import (
     HEARTBEATS,
     VARIATION_NODES,
-    VARIATIONS,
     SampledCase,
     crashes_at_unknown_message,
     parse_case_name,
@@ -52,7 +51,7 @@ from bench.regress.worst_cases import WorstCaseJob, check_worst_cases
 from bench.runs.code_version import list_built_in_files
 from bench.trial.corrections import OldSetting, StoredTrial, find_unrepeatable, list_corrections
 from bench.trial.parameter_units import join_parameters
-from bench.trial.resolve import is_users_code, parse_parameters
+from bench.trial.resolve import parse_parameters
 from bench.trial.scenario import Scenario, check_ids, find_algorithm
 
 TRIALS_PER_JOB = 50  # of one sampled case, in one worker
@@ -225,15 +224,12 @@ def baseline_samples(
 
 def as_stored_trial(case: SampledCase, schema: int, files: frozenset[str]) -> StoredTrial:
     """Describe a case of a baseline to the corrections."""
-    varied = VARIATIONS[case.variation].fields if case.variation else {}
     return StoredTrial(
         schema,
         case.fault,
         old_settings=frozenset([OldSetting.RULES] if case.old_rules else []),
         files=files,
         parameters=join_parameters(dict(case.parameters)),
-        is_users_code=is_users_code(case.algorithm),
-        all_start="initiators" not in varied,
         has_detector=case.detector == HEARTBEATS,
     )
 

@@ -233,8 +233,8 @@ def _hits_delayed_nodes(trial: StoredTrial) -> bool:
 
 
 def _has_idle_nodes(trial: StoredTrial) -> bool:
-    """Return whether some nodes do not start. Before a fault on a settled leader, all do."""
-    return not trial.all_start and not any(part.form.settled for part in trial.spec.parts)
+    """Return whether some nodes with their own heartbeats do not start. Under a fault, all do."""
+    return not trial.all_start and read_fault(trial.spec.undelayed).names == ("none",)
 
 
 def _has_new_detector(trial: StoredTrial) -> bool:

@@ -5,11 +5,13 @@ import pytest
 
 from algorithms import ALGORITHMS
 from bench.engines.base.interface import Settings
+from bench.regress.gate import as_stored_trial
+from bench.regress.sampled.cases import parse_case_name
 from bench.report.data.load import load_results
 from bench.report.diff.compare import compare_runs
 from bench.runs.storage.manifest import Manifest
 from bench.runs.stored_trials import TrialReader
-from bench.trial.corrections import CORRECTIONS
+from bench.trial.corrections import CORRECTIONS, list_corrections
 from bench.trial.row import SCHEMA
 from tests.helpers.fake_runs import write_run
 from tests.helpers.written_runs import FAILED, SIMULATED, system_trials, trials
@@ -99,3 +101,18 @@ def test_an_old_setting_does_not_hide_a_later_correction(tmp_path):
     resumed = store(tmp_path / "resumed", row, 8, old_rules=True)
     rules = load_results(old, resumed, store(tmp_path / "new", row, 8)).trials["rules"]
     assert rules.tolist() == ["before schema 6 and before schema 8", "before schema 6", ""]
+
+
+@pytest.mark.parametrize(
+    ("algorithm", "case", "is_corrected"),
+    [
+        ("bully", " under churn:rate=60,for=50ms heartbeats", True),
+        ("bully", " under churn:rate=60,for=50ms", False),
+        ("bully", " under crash-recover:after=20ms heartbeats", False),
+        ("mine.py:Mine", " under none with initiators=one", False),
+        ("raft", "[behind=2] under none", False),
+    ],
+)
+def test_the_gate_exempts_only_the_cases_that_may_have_changed(algorithm, case, is_corrected):
+    stored = as_stored_trial(parse_case_name(algorithm, f"{case} n=7"), 8, frozenset(["quorum/raft.py"]))
+    assert bool(list_corrections(stored)) == is_corrected
