@@ -89,13 +89,17 @@ def options_of(settings: Settings) -> dict[str, Any]:
     return options
 
 
-def check_resumed(settings: Settings, options: dict[str, Any], profile: str | None) -> None:
-    """Check that the options of a resumed run agree with its stored `settings`."""
-    # A run resumes on its own clock, whichever its profile has today
+def check_own_clock(settings: Settings, options: dict[str, Any]) -> None:
+    """Check that a run resumes on its own clock, whichever its profile has today."""
     is_virtual = any(grid.clock == Clock.VIRTUAL for grid in settings.grids)
     own_clock = Clock.VIRTUAL if is_virtual else Clock.WALL
     if parse_options({"clock": options.get("clock", own_clock)})["clock"] != own_clock:
         raise BadInputError(f"--clock: {DIFFERS}")
+
+
+def check_resumed(settings: Settings, options: dict[str, Any], profile: str | None) -> None:
+    """Check that the options of a resumed run agree with its stored `settings`."""
+    check_own_clock(settings, options)
     # An earlier version may have fitted the profile's δ to places without a node
     fitted = {"delta": settings.delta} if settings.old_network and profile else None
     settings = without_layout(restate_old_settings(settings, options))

@@ -189,6 +189,12 @@ def test_cancelled_timers_trip_no_guard():
     assert simulate(scenario).is_elected
 
 
+def test_many_suspicions_in_one_instant_are_no_endless_timer(monkeypatch):
+    monkeypatch.setattr("bench.engines.simulate.state.RUNAWAY_CHECK_INTERVAL", 1)  # as among 1,000 nodes
+    (scenario,) = plan("chang_roberts", nodes=60, faults="crash:" + "/".join(map(str, range(30))))
+    assert simulate(scenario).is_elected
+
+
 def test_a_detector_that_would_exhaust_the_memory_blames_no_algorithm(monkeypatch):
     monkeypatch.setattr("bench.engines.simulate.state.MAX_OTHER_EVENTS", 100)
     monkeypatch.setattr("bench.engines.simulate.state.limit_in_flight", lambda _: 100)

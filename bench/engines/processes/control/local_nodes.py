@@ -290,6 +290,12 @@ class LocalNodes(Nodes):
         self.drained = 0
         self.self_crashed = []
 
+    def book_cpu_time(self) -> None:
+        for position, pid in self.pids.items():
+            words = self.memory.words_of(position)
+            if cpu_ns := read_cpu_ns(pid):
+                book_usage(words, Usage(cpu_ns, words[shm.SWITCHES_READ], words[shm.RSS]))
+
     def has_grown(self, position: Position) -> bool:
         words = self.memory.words_of(position)
         return words[shm.RSS] > words[shm.FIRST_RSS] + MAX_RSS_GROWTH_KB

@@ -129,6 +129,9 @@ class Nodes(ABC):
         """Return whether the inbox of a dead node holds anything."""
         return False
 
+    def book_cpu_time(self) -> None:  # noqa: B027
+        """Bring the CPU times in `memory` up to date, if that needs no command."""
+
     def write_network(self, state: NetworkState) -> None:
         """Put the faults on the links where the nodes read them."""
         self.memory.write_network(state)

@@ -189,6 +189,7 @@ class TrialRunner:
         # Only now, because on a busy machine the nodes take most of a period to answer
         if self.scenario.phase is not UNSET and self.scenario.plan.crash_point is None:
             self.nodes.sleep((self.next_heartbeat() - self.clock) / 1e9)
+            self.nodes.book_cpu_time()
         self.quiescence.measuring = True
         self.quiet = True
         return self.count_from_now()
