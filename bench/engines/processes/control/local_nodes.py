@@ -56,7 +56,7 @@ EXTERNAL_SIGNALS = (
 
 PAUSED_INBOX_BYTES = 1 << 20  # the most that Linux grants by default
 # A node is replaced once its peak RSS has grown by so much, or later trials would report that
-MAX_RSS_GROWTH_KB = 2000  # all built-in algorithms together add 1,200 [measured]
+MAX_RSS_GROWTH_KB = 4000  # a first trial adds 1,000, and 2,500 with a latency matrix [measured]
 
 # os.fork makes the interpreter and its libraries renew locks, threads and seeds in the child. A
 # process with one thread and no global randomness does not need that: it cost 110 memory pages a
