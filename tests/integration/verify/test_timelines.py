@@ -177,7 +177,7 @@ def test_every_detector_gets_crashes_without_a_restart():
 @pytest.mark.parametrize("algorithm", ["bully", STP, f"{KNOWN_BUGS}/raft.py:QuorumOfConnectedPeers", DEADLOCKS])
 def test_a_timeline_fails_where_run_does(algorithm):
     outcomes = set()
-    for trial in draw(algorithm, 100) + ([find(algorithm)] if algorithm == DEADLOCKS else []):
+    for trial in draw(algorithm, 200) + ([find(algorithm)] if algorithm == DEADLOCKS else []):
         scenario = trial.make_scenario()
         assert parse_joined(scenario.fault) == scenario.faults
         outcome = simulate(scenario)

@@ -24,6 +24,7 @@ EXAMPLES = [
     "crash-at:any,nth=2,node=1",
     "winner-crash",
     "crash-recover:after=710ms",
+    "crash:f1,at=0ms,for=1210ms+crash:f3,at=510ms",
     "rolling:every=830ms",
     "pause:leader,for=710ms",
     "slow:node=1,factor=3",
