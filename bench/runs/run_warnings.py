@@ -93,8 +93,9 @@ def describe_failure(row: Row) -> str:
         return row.verdict
     if row.stop == StopReason.HORIZON:
         progress = f"{pluralize(row.messages, 'message')} in {pluralize(row.epochs, 'election')}"
-        limit = f"the limit of {row.guard}" if row.guard else "the horizon"
-        return f"it does not end: {progress} when {limit} stopped the trial"
+        if row.guard:
+            return f"it does not end: the trial was stopped at the limit of {row.guard}"
+        return f"it does not end: {progress} when the horizon stopped the trial"
     stuck = DEADLOCK if row.is_deadlock else "nothing more happens"
     if row.verdict == TrialVerdict.SPLIT:
         return f"{stuck}, and not all have the same live leader"

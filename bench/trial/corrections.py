@@ -239,6 +239,11 @@ CORRECTIONS = (
     ),
     Correction(
         9,
+        "a graph that late heartbeats may have split is now outside the model",
+        lambda it: it.uses_graph_links and _has_new_detector(it) and _delays(it.spec),
+    ),
+    Correction(
+        9,
         "real processes that have settled while they were watched no longer run one more timeout",
         lambda it: it.has_nodes and it.has_own_heartbeats and _is_watched(it.spec),
     ),
@@ -318,6 +323,10 @@ def _may_end_misinformed(trial: StoredTrial) -> bool:
 
 def _crashes(spec: FaultSpec) -> bool:
     return any(it.name in EARLY_CRASHES or _does(it, Crash) for it in spec.parts)
+
+
+def _delays(spec: FaultSpec) -> bool:
+    return not {"delay", "slow", "reorder"}.isdisjoint(spec.names)
 
 
 def _is_watched(spec: FaultSpec) -> bool:

@@ -118,11 +118,19 @@ def was_disconnected(execution: Execution, scenario: Scenario) -> bool:
     model = scenario.node_class.model
     if not model.is_on_graph:
         return False
-    # A rerun leaves out whatever node is suspected, and lost heartbeats may hit any
+    # A rerun leaves out whatever node is suspected
     is_rerun = model.failures == "none" and not scenario.old_rules
-    if is_rerun and execution.dropped and execution.false_suspicions:
+    if is_rerun and may_suspect_any_node(execution):
         return True
     return has_fallen_apart(execution, scenario)
+
+
+def may_suspect_any_node(execution: Execution) -> bool:
+    """Return whether lost or late heartbeats may have made suspects that no fault names."""
+    happened = {fired.what for fired in execution.fired}
+    has_bad_links = execution.dropped or EventKind.DEGRADE in happened
+    has_other_cause = happened & {EventKind.PAUSE, EventKind.SUSPECT, EventKind.RECOVER}
+    return bool(execution.false_suspicions and (has_bad_links or not has_other_cause))
 
 
 def has_fallen_apart(execution: Execution, scenario: Scenario) -> bool:

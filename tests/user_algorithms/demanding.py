@@ -33,6 +33,19 @@ class Saving(Node):
         pass
 
 
+class Usurping(Saving):
+    """The only wrong one: all lead, and later save too much."""
+
+    model = Model("complete", "asynchronous", "reliable", "crash")
+
+    def on_start(self):
+        self.elect(self.id)
+        self.set_timer("save", 1)
+
+    def on_timeout(self, name):
+        self.save(Blob(bytes(600_000)))
+
+
 class Wide(Raft):
     size = count("Bytes of a heartbeat.")
 

@@ -224,6 +224,7 @@ class FaultModel:
         """
         state = self.state
         waiting = self.paused.pop(position)
+        state.max_in_flight += 2 * len(waiting)  # neither they nor their answers are a storm
         waiting.sort(key=lambda event: (event[SOURCE] in (ON_TIMEOUT, ON_TICK), event[:TARGET]))
         for event in waiting:
             state.order += 1

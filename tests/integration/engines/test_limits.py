@@ -80,6 +80,13 @@ def test_a_run_names_the_limit_on_a_record(tmp_path):
     assert "raised" not in done.stderr
 
 
+def test_a_limit_does_not_hide_an_earlier_violation():
+    (scenario,) = plan("tests.user_algorithms.demanding:Usurping")
+    with LauncherClient((scenario.algorithm,)) as own:
+        row, _ = run_real(own, scenario)
+    assert (row.violations, row.is_broken, row.invalid_reason) == (4, True, None)
+
+
 def test_a_term_beyond_32_bits_is_no_bug(launcher):
     (scenario,) = plan(HIGH_TERM)
     assert simulate(scenario).is_elected
@@ -94,7 +101,7 @@ def test_each_of_many_message_types_is_counted(launcher):
 
 
 def test_more_types_are_refused_before_the_run():
-    with pytest.raises(BadInputError, match="101 message types; real processes count 100"):
+    with pytest.raises(BadInputError, match="101 message types; real processes allow at most 100"):
         plan(TOO_MANY)
 
 
@@ -182,6 +189,19 @@ def test_the_detector_trips_no_guard(options):
     row = simulate(scenario)
     assert row.guard == ""
     assert row.is_elected or "horizon" in options
+
+
+def test_the_backlog_of_a_long_pause_is_no_storm():
+    (scenario,) = plan("omega", faults="pause:leader,for=300s")
+    row = simulate(scenario)
+    assert (row.verdict, row.guard) == ("elected", "")
+
+
+def test_a_graph_that_late_heartbeats_split_blames_no_algorithm():
+    (scenario,) = plan("flood_max", nodes=3, topology="line", ids="1,3,2", faults="delay:1s,on=leader,for=2s")
+    row = simulate(scenario)
+    assert row.violations
+    assert not row.is_broken
 
 
 def test_cancelled_timers_trip_no_guard():

@@ -8,7 +8,7 @@ import msgspec
 from algorithms.model import Position
 from bench._support.host.info import host_and_load
 from bench.engines.processes.collect.confirm_faults import is_confirmed
-from bench.engines.processes.collect.exceeded_limits import find_exceeded_limit
+from bench.engines.processes.collect.exceeded_limits import judge_limits
 from bench.engines.processes.collect.idle_traffic import measure_idle_traffic
 from bench.engines.processes.collect.merge_logs import merge_events
 from bench.engines.processes.collect.message_accounting import (
@@ -41,7 +41,6 @@ from bench.trial.execution_record import (
     Execution,
     FiredFault,
     Monitor,
-    StopReason,
     classify,
     kinds_of,
 )
@@ -258,8 +257,8 @@ def sum_counter(states: Sequence[NodeState], word: int) -> int:
 
 def make_execution(observation: Observation, scenario: Scenario) -> Execution:
     """Build the `Execution` of a trial from its observation."""
-    if limit := find_exceeded_limit(observation, scenario):
-        observation = msgspec.structs.replace(observation, stop=StopReason.KILLED, error=str(limit))
+    monitor = build_monitor(observation, scenario)
+    observation = judge_limits(observation, scenario, monitor)
     nodes = observation.nodes
     detects = not scenario.has_perfect_detector
     is_exact = observation.stop in COMPLETE and not detects
@@ -306,7 +305,7 @@ def make_execution(observation: Observation, scenario: Scenario) -> Execution:
         max_detector_hop=max(state.after[shm.MAX_DETECTOR_HOP] for state in nodes),
         live=tuple(position for position, state in enumerate(nodes) if state.alive),
         draws=collect_draws(observation, scenario),
-        monitor=build_monitor(observation, scenario),
+        monitor=monitor,
         measured={
             "wall_s": observation.wall,
             "cpu_s": sum_counter(nodes, shm.CPU) / 1e9,

@@ -1,19 +1,27 @@
-"""Notice afterwards that a full inbox or a full event log has falsified a trial."""
+"""Decide afterwards whether a limit, such as a full inbox or event log, has falsified a trial."""
+
+from msgspec.structs import replace
 
 from algorithms.model import Position
 from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.ipc.launcher_protocol import Observation
 from bench.engines.processes.ipc.log_records import INBOX_FULL, RECORD, select_records
-from bench.trial.execution_record import COMPLETE, EventKind, FiredFault
-from bench.trial.limits import LimitError
+from bench.trial.execution_record import COMPLETE, EventKind, FiredFault, Monitor, StopReason
+from bench.trial.limits import BEYOND_LIMIT, LimitError
 from bench.trial.scenario import Scenario
 
 
-def find_exceeded_limit(observation: Observation, scenario: Scenario) -> LimitError | None:
-    """Return why a trial is beyond a limit of the suite, or None."""
+def judge_limits(observation: Observation, scenario: Scenario, monitor: Monitor) -> Observation:
+    """Return an observation with the reason for its end that the suite's limits imply."""
+    if observation.error.startswith(BEYOND_LIMIT) and monitor.violations:
+        # A node has stopped the trial at once, so the violation came first, and it stands
+        guard = "a record's or a term's size"
+        return replace(observation, stop=StopReason.HORIZON, error="", guard=guard)
     if observation.error or observation.guard:
-        return None
-    return _check_inboxes(observation, scenario) or _check_logs(observation)
+        return observation
+    if limit := _check_inboxes(observation, scenario) or _check_logs(observation):
+        return replace(observation, stop=StopReason.KILLED, error=str(limit))
+    return observation
 
 
 def _check_inboxes(observation: Observation, scenario: Scenario) -> LimitError | None:
@@ -27,7 +35,7 @@ def _check_inboxes(observation: Observation, scenario: Scenario) -> LimitError |
             down.add(fired.position)
             if _list_full_inboxes(observation, fired, born.get(fired.position, 0)) - down:
                 lost = "an inbox was full, and the messages that waited died with their sender"
-                return LimitError(f"{lost}; --clock virtual and -e simulate have no such limit")
+                return LimitError(f"{lost}; use --clock virtual or -e simulate")
     return None
 
 

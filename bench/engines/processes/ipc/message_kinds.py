@@ -29,7 +29,7 @@ def check_message_types(algorithm: str) -> None:
     """Raise BadInputError if real nodes have too few counters for an algorithm."""
     types = len(find_algorithm(algorithm).messages)
     if types > MAX_MESSAGE_TYPES:
-        room = f"real processes count {MAX_MESSAGE_TYPES}, and -e simulate any number"
+        room = f"real processes allow at most {MAX_MESSAGE_TYPES}, so use -e simulate"
         raise BadInputError(f"{algorithm} has {types} message types; {room}")
 
 

@@ -23,7 +23,7 @@ class StableStorage:
     def save(self, node: Position, data: bytes) -> None:
         """Replace the record of a node, or raise LimitError."""
         if len(data) > SAVED_BYTES:
-            room = f"real processes keep {SAVED_BYTES:,}, and -e simulate any size"
+            room = f"real processes allow at most {SAVED_BYTES:,}, so use -e simulate"
             raise LimitError(f"a saved record has {len(data):,} bytes; {room}")
         slot = (self.latest[node] + 1) % SLOTS
         start = _locate(node, slot)

@@ -418,7 +418,7 @@ class EventLoop(Journal, ABC):
             self.check = zlib.crc32(self.down)
         if node.epoch != self.epoch:
             if not 0 <= node.epoch < TERMS_END:
-                room = "real processes keep 0 to 2^32 - 1, and -e simulate any"
+                room = "real processes allow 0 to 2^32 - 1, so use -e simulate"
                 raise LimitError(f"a node has the term {node.epoch}; {room}")
             self.epoch = node.epoch
             self.words[LEADER_ID] = 0
