@@ -66,7 +66,9 @@ REPLAY_COLUMNS = (
     "stale_s",
     "stale_accepted",
     "error",
+    "guard",
 )
+RARE_COLUMNS = ("cut_outcome", "guard")  # are shown only if they have a value
 
 
 class RunVerdict:
@@ -304,7 +306,7 @@ def replay_and_show(
     what = (row.algorithm, f"n={row.n}", row.fault, row.detector, clock, f"seed {row.seed}")
     click.echo(", ".join(filter(None, what)))
     for column in REPLAY_COLUMNS:
-        if hasattr(row, column) and (column != "cut_outcome" or stored.cut_outcome):
+        if hasattr(row, column) and (column not in RARE_COLUMNS or getattr(stored, column)):
             now = read_cell(row, column)
             before = read_cell(stored, column)
             difference = f"   (stored: {before})" if before != now else ""

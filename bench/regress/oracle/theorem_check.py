@@ -237,6 +237,12 @@ def measure_trial(
     return make_row(execution, scenario, "", 0, 0, engine)
 
 
+def check_within_limits(row: Trial) -> None:
+    """Raise BadInputError if a limit of the suite keeps a trial from passing or failing."""
+    if row.is_beyond_limit:
+        raise BadInputError(f"{row.algorithm} cannot be checked, {row.error}")
+
+
 class CheckedTrial(msgspec.Struct):
     """A trial, compared with the theorem."""
 
@@ -277,6 +283,7 @@ def judge_trial(
 ) -> CheckedTrial | None:
     """Compare a trial with the theorem; return None if it left the model and may be rerun."""
     row, kinds = measure_trial(execution, scenario, engine.name)
+    check_within_limits(row)
     may_rerun = attempt < MODEL_ATTEMPTS
     if row.error:
         return CheckedTrial(row, [row.error], attempt)

@@ -12,6 +12,7 @@ from bench.regress.oracle.checked_simulation import (
 )
 from bench.regress.oracle.theorem_check import (
     Runner,
+    check_within_limits,
     delta_of,
     measure_trial,
     schedule_dependent_kinds,
@@ -65,6 +66,8 @@ def run_and_check(engine: Runner, scenario: Scenario) -> tuple[Trial, list[KindC
         for _ in range(1 if engine.deterministic else MAX_ATTEMPTS):
             execution = engine.run(scenario)
             row, kinds = measure_trial(execution, scenario, engine.name)
+            if row.invalid_reason:  # as if a busy machine deposed the leader just before its crash
+                continue
             if row.within_model or row.error or may_fail(scenario.node_class, row.verdict):
                 break
         if row.error or not was_disconnected(execution, scenario):
@@ -74,6 +77,7 @@ def run_and_check(engine: Runner, scenario: Scenario) -> tuple[Trial, list[KindC
 
 def check_row(row: Trial, scenario: Scenario, engine: str) -> None:
     """Check that all live nodes agree on one leader, and that every message is accounted for."""
+    check_within_limits(row)
     node_class = scenario.node_class
     stop = StopReason.QUIESCENT
     if node_class.model.pulse is not None:

@@ -12,8 +12,9 @@ from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.errors import BadInputError
-from bench.regress.oracle.theorem_check import arrangement_of
+from bench.regress.oracle.theorem_check import arrangement_of, judge_trial
 from bench.report.data.load import load_results
+from bench.verify.conformance.invariants import run_and_check
 from tests.helpers.commands import bench
 from tests.helpers.virtual_trials import STEP_NS, describe, plan, run_real
 
@@ -91,6 +92,14 @@ def test_a_term_beyond_32_bits_is_no_bug(launcher):
     (scenario,) = plan(HIGH_TERM)
     assert simulate(scenario).is_elected
     assert_beyond_limit(run_real(launcher, scenario)[0], "2^32")
+
+
+def test_the_gate_and_conformance_neither_pass_nor_fail_it(launcher):
+    (scenario,) = plan(HIGH_TERM)
+    with pytest.raises(BadInputError, match="cannot be checked, beyond a limit"):
+        run_and_check(launcher, scenario)
+    with pytest.raises(BadInputError, match="cannot be checked, beyond a limit"):
+        judge_trial(launcher, scenario, launcher.run(scenario), attempt=1)
 
 
 def test_each_of_many_message_types_is_counted(launcher):

@@ -110,7 +110,7 @@ def test_nodes_do_not_keep_the_memory_of_the_cluster_before() -> None:
             engine.run(Scenario(algorithm="ring", ids=tuple(range(1, n + 1)), seed=1, delta=0.5, horizon=60))
         assert engine.opened is not None
         maps = Path(f"/proc/{engine.opened.pids[0]}/maps").read_text()
-    assert maps.count("/dev/zero") == 2  # its logs, and its stable storage  # so Linux calls memory that processes share
+    assert maps.count("/dev/zero") == 2  # so Linux calls shared memory: here the logs, and stable storage
 
 
 FORBIDDEN = "def refuse(*_): raise PermissionError\nos.sched_setscheduler = refuse"
