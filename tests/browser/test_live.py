@@ -161,7 +161,9 @@ def test_what_was_done_is_kept_and_can_be_repeated(live: Callable[..., Live], tm
     log = read_events(tmp_path / "run", 0)
     ids = log.scenario.ids
     crashes = [event for event in log.events if event.what == "crash"]
-    risen = next(event for event in log.events if event.what == "elect" and event.leader == 3 == ids[event.node])
+    # On a busy machine, node 3 may also have led briefly in the first election
+    later = [event for event in log.events if event.time > crashes[0].time]
+    risen = next(event for event in later if event.what == "elect" and event.leader == 3 == ids[event.node])
     assert f"Leaderless for {format_time((risen.time + risen.work - crashes[0].time) / 1e9)}." in said[-2]
 
     again = replace(log.scenario, horizon=60)
