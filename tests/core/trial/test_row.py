@@ -110,10 +110,13 @@ def test_a_node_that_crashes_with_its_only_neighbour_was_never_isolated(fault, i
 
 
 @pytest.mark.parametrize(
-    ("dropped", "false_suspicions", "is_disconnected"), [(1, 1, True), (1, 0, False), (0, 1, False)]
+    ("dropped", "false_suspicions", "is_paused", "is_disconnected"),
+    [(1, 1, False, True), (1, 0, False, False), (0, 1, False, True), (0, 1, True, False), (1, 1, True, True)],
 )
-def test_lost_heartbeats_disconnect_a_rerun_if_a_live_node_is_suspected(dropped, false_suspicions, is_disconnected):
+def test_lost_or_late_heartbeats_may_disconnect_a_rerun(dropped, false_suspicions, is_paused, is_disconnected):
     history = History("flood_max", 4, "loss:0.1", topology="line")
+    if is_paused:  # which explains the suspicion, and the end of a line joins no other nodes
+        history.inject(10, "pause", 0)
     execution = history.execution(dropped=dropped, false_suspicions=false_suspicions)
     assert was_disconnected(execution, history.scenario) is is_disconnected
 
