@@ -12,7 +12,7 @@ BEYOND_LIMIT = "beyond a limit of the suite"  # begins the error of such a trial
 MAX_IN_FLIGHT = 20_000  # messages in a small simulation
 MIN_MESSAGE_LIMIT = 30_000  # three real nodes send them within seconds
 MESSAGES_PER_LINK = 50
-MAX_BURST = 5_000_000  # events, which take about 1 GB in a simulation
+MAX_BURST = 5_000_000  # events, so that a storm cannot exhaust the memory of a simulation
 
 
 class LimitError(ElectionBenchError):

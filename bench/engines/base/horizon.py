@@ -10,7 +10,7 @@ ROUNDS = 40  # hops, and timeouts of the algorithm, for which a trial has time
 SUSPICIONS = 20  # the same for heartbeat timeouts
 TIMEOUTS_PER_TURN = 4  # the same for each election between faults that wait for one another
 SECONDS_PER_MESSAGE = 2e-4
-LAPS = 10  # of n hops, for each election on a ring or a graph; Hirschberg-Sinclair takes up to 6
+LAPS = 10  # of n hops, for each election on a ring or a graph
 
 
 def choose_horizon(scenario: Scenario, only_durations: bool) -> float:

@@ -202,7 +202,7 @@ class LocalNodes(Nodes):
 
     def kill(self, position: Position) -> None:
         pid = self.pids[position]
-        cpu_ns = read_cpu_ns(pid)  # before it dies, which takes longer than most elections
+        cpu_ns = read_cpu_ns(pid)  # before it dies, since its teardown is no work of the node
         os.kill(pid, signal.SIGKILL)
         _, _, final = os.wait4(pid, 0)
         usage = Usage.of(final)
