@@ -232,6 +232,10 @@ def show_summary(  # noqa: PLR0913 (a switch for each part)
             terminal.print_trimmed(summary_table(results, min(terminal.width, MAX_SUMMARY_WIDTH)))
         if show_projections:
             print_projections(results)
+    if report:
+        click.echo(f"values as CSV: {folder / 'summary.csv'}")
+    if report and (folder / "figures").is_dir():
+        click.echo(f"plots as PNG: {folder / 'figures'}")
     click.echo(f"{'report' if report else 'rows'}: {path}")
     kept = stored_events(folder)
     if kept and not is_brief:

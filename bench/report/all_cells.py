@@ -78,7 +78,7 @@ def _format_measures(section: Section, baseline: Baseline, name: str) -> TableLi
     line = {}
     for measure, column in section.columns.items():
         cell = column[name]
-        change = baseline.compare(section, measure, name)
+        change = baseline.compare(section, name, cell)
         line[measure.head] = cell.text if cell.quantity else ""
         line[f"{measure.name}, interval"] = cell.interval
         line[f"{measure.name}, before"] = change or ""
@@ -90,7 +90,7 @@ def _format_two_leaders(ending: Ending) -> TableLine:
     longest = _format_optional(ending.longest_overlap_s or None, ending.format_ms)
     return {
         "Two leaders, ms": median and f"≥ {median}" if ending.lasting else median,
-        "Two leaders, longest": TO_THE_END if ending.lasting else longest,
+        "Two leaders in total, worst trial": TO_THE_END if ending.lasting else longest,
     }
 
 

@@ -8,7 +8,7 @@ import matplotlib as mpl
 from matplotlib.figure import Figure
 
 from bench._support.atomic_write import replace_file
-from bench._support.escaping import escape_csv, escape_markdown, pad_decimals
+from bench._support.escaping import escape_markdown
 from bench._support.text_files import check_writable
 from bench.errors import BadInputError
 from bench.report.data.load import load_results
@@ -25,6 +25,7 @@ from bench.report.plots.drawing.plain_figure import (
 from bench.report.plots.drawing.style import in_report_style, obeying_rc_params
 from bench.report.plots.latex import list_axis_tables
 from bench.report.plots.paper import COLUMN_STYLE
+from bench.report.summary_csv import format_csv
 from bench.report.table.by_axis import AxisTable
 from bench.report.table.captions import format_caption, format_subtitle, format_whole_caption
 from bench.report.table.grids import make_axis_grid
@@ -119,17 +120,10 @@ def _plot_with_heading(table: AxisTable, kind: str) -> Figure:
     return figure
 
 
-def _format_cell(value: object) -> object:
-    if isinstance(value, float):
-        return pad_decimals(f"{value:.10g}")
-    return escape_csv(value) if isinstance(value, str) else value
-
-
 def _format_table(table: AxisTable, path: Path) -> str:
     match path.suffix:
         case ".csv":
-            frame = make_frame(table).map(_format_cell, na_action="ignore")
-            return frame.to_csv(index=False, lineterminator="\n")
+            return format_csv(make_frame(table))
         case ".md":
             grids = [format_grid(make_axis_grid(table, panel)) for panel in table.panels]
             return "\n\n".join([*grids, escape_markdown(format_caption(table))]) + "\n"

@@ -26,6 +26,7 @@ from bench.report.page_rendering import render_page
 from bench.report.page_views import format_run_styles, list_colours
 from bench.report.plots.placement import group_by_place
 from bench.report.plots.render import draw_in_background, list_figures
+from bench.report.summary_csv import format_csv, tabulate_summary
 from bench.report.systems.advice import answer_service
 from bench.report.systems.failover_matrix import MAX_WATCHED, Matrix, list_matrices
 from bench.report.systems.failover_race import BUTTONS
@@ -157,12 +158,12 @@ def build_report(
     every: bool = False,
     advice: bool = False,
 ) -> Path:
-    """Write the HTML report of a run and its figures, and return the report's path.
+    """Write the HTML report of a run, its figures and its summary, and return the report's path.
 
     Only stored rows are read.
 
     Parameters:
-        run: the run, or its directory; `figures/` and `report.html` are replaced.
+        run: the run, or its directory; `figures/`, `summary.csv` and `report.html` are replaced.
         against: an older run to show as the baseline.
         every: also draw the figures that the page does not show.
         advice: recommend a lock or lease for a service, from a stored comparison if the run
@@ -179,6 +180,7 @@ def build_report(
     folder = results.folder
     with draw_in_background(results, every) as wait:
         context = _make_context(results, advice)
+        replace_file(folder / "summary.csv", format_csv(tabulate_summary(results)).encode())
         context["figures"] = group_by_place(wait())
     if every:
         _write_race(folder, context["matrices"])

@@ -10,8 +10,8 @@ from bench.report.narrative.hosts_network import describe_network
 from bench.report.systems.advice import answer_service
 from bench.report.table.axis_summary import (
     AxisSummary,
+    explain_size_grids,
     list_size_grids,
-    list_time_grids,
     summarise_sweep,
 )
 from bench.report.table.captions import describe_trials
@@ -82,7 +82,8 @@ def _list_overview_blocks(overview: Overview, is_brief: bool) -> Iterator[Block]
         yield from patterns
         notes += explain_pattern_grids(overview.book, patterns)
         by_size = list_size_grids(sheet)
-        yield from (*by_size, *list_time_grids(sheet))
+        yield from by_size
+        notes += explain_size_grids(sheet)
         notes += explain_growth(it.text for grid in by_size for it in grid.columns[-1].entries)
     if not is_brief:
         notes.append(sheet.conditions)

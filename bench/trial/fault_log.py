@@ -13,9 +13,11 @@ from bench.trial.execution_record import EventKind, FiredFault, takes_node_down
 
 ENTRY = re.compile(
     r"(?P<fault>.*): (?P<action>[a-z ]+?)(?P<server> server)?"
-    r"(?: (?P<position>\d+))?(?: \((?P<role>[^)]*)\))?(?: after \S+)?"
+    r"(?: (?P<position>\d+))?(?: \((?P<role>[^)]*)\))?"
+    r"(?: after (?:(?P<time>-?\d+\.\d+)s|\S+))?"
 )
 REMOVALS = (EventKind.CRASH, EventKind.PAUSE, EventKind.CUT)
+ENDINGS = (EventKind.RECOVER, EventKind.RESUME, EventKind.HEAL, EventKind.RESTORE, EventKind.TRUST)
 
 
 class LoggedFault(NamedTuple):
@@ -26,6 +28,7 @@ class LoggedFault(NamedTuple):
     position: Position | None  # of its target, if it has one
     hit_leader: bool
     on_server: bool  # whether the target is a server of the backend, and not a node
+    time: float = 0.0  # s after the measured interval began
 
     @property
     def removes_leader(self) -> bool:
@@ -47,8 +50,9 @@ def read_fault_log(text: str) -> tuple[LoggedFault, ...]:
         position = int(found["position"]) if found["position"] else None
         hit_leader = found["role"] == "leader"
         on_server = bool(found["server"])
+        time = float(found["time"] or 0)
         entries.append(
-            LoggedFault(found["fault"], found["action"], position, hit_leader, on_server)
+            LoggedFault(found["fault"], found["action"], position, hit_leader, on_server, time)
         )
     return tuple(entries)
 
@@ -57,6 +61,16 @@ def list_targets(text: str, action: str) -> list[Position]:
     """List the nodes that an action, such as a crash, has hit according to a fault log."""
     entries = [it for it in read_fault_log(text) if it.action == action and not it.on_server]
     return [it.position for it in entries if it.position is not None]
+
+
+def list_ending_times(text: str) -> list[float]:
+    """List when faults ended, in s after the last crash or else the first fault.
+
+    The phases of an election are measured from there.
+    """
+    entries = read_fault_log(text)
+    origins = [*entries[:1], *(it for it in entries if it.action == EventKind.CRASH)]
+    return [it.time - origins[-1].time for it in entries if it.action in ENDINGS]
 
 
 def count_most_down(text: str) -> int:

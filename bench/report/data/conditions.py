@@ -4,7 +4,7 @@ If the grids of a run differ in a condition, column `fault` says how, as in `lea
 Nothing parses such a name: `Results.conditions` returns the record that it stands for.
 """
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from enum import IntEnum, auto
 from typing import Any
@@ -59,6 +59,7 @@ class Conditions:
     remarks: tuple[str, ...] = ()  # that its heading needs beside those of its neighbours
     name: str = ""  # the value of column `fault`
     options: Options = field(default=(), compare=False)  # the values behind its `conditions`
+    detector: str = field(default="", compare=False)  # as `--detector` gave it
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "name", self.name or self._join(self.delayed_fault or self.fault))
@@ -176,6 +177,18 @@ def choose_plainest(candidates: Iterable[Conditions], stage: Stage) -> list[Cond
 # -- names ---------------------------------------------------------------------------------------
 
 
+def name_detector(own: Conditions, others: Iterable[Conditions]) -> Iterator[str]:
+    """Yield the words that tell a failure detector from those of its neighbours, if they differ."""
+    # A first election detects no fault, so it is compared only with its like
+    rivals = [it for it in others if it.fault == own.fault or not (it.is_first or own.is_first)]
+    if any(it.beats != own.beats for it in rivals):
+        yield "heartbeats" if own.beats else "perfect detector"
+    _, _, timing = own.detector.partition(":")
+    has_other_timing = any(it.beats and it.detector != own.detector for it in rivals)
+    if timing and has_other_timing and "detector" not in dict(own.options):
+        yield describe_within_run("detector", timing)
+
+
 def describe_within_run(option: str, value: str) -> str:
     """Return a condition in the words of a report."""
     own_words = {("initiators", "one"): ONE_INITIATOR, ("latency", NO_DELAY): BARE_PIPES}
@@ -192,7 +205,8 @@ def name_keys(
 ) -> "tuple[pd.Series[str], NamedConditions]":
     """Return the name of each trial's `ConditionKey`, and the record behind each name."""
     numbers, distinct = pd.factorize(keys.to_numpy())
-    groups = trials[["initiated_by", "starts", "option_ids", "leader_faults"]].groupby(numbers)
+    columns = ["initiated_by", "starts", "option_ids", "option_detector", "leader_faults"]
+    groups = trials[columns].groupby(numbers)
     made = []
     for key, (_, own) in zip(distinct, groups, strict=True):
         made.append(_make_conditions(key, own, describe))
@@ -219,6 +233,7 @@ def _make_conditions(
         has_random_ids=bool((own["option_ids"] == "random").all()),
         failovers=(int(own["leader_faults"].min()), int(own["leader_faults"].max())),
         options=key.options,
+        detector=own["option_detector"].iloc[0],
     )
 
 

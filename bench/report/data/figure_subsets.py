@@ -48,6 +48,12 @@ def select_leases(results: Results) -> Results:
     return replace(results, trials=trials[ttl.notna() & several])
 
 
+def select_named_sizes(results: Results) -> Results | None:
+    """Return the trials of the section `sizes`, or None if no grid names it."""
+    is_named = results.trials["section"] == PageSection.SIZES
+    return results.select(is_named) if is_named.any() else None
+
+
 @once
 def select_by_size(results: Results) -> Results:
     """Return the trials of the plots by size: those of the section `sizes`, if there are any.
@@ -56,8 +62,8 @@ def select_by_size(results: Results) -> Results:
     is nothing else. Of many faults they have only the first election and the leader crash.
     """
     main = results.main
-    if (is_named := main.trials["section"] == PageSection.SIZES).any():
-        return main.select(is_named)
+    if named := select_named_sizes(main):
+        return named
     shown = [main.conditions(fault) for fault in main.faults]
     shown = [it for it in shown if not it.beats] or shown
     shown = [it for it in shown if not it.link_delay_s > 0] or shown

@@ -19,6 +19,7 @@ from bench.report.data.conditions import describe_within_run, name_keys, separat
 from bench.report.data.corrected_trials import clear_outdated_columns
 from bench.report.data.frames import Frames, check_memory, make_frames, stream_frames
 from bench.report.data.grouping import (
+    CELL_COLUMNS,
     count_logged,
     find_link_delay,
     map_faults,
@@ -34,7 +35,7 @@ from bench.runs.storage.reader import check_readable, read_kinds, read_manifest,
 from bench.runs.storage.rounded_seeds import look_rounded
 from bench.trial.execution_record import EventKind, TrialVerdict
 from bench.trial.failure_detector import parse_detector
-from bench.trial.fault_log import LoggedFault
+from bench.trial.fault_log import LoggedFault, list_ending_times
 from bench.trial.faults.spec import FaultSpec
 from bench.trial.format_names_and_units import MIN_DISPLAYED_TIME_S
 
@@ -87,6 +88,7 @@ def load_results(
     named = separate_link_delay(trials, named)
     clear_outdated_columns(trials, manifest)
     trials["finished"] = may_average(trials)
+    trials["awaits_fault_end"] = _mark_awaited_faults(trials)
     trials[["void", "away"]] = trials[["invalid_reason", "on_other_host"]]  # their old names
     stored = manifest.as_stored()
     results = Results(
@@ -178,6 +180,19 @@ def _add_times(trials: pd.DataFrame) -> None:
     waits = (trials["waited_s"] > 0).where(trials["waited_s"].notna(), trials["timeouts"] > 0)
     trials["waits"] = waits.astype(bool)
     trials["traffic"] = _relative_traffic(trials)
+
+
+def _mark_awaited_faults(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the cells in which a fault ended between the start of an election and agreement."""
+    starts = trials["detect_s"].fillna(0.0)
+    # The log rounds its times, and a node may agree the moment that it resumes
+    agreements = starts + trials["latency_s"] + MIN_DISPLAYED_TIME_S
+    marks = []
+    for log, start, agreement in zip(trials["fault_log"], starts, agreements, strict=True):
+        marks.append(any(start < time < agreement for time in list_ending_times(log)))
+    # The other trials of such a cell are only its quickest
+    cells = pd.Series(marks, trials.index, dtype=bool).groupby([trials[it] for it in CELL_COLUMNS])
+    return cells.transform("any")
 
 
 def _is_leader_crash(entry: LoggedFault) -> bool:

@@ -34,6 +34,7 @@ class Caveat(Enum):
     DETECTION = "detects faults differently ({detector})"
     NO_MAJORITY = "no majority alive"
     CPU_BOUND = "CPU-bound, since all nodes share the cores"
+    AWAITS_FAULT_END = "agreement waits for the fault to end"
 
 
 @dataclass(frozen=True, eq=False)
@@ -165,8 +166,8 @@ MESSAGES = Measure(
     column="messages",
     unit="messages",
     note="All messages of an election and its announcement, also those to dead nodes; after "
-    "several crashes, of all elections. Heartbeats do not count, and what the failure detector "
-    "sends about its suspicions is given beside them.",
+    "several crashes, of all elections. Heartbeats do not count, nor does what the failure "
+    "detector sends about its suspicions.",
     stages=(Stage.FIRST_ELECTION, Stage.LEADER_CRASH),
     caveats=(Caveat.PERIODIC,),
     explanation="plus {} of the failure detector",
@@ -187,9 +188,11 @@ LATENCY = Measure(
     column="latency_s",
     unit="ms",
     note="From the start or the first suspicion until the last live node agrees on the leader. A "
-    "node with its own heartbeats first waits for a leader, which is detection.",
+    "node with its own heartbeats first waits for a leader, which is detection. There is none "
+    "where agreement waits for a fault to end.",
     stages=(Stage.FIRST_ELECTION,),
-    caveats=(Caveat.PERIODIC, Caveat.CPU_BOUND),
+    caveats=(Caveat.AWAITS_FAULT_END, Caveat.PERIODIC, Caveat.CPU_BOUND),
+    compute=lambda trials: trials["latency_s"].mask(trials["awaits_fault_end"]),
     explanation=OWN_TIMEOUT,
     omission="without the initial wait",
 )

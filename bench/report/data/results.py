@@ -26,7 +26,7 @@ import pandas as pd
 from bench._support.plural import pluralize
 from bench.engines.base.interface import PageSection
 from bench.report.data.cell_table import tabulate_cells
-from bench.report.data.conditions import BARE_PIPES, ONE_INITIATOR, Conditions
+from bench.report.data.conditions import BARE_PIPES, ONE_INITIATOR, Conditions, name_detector
 from bench.report.data.grouping import (
     CELL_COLUMNS,
     CellKey,
@@ -136,6 +136,8 @@ class Results:
         section: where the report shows it, also if its grid names no `PageSection`.
         leader_faults: how often a leader was crashed, paused or partitioned.
         latency_s: from the start or first suspicion to the last live node's agreement.
+        awaits_fault_end: whether agreement in its cell waited for a fault to end. That time then
+            has the fault's length, so the cell gets no election latency.
         failover_time_s: from the leader's fault until a successor took office; after several
             faults, the sum of these gaps. It is missing if no leader was replaced.
         waits: whether the latency includes a timeout of the algorithm.
@@ -196,9 +198,7 @@ class Results:
         faults = [it.fault for it in found]
 
         def remark(own: Conditions) -> Conditions:
-            remarks = []
-            if any(it.fault == own.fault and it.beats != own.beats for it in found):
-                remarks.append("heartbeats" if own.beats else "perfect detector")
+            remarks = [*name_detector(own, found)]
             # Older runs do not have it among their conditions
             if own.name in self.bare_pipes.faults and BARE_PIPES not in own.conditions:
                 remarks.append(BARE_PIPES)

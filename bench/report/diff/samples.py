@@ -8,6 +8,7 @@ import numpy as np
 import pandas as pd
 
 from bench.report.data.grouping import (
+    CELL_COLUMNS,
     CellKey,
     Values,
     depends_on_load,
@@ -62,11 +63,19 @@ MAX_RATIO = 1e15
 
 
 def keep_shared_measures(before: Results, after: Results) -> tuple[Results, Results]:
-    """Return both runs, without the downtime if one of them lacks it."""
+    """Return both runs, without the downtime or a cell's latency if one of them lacks it."""
+    awaiting = [find_cells(it.trials[it.trials["awaits_fault_end"]]) for it in (before, after)]
+    if awaiting[0] != awaiting[1]:
+        before, after = (_drop_latency(it, set.union(*awaiting)) for it in (before, after))
     if before.has_downtime and after.has_downtime:
         return before, after
     old, new = (it.trials.assign(**{DOWNTIME.column: np.nan}) for it in (before, after))
     return replace(before, trials=old), replace(after, trials=new)
+
+
+def _drop_latency(run: Results, cells: set[CellKey]) -> Results:
+    marks = pd.MultiIndex.from_frame(run.trials[CELL_COLUMNS]).isin(cells)
+    return replace(run, trials=run.trials.assign(awaits_fault_end=marks))
 
 
 def compare_measures(

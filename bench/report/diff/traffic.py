@@ -8,7 +8,7 @@ import numpy as np
 import pandas as pd
 
 from bench.report.data.grouping import CellKey, Values, mark_faults, mark_virtual
-from bench.report.data.measures import DOWNTIME, LATENCY
+from bench.report.data.measures import DOWNTIME
 from bench.report.data.results import Results
 from bench.report.data.statistic import Sample
 from bench.report.diff.comparison import (
@@ -162,8 +162,7 @@ def withhold_praise(
 ) -> list[ComparedValue]:
     """Return the changes, with no improvement that a worse election may have bought.
 
-    As in the gate, one cell with a longer downtime counts for all of its algorithm. The latency
-    runs from the first suspicion, so a later one shortens it if a trial waits for its fault to end.
+    As in the gate, one cell with a longer downtime counts for all of its algorithm.
     """
     beating = {it.cell for it in changes if it.what == HEARTBEATS.column}
     downtimes = (it for it in changes if it.what == DOWNTIME.column)
@@ -172,8 +171,6 @@ def withhold_praise(
 
     def is_bought(change: ComparedValue) -> bool:
         cell = change.cell
-        if change.what == LATENCY.column:
-            return change.verdict is Difference.FASTER and cell in slower
         is_traffic = change.what in GATED or change.pairs[1]
         if not is_traffic or change.verdict is not Difference.BETTER:
             return False

@@ -18,7 +18,8 @@ MAX_OPENING_PANELS = 4  # unless the main measure alone has more
 def plot_by_parameter(results: Results) -> Figure:
     """Plot the main measures against the sweep with the most values."""
     tables = _choose_opening(count_successes(tabulate_sweep(results, find_axes(results).main)))
-    return plot_table(tables[0].keep(panel for table in tables for panel in table.panels))
+    joined = tables[0].keep(panel for table in tables for panel in table.panels)
+    return plot_table(joined.with_mean_messages())
 
 
 def _choose_opening(tables: Sequence[AxisTable]) -> list[AxisTable]:
@@ -43,4 +44,5 @@ def list_sweep_figures(results: Results) -> Iterator[FigureSpec]:
 
 
 def _make_spec(table: AxisTable, place: Place) -> FigureSpec:
-    return FigureSpec(table.stem, select_sweep, kind=lambda _part: plot_table(table), place=place)
+    shown = table.with_mean_messages()
+    return FigureSpec(table.stem, select_sweep, kind=lambda _part: plot_table(shown), place=place)

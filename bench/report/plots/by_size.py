@@ -18,12 +18,13 @@ from bench.report.plots.drawing.bars import EDGE, Segment, draw_bars, make_bar_f
 from bench.report.plots.drawing.layout import (
     describe_conditions,
 )
-from bench.report.plots.drawing.page_figure import plot_table
+from bench.report.plots.drawing.page_figure import MAX_PANELS, plot_table, split_by_topology
 from bench.report.plots.drawing.style import (
     algorithm_style,
     tint,
 )
 from bench.report.table.by_axis import Curve, Panel, tabulate
+from bench.report.table.questions import list_size_rows
 from bench.trial.format_names_and_units import format_count
 
 # -- what an election consists of ----------------------------------------------------------------
@@ -81,6 +82,19 @@ def _list_kinds(name: str, kinds: pd.DataFrame, order: list[str]) -> list[Segmen
 
 
 # -- slow links ----------------------------------------------------------------------------------
+
+
+def plot_patterns_by_size(results: Results, chosen: slice) -> Figure:
+    """Plot a row for each of the `chosen` patterns: its messages by size, and its time."""
+    rows = list_size_rows(results)[chosen]
+    panels = list[Panel]()
+    for row in rows:
+        # Many algorithms take several rows, each of which has both measures
+        for pair in zip(*(split_by_topology(row, it) for it in row.panels), strict=True):
+            panels += pair
+    figure = plot_table(rows[0].keep(panels), max_panels=2 * MAX_PANELS)
+    figure.has_pairs = True
+    return figure
 
 
 def plot_latency_by_delay(results: Results) -> Figure:

@@ -5,7 +5,7 @@ axes whose unit is an inch of the figure, because axes for each cell would be sl
 """
 
 import math
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import product
 from typing import Any, NamedTuple
 
@@ -24,13 +24,13 @@ from bench.report.plots.drawing.layout import (
 )
 from bench.report.plots.drawing.page_figure import FONT_SIZE, MARGINS, measure_labels
 from bench.report.plots.drawing.style import FAILURE_COLOUR, Style, distinct_styles
-from bench.report.table.entries import define_terms
+from bench.report.table.entries import define_terms, explain_unseen
 from bench.report.table.ideas import explain_reruns
 from bench.report.table.outcomes import MEANINGS, TO_THE_END, Outcome
 from bench.report.table.overview import make_overview
 from bench.report.table.pattern_cells import (
     NO_FAULT,
-    NO_MEDIAN,
+    NO_MEAN,
     NOT_RUN,
     NOT_SEEN,
     SAME_TERM,
@@ -55,11 +55,10 @@ CHARACTER = 0.073
 TITLE_CHARACTER = 0.083
 RULE_COLOUR = "#e4e4e4"
 KEYS = {  # to the words in cells
-    NOT_SEEN.text: "not seen in any trial",
     TO_THE_END: "two still led when a trial ended",
     SAME_TERM: "two nodes won one term, one after the other",
     UNTESTED.text: MEANINGS[Outcome.NOT_TESTED],
-    NO_MEDIAN.text: "most trials did not terminate",
+    NO_MEAN.text: "most trials did not terminate",
     "heartbeats": "they decide the election, and are not counted",
 }
 
@@ -83,8 +82,6 @@ class Layout(NamedTuple):
                 limits.append(
                     max(room, 2 * GAP) / (1 if row is Property.TERMINATION else cell.length)
                 )
-            if cell.pale:
-                limits.append((self.column - 2 * GAP) / ((cell.length or 0) + cell.pale))
         return min(limits, default=0.0)
 
 
@@ -95,14 +92,16 @@ def plot_failure_patterns(book: Results, width: float = PAGE_WIDTH) -> Figure:
     assert chart is not None
     assert overview is not None
     labels = {name: overview.label(name) for name in chart.labels}
-    longest = measure_labels([*labels.values(), "Fault tolerance    "]) - MARGINS.right
-    left = longest * TEXT_SIZE / FONT_SIZE + 2 * GAP
-    width = max(width, left + MIN_COLUMN)
-    bands = _wrap(chart.patterns, max(1, int((width - left) / MIN_COLUMN)))
+    left = _measure_widest([*labels.values(), "Fault tolerance    "]) + 2 * GAP
+    downtimes = map(_format_cell, _list_cells(chart, Property.FAULT_TOLERANCE))
+    narrowest = max(MIN_COLUMN, _measure_widest(downtimes) + GAP)
+    width = max(width, left + narrowest)
+    bands = _wrap(chart.patterns, max(1, int((width - left) / narrowest)))
     column = min(MAX_COLUMN, (width - left) / len(bands[0]))
     layout = Layout(chart, labels, distinct_styles(book.main.algorithms), width, left, column)
 
-    notes = [*_list_keys(chart), *_explain_gaps(book, chart), *define_terms(book, [chart.time.key])]
+    notes = [*_list_keys(book, chart), *_explain_gaps(book, chart)]
+    notes += define_terms(book, [chart.time.key])
     notes += explain_reruns(labels.values())
     title = f"Failure patterns among {pluralize(chart.n, 'node')}"
     figure = ReportFigure(Heading(title, " ".join([f"{overview.headline}.", *notes])), width, 1)
@@ -115,6 +114,11 @@ def plot_failure_patterns(book: Results, width: float = PAGE_WIDTH) -> Figure:
     return figure
 
 
+def _measure_widest(texts: Iterable[str]) -> float:
+    """Return the inches of the widest of some texts."""
+    return (measure_labels(set(texts)) - MARGINS.right) * TEXT_SIZE / FONT_SIZE
+
+
 def _wrap(patterns: Sequence[Pattern], most: int) -> list[Sequence[Pattern]]:
     """Split the columns into the fewest bands, of about equal length."""
     step = math.ceil(len(patterns) / math.ceil(len(patterns) / most))
@@ -125,10 +129,11 @@ def _list_cells(chart: PatternChart, row: Property) -> list[PatternCell]:
     return [cell for pattern in chart.patterns for cell in pattern.cells[row].values()]
 
 
-def _list_keys(chart: PatternChart) -> Iterator[str]:
+def _list_keys(book: Results, chart: PatternChart) -> Iterator[str]:
     cells = [cell for row in Property for cell in _list_cells(chart, row)]
     texts = {cell.text for cell in cells}
-    if keys := [f"“{text}”: {meaning}." for text, meaning in KEYS.items() if text in texts]:
+    meanings = {NOT_SEEN.text: explain_unseen(book), **KEYS}
+    if keys := [f"“{text}”: {meaning}." for text, meaning in meanings.items() if text in texts]:
         yield " ".join(keys)
     if any(cell.mark is Mark.STALE_LEADER for cell in cells):
         yield f"Stale leader: {MEANINGS[Outcome.STALE_LEADER]}."
@@ -151,16 +156,15 @@ def _describe_row(chart: PatternChart, row: Property) -> str:
     marks = {cell.mark for cell in cells}
     measures = {
         Property.FAULT_TOLERANCE: f"{chart.time.name.lower()} in ms, median",
-        Property.UNIQUENESS: "time with two leaders in ms, longest",
+        Property.UNIQUENESS: "time with two leaders in ms, in total, worst trial",
         Property.TERMINATION: "trials that ended without one leader that all follow",
-        Property.COST: "median messages of the election",
+        Property.COST: "mean messages of the elections, without the failure detector's",
     }
     additions = {
         "; red: some trials ended without a leader": Mark.NO_LEADER in marks,
         "; red: split brain": Mark.TWO_LEADERS in marks,
         "; hollow: a stale leader": Mark.STALE_LEADER in marks,
         f", or {Mark.UNSTABLE.value}": Mark.UNSTABLE in marks,
-        " + of the failure detector (pale), without heartbeats": any(it.pale for it in cells),
     }
     return measures[row] + "".join(text for text, is_due in additions.items() if is_due)
 
@@ -227,9 +231,6 @@ def _draw_cell(
     is_stale = cell.mark is Mark.STALE_LEADER
     if length:  # its outline keeps the shortest bar visible
         axes.add_artist(Rectangle((x, top), length, BAR, fill=not is_stale, linewidth=0.7, **ink))
-    if cell.pale:
-        pale = Rectangle((x + length, top), scale * cell.pale, BAR, alpha=0.22, linewidth=0, **ink)
-        axes.add_artist(pale)
     colour = GREY if cell.length is None else "black"
     if cell.mark and not is_stale:
         colour = FAILURE_COLOUR
@@ -237,8 +238,8 @@ def _draw_cell(
 
 
 def _format_cell(cell: PatternCell) -> str:
-    if cell.pale:
-        return f"{cell.text} + {cell.pale:,.0f}"
+    if cell.mark is Mark.NO_LEADER and cell.length is None and cell.marked < cell.trials:
+        return f"{cell.text} {cell.marked:,}/{cell.trials:,}"
     return f"stale {cell.text}" if cell.mark is Mark.STALE_LEADER else cell.text
 
 

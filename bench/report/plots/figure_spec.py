@@ -9,7 +9,7 @@ from matplotlib.figure import Figure
 
 from bench.report.data.measures import DOWNTIME, TWO_LEADERS, Measure
 from bench.report.data.results import Results
-from bench.report.plots.drawing.page_figure import CAPTION, MAX_PANELS, plot_table
+from bench.report.plots.drawing.page_figure import MAX_PANELS, plot_table
 from bench.report.plots.drawing.style import Plot, in_report_style
 from bench.report.table.by_axis import AxisTable, Panel, tabulate
 from bench.report.table.questions import tabulate_by_size
@@ -28,7 +28,8 @@ class Place(StrEnum):
     GROWTH = auto()
     SIMULATION = auto()
     RESOURCES = auto()
-    ON_REQUEST = auto()  # not on the page: only `report --figures` and `draw` have it
+    FILES = auto()  # not on the page, like the next
+    ON_REQUEST = auto()  # only `report --figures` and `draw` have it
 
     @property
     def is_open(self) -> bool:
@@ -38,8 +39,8 @@ class Place(StrEnum):
 class Kind(Enum):
     """How a query is drawn. The value is its usual caption."""
 
-    MEDIANS = CAPTION  # lines along a numeric axis, or else a dot plot
-    TRIALS = "A dot is a trial, a marker the median, and a whisker its 95% interval."
+    MEDIANS = ""  # lines along a numeric axis, or else a dot plot; messages are means
+    TRIALS = "A dot is a trial, and a marker the median."
     DISTRIBUTION = "Read across at 50% for the median. Trials that failed keep a curve below 100%."
 
 
@@ -55,6 +56,8 @@ class FigureSpec:
         kind: how it is drawn. Only a figure that is no query has a function here.
         place: where it stands.
         when: a condition on its trials, without which it stands in the place `otherwise`.
+        replaced_by: the name of an earlier figure that has its panels, too. If that one is drawn,
+            this one is only written to its files.
         panels: chooses those that stand in its `place`; the rest go to `otherwise`.
         title, caption: replace those that follow from the measures, the axis and the kind.
         on_phone: draws it for a narrow screen, if its panels are too wide for that.
@@ -68,6 +71,7 @@ class FigureSpec:
     kind: Kind | Plot = Kind.MEDIANS
     place: Place = Place.ON_REQUEST
     when: Callable[[Results], bool] | None = None
+    replaced_by: str | None = None
     panels: Callable[[list[Panel]], list[Panel]] | None = None
     otherwise: Place = Place.ON_REQUEST
     title: str = ""
@@ -125,7 +129,7 @@ def _name_size(panel: Panel) -> Panel:
 def _show_as(table: AxisTable, kind: Kind) -> AxisTable:
     match kind:
         case Kind.MEDIANS:
-            return table
+            return table.with_mean_messages()
         case Kind.TRIALS:
             return table.keep(panel._replace(shows_trials=True) for panel in table.panels)
         case Kind.DISTRIBUTION:

@@ -14,6 +14,7 @@ from bench.report.plots.figure_spec import Filter
 from bench.report.table.by_axis import Panel
 from bench.report.table.overview import make_overview
 from bench.report.table.patterns import make_pattern_chart
+from bench.report.table.questions import MAX_SIZE_ROWS, list_size_rows
 from bench.runs.storage.reader import stored_events
 
 SIDE_BY_SIDE = 2  # faults or sizes
@@ -49,6 +50,25 @@ def other_crashes(run: Results) -> Results:
     trials = crashes.trials
     is_shown = trials.index.isin(elections_of_all_detectors(run).trials.index)
     return crashes.select((trials.groupby("fault")["n"].transform("nunique") > 1) & ~is_shown)
+
+
+@once
+def patterns_at_several_sizes(run: Results) -> Results:
+    """Select a sweep of sizes under several faults, each of which gets a row of plots."""
+    part = subsets.select_named_sizes(run.textbook.plotted) or run.textbook.plotted
+    sections = [row.sections[0] for row in list_size_rows(part)]
+    if len({section.conditions.fault for section in sections}) < 2:
+        return _nothing(run)
+    # A digest has room for first elections and a crash in its fewer panels
+    overview = make_overview(run.textbook)
+    if overview and overview.is_digest and all(section.is_scored for section in sections):
+        return _nothing(run)
+    return part
+
+
+def many_patterns_at_several_sizes(run: Results) -> Results:
+    part = patterns_at_several_sizes(run)
+    return part if len(list_size_rows(part)) > MAX_SIZE_ROWS else _nothing(run)
 
 
 @once

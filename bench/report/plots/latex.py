@@ -125,7 +125,8 @@ def caption_figure(table: AxisTable) -> Caption:
     part = results.select(results.trials["fault"].isin(faults))
     subject = SUBJECTS.get(panel.measure) or capitalize(name_measure(panel.measure))
     caption = _caption_panel(f"{subject} by {table.x.words} ({panel.title})", table)
-    caption.sentences.append("Error bars show 95% confidence intervals.")
+    if panel.has_intervals:
+        caption.sentences.append("Error bars show 95% confidence intervals.")
     if panel.shows_trials:
         caption.sentences.append("Each dot is a trial.")
     if panel.has_lines and len(panel.curves) > 1:

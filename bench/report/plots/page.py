@@ -16,7 +16,11 @@ from bench.report.data.results import Results
 from bench.report.data.winners import list_winner_measures
 from bench.report.plots import filters
 from bench.report.plots.by_parameter import list_sweep_figures, plot_by_parameter
-from bench.report.plots.by_size import plot_latency_by_delay, plot_messages_by_kind
+from bench.report.plots.by_size import (
+    plot_latency_by_delay,
+    plot_messages_by_kind,
+    plot_patterns_by_size,
+)
 from bench.report.plots.by_ttl import plot_outage_by_ttl
 from bench.report.plots.every_cut import plot_every_cut
 from bench.report.plots.failure_patterns import PHONE_WIDTH, plot_failure_patterns
@@ -27,7 +31,7 @@ from bench.report.plots.theory import plot_bounds_by_n
 from bench.report.plots.timeline import plot_median_trials
 from bench.report.plots.trade_off import plot_messages_by_delays
 from bench.report.plots.who_won import plot_wins_by_node
-from bench.report.table.questions import select_sweep
+from bench.report.table.questions import MAX_SIZE_ROWS, select_sweep
 
 # The plots by size show some panels below the table, and the others in a fold
 by_size = partial(
@@ -79,10 +83,17 @@ FIGURES: list[FigureSpec | FigureFamily] = [
         caption="Left: each point is a trial, and the line joins the medians. Right: a spurious "
         "failover is one after which another replica leads although the former leader only paused.",
     ),
+    FigureSpec(
+        "patterns_by_n",
+        filters.patterns_at_several_sizes,
+        kind=partial(plot_patterns_by_size, chosen=slice(MAX_SIZE_ROWS)),
+        place=Place.OPENING,
+    ),
     by_size(
         "messages_by_n",
         filters.elections_of_all_detectors,
         [MESSAGES],
+        replaced_by="patterns_by_n",
         panels=filters.first_elections,
     ),
     FigureFamily(filters.elections_of_all_detectors, list_winner_figures),
@@ -97,18 +108,21 @@ FIGURES: list[FigureSpec | FigureFamily] = [
         "latency_by_n",
         filters.elections_of_all_detectors,
         [measures.SHOWN_TIME],
+        replaced_by="patterns_by_n",
         panels=filters.times_of_all_initiators,
     ),
     by_size(
         "downtime_by_n",
         filters.other_crashes,
         [MESSAGES, DOWNTIME],
+        replaced_by="patterns_by_n",
         panels=filters.times_of_all_initiators,
     ),
     FigureSpec(
         "failover_by_n",
         filters.other_crashes,
         [MESSAGES, FAILOVER],
+        replaced_by="patterns_by_n",
         place=Place.OPENING,
         when=filters.lacks_downtime,
     ),
@@ -133,6 +147,12 @@ FIGURES: list[FigureSpec | FigureFamily] = [
     FigureFamily(filters.cuts, list_smaller_cuts),
     FigureSpec("every_cut", filters.cuts, kind=plot_every_cut, place=Place.CUTS),
     # -- the fold of the faults ------------------------------------------------------------------
+    FigureSpec(
+        "more_patterns_by_n",
+        filters.many_patterns_at_several_sizes,
+        kind=partial(plot_patterns_by_size, chosen=slice(MAX_SIZE_ROWS, None)),
+        place=Place.FAULTS,
+    ),
     FigureSpec(
         "failover_by_trial",
         filters.failovers,

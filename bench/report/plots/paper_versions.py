@@ -3,6 +3,7 @@
 import re
 from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator
+from dataclasses import replace
 from itertools import groupby
 from typing import NamedTuple
 
@@ -11,9 +12,10 @@ from matplotlib.transforms import Bbox
 
 from bench.report.data.results import Results
 from bench.report.plots.drawing.layout import POINTS, ReportFigure
+from bench.report.plots.figure_spec import Place
 from bench.report.plots.latex import Caption
 from bench.report.plots.placement import list_places
-from bench.report.plots.render import list_figures
+from bench.report.plots.render import Figures, list_figures
 from bench.report.table.by_axis import AxisTable
 
 SENTENCE_BREAK = re.compile(r"(?<=\.)\s")
@@ -33,14 +35,13 @@ def list_paper_versions(
     """Yield a name and each part of the open figures. Save each before asking for the next."""
     known = set(map(_identify, written))
     uses = Counter[str]()
-    for spec, part in list_figures(results):
-        if not spec.place.is_open:
-            continue
+    for spec, part in _list_shown(results):
         figure = spec.plot(part)
         assert isinstance(figure, ReportFigure)
         places = zip(figure.panel_infos, list_places(spec, figure), strict=False)
         shown = [info.table for info, place in places if place.is_open]
         missing = [table for table in shown if _identify(table) not in known]
+        known.update(map(_identify, missing))
         versions: Iterable[AxisTable | Excerpt] = (
             missing if figure.panel_infos else _excerpt(figure)
         )
@@ -49,6 +50,14 @@ def list_paper_versions(
             stem = version.stem if spec.panels and isinstance(version, AxisTable) else spec.stem
             uses[stem] += 1
             yield f"{stem}-{uses[stem]}" if uses[stem] > 1 else stem, version
+
+
+def _list_shown(results: Results) -> Figures:
+    """List the open figures, after those that they replace: papers include these by name."""
+    figures = list_figures(results)
+    replaced = [(it, part) for it, part in figures if it.place is Place.FILES]
+    restored = [(replace(it, place=Place.OPENING), part) for it, part in replaced]
+    return restored + [(it, part) for it, part in figures if it.place.is_open]
 
 
 def _identify(table: AxisTable) -> Hashable:

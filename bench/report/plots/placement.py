@@ -9,6 +9,7 @@ from bench.report.plots.drawing.svg_panels import FigurePanel
 from bench.report.plots.figure_spec import FigureSpec, Place
 
 MAX_TOP_PANELS = 4  # more would push the table far down
+INTERVAL_KEY = "A thin bar is a 95% confidence interval."
 
 
 class RenderedFigure(NamedTuple):
@@ -39,7 +40,8 @@ def list_places(spec: FigureSpec, figure: ReportFigure) -> list[Place]:
         if not any(panels[number] is panel for panel in chosen):
             places[number] = spec.otherwise
         # On the open page, that the algorithms do not differ is the answer
-        if not info.compares or (info.coincides and not places[number].is_open):
+        is_dull = not info.compares or (info.coincides and not places[number].is_open)
+        if is_dull and not figure.has_pairs:
             places[number] = Place.ON_REQUEST
     return places
 
@@ -59,6 +61,8 @@ def split_figure(
         infos = [figure.panel_infos[number] for number in numbers if figure.panel_infos]
         omissions = [text for info in infos for text in info.omissions]
         caption = spec.caption or figure.caption
+        if not spec.caption and any(info.table.panels[0].has_intervals for info in infos):
+            caption = f"{caption} {INTERVAL_KEY}".strip()
         # What the values of a single panel leave out matters more than how to read them
         if len(infos) == 1 and omissions:
             caption = omissions.pop()

@@ -37,6 +37,8 @@ def list_figures(results: Results) -> Figures:
         for spec in entry.expand(part) if isinstance(entry, FigureFamily) else [entry]:
             if spec.stem not in found and spec.has_trials(part):
                 place = spec.place if spec.when is None or spec.when(part) else spec.otherwise
+                if spec.replaced_by in found and place.is_open:
+                    place = Place.FILES
                 found[spec.stem] = (replace(spec, place=place), part)
     return sorted(found.values(), key=lambda figure: list(Place).index(figure[0].place))
 
@@ -57,7 +59,7 @@ def _draw_figure(
     figure = spec.plot(part)
     assert isinstance(figure, ReportFigure)
     svg = _save_formats(folder, spec.stem, figure, every)
-    if spec.place in (Place.CUTS, Place.ON_REQUEST):
+    if spec.place in (Place.CUTS, Place.FILES, Place.ON_REQUEST):
         return [RenderedFigure(spec.stem, spec.caption, [], figure.heading.title, [], spec.place)]
     first, *others = split_figure(spec, figure, _cut(figure, svg))
     if spec.on_phone:

@@ -1,6 +1,6 @@
 """Summarise a run along its main axis, in grids, for the page and for text."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from bench.report.data.measures import ELECTED
@@ -11,7 +11,12 @@ from bench.report.table.condition_phrases import format_headline
 from bench.report.table.entries import define_terms
 from bench.report.table.grids import Entry, Grid, GridColumn, make_axis_grid
 from bench.report.table.ideas import describe_idea, explain_options
-from bench.report.table.questions import count_successes, list_size_tables, list_sweep_tables
+from bench.report.table.questions import (
+    MAX_SIZE_ROWS,
+    count_successes,
+    list_size_rows,
+    list_sweep_tables,
+)
 from bench.report.table.sheets import Sheet
 from bench.trial.format_names_and_units import format_count, format_range, format_trial_counts
 
@@ -46,7 +51,7 @@ def summarise_sweep(results: Results, is_brief: bool = False) -> AxisSummary:
         return AxisSummary()
     tables = _lead_with_answer(tables)[: 1 if is_brief else None]
     panels = [panel for table in tables for panel in table.panels]
-    shown = tables[0].keep(panels[:MAX_GRIDS])
+    shown = tables[0].keep(panels[:MAX_GRIDS]).with_mean_messages()
     notes = [*describe_omissions(shown), *describe_caveats(shown)]
     if len(panels) > MAX_GRIDS:
         notes.append(f"Shown: {MAX_GRIDS} of {len(panels)} tables; report --export writes any.")
@@ -81,27 +86,31 @@ def _lead_with_answer(tables: Sequence[AxisTable]) -> list[AxisTable]:
 
 
 def list_size_grids(sheet: Sheet) -> list[Grid]:
-    """List the messages by size, with their growth where that can be told.
+    """List for each pattern the messages by size, with any known growth, and then the time.
 
     The failure patterns have the failed trials.
     """
     grids = []
-    for table in list_size_tables(sheet.results):
-        for panel in table.panels:
-            grid = make_axis_grid(table, panel, has_intervals=False, has_outcomes=False)
-            if growth := sheet.list_growth(panel.sections[-1]):
-                orders = [Entry(growth.get(curve.name, "")) for curve in panel.curves]
-                grid.columns.append(GridColumn("", "Growth", orders))
-            grids.append(grid)
+    for row in _choose_size_rows(sheet):
+        messages, time = (
+            make_axis_grid(row, it, has_intervals=False, has_outcomes=False) for it in row.panels
+        )
+        if growth := sheet.list_growth(row.sections[-1]):
+            orders = [Entry(growth.get(curve.name, "")) for curve in row.panels[0].curves]
+            messages.columns.append(GridColumn("", "Growth", orders))
+        grids += [messages, time]
     return grids
 
 
-def list_time_grids(sheet: Sheet) -> list[Grid]:
-    """List the downtime after a leader crash by size; none if there is only one size."""
-    tables = list_size_tables(sheet.results, sheet.time)
-    return [
-        make_axis_grid(table, panel, has_intervals=False, has_outcomes=False)
-        for table in tables
-        for panel in table.panels
-        if not panel.sections[0].conditions.is_first
-    ]
+def explain_size_grids(sheet: Sheet) -> Iterator[str]:
+    """Yield where the other patterns are, if those grids do not have all."""
+    shown = len(_choose_size_rows(sheet))
+    count = len(list_size_rows(sheet.results))
+    if shown < count:
+        yield f"Shown by size: {shown} of {count} patterns; summary.csv has all."
+
+
+def _choose_size_rows(sheet: Sheet) -> list[AxisTable]:
+    """Choose the first patterns, and any further first election or leader crash."""
+    rows = list_size_rows(sheet.results)
+    return rows[:MAX_SIZE_ROWS] + [it for it in rows[MAX_SIZE_ROWS:] if it.sections[0].is_scored]

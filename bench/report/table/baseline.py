@@ -1,7 +1,7 @@
 """Look up what the cells of a table were in an older run."""
 
-from bench.report.data.measures import MESSAGES, Measure
 from bench.report.data.results import Results
+from bench.report.data.statistic import MEAN
 from bench.report.table.cells import Cell
 from bench.report.table.sections import Section, list_sections
 
@@ -17,21 +17,24 @@ class Baseline:
         sections = list_sections(older) if older else []
         self.sections = {section.key: section for section in sections}
 
-    def _find(self, section: Section, measure: Measure, name: str) -> Cell | None:
+    def _find(self, section: Section, name: str, new: Cell) -> Cell | None:
+        """Return the older cell that has the same measure and statistic."""
         before = self.sections.get(section.key)
-        return before.columns[measure].get(name) if before else None
+        if before is None:
+            return None
+        column = before.mean_messages if new.statistic == MEAN else before.columns[new.measure]
+        return column.get(name)
 
-    def compare(self, section: Section, measure: Measure, name: str) -> str | None:
+    def compare(self, section: Section, name: str, new: Cell) -> str | None:
         """Return the older value of a cell, or None if it is new or reads the same."""
-        old = self._find(section, measure, name)
-        new = section.columns[measure][name]
+        old = self._find(section, name, new)
         if old is None or not old.quantity or old.text == new.text:
             return None
         return old.text
 
     def compare_outcome(self, section: Section, name: str) -> str | None:
         """Return how the trials of a cell ended before, or None if they ended alike."""
-        old = self._find(section, MESSAGES, name)
+        old = self._find(section, name, section.mean_messages[name])
         if old is None or old.ending.text == section.endings[name].text:
             return None
         return old.ending.text

@@ -6,7 +6,7 @@ Each algorithm is a curve, and so is each setting of its parameters. Any further
 import math
 import re
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -117,6 +117,16 @@ class Panel(NamedTuple):
         return any(point.cell.quantity for point in self.points)
 
     @property
+    def has_intervals(self) -> bool:
+        """Return whether it draws a confidence interval that has a width."""
+        return not self.is_distribution and any(point.cell.interval for point in self.points)
+
+    @property
+    def awaits_fault_end(self) -> bool:
+        """Return whether a latency is missing, because it would be the length of a fault."""
+        return any(point.cell.caveat is Caveat.AWAITS_FAULT_END for point in self.points)
+
+    @property
     def has_only_failures(self) -> bool:
         return all(point.has_failures for point in self.points)
 
@@ -130,6 +140,10 @@ class Panel(NamedTuple):
         """Return whether the axis clearly changes none of its curves."""
         return not any(differ(point.cell for point in curve.points) for curve in self.curves)
 
+    def map_points(self, change: Callable[[Point], Point]) -> "Panel":
+        curves = [it._replace(points=[*map(change, it.points)]) for it in self.curves]
+        return self._replace(curves=curves)
+
 
 class AxisTable(NamedTuple):
     """Some measures against one axis."""
@@ -137,7 +151,7 @@ class AxisTable(NamedTuple):
     results: Results
     coordinates: Coordinates
     x: Axis
-    statistic: Statistic
+    statistic: Statistic  # that was asked for; see also `with_mean_messages`
     panels: list[Panel]
 
     @property
@@ -167,22 +181,30 @@ class AxisTable(NamedTuple):
     def keep(self, panels: Iterable[Panel]) -> "AxisTable":
         return self._replace(panels=list(panels))
 
+    def with_mean_messages(self) -> "AxisTable":
+        """Return the table as the page shows it: messages are means, as in `Section.show`."""
+
+        def average(point: Point) -> Point:
+            return point._replace(cell=list_cells(self.results, MESSAGES, MEAN)[point.key])
+
+        return self.keep(
+            it.map_points(average)._replace(statistic=MEAN) if it.measure is MESSAGES else it
+            for it in self.panels
+        )
+
     def as_distribution(self) -> "AxisTable":
         """Return the table for a CDF, whose cells also have the trials that failed."""
         measures = {panel.measure: panel.measure.count_failures() for panel in self.panels}
 
         def complete(point: Point) -> Point:
-            if point.cell.caveat is Caveat.PERIODIC:
+            if point.cell.caveat in (Caveat.PERIODIC, Caveat.AWAITS_FAULT_END):
                 return point
             # Only the sample is drawn. Unlike a median, a mean brings no note on timeouts
             cell = list_cells(self.results, measures[point.cell.measure], MEAN)[point.key]
             return point._replace(cell=cell._replace(caveat=point.cell.caveat))
 
-        panels = []
-        for panel in self.panels:
-            curves = [it._replace(points=[*map(complete, it.points)]) for it in panel.curves]
-            panels.append(panel._replace(curves=curves, shows_trials=True, is_distribution=True))
-        return self.keep(panels)
+        panels = (panel.map_points(complete) for panel in self.panels)
+        return self.keep(it._replace(shows_trials=True, is_distribution=True) for it in panels)
 
 
 def tabulate(

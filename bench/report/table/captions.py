@@ -76,6 +76,8 @@ def count_trials(table: AxisTable) -> tuple[str, list[int]]:
     """Return what the values of a table are, such as `Medians`, and the trials behind each."""
     averaged = [panel for panel in table.panels if not panel.measure.is_pooled]
     statistic = f"{capitalize(_name_statistic(table))}s" if averaged else "Cells"
+    if len({panel.statistic for panel in averaged}) > 1:
+        statistic = "Mean messages, and otherwise medians,"
     return statistic, [it.cell.trials for panel in averaged or table.panels for it in panel.points]
 
 
@@ -98,7 +100,10 @@ def describe_followers(table: AxisTable) -> Iterator[str]:
 
 
 def _name_statistic(table: AxisTable) -> str:
-    return "distribution" if table.is_distribution else table.statistic.words
+    if table.is_distribution:
+        return "distribution"
+    statistics = {panel.statistic for panel in table.panels if not panel.measure.is_pooled}
+    return (statistics.pop() if len(statistics) == 1 else table.statistic).words
 
 
 def describe_shortfalls(table: AxisTable) -> Iterator[str]:

@@ -31,6 +31,8 @@ def list_caveats(
     labelled = [{label(name): cell for name, cell in column.items()} for column in columns]
     if names := name_those(labelled, Caveat.PERIODIC):
         yield f"Heartbeats decide the elections of {names}, and are not counted."
+    if names := name_those(labelled, Caveat.AWAITS_FAULT_END):
+        yield f"No latency for {names} where {Caveat.AWAITS_FAULT_END.value}; see the downtime."
     if names := name_those(labelled, Caveat.CPU_BOUND):
         flag = "raise --latency" if results.link_delay else "add --latency 20ms"
         if results.link_delay in results.trials["topology"].unique():
@@ -55,9 +57,9 @@ def suggest_profile(results: Results) -> Iterator[str]:
 def list_omissions(labelled: Iterable[tuple[str, Cell]]) -> Iterator[str]:
     """Yield what the messages and the latencies among some cells leave out."""
     omitting = [(label, cell) for label, cell in labelled if cell.omitted]
-    if suspicions := [cell.omitted for _, cell in omitting if not cell.measure.is_time]:
-        counts = format_range(suspicions, "{:,.0f}".format)
-        yield f"Not counted: {counts} messages of the failure detector."
+    if any(not cell.measure.is_time for _, cell in omitting):
+        # Without their number, which grows with the length of a fault
+        yield "Not counted: the messages of the failure detector."
     if waiting := [(label, cell) for label, cell in omitting if cell.measure.is_time]:
         labels, cells = zip(*waiting, strict=True)
         who = name_some([*dict.fromkeys(labels)])

@@ -28,7 +28,7 @@ from bench.report.data.measures import (
     Measure,
 )
 from bench.report.data.results import Results, once
-from bench.report.data.statistic import MEDIAN, Sample, Statistic
+from bench.report.data.statistic import MEAN, MEDIAN, Sample, Statistic
 from bench.report.table.outcomes import NO_VALID_TRIAL, Ending, list_endings
 from bench.trial.failure_detector import (
     DIRECT,
@@ -40,6 +40,7 @@ from bench.trial.failure_detector import (
 from bench.trial.format_names_and_units import format_range, format_setting, format_span
 
 PERFECT_DETECTOR = "a perfect detector"
+MAX_FRACTIONAL_MEAN = 100  # messages; a decimal of a larger mean would be noise
 TIMINGS = ["heartbeat_s", "timeout_s", "max_timeout_s", "quorum_window_s", "delta_s"]
 
 
@@ -105,14 +106,17 @@ class Cell(NamedTuple):
     # Of a time, the part in which the algorithm waited; beside messages, those of the detector
     extra: float = 0.0
     statistic: Statistic = MEDIAN
-    # The median of what the measure leaves out: the detector's messages, or the wait (s) for the
-    # timeout that starts the election
+    # What the measure leaves out: the detector's messages, or the median wait (s) for the timeout
+    # that starts the election
     omitted: float = 0.0
 
     def format_value(self, value: float) -> str:
         """Format a value of its measure, without the unit."""
         if self.measure.is_time and self.measure in MEASURES:
             return self.ending.format_ms(value)
+        is_large_mean = self.statistic == MEAN and MAX_FRACTIONAL_MEAN < value < math.inf
+        if is_large_mean and self.measure is MESSAGES:
+            value = round(value)
         return self.measure.format(value)
 
     @property
@@ -140,6 +144,11 @@ class Cell(NamedTuple):
         if self.statistic.percent and self.has_value and math.isnan(self.low):
             return f"an interval needs {self.statistic.min_interval_trials:,} independent trials"
         return ""
+
+    @property
+    def caveat_text(self) -> str:
+        """Return its caveat in words, or an empty string."""
+        return self.caveat.value.format(detector=self.detection.words) if self.caveat else ""
 
     @property
     def has_value(self) -> bool:
@@ -201,11 +210,14 @@ class Behaviour(NamedTuple):
     detection: Detection
     caveats: set[Caveat]  # that hold for most of its finished trials
     extras: dict[Measure, float]  # as in `Cell`
+    mean_suspicions: float  # the detector's messages
 
     def make_cell(self, measure: Measure, statistic: Statistic, row: Sequence[Any]) -> Cell:
         """Make the cell of a row of the table, which is empty if no trial has the measure."""
         cell = Cell(measure, self.ending, *row)
-        caveat = next((it for it in measure.caveats if row and it in self.caveats), None)
+        caveat = next((it for it in measure.caveats if it in self.caveats), None)
+        if not row and caveat is not Caveat.AWAITS_FAULT_END:
+            caveat = None  # the others explain a value
         if caveat is Caveat.PERIODIC:
             # An election by heartbeats takes time, unless the nodes agree from the start
             takes_time = measure.is_time and cell.sample and np.median(cell.sample.values) > 0
@@ -219,13 +231,13 @@ class Behaviour(NamedTuple):
             caveat=caveat,
             extra=extra,
             statistic=statistic,
-            omitted=self._get_omitted(measure) if cell.trials else 0.0,
+            omitted=self._get_omitted(measure, statistic) if cell.trials else 0.0,
         )
 
-    def _get_omitted(self, measure: Measure) -> float:
+    def _get_omitted(self, measure: Measure, statistic: Statistic) -> float:
         # By column, so that the copy of a measure for a distribution has it, too
         if measure.column == MESSAGES.column:
-            return self.extras[MESSAGES]
+            return self.mean_suspicions if statistic == MEAN else self.extras[MESSAGES]
         has_timeout = self.detection.timing or self.detection.owner
         return self.extras[DETECTION] if has_timeout and measure.column == LATENCY.column else 0.0
 
@@ -250,15 +262,18 @@ def _list_behaviours(results: Results) -> dict[CellKey, Behaviour]:
     periodic.update(name for name in results.algorithms if has_pulse(results, name))
     settings = trials[["detector", *TIMINGS]].assign(beats=has_heartbeats(trials))
     marks = _mark_caveats(trials, periodic).astype(float).where(trials["finished"])
+    by_cell = _list_extras(results).groupby(cells, sort=False)
+    means = read_records(by_cell.mean().fillna(0.0))
     frames = (
         settings.groupby(cells, sort=False).first(),
         marks.groupby(cells, sort=False).mean() > 0.5,
-        _list_extras(results).groupby(cells, sort=False).median().fillna(0.0),
+        by_cell.median().fillna(0.0),
     )
     endings = list_endings(results, CELL_COLUMNS)
 
     found = {}
-    for key, own, usual, extras in zip(results.cell_rows, *map(read_records, frames), strict=True):
+    records = zip(results.cell_rows, *map(read_records, frames), means, strict=True)
+    for key, own, usual, extras, mean in records:
         detection = Detection()
         if own["beats"] or key.algorithm in periodic:
             text = "" if has_pulse(results, key.algorithm) else own["detector"]
@@ -266,7 +281,8 @@ def _list_behaviours(results: Results) -> dict[CellKey, Behaviour]:
             owner = "" if timing else results.variant(key.algorithm).algorithm
             detection = Detection._make([*(own[name] for name in TIMINGS), timing, owner])
         caveats = {caveat for caveat, holds in usual.items() if holds}
-        found[key] = Behaviour(endings.get(key, NO_VALID_TRIAL), detection, caveats, extras)
+        ending = endings.get(key, NO_VALID_TRIAL)
+        found[key] = Behaviour(ending, detection, caveats, extras, mean[MESSAGES])
     return found
 
 
@@ -276,7 +292,12 @@ def _mark_caveats(trials: pd.DataFrame, periodic: set[str]) -> pd.DataFrame:
     has_elected |= mark_faults(trials, lambda fault: not fault.node_faults)
     reaches_all = trials["messages"] >= trials["n"] - 1
     is_periodic = trials["algorithm"].isin(periodic) & has_elected & ~reaches_all
-    return pd.DataFrame({Caveat.CPU_BOUND: trials["cpu_bound"], Caveat.PERIODIC: is_periodic})
+    marks = {
+        Caveat.CPU_BOUND: trials["cpu_bound"],
+        Caveat.PERIODIC: is_periodic,
+        Caveat.AWAITS_FAULT_END: trials["awaits_fault_end"],
+    }
+    return pd.DataFrame(marks)
 
 
 def _list_extras(results: Results) -> pd.DataFrame:

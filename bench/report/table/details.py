@@ -19,7 +19,7 @@ def make_detail_grid(sheet: Sheet, section: Section) -> Grid:
         if section.has_values(measure):
             columns[_name_column(section, measure)] = {it: _format_cell(cells[it]) for it in cells}
         if measure is MESSAGES:
-            columns["Detector messages"] = list_suspicions(section)
+            columns["Detector messages"] = list_suspicions(cells)
     if not section.is_uneventful:
         columns["Outcome"] = {name: _format_ending(it) for name, it in section.endings.items()}
     names = sheet.list_algorithms([section])

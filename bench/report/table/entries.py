@@ -3,18 +3,19 @@
 from collections.abc import Iterable, Mapping, Sequence
 
 from bench.report.data.grouping import mark_faults
-from bench.report.data.measures import MESSAGES, Measure
+from bench.report.data.measures import Measure
 from bench.report.data.results import Results
 from bench.report.table.baseline import Baseline
 from bench.report.table.cells import Cell
 from bench.report.table.grids import Entry, Grid, GridColumn, Tone
 from bench.report.table.outcomes import MEANINGS, Outcome
-from bench.report.table.sections import Section
+from bench.report.table.sections import Column, Section
 from bench.trial.format_names_and_units import format_trial_counts, name_some
 
 Entries = dict[str, Entry]  # a column, by algorithm
 NOT_RUN = Entry("not run", Tone.NOTE)
 LATENCY_TERM = "Election latency: from the start of an election until all nodes know the leader."
+TWO_LEADERS_HEAD = "two leaders in total, worst trial"
 # What the headings of columns mean
 TERMS = {
     "latency": LATENCY_TERM,
@@ -22,7 +23,7 @@ TERMS = {
     "downtime": "Downtime: the time without a leader that a majority of {voters} follows{others}.",
     "failover": "Failover: from the fault until another node leads.",
     "detector messages": "Detector messages tell the nodes of the crash; heartbeats do not count.",
-    "two leaders, longest": "“–”: not seen in any trial.",
+    TWO_LEADERS_HEAD: "“–”: {unseen}.",
     "unfinished": "Unfinished: the trials without one stable leader that all live nodes follow.",
     "succeeded": "Succeeded: all nodes agreed on a stable leader, and there was no split brain.",
     "split_brain": f"Split brain: {MEANINGS[Outcome.SPLIT_BRAIN]}.",
@@ -43,23 +44,31 @@ def define_terms(results: Results, heads: Iterable[str]) -> list[str]:
     if mark_faults(trials, lambda fault: fault.impairs_links).any():
         others += "; a lossy or slow link counts as working"
     known = [head for head in dict.fromkeys(heads) if head in TERMS]
-    return [TERMS[head].format(voters=voters, others=others) for head in known]
+    unseen = explain_unseen(results)
+    return [TERMS[head].format(voters=voters, others=others, unseen=unseen) for head in known]
+
+
+def explain_unseen(results: Results) -> str:
+    """Say what a dash means among the failure patterns."""
+    text = "not seen in any trial"
+    if any(it.spec.pauses or "random-pauses" in it.spec.names for it in results.list_conditions()):
+        return f"{text}; a paused leader that steps down on waking does not count"
+    return text
 
 
 def list_values(section: Section, measure: Measure, baseline: Baseline) -> Entries:
-    """Return the median of each algorithm, and below it that of an older run."""
+    """Return the value of each algorithm, and below it that of an older run."""
     entries = {}
-    for name, cell in section.columns[measure].items():
-        before = _format_before(baseline.compare(section, measure, name))
+    for name, cell in section.show(measure).items():
+        before = _format_before(baseline.compare(section, name, cell))
         tone = Tone.FAILURE if cell.is_leaderless else Tone.PLAIN
         below = "\n".join(filter(None, [_format_wait(cell), before]))
         entries[name] = Entry(_format_value(cell), tone, below, _format_tooltip(cell))
     return entries
 
 
-def list_suspicions(section: Section) -> Entries:
+def list_suspicions(cells: Column) -> Entries:
     """Return what the failure detector sent besides heartbeats; no entries if it sent nothing."""
-    cells = section.columns[MESSAGES]
     if not any(cell.omitted for cell in cells.values()):
         return {}
     return {
@@ -110,5 +119,6 @@ def _format_tooltip(cell: Cell) -> str:
     if not cell.has_value:
         return ""
     interval = cell.interval and f"95% interval {cell.interval}"
-    parts = [f"median of {format_trial_counts([cell.trials])}", interval, cell.explanation]
+    statistic = f"{cell.statistic.name} of {format_trial_counts([cell.trials])}"
+    parts = [statistic, interval, cell.explanation]
     return "; ".join(filter(None, parts))

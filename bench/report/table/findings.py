@@ -1,10 +1,12 @@
 """Say what the figure of the failure patterns shows of each property, from its cells alone."""
 
+import math
 from collections import defaultdict
 from collections.abc import Hashable, Iterator, Sequence
 from typing import NamedTuple
 
 from bench.report.data.results import Results
+from bench.report.table.outcomes import TO_THE_END
 from bench.report.table.pattern_cells import NOT_TIMED, Mark, PatternCell, Property
 from bench.report.table.patterns import Pattern, PatternChart, make_pattern_chart
 from bench.report.table.winner_sentences import describe_winners
@@ -48,9 +50,9 @@ def describe_chart(chart: PatternChart) -> list[Finding]:
 
 
 def _describe_property(chart: PatternChart, row: Property) -> Iterator[str]:
-    """Name the column with the most marks, then any that adds an algorithm, then what is open."""
+    """Name the worst column, then any that adds an algorithm, then what is open."""
     named = set[Hashable]()
-    for pattern in sorted(chart.patterns, key=lambda it: -len(_list_marked(it, row))):
+    for pattern in sorted(chart.patterns, key=lambda it: _weigh(it, row), reverse=True):
         marks = pattern.list_marks([row])
         # A fault must not take the blame for what also happens without one
         if marks - named or (marks and not pattern.has_fault):
@@ -65,6 +67,13 @@ def _describe_property(chart: PatternChart, row: Property) -> Iterator[str]:
             text += "; a partition was not tested"
         yield f"{capitalize(text)}."
     yield from _describe_gaps(chart, row)
+
+
+def _weigh(pattern: Pattern, row: Property) -> tuple[int, float]:
+    """Return how many algorithms have a mark in a column, and the longest of their bars."""
+    marked = [cell for cell in pattern.cells[row].values() if cell.mark]
+    lengths = [math.inf if cell.text == TO_THE_END else cell.length or 0.0 for cell in marked]
+    return len(marked), max(lengths, default=0.0)
 
 
 def _describe_gaps(chart: PatternChart, row: Property) -> Iterator[str]:

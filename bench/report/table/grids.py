@@ -94,18 +94,16 @@ def make_axis_grid(
     table: AxisTable, panel: Panel, has_intervals: bool = True, has_outcomes: bool = True
 ) -> Grid:
     """Return a row for each curve of a panel, and a column for each value of its axis."""
-    is_mean = table.statistic == MEAN and not panel.measure.is_pooled
+    is_mean = panel.statistic == MEAN and not panel.measure.is_pooled
     name = label_measure(panel.measure, panel.statistic)
     name = capitalize(f"mean {name}" if is_mean else name)
     name = ", ".join(filter(None, [name, panel.omission]))
 
     def make_entry(curve: Curve, x: Value | None) -> Entry:
         point = curve.points[0] if x is None else curve.at(x)
-        return (
-            _format_point(point, has_intervals, has_outcomes, has_theorem=is_mean)
-            if point
-            else Entry()
-        )
+        if point is None:
+            return Entry()
+        return _format_point(point, has_intervals, has_outcomes, table.statistic == MEAN)
 
     heads: dict[Value | None, str]
     match panel.x.name:
@@ -139,7 +137,7 @@ def _format_point(point: Point, has_interval: bool, has_outcomes: bool, has_theo
     if ending.lacks_majority:
         notes.append(Caveat.NO_MAJORITY.value)
     if has_theorem and not math.isnan(point.theorem):
-        notes.append(f"theorem {cell.measure.format(point.theorem)}")
+        notes.append(f"theorem {cell.format_value(point.theorem)}")
     tone = Tone.BEST if cell.is_best else Tone.PLAIN
     text = cell.format(has_interval)
     return Entry(text, Tone.FAILURE if point.has_failures else tone, "\n".join(notes))

@@ -5,6 +5,7 @@ from dataclasses import replace
 
 from bench.report.data.grouping import Variant
 from bench.trial.format_names_and_units import join_names
+from bench.trial.parameter_units import split_parameters
 
 IDEAS = {
     "bully": "the highest id wins",
@@ -33,6 +34,7 @@ IDEAS = {
 VARIANT_IDEAS = {("lamport", "clock"): "the highest logical clock wins"}
 # The options that change how an algorithm works, and not only when
 OPTIONS = {
+    ("bully", "suspects=ask"): "a wait for dead nodes",  # the default, but not that of `make bench`
     ("bully", "suspects=skip"): "no wait for dead nodes",
     ("bully", "victory=wait"): "a wait before leading",
     ("bully", "coordinator=lower"): "announcements only to lower ids",
@@ -63,12 +65,20 @@ def explain_reruns(labels: Iterable[str]) -> list[str]:
     return [f"{RERUN_MARK} {note}"] if any(RERUN_MARK in label for label in labels) else []
 
 
+def list_options(variant: Variant) -> list[str]:
+    """List in words the `OPTIONS` with which an algorithm ran, whether or not they were given."""
+    declared = variant.built_in.parameters if variant.built_in else {}
+    values = {name: it.default for name, it in declared.items()}
+    values |= split_parameters(variant.parameters)
+    used = {(variant.algorithm, f"{name}={value}") for name, value in values.items()}
+    return [words for option, words in OPTIONS.items() if option in used]
+
+
 def describe_idea(variant: Variant) -> str | None:
     """Return the idea of a built-in algorithm, and the options that define it."""
     named = variant.named
     idea = VARIANT_IDEAS[variant.algorithm, named.value] if named else IDEAS.get(variant.algorithm)
-    given = {(variant.algorithm, word) for word in variant.parameters.split(",")}
-    options = [words for option, words in OPTIONS.items() if option in given]
+    options = list_options(variant)
     return f"{idea}, with {join_names(options)}" if options else idea
 
 

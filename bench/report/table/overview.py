@@ -20,7 +20,13 @@ from bench.report.table.entries import (
     list_values,
 )
 from bench.report.table.grids import Grid
-from bench.report.table.ideas import describe_idea, explain_options, explain_reruns, mark_rerun
+from bench.report.table.ideas import (
+    describe_idea,
+    explain_options,
+    explain_reruns,
+    list_options,
+    mark_rerun,
+)
 from bench.report.table.sections import Column, Section
 from bench.report.table.sheets import Sheet, default_sheet, list_sheets
 from bench.trial.format_names_and_units import capitalize_title, format_trial_counts, name_some
@@ -49,7 +55,7 @@ class Overview(NamedTuple):
         sections = self.sheet.sections
         counts = [ending.trials for section in sections for ending in section.endings.values()]
         where = format_headline(self.sheet.results, sections)
-        return f"{where} · medians of {format_trial_counts(counts)}"
+        return f"{where} · mean messages and median times of {format_trial_counts(counts)}"
 
     def label(self, name: str) -> str:
         """Return the label of an algorithm, with a mark if a fault made the suite rerun it."""
@@ -74,7 +80,15 @@ class Overview(NamedTuple):
             notes += explain_reruns(grid.labels)
             notes.append(explain_options(grid.ideas.values()))
             notes += define_terms(self.book, [column.head for column in grid.columns])
+        else:
+            notes += self._name_variants()
         return list(filter(None, [*notes, *self.list_caveats()]))
+
+    def _name_variants(self) -> Iterator[str]:
+        """Yield how each algorithm with options ran, for a run that has no row to say so."""
+        for variant in map(self.book.variant, self.names):
+            if list_options(variant):
+                yield f"{variant.label}: {describe_idea(variant)}."
 
     def list_caveats(self) -> list[str]:
         """Say why some of its values cannot be compared."""
@@ -144,13 +158,13 @@ def _choose_measures(section: Section, is_digest: bool) -> list[Measure]:
 
 
 def _score(section: Section, measures: Sequence[Measure], baseline: Baseline) -> Group:
-    """Return the medians of a first election or a leader crash."""
+    """Return the values of a first election or a leader crash."""
     is_first = section.conditions.is_first
     time = LATENCY if is_first else section.time
     columns = dict[str, Entries]()
     for measure in measures:
         entries = list_values(section, measure, baseline)
-        if measure is MESSAGES and (suspicions := list_suspicions(section)):
+        if measure is MESSAGES and (suspicions := list_suspicions(section.show(MESSAGES))):
             columns |= {"election messages": entries, "detector messages": suspicions}
         elif measure is LATENCY:
             columns["election latency"] = entries

@@ -40,7 +40,7 @@ class Mark(Enum):
     """What failed in a cell. The value follows the name of an algorithm in a sentence."""
 
     NO_LEADER = "had no leader"
-    TWO_LEADERS = "had two leaders"
+    TWO_LEADERS = "had split brain"
     STALE_LEADER = "had a stale leader"
     NO_AGREEMENT = "ended without agreement"
     UNSTABLE = f"had {REPEATED_ELECTIONS}"
@@ -63,14 +63,13 @@ class PatternCell(NamedTuple):
     marked: int = 0  # trials that have the mark
     trials: int = 0
     is_tested: bool = True
-    pale: float = 0.0  # a further length beside its bar: the messages of the failure detector
 
 
 NOT_SEEN = PatternCell("–")
 UNTESTED = PatternCell(NOT_TESTED, is_tested=False)
 NOT_RUN = PatternCell("not run", is_tested=False)
 NOT_TIMED = PatternCell("not timed")  # older rows have a time only if a successor took office
-NO_MEDIAN = PatternCell("no median")
+NO_MEAN = PatternCell("no mean")
 NO_FAULT = PatternCell("no fault", is_tested=False)
 
 
@@ -91,7 +90,7 @@ class Tally(NamedTuple):
     stopped: int = 0
     guarded: int = 0
     without_quorum: int = 0
-    split_s: float = 0.0  # the longest, like the next
+    split_s: float = 0.0  # the total of the worst trial, like the next
     stale_s: float = 0.0
 
 
@@ -149,7 +148,7 @@ def measure_fault_tolerance(time: Cell, tally: Tally) -> PatternCell:
 
 
 def measure_uniqueness(ending: Ending, tally: Tally) -> PatternCell:
-    """Return the longest time with two leaders: of split brain, or else of a stale leader."""
+    """Return the worst trial's time with two leaders: of split brain, or else of a stale one."""
 
     def measure(mark: Mark, count: int, seconds: float, lasting: int) -> PatternCell:
         if lasting or not seconds:
@@ -183,9 +182,9 @@ def measure_termination(ending: Ending, tally: Tally) -> PatternCell:
 
 
 def measure_cost(messages: Cell) -> PatternCell:
-    """Return the median messages, or why there are none."""
+    """Return the mean messages, or why there are none."""
     if messages.has_value:
-        return PatternCell(messages.text, messages.value, pale=messages.omitted)
+        return PatternCell(messages.text, messages.value)
     if messages.caveat is Caveat.PERIODIC:
         return PatternCell("heartbeats")
-    return NO_MEDIAN if messages.ending.trials else UNTESTED
+    return NO_MEAN if messages.ending.trials else UNTESTED

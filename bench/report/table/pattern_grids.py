@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from bench._support.plural import pluralize
 from bench.report.data.results import Results
 from bench.report.table.baseline import Baseline
-from bench.report.table.entries import define_terms
+from bench.report.table.entries import TWO_LEADERS_HEAD, define_terms
 from bench.report.table.grids import Entry, Grid, GridColumn, Tone
 from bench.report.table.ideas import explain_reruns
 from bench.report.table.overview import Overview
@@ -31,7 +31,7 @@ def list_pattern_grids(overview: Overview) -> list[Grid]:
     chart = make_pattern_chart(overview.book)
     assert chart is not None
     shown = {section.key for section in overview.scored}
-    heads = [chart.time.name.lower(), "two leaders, longest", "unfinished", "messages"]
+    heads = [chart.time.name.lower(), TWO_LEADERS_HEAD, "unfinished", "messages"]
     grids = []
     for pattern in chart.patterns:
         older = _find_older(overview, pattern)
@@ -92,8 +92,6 @@ def _format_cell(row: Property, cell: PatternCell) -> Entry:
     text = cell.text
     if row in TIMES and cell.length is not None:
         text += " ms"
-    if cell.pale:
-        text += f" + {cell.pale:,.0f} detector"
     if cell.mark is None:
         return Entry(text, Tone.NOTE if cell.length is None else Tone.PLAIN)
     remark = REMARKS.get(cell.mark, "").format(f"{cell.marked:,} of {cell.trials:,}")

@@ -113,7 +113,7 @@ def measure_section(results: Results, section: Section, time: Measure) -> Cells:
     for key in section.keys:
         name = key.algorithm
         tally = list_tallies(results.whole).get(key, Tally())
-        messages = section.columns[MESSAGES][name]
+        messages = section.show(MESSAGES)[name]
         downtime = NO_FAULT
         if _is_fault(section.conditions.spec):
             downtime = measure_fault_tolerance(section.columns[time][name], tally)
@@ -156,7 +156,7 @@ def _name_pattern(section: Section) -> str:
     is_one_group = fault.is_final and len(fault.parts) == 1 and 1 < fault.largest_group < section.n
     if is_one_group and fault.unseats_leader and section.lacks_majority:
         words = f"{spell_number(int(fault.largest_group))} of {spell_number(section.n)} crash"
-        return ", ".join([words, *section.conditions.conditions])
+        return ", ".join([words, *section.conditions.conditions, *section.conditions.remarks])
     return title
 
 

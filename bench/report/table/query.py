@@ -133,8 +133,9 @@ def _add_measure(results: Results, given: Any) -> tuple[Results, Measure | None]
 
 
 def _is_measured(panel: Panel) -> bool:
-    """Return whether some trials of a panel have its measure, or lack it because they failed."""
-    return any(it.cell.trials for it in panel.points) or panel.has_only_failures
+    """Return whether some trials of a panel have its measure, or lack it for a reason."""
+    has_trials = any(it.cell.trials for it in panel.points)
+    return has_trials or panel.has_only_failures or panel.awaits_fault_end
 
 
 def _choose_axis(results: Results, kind: str) -> str:
@@ -247,7 +248,6 @@ def _name_column(axis: Axis) -> str:
 def _list_fields(point: Point) -> dict[str, Any]:
     cell = point.cell
     scale = cell.measure.scale
-    caveat = cell.caveat.value.format(detector=cell.detection.words) if cell.caveat else ""
     omission = f"of the {cell.trials:,} trials that did not fail" if cell.omits_failures else ""
     return {
         "measure": cell.measure.key,
@@ -260,6 +260,6 @@ def _list_fields(point: Point) -> dict[str, Any]:
         "trials": cell.ending.trials,
         "elected": cell.ending.elected,
         "outcome": cell.ending.text,
-        "caveat": "; ".join(filter(None, [caveat, omission, cell.shortfall])),
+        "caveat": "; ".join(filter(None, [cell.caveat_text, omission, cell.shortfall])),
         "two_leaders_ms": 1e3 * cell.ending.overlap_s,
     }

@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 
 from bench.report.data.axes import Axis, find_axes
+from bench.report.data.conditions import Stage
 from bench.report.data.figure_subsets import name_settings, select_leases
 from bench.report.data.measures import (
     ELECTED,
@@ -17,6 +18,8 @@ from bench.report.data.statistic import MEAN, MEDIAN
 from bench.report.data.winners import list_winner_measures
 from bench.report.table.by_axis import AxisTable, Panel, tabulate
 from bench.trial.ids_initiators_seed import BY_ID, EXTREMES
+
+MAX_SIZE_ROWS = 6  # that the open page and the terminal show
 
 
 @once
@@ -49,13 +52,28 @@ def list_sweep_tables(results: Results, time: Measure = SHOWN_TIME) -> list[Axis
     return [] if part.trials.empty else tabulate_sweep(part, find_axes(part).main, time)
 
 
-def list_size_tables(results: Results, measure: Measure = MESSAGES) -> list[AxisTable]:
-    """List the table of first elections and crashes by size; none if there is only one size."""
+def list_size_tables(results: Results) -> list[AxisTable]:
+    """List the messages of first elections and crashes by size; none with only one size."""
     if results.trials["n"].nunique() < 2:
         return []
-    table = tabulate_by_size(results, [measure])
+    table = tabulate_by_size(results, [MESSAGES])
     scored = [panel for panel in table.panels if panel.sections[0].is_scored and panel.has_lines]
     return [table.keep(scored)] if scored else []
+
+
+@once
+def list_size_rows(results: Results) -> list[AxisTable]:
+    """List two panels for each pattern that ran at several sizes: its messages, and its time."""
+    if results.trials["n"].nunique() < 2:
+        return []
+    messages = tabulate_by_size(results, [MESSAGES]).with_mean_messages()
+    times = tabulate_by_size(results, [SHOWN_TIME])
+    rows = []
+    for count, time in zip(messages.panels, times.panels, strict=True):
+        # An idle cluster has a plot of its own
+        if count.has_lines and count.sections[0].conditions.stage is not Stage.IDLE:
+            rows.append(messages.keep([count, time]))
+    return rows
 
 
 def tabulate_sweep(results: Results, x: Axis, time: Measure = SHOWN_TIME) -> list[AxisTable]:

@@ -19,10 +19,11 @@ from bench.report.data.measures import (
 )
 from bench.report.data.ranking import is_slower
 from bench.report.data.results import Results, once
-from bench.report.data.statistic import MEDIAN, median_interval
+from bench.report.data.statistic import MEAN, MEDIAN, median_interval
 from bench.report.data.winners import list_measures
 from bench.report.table.cells import Cell, list_cells
 from bench.report.table.outcomes import Ending, Outcome
+from bench.trial.faults.wording import PARTITION_NAMES
 
 ROUNDING = 1e-6  # a relative difference below this is none
 # One such cell leaves its column without a ranking. CPU-bound times change their order from run to
@@ -36,10 +37,18 @@ class Section(NamedTuple):
 
     conditions: Conditions
     n: int
-    columns: dict[Measure, Column]
+    columns: dict[Measure, Column]  # of medians
     is_scored: bool  # whether it is a first election or a leader crash, and not a failure pattern
     has_downtime: bool  # older runs lack it
     keys: list[CellKey]  # of its cells
+    mean_messages: Column
+
+    def show(self, measure: Measure) -> Column:
+        """Return the cells of the open page: the mean of the messages, or any other median.
+
+        Counts come in steps, such as Raft's 18, 25 and 32, so their median jumps between runs.
+        """
+        return self.mean_messages if measure is MESSAGES else self.columns[measure]
 
     @property
     def endings(self) -> dict[str, Ending]:
@@ -76,6 +85,9 @@ class Section(NamedTuple):
     @property
     def title(self) -> str:
         title = self.conditions.heading
+        # Dead or crashed nodes would change these numbers
+        if len(self.conditions.spec.node_faults) == 1 and not any(it.dead for it in self.keys):
+            title = title.replace(PARTITION_NAMES["majority"], _count_isolated(self.n))
         return f"{title}, {Caveat.NO_MAJORITY.value}" if self.lacks_majority else title
 
     def format_row_title(self, time: Measure | None = None) -> str:
@@ -106,6 +118,13 @@ class Section(NamedTuple):
 
     def has_values(self, measure: Measure) -> bool:
         return any(cell.quantity for cell in self.columns[measure].values())
+
+
+def _count_isolated(n: int) -> str:
+    """Say how many followers `partition:majority` isolates among `n` nodes."""
+    count = (n - 1) // 2
+    words = f"{count} of {n - 1} followers isolated"
+    return f"{words} together" if count > 1 else words
 
 
 def list_rivals(column: Column) -> list[str]:
@@ -156,7 +175,10 @@ def list_sections(results: Results) -> list[Section]:
         is_scored = conditions in scored
         for n, own in keys[conditions.name].items():
             columns = {it: _make_column(results, own, it, conditions, is_scored) for it in measures}
-            sections.append(Section(conditions, n, columns, is_scored, results.has_downtime, own))
+            means = {key.algorithm: list_cells(results, MESSAGES, MEAN)[key] for key in own}
+            sections.append(
+                Section(conditions, n, columns, is_scored, results.has_downtime, own, means)
+            )
     return sections
 
 

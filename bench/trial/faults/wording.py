@@ -20,7 +20,7 @@ NOUNS = {
 PARTITION_NAMES = {
     "leader-alone": "leader isolated",
     "halves": "partition in halves",
-    "majority": "followers isolated",
+    "majority": "half the followers isolated",
     "minority": "leader in minority",
     "bridge": "partition with a bridge",
     "one-way": "leader cannot send",

@@ -68,7 +68,6 @@ LINE_HEIGHT = 0.19
 ROW_HEIGHT = 0.3  # of a dot plot
 MAX_LINES = 8  # of a panel; more are split by topology
 MAX_PANELS = 24
-CAPTION = "Thin bars show each value's uncertainty (95% interval)."
 MARKS = {
     HOLLOW: "Hollow marker: some trials had two leaders, or no agreed one.",
     **{cross: f"×: {cross}." for cross in (CROSS, LEADERLESS)},
@@ -119,7 +118,7 @@ def plot_table(  # noqa: PLR0913 (all but the table have defaults)
     max_panels: int | None = MAX_PANELS,
 ) -> ReportFigure:
     """Draw the panels of a table, two in a row. Those of one measure share their scale."""
-    panels = [part for panel in table.panels for part in _split_by_topology(table, panel)]
+    panels = [part for panel in table.panels for part in split_by_topology(table, panel)]
     drawings = [_prepare(table, panel, label, guides) for panel in panels[:max_panels]]
     notes = []
     if len(panels) > len(drawings):
@@ -134,7 +133,6 @@ def plot_table(  # noqa: PLR0913 (all but the table have defaults)
     subtitle = " · ".join([subtitle or format_subtitle(table), *keys])
     heading = Heading(title or format_title(table), subtitle)
     figure = _draw(heading, drawings, Look(distinct_styles(table.names), is_on_page=True))
-    figure.caption = CAPTION
     figure.notes = notes
     figure.panel_infos = [_describe_panel(table, drawing, title) for drawing in drawings]
     return figure
@@ -232,7 +230,8 @@ def _unless_changed(style: Any) -> Any:
     return {name: it for name, it in style.items() if mpl.rcParams[name] == FIGURE_STYLE[name]}
 
 
-def _split_by_topology(table: AxisTable, panel: Panel) -> list[Panel]:
+def split_by_topology(table: AxisTable, panel: Panel) -> list[Panel]:
+    """Return a panel in several parts if it has too many lines, or else alone."""
     if len(panel.curves) <= MAX_LINES or not panel.has_lines:
         return [panel]
     trials = table.results.trials
@@ -317,7 +316,7 @@ def _list_older(table: AxisTable, panel: Panel) -> Iterator[Guide]:
     """Yield the values of the baseline run, if there is one."""
     if table.results.before is None or not panel.is_measured or panel.is_distribution:
         return
-    older = table.results.before.tabulate(panel.measure, table.statistic)["value"].to_dict()
+    older = table.results.before.tabulate(panel.measure, panel.statistic)["value"].to_dict()
     for curve in panel.curves:
         points = [point for point in curve.points if point.key in older and point.x is not None]
         values = [older[point.key] * panel.measure.scale for point in points]

@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Iterator, Mapping, Sequence
+from textwrap import fill
 from typing import Any, NamedTuple
 
 import matplotlib as mpl
@@ -11,8 +12,8 @@ from matplotlib.lines import Line2D
 from matplotlib.transforms import ScaledTranslation
 
 from bench.report.data.grouping import Values
-from bench.report.data.measures import ELECTED, SUCCEEDED
-from bench.report.data.statistic import MEDIAN
+from bench.report.data.measures import ELECTED, SUCCEEDED, Caveat
+from bench.report.data.statistic import MEAN, MEDIAN
 from bench.report.plots.drawing.cell_distributions import draw_cells
 from bench.report.plots.drawing.layout import ALGORITHM_GID_PREFIX, POINTS, add_tooltips
 from bench.report.plots.drawing.scales import (
@@ -77,8 +78,7 @@ def draw_panel(axes: Axes, panel: Panel, look: Look, further: Sequence[float] = 
         else:
             add_option_ticks(axes, places)
         _draw_lines(axes, panel, look)
-        if not panel.has_values and (short := [it for it in panel.points if it.cell.lacks_trials]):
-            text = f"{panel.statistic.name} {short[0].cell.shortfall}"
+        if not panel.has_values and (text := _explain_empty(panel)):
             axes.text(0.5, 0.5, text, transform=axes.transAxes, ha="center", color=GREY)
         headroom = 0.16 if any(map(is_crossed, panel.points)) else MARGIN
     else:
@@ -101,10 +101,19 @@ def draw_panel(axes: Axes, panel: Panel, look: Look, further: Sequence[float] = 
         autoscale(measure, extents, measure in free)
 
 
+def _explain_empty(panel: Panel) -> str | None:
+    """Say why a panel has no values, unless the crosses of its failed trials do."""
+    if short := [it for it in panel.points if it.cell.lacks_trials]:
+        return f"{panel.statistic.name} {short[0].cell.shortfall}"
+    return fill(Caveat.AWAITS_FAULT_END.value, 20) if panel.awaits_fault_end else None
+
+
 def _label_axis(panel: Panel, look: Look, scale: str) -> str:
     """Name the measure, and what it leaves out. On the page, the panel's title says the latter."""
     label = label_measure(panel.measure, panel.statistic)
     if look.is_on_page:
+        if panel.statistic == MEAN and not panel.measure.is_pooled:
+            label = f"mean {label}"
         return label if scale == "linear" else f"{label}, log scale"
     return f"{label},\n{panel.omission}" if panel.omission else label
 

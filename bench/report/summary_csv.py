@@ -1,0 +1,119 @@
+"""Tabulate the cells of the page for `summary.csv`, which `bench/docs/columns.md` describes."""
+
+import math
+from collections import Counter
+from collections.abc import Iterator
+from typing import Any
+
+import pandas as pd
+
+from bench._support.escaping import escape_csv, pad_decimals
+from bench.report.data.axes import Value, find_axes
+from bench.report.data.figure_subsets import name_settings
+from bench.report.data.grouping import CellKey
+from bench.report.data.measures import DOWNTIME, FAILOVER, LATENCY, MESSAGES
+from bench.report.data.results import Results
+from bench.report.table.cells import Cell
+from bench.report.table.pattern_cells import Tally, list_tallies
+from bench.report.table.sections import Section, list_sections
+
+Record = dict[str, Any]
+KEY = ["pattern", "algorithm", "n"]  # no two rows have the same
+
+
+def tabulate_summary(results: Results) -> pd.DataFrame:
+    """Return a row for each cell: what names it, its values, and then its conditions."""
+    records = [*_list_records(results.textbook), *_list_records(name_settings(results.systems))]
+    # The hundreds of shapes of `cut:every` would bury any other cells
+    records = records or [*_list_records(results.cuts)]
+    return pd.DataFrame(records, columns=None if records else KEY)
+
+
+def format_csv(frame: pd.DataFrame) -> str:
+    """Format a frame so that a spreadsheet takes no text for a formula, and misreads no number."""
+    return frame.map(_format_value, na_action="ignore").to_csv(index=False, lineterminator="\n")
+
+
+def _format_value(value: object) -> object:
+    if isinstance(value, float):
+        return pad_decimals(f"{value:.10g}")
+    return escape_csv(value) if isinstance(value, str) else value
+
+
+def _list_records(part: Results) -> Iterator[Record]:
+    if part.trials.empty:
+        return
+    patterns = _name_patterns(part)
+    # The parts of the page in their order, with the plotted cells first
+    for section in sorted(list_sections(part), key=lambda it: it.key[0] not in part.main.faults):
+        for key in section.keys:
+            names = [patterns[key.fault], part.variant(key.algorithm).label, section.n]
+            yield {
+                **dict(zip(KEY, names, strict=True)),
+                **_read_measures(section, key.algorithm),
+                **_read_failures(list_tallies(part).get(key, Tally())),
+                "note": _explain(section, key.algorithm),
+                **_read_conditions(part, key),
+            }
+
+
+def _name_patterns(part: Results) -> dict[str, str]:
+    """Return the page's heading for each value of column `fault`; its label if two read alike."""
+    listed = part.list_conditions()
+    uses = Counter(it.heading for it in listed)
+    return {it.name: it.heading if uses[it.heading] == 1 else it.label for it in listed}
+
+
+def _read_measures(section: Section, name: str) -> Record:
+    plotted = LATENCY if section.conditions.is_first else section.time
+    return {
+        "mean_messages": _scale(section.show(MESSAGES)[name]),
+        "time_ms": _scale(section.show(plotted)[name]),
+        "election_latency_ms": _scale(section.show(LATENCY)[name]),
+        "downtime_ms": _scale(section.show(DOWNTIME)[name]),
+        "failover_ms": _scale(section.show(FAILOVER)[name]),
+        "trials": section.show(MESSAGES)[name].ending.trials,
+    }
+
+
+def _scale(cell: Cell) -> float:
+    return round(cell.measure.scale * cell.value, 4)
+
+
+def _read_failures(tally: Tally) -> Record:
+    overlap = tally.split_s if tally.split else tally.stale_s
+    if tally.split_lasting or tally.stale_lasting:
+        overlap = math.inf
+    elif not (overlap or tally.timed):
+        overlap = math.nan
+    return {
+        "unfinished_trials": tally.unfinished,
+        "no_leader_trials": tally.leaderless,
+        "split_brain_trials": tally.split,
+        "stale_leader_trials": tally.stale,
+        "worst_two_leaders_ms": round(1e3 * overlap, 4),
+    }
+
+
+def _explain(section: Section, name: str) -> str:
+    """Say why values of a cell are missing, or cannot be compared."""
+    cells = [section.show(measure)[name] for measure in (MESSAGES, LATENCY, section.time)]
+    return "; ".join(f"{it.measure.name.lower()}: {it.caveat_text}" for it in cells if it.caveat)
+
+
+def _read_conditions(part: Results, key: CellKey) -> Record:
+    """Return the usual options of a cell, and any other that its run varies."""
+    coordinates = find_axes(part)
+    options = coordinates.cells[key]
+    conditions: dict[str, Value | None] = {
+        "fault": part.conditions(key.fault).fault,
+        "parameters": key.parameters,
+    }
+    for name in ("engine", "clock", "initiators", "detector", "latency", *coordinates.axes):
+        # In this file, the bare word would pass for the election latency
+        column = "link_delay" if name == "latency" else name
+        if name in coordinates.options and coordinates.options[name].unit == "ms":
+            column += "_ms"
+        if column not in KEY:
+            conditions.setdefault(column, options.get(name))
+    return conditions
