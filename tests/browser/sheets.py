@@ -357,7 +357,7 @@ def expect_row(at: Sheet, who: str, fault: str, ends: Ends) -> dict[str, str]:
         "Elected": f"{len(ends.good)}/{len(ends.rows)}",
         "Outcome": expect_outcome(who, ends),
         "Two leaders, ms": write_ms(median(ends.overlaps)) if ends.overlaps else "",
-        "Two leaders, longest": write_ms(max(ends.overlaps)) if ends.overlaps else "",
+        "Two leaders in total, worst trial": write_ms(max(ends.overlaps)) if ends.overlaps else "",
         **expect_times(fault, ends),
         "Requests/s, idle": expect_requests(ends),
         **expect_harm(ends),

@@ -14,7 +14,7 @@ SIMULATED = {"engine": "simulate", "delta": "50ms", "trials": "1"}
 def test_the_default_profile_crosses_sizes_and_patterns_on_both_engines() -> None:
     settings = choose_settings({}, "default")
     assert {grid.delta for grid in settings.grids} == {"50ms"}
-    for engine, counts in (("processes", (6, 5, 6)), ("simulate", (len(ALGORITHMS), 2, 6))):
+    for engine, counts in (("processes", (6, 5, 6)), ("simulate", (len(ALGORITHMS), 1, 6))):
         grids = [it for it in settings.grids if (it.engine, it.detector) == (engine, "heartbeat:probe=all")]
         algorithms = {name for grid in grids for name in grid.algorithms}
         sizes = {n for grid in grids for n in grid.nodes}

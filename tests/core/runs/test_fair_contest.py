@@ -67,12 +67,27 @@ def test_one_initiator_is_spread_evenly_over_the_ranks(run):
     assert sorted(trials["messages"]) == [7 + k * (k + 1) for k in range(8) for _ in range(2)]
 
 
-def test_under_each_fault_of_the_default_profile_the_nodes_draw_other_numbers():
+def test_under_each_fault_of_the_default_profile_the_nodes_draw_the_same_numbers():
     schedule = Schedule(choose_settings({}, "default"), {})
     blocks = [it for it in schedule.blocks if it.n == 5 and it.grid.engine == "processes" and "raft" in it.grid.names]
     scenarios = [schedule.make(it.numbers[0]).scenario for it in blocks if read_fault(it.fault).node_faults]
-    assert len({it.seed for it in scenarios}) == len(scenarios) == 6
-    assert len({it.ids for it in scenarios}) == 1
+    assert len(scenarios) == 6
+    assert len({(it.seed, it.ids) for it in scenarios}) == 1
+
+
+def test_independent_faults_have_other_seeds_but_the_same_ids():
+    options = {**SIM, "algorithms": "raft", "nodes": "5", "faults": "leader-crash,cascade:2", "trials": 1}
+    first, second = (it.scenario for it in Schedule(choose_settings(options | {"independent_faults": True}, ""), {}))
+    assert (first.seed == second.seed, first.ids == second.ids) == (False, True)
+
+
+def test_an_algorithm_that_the_default_profile_does_not_know_gets_the_most_trials():
+    trials = defaultdict(dict)
+    for _, grid, n, fault in Schedule(choose_settings({"algorithms": ["paxos", *SIX]}, "default"), {}).blocks:
+        if grid.engine == "processes":
+            trials[n, fault, grid.initiators] |= dict.fromkeys(grid.algorithms, grid.trials)
+    assert all(own["paxos"] == max(own.values()) >= 10 for own in trials.values())
+    assert {(64, "none", "all"), (64, "none", "spread")} <= trials.keys()
 
 
 def test_a_stored_run_keeps_the_phases_of_its_seeds():

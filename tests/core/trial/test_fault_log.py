@@ -3,12 +3,12 @@
 from bench.trial.fault_log import LoggedFault, list_targets, read_fault_log
 
 ENTRIES = {
-    "leader-crash: crash 3 (leader) after 0.001200s": ("leader-crash", "crash", 3, True, False),
-    "delay:5ms: rate after -0.000010s": ("delay:5ms", "rate", None, False, False),
-    "lost-answer: lose answer 0 (leader) after 1.0s": ("lost-answer", "lose answer", 0, True, False),
-    "service-crash: crash server 1 (leader) after 2.0s": ("service-crash", "crash", 1, True, True),
-    "pause:leader,for=1s: resume 12 after 1.0s": ("pause:leader,for=1s", "resume", 12, False, False),
-    "churn:rate=5: crash 2 (follower) after 0.3s": ("churn:rate=5", "crash", 2, False, False),
+    "leader-crash: crash 3 (leader) after 0.001200s": ("leader-crash", "crash", 3, True, False, 0.0012),
+    "delay:5ms: rate after -0.000010s": ("delay:5ms", "rate", None, False, False, -1e-5),
+    "lost-answer: lose answer 0 (leader) after 1.0s": ("lost-answer", "lose answer", 0, True, False, 1),
+    "service-crash: crash server 1 (leader) after 2.0s": ("service-crash", "crash", 1, True, True, 2),
+    "pause:leader,for=1s: resume 12 after 1.0s": ("pause:leader,for=1s", "resume", 12, False, False, 1),
+    "churn:rate=5: crash 2 (follower) after 0.3s": ("churn:rate=5", "crash", 2, False, False, 0.3),
 }
 
 

@@ -125,7 +125,7 @@ PLACES = (exit_code, summary, headline, table, compare, regress, notebook)
 ALARMS = {
     exit_code: "1",
     summary: r"no leader|split brain|\d of 10",
-    headline: "(?<!No trial )had two leaders|ended without agreement|did not finish",
+    headline: "had split brain|ended without agreement|did not finish",
     table: "✗",
 }
 ALARMS |= {

@@ -367,7 +367,7 @@ def check_latex_by_size(results, said):
                 overview.update((label, fact) for fact in list_facts([text]))
             elif head in ("downtime", "failover") and text != "not tested":
                 patterns.update((label, fact) for fact in list_facts([text]))
-            elif head == "two leaders, longest":  # of which a paper has the median
+            elif head == "two leaders in total, worst trial":  # of which a paper has the median
                 patterns.update((label, fact) for fact in re.findall(OUTCOME, text))
             elif head == "unfinished" and number(text):
                 unfinished.add(label)

@@ -75,7 +75,7 @@ def test_a_graph_that_falls_apart_is_named_as_the_cause(tmp_path):
     run = eb.run(topology="line", nodes=5, trials=2, out=tmp_path, **options)
     said = read_texts(run)
     assert "The graph fell apart in 2 of 2 trials of FloodMax" in said
-    assert "FloodMax had two leaders" in said
+    assert "FloodMax had split brain" in said
     assert "to the end" in [text.get_text() for text in eb.draw(run, "failure_patterns").axes[0].texts]
     (sheet,) = list_sheets(run.textbook.main)
     assert sheet.sections[0].endings["flood_max"].details[-1].endswith("to the end")

@@ -77,6 +77,16 @@ CASES = {
             "param_detector_timeout_s": [None, None, None, 0.005, 0.01],
         },
     ),
+    "a recovery before, during and after an election from 3 to 4 s": (
+        trials(
+            ["bully", "ring", "ring", "raft"],
+            fault="crash-recover:after=1s",
+            detect_s=1.0,
+            fault_log=[f"f: crash 1 (leader) after 2.0s; f: recover 1 after {it}s" for it in (2.5, 3.5, 4.5, 4.5)],
+        ),
+        {},
+        {"awaits_fault_end": [False, True, True, False], "latency_s": [1, 1, 1, 1]},
+    ),
     "timeouts": (
         trials(waited_s=[0.1, 0.0, None, None], timeouts=[1, 1, 1, 0]),
         {},

@@ -130,17 +130,17 @@ def test_that_check_finds_planted_lies(tmp_path):
 )
 def test_only_one_that_kept_one_leader_in_the_partition_is_excepted(tmp_path, raft, who, rest):
     said = say(tmp_path, trials(TEXTBOOK, **SPLIT), trials("raft", 2, **raft))
-    assert said["Uniqueness"] == f"Leader isolated for 1 s: {who} had two leaders{rest}"
+    assert said["Uniqueness"] == f"Leader isolated for 1 s: {who} had split brain{rest}"
 
 
 def test_split_brain_without_a_fault_is_not_hidden_by_a_partition(tmp_path):
     said = say(tmp_path, trials(TEXTBOOK, **SPLIT), trials("bully", overlap_s=[0.0, 0.1], n=4))
-    assert said["Uniqueness"].endswith("\nFirst election, 4 nodes: Bully sometimes had two leaders.")
+    assert said["Uniqueness"].endswith("\nFirst election, 4 nodes: Bully sometimes had split brain.")
 
 
 def test_a_stale_leader_does_not_stand_in_for_split_brain(tmp_path):
     said = say(tmp_path, trials(["bully", "raft"], **SPLIT), trials("raft", **CRASH, violations=1))
-    assert said["Uniqueness"].endswith("\nLeader crashes: Raft had two leaders.")
+    assert said["Uniqueness"].endswith("\nLeader crashes: Raft had split brain.")
 
 
 def test_fault_tolerance_skips_a_fault_that_cost_no_leader(tmp_path):

@@ -58,8 +58,8 @@ def test_a_row_of_make_bench_follows_from_its_trials(reference, name, label):
     alone = measured.query("fault_spec == 'none' and starts != 'all'")
     latency = first["elect_s"] + first["agree_s"]
     assert read_row(make_overview(reference.textbook).grid, label) == {
-        "First election, one node starts: messages": f"{alone['messages'].median():.0f}",
-        "First election, all nodes start: messages": f"{first['messages'].median():.0f}",
+        "First election, one node starts: messages": f"{alone['messages'].mean():.3g}",
+        "First election, all nodes start: messages": f"{first['messages'].mean():.3g}",
         "First election, all nodes start: election latency": f"{1e3 * latency.median():.0f} ms",
         "Leader crash: downtime": f"{1e3 * crash['downtime_s'].median():.0f} ms",
     }
@@ -129,7 +129,7 @@ def test_the_patterns_repeat_nothing_of_the_overview(tmp_path):
 def test_only_a_partition_that_could_tell_clears_of_two_leaders(tmp_path, long_enough, text):
     too_short = trials("raft", 2, **ISOLATED | {"failover_s": None})
     run = run_of(tmp_path / "r", trials("raft", 7, **CRASH), trials("raft", long_enough, **ISOLATED), too_short)
-    assert read_pattern(run, "Raft")["two leaders, longest"].text == text
+    assert read_pattern(run, "Raft")["two leaders in total, worst trial"].text == text
 
 
 def test_a_median_hides_no_trial_without_a_leader(tmp_path):

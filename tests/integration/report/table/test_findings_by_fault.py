@@ -41,7 +41,7 @@ def test_two_leaders_that_take_clock_drift_are_not_blamed_on_the_partition(tmp_p
         columns = SPLIT if drift in split else ISOLATED
         cells.append(trials("bully", 2, **columns | {"fault": f"{columns['fault']}+drift:{drift}"}))
     where = f"Leader isolated for 1 s + {min(split):.0%} clock drift"
-    assert say(tmp_path, *cells)["Uniqueness"] == f"{where}: Bully had two leaders."
+    assert say(tmp_path, *cells)["Uniqueness"] == f"{where}: Bully had split brain."
 
 
 def test_a_fault_that_was_too_short_tests_nothing(tmp_path):
@@ -59,7 +59,7 @@ def test_another_partition_does_not_stand_in_for_one_that_was_too_short(tmp_path
 def test_a_leader_that_keeps_its_quorum_is_not_called_stale(tmp_path):
     kept = {"fault": "partition:majority,for=1s", "overlap_s": 0.5, "leader_changes": 0, **served(0.0)}
     said = say(tmp_path, trials("declared", 5, **kept), needs={"declared": [MAJORITY]})
-    assert said["Uniqueness"].endswith(": declared had two leaders.")
+    assert said["Uniqueness"].endswith(": declared had split brain.")
 
 
 @pytest.mark.parametrize(
@@ -120,7 +120,7 @@ def test_an_older_run_has_the_failover_time(tmp_path):
 
 def test_the_story_of_the_reference_run():
     said = dict(list_findings(load_results(ROOT / "results" / "reference").textbook))
-    assert said["Uniqueness"] == "Leader isolated for 1 s: all but Raft had two leaders."
+    assert said["Uniqueness"] == "Leader isolated for 1 s: all but Raft had split brain."
     assert re.fullmatch(r"Leader crashes: \d+ ms \(.+\) to \d+ ms \(.+\) of downtime\.", said["Fault tolerance"])
     assert said["Termination"].splitlines() == [
         "Crash, 10% loss (simulated): all but Raft sometimes ended without agreement.",
