@@ -81,13 +81,22 @@ def choose_settings(options: dict[str, Any], profile: str, spread: bool = False)
         check_projectable(settings)
     Schedule(settings, {}).check_possible()
     if profile:
-        for note in list_profile_notes(profile, options):
+        for note in list_profile_notes(profile, options, partial(can_run_fault, options, profile)):
             print(f"election-bench: {note}", file=sys.stderr)
     if "param" in options and not profile and settings.profile == "default":
         note_dropped_parameters(settings, options)
     if not HAS_FORK and "engine" not in options:
         print(f"election-bench: using the simulator, because {NEEDS_FORK}", file=sys.stderr)
     return settings
+
+
+def can_run_fault(options: dict[str, Any], profile: str, fault: str) -> bool:
+    """Return whether these options would be accepted with `-f fault`."""
+    try:
+        apply_profile(options | {"faults": fault}, profile)
+    except BadInputError:
+        return False
+    return True
 
 
 def check_typed_clock(settings: Settings, options: Mapping[str, Any]) -> None:

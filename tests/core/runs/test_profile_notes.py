@@ -64,3 +64,38 @@ def test_the_flag_for_loss_names_the_loss_that_it_overrides(choose):
     settings, (line,) = choose('faults = "leader-crash+loss:0.3"', loss="0.01")
     assert settings.faults == ("leader-crash+loss:0.01",)
     assert "--loss replaces the profile's loss:0.3" in line
+
+
+FURTHER = """
+[[also]]
+nodes = [9]
+faults = "none"
+initiators = "spread"
+[[also]]
+nodes = [5]
+faults = "pause:leader,for=1s,crash:leader/f3"
+independent_faults = true
+trials = 3
+[[also]]
+engine = "processes"
+faults = "loss:0.1"
+"""
+
+
+@pytest.mark.parametrize(("nodes", "possible"), [("10,20", ["crash:leader/f3"]), ("3,20", [])])
+def test_other_sizes_name_what_they_drop_and_the_faults_that_run_there(choose, nodes, possible):
+    _, (line,) = choose(FURTHER, nodes=nodes)
+    assert "(--initiators spread; faults pause, crash, loss; other --engine)" in line
+    settings, lines = choose(FURTHER, nodes=nodes, faults=line.partition(" add -f ")[2])
+    faults = {fault for grid in settings.grids for fault in grid.faults}
+    assert faults == {"none", "leader-crash", "pause:leader,for=1s", *possible}
+    assert lines == []
+
+
+@pytest.mark.parametrize(
+    ("flag", "value", "what"),
+    [("faults", "none", "--nodes 9; --initiators spread"), ("engine", "simulate", "faults loss")],
+)
+def test_other_faults_and_another_engine_name_what_they_drop(choose, flag, value, what):
+    _, lines = choose(FURTHER, **{flag: value})
+    assert lines == [f"election-bench: --{flag} leaves out further grids of the profile ({what})"]
