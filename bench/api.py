@@ -226,7 +226,8 @@ def benchmark_election(benchmark: Any, algorithm: str | type, **options: object)
         benchmark: the fixture.
         algorithm: a name, a class, or `path/to/file.py:Class`.
         options: the keywords of `run` that define the trials, for one size and one fault, such as
-            `nodes=8, faults="leader-crash"`.
+            `nodes=8, faults="leader-crash"`. With `profile="default"`, the others are those of
+            `make bench`.
 
     Raises:
         BadInputError: if an option is wrong.

@@ -284,7 +284,8 @@ def trace(
             raise BadInputError(
                 "name a stored trial (RUN TRIAL), or what to run, such as: -a chang_roberts -n 5"
             )
-        log, is_violation = run_one(options)
+        profile = options.pop("profile", "")
+        log, is_violation = run_one(options, profile)
         show(log, path)
         sys.exit(int(is_violation))
     if options:

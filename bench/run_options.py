@@ -137,7 +137,6 @@ RUN_OPTIONS = {
             "Stored options: a name from `list profiles`, or a file.",
             metavar="PROFILE",
         ),
-        in_trace=False,
     ),
     "ids": RunOption(
         Role.CONDITION,

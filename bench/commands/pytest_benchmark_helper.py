@@ -50,8 +50,10 @@ def benchmark_trials(benchmark: Any, options: dict[str, Any]) -> list[Trial]:
 
 def run_cell(options: dict[str, Any]) -> list[Trial]:
     """Run the trials of one algorithm, size and fault without storing them."""
+    options = dict(options)
+    profile = options.pop("profile", "")
     check_known(options, "benchmark_election has been given")
-    settings = single_trial_settings(options)
+    settings = single_trial_settings(options, profile)
     engine = get_engine(settings.engine)
     if engine.exclusive:
         raise BadInputError(f"{settings.algorithms[0]} is a real system; measure it with run()")

@@ -13,11 +13,13 @@ from bench.engines.base.node_state_history import replay_states
 from bench.errors import BadInputError
 from bench.runs.engine_registry import get_engine
 from bench.runs.graph_checks import check_against_graphs
+from bench.runs.parse_options import OPTIONS, split_words
 from bench.runs.plan.trial_numbering import Schedule, add_conditions
 from bench.runs.plan.value_sweep import expand_options
+from bench.runs.profiles import read_profile
 from bench.runs.python_objects import register_objects
 from bench.runs.run_warnings import explain_horizon
-from bench.runs.settings import check_typed_clock, make_settings, share_properties
+from bench.runs.settings import check_typed_clock, complete_options, make_settings, share_properties
 from bench.runs.storage.manifest import Manifest
 from bench.runs.storage.reader import read_events, read_manifest, read_rows, stored_events
 from bench.runs.stored_settings import settings_of
@@ -84,14 +86,27 @@ def read_trace(folder: Path, trial: int, out: Path | None) -> Log:
         raise BadInputError(f"{error}; this repeats it: {command}") from None
 
 
-def single_trial_settings(options: Mapping[str, Any]) -> Settings:
-    """Return the settings of the one trial that the options describe."""
+def choose_cell(profile: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the default size and fault: those of a profile, where it has only one."""
+    cell = {"nodes": "5", "faults": "none"}
+    for option in cell.keys() & profile.keys():
+        (expanded,) = expand_options({option: profile[option]})
+        if len(OPTIONS[option].parse(expanded[option])) == 1:
+            cell[option] = profile[option]
+    return cell
+
+
+def single_trial_settings(options: Mapping[str, Any], profile: str = "") -> Settings:
+    """Return the settings of the one trial that the options describe, completed by a profile."""
     forget_measurements()
     options = register_objects(options)
-    usual = {"nodes": "5", "faults": "none", "trials": "1"}
-    settings = share_properties(make_settings({**usual, **options}, ""))
+    stored = read_profile(profile) if profile else {}
+    flags = {**choose_cell(stored), "trials": "1", **options}
+    settings = complete_options(flags, profile) if profile else make_settings(flags, "")
+    settings = share_properties(settings)
     check_against_graphs(settings, options)
     check_typed_clock(settings, options)
+    options = stored | flags
     for option, value in options.items():
         if len(expand_options({option: value})) > 1:
             raise BadInputError(f"--{option}: only one trial is shown; give one value")
@@ -105,7 +120,7 @@ def single_trial_settings(options: Mapping[str, Any]) -> Settings:
         raise BadInputError(
             "--faults: only one trial is shown; name its links, as in cut:leader-f1"
         )
-    if len(split_detectors(options.get("detector", ""))) > 1:
+    if len(split_detectors(",".join(split_words(options.get("detector", ""))))) > 1:
         raise BadInputError("--detector: only one trial is shown; give one")
     if any(grid.ids != settings.ids for grid in settings.also):
         raise BadInputError("--ids: only one trial is shown; give one arrangement")
@@ -114,12 +129,12 @@ def single_trial_settings(options: Mapping[str, Any]) -> Settings:
     return settings
 
 
-def run_one(options: Mapping[str, Any]) -> tuple[Log, bool]:
+def run_one(options: Mapping[str, Any], profile: str = "") -> tuple[Log, bool]:
     """Run the one trial that the options describe.
 
     Return its log and whether it violated a safety or liveness property.
     """
-    settings = single_trial_settings(options)
+    settings = single_trial_settings(options, profile)
     row, log = get_engine(settings.engine).record(settings)
     log.states = replay_states(log)
     for reason in (explain_horizon(row, log.scenario), row.error):
