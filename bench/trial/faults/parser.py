@@ -81,6 +81,7 @@ SYNONYMS = {
     "clock-drift": "drift",
     "clock-skew": "clock",
     "drop": "loss",
+    "follower-crash": "crash:f1",
     "freeze": "pause",
     "hang": "pause",
     "isolate": "partition",
@@ -88,6 +89,8 @@ SYNONYMS = {
     "latency": "delay",
     "netsplit": "partition",
     "packet-loss": "loss",
+    "power-cut": "power-loss",
+    "random-crash": "crash:random=K",
     "restart": "crash-recover",
     "shutdown": "leader-leave",
     "sigkill": "leader-crash",
@@ -100,6 +103,15 @@ OUTCOMES = {
     "split-brain": "-f partition or -f pause",
     "stale-leader": "-f partition or -f pause",
 }
+# Words that mean the same within any of these names
+SAME_WORDS = {
+    "backend": "service",
+    "failure": "crash",
+    "kill": "crash",
+    "lost": "loss",
+    "pauses": "pause",
+}
+MISSPELLING_CUTOFF = 0.75  # at difflib's 0.6, any two names that begin with `leader-` are alike
 Read = Callable[[str], Any]
 Accepts = Callable[[Any], object]
 
@@ -252,15 +264,41 @@ def get_fault(name: str) -> fault:
         return FAULTS[name]
     if parse_whom(name).roles:
         raise ValueError(f"no fault {name!r}; a slash joins nodes or links, as in crash:leader/f1")
+    near = guess_name(name.lower())
+    if near is None:
+        hint = f"choose from {', '.join(FAULTS)}"
+    elif near in OUTCOMES:
+        hint = f"that is an outcome, which {OUTCOMES[near]} may cause"
+    else:
+        meant = SYNONYMS.get(near, near)
+        hint = f"did you mean {FAULTS[meant].syntax if meant in FAULTS else meant}?"
+    raise ValueError(f"no fault {name!r}; {hint}")
+
+
+def guess_name(typed: str) -> str | None:
+    """Return the fault, synonym or outcome that an unknown name may stand for.
+
+    That is the longest one whose words were all typed, in any order. Letters alone would take
+    `leader-pause` for `leader-crash`.
+    """
     from difflib import get_close_matches  # node processes never need it
 
-    hint = f"choose from {', '.join(FAULTS)}"
-    for near in get_close_matches(name.lower(), [*FAULTS, *SYNONYMS, *OUTCOMES], 1):
-        if near in OUTCOMES:
-            hint = f"that is an outcome, which {OUTCOMES[near]} may cause"
-        else:
-            hint = f"did you mean {FAULTS[SYNONYMS.get(near, near)].syntax}?"
-    raise ValueError(f"no fault {name!r}; {hint}")
+    names = [*FAULTS, *SYNONYMS, *OUTCOMES]
+    # A `node` is no misspelt `none`
+    vocabulary = [*"-".join(names).split("-"), *SAME_WORDS, "node"]
+
+    def read_words(name: str) -> set[str]:
+        words = list[str]()
+        for word in re.findall(r"[a-z]+", name):
+            words += get_close_matches(word, vocabulary, 1, MISSPELLING_CUTOFF)
+        return {SAME_WORDS.get(word, word) for word in words}
+
+    if typed in names:
+        return typed
+    given = read_words(typed)
+    if covered := [name for name in names if read_words(name) <= given]:
+        return max(covered, key=lambda name: (name.count("-"), len(name)))
+    return next(iter(get_close_matches(typed, names, 1, MISSPELLING_CUTOFF)), None)
 
 
 def is_complete(syntax: str, parameters: Mapping[str, str]) -> bool:

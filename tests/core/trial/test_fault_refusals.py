@@ -24,3 +24,26 @@ from bench.trial.faults.parser import parse_faults
 def test_the_reason(text, reason):
     with pytest.raises(ValueError, match=re.escape(reason)):
         parse_faults(text)
+
+
+@pytest.mark.parametrize(
+    ("typed", "hint"),
+    [
+        ("random-crashes", "crash:random=K?"),
+        ("kill_random", "crash:random=K?"),
+        ("randomcrashes", "crash:random=K?"),
+        ("random-pause", "random-pauses:"),
+        ("random-loss", "mean loss:"),
+        ("leader-pause", "mean pause:"),
+        ("leader-partition", "mean partition:"),
+        ("kill-leader", "leader-crash?"),
+        ("follower-crash", "crash:f1?"),
+        ("rolling-restart", "mean rolling:"),
+        ("slow-node", "mean slow:"),
+        ("leader-trouble", "choose from"),
+    ],
+)
+def test_the_hint_for_an_unknown_fault_keeps_what_happens(typed, hint):
+    with pytest.raises(ValueError, match="no fault") as refusal:
+        parse_faults(typed)
+    assert hint in str(refusal.value)

@@ -101,5 +101,5 @@ def test_the_default_of_a_fault_is_stored_explicitly(typed: str, stored: str) ->
 
 
 def test_each_synonym_suggests_a_fault_that_exists() -> None:
-    assert set(SYNONYMS.values()) <= FAULTS.keys()
+    assert {it.partition(":")[0] for it in SYNONYMS.values()} <= FAULTS.keys()
     assert SYNONYMS.keys().isdisjoint(FAULTS)
