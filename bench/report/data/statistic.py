@@ -13,8 +13,12 @@ import pandas as pd
 from bench._support.stats import median_interval_rank, student_t_critical
 from bench.errors import BadInputError
 from bench.report.data.grouping import Values
+from bench.trial.faults.spec import read_fault
 
 MIN_INTERVAL_TRIALS = 5  # with fewer, a median has no confidence interval
+# For a mean. Both are calibrated on simulated cells: see docs/studies/accuracy.md
+MIN_MEAN_INTERVAL_TRIALS = 30
+UNSEEN_EXTREMES = 2  # a sample may lack so many trials like its most extreme one
 TAIL = 0.025  # the probability that the truth lies beyond one end of an interval
 NO_INTERVAL = (math.nan, math.nan)
 
@@ -176,13 +180,25 @@ def _rank_initiator(ids: str, initiator: str) -> int:
 
 
 def _estimate_mean(sample: Sample) -> Estimate:
-    """Return the mean with Student's t interval."""
+    """Return the mean with Student's t interval, widened towards the extremes of the sample.
+
+    Rare, costly elections skew most cells. A sample with too few of them has both a low mean and
+    a low variance, and one without any may have equal values although its cell varies.
+    """
     mean = float(sample.values.mean())
-    values = sample.select_independent(fmean)
-    if len(values) < MIN_INTERVAL_TRIALS or math.isinf(mean):
+    size = len(sample.values)
+    least, most = sample.values.min(), sample.values.max()
+    if size < MIN_MEAN_INTERVAL_TRIALS or math.isinf(mean) or math.isclose(least, most):
         return mean, *NO_INTERVAL
+    # Under loss, even 200 trials often lack the outliers that move the mean
+    if "loss" in read_fault(sample.read("fault_spec")[0]).names:
+        return mean, *NO_INTERVAL
+    values = sample.select_independent(fmean)
     margin = student_t_critical(len(values) - 1) * values.std(ddof=1) / math.sqrt(len(values))
-    return mean, mean - margin, mean + margin
+    unseen = UNSEEN_EXTREMES / size
+    low = mean - margin - unseen * (mean - least)
+    high = mean + margin + unseen * (most - mean)
+    return mean, low, high
 
 
 # -- percentiles ---------------------------------------------------------------------------------

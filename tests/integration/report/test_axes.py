@@ -62,11 +62,16 @@ def test_a_sweep_of_the_loss_asks_how_many_trials_succeed(results):
     assert api.draw(results, api.figures(results)[0]).axes[0].get_ylabel() == "succeeded (% of trials)"
 
 
-def test_a_mean_has_the_interval_of_students_t(results):
-    (row,) = api.table(results, "messages", statistic="mean", algorithm="bully", loss="10%").itertuples()
-    sample = [60 + rep**2 for rep in range(10)]
-    assert row.value == 88.5
-    assert (row.low, row.high) == pytest.approx(stats.ttest_1samp(sample, 0).confidence_interval())
+def test_a_mean_has_the_widened_interval_of_students_t(tmp_path):
+    run = api.run(
+        algorithms="chang_roberts", nodes=8, faults="none", trials=40, engine="simulate", out=tmp_path / "run"
+    )
+    (row,) = api.table(run, "messages", statistic="mean").itertuples()
+    sample = run.trials["messages"]
+    low, high = stats.ttest_1samp(sample, 0).confidence_interval()
+    assert row.value == sample.mean()
+    assert row.low == pytest.approx(low - (row.value - sample.min()) / 20)
+    assert row.high == pytest.approx(high + (sample.max() - row.value) / 20)
 
 
 @pytest.mark.usefixtures("no_figures")

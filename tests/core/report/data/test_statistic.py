@@ -9,11 +9,12 @@ from bench.errors import BadInputError
 from bench.report.data.statistic import MEAN, MEDIAN, P99, Sample, parse_statistic
 
 
-def sample_of(values, rounds=None) -> Sample:
+def sample_of(values, rounds=None, fault="none") -> Sample:
     values = np.asarray(values, dtype=float)
     size = len(values)
     columns = {"n": np.full(size, size + 1), "clock_error_s": np.full(size, np.nan), "seed": np.arange(size)}
     columns["round"] = np.full(size, np.nan) if rounds is None else rounds
+    columns["fault_spec"] = np.full(size, fault)
     return Sample(values, np.arange(size), columns.__getitem__, is_correlated=True)
 
 
@@ -58,8 +59,26 @@ def test_intervals_hold_the_truth_although_the_trials_of_a_round_are_alike(name,
     assert ((given[:, 0] <= truth) & (truth <= given[:, 1])).mean() > 0.85
 
 
+@pytest.mark.parametrize("values", [range(29), [18] * 200, [0.3, 0.1 + 0.2] * 20])
+def test_a_mean_of_few_or_equal_values_has_no_interval(values):
+    assert np.isnan(MEAN.estimate(sample_of(values))).tolist() == [False, True, True]
+
+
+@pytest.mark.parametrize("sign", [1, -1])
+@pytest.mark.parametrize("size", [30, 100])
+def test_the_interval_of_a_skewed_mean_holds(size, sign):
+    # A fifth of the votes is split, and each further round costs 16 messages
+    samples = sign * 16 * np.random.default_rng(1).geometric(0.8, (600, size))
+    _, low, high = np.array([MEAN.estimate(sample_of(it)) for it in samples]).T
+    assert 0.95 <= ((low <= sign * 20) & (sign * 20 <= high)).mean() < 0.995
+
+
+def test_a_mean_under_message_loss_has_no_interval():
+    assert np.isnan(MEAN.estimate(sample_of(range(200), fault="leader-crash+loss:0.01"))[1:]).all()
+
+
 def test_an_interval_goes_below_zero_only_if_a_value_does():
-    assert [MEAN.estimate(sample_of([first, 0, 0, 0, 9]))[1] < 0 for first in (0, -1)] == [False, True]
+    assert [MEAN.estimate(sample_of([first, *[0] * 28, 9]))[1] < 0 for first in (0, -1)] == [False, True]
 
 
 def test_the_names_of_statistics():
