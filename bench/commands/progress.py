@@ -19,7 +19,6 @@ if TYPE_CHECKING:
     from rich.progress import Progress as Bar
 
 MIN_PACE_SAMPLE_S = 0.5  # shorter batches say too little about an engine's speed
-NEARLY_DONE = 0.99
 DEFAULT_PROJECTION_SECONDS = 22.0  # unless an earlier run on this machine measured it
 
 
@@ -89,15 +88,14 @@ class Progress:
         self.left = Countdown()
         if budget:
             self.left.until = budget.end
-        self.started = time.monotonic()
+        self.estimates = list[Estimate]()  # of all engines
         # The estimates of the engines that have not begun
         self.waiting = dict[str, Estimate]()
         # The current batch of trials, and when it began
         self.missing: Sequence[Planned] = []
-        self.began = self.started
+        self.began = time.monotonic()
         self.estimate = Estimate()
         self.finished = 0  # trials
-        self.shown = 0.0  # the highest `fraction` so far
         self.paces = dict[str, float]()  # the ratio of actual to expected time of each engine
         self.bar: Bar | None = None
         if sys.stderr.isatty():
@@ -132,6 +130,7 @@ class Progress:
         for missing in filter(None, batches):
             engine = missing[0].engine
             self.waiting[engine] = Estimate(missing, read_pace(engine))
+        self.estimates = list(self.waiting.values())
         seconds = self.seconds_after_batch()
         if total and self.bar is None:
             click.echo(describe_plan(total, seconds, self.budget), err=True)
@@ -182,28 +181,37 @@ class Progress:
 
     def update_bar(self, description: str) -> None:
         assert self.bar is not None
-        done = self.fraction
+        done = self.percent
         self.bar.update(
-            self.task, completed=done, total=1, count=f"{done:4.0%}", description=description
+            self.task, completed=done, total=100, count=f"{done:3}%", description=description
         )
 
     @property
     def fraction(self) -> float:
-        """Return the fraction of the time that is over. It stands still if the estimate has grown.
+        """Return the finished work over all work, both in predicted seconds.
 
         A count would mislead, because some trials take a thousand times as long as others.
         """
-        if self.left.until is None:
-            return 1.0
-        passed = time.monotonic() - self.started
-        # A trial may take longer than all that were left should have
-        estimated = min(passed / (self.left.until - self.started), NEARLY_DONE)
-        self.shown = max(self.shown, estimated)
-        return self.shown
+        done = sum(it.pace * it.done for it in self.estimates)
+        total = sum(it.pace * (it.done + it.left) for it in self.estimates) + self.tail
+        finished = done / total if total else 1.0
+        if self.budget is None:
+            return finished
+        # After its first turn, the work of such a run is to use up its time
+        spent = 1 - self.budget.remaining_seconds() / self.budget.given
+        is_first_turn = self.estimate in self.estimates
+        return min(finished, spent) if is_first_turn else spent
+
+    @property
+    def percent(self) -> int:
+        """Return `fraction` rounded down, but not for the rounding errors of its sums."""
+        return math.floor(round(100 * self.fraction, 6))
 
     def __str__(self) -> str:
-        """Say how far the run is."""
-        return f"{self.fraction:.0%} done, about {self.left}"
+        """Say how far the run is, and the time left unless that prediction has passed."""
+        if self.left.until is None or self.left.until < time.monotonic():
+            return f"{self.percent}% done"
+        return f"{self.percent}% done, about {self.left}"
 
     def describe(self, what: str) -> None:
         """Show what the command is doing after the last trial."""

@@ -68,6 +68,9 @@ class Estimate:
         # Seconds that the trials that are over, and those that remain, were expected to take
         self.done = 0.0
         self.left = sum(count * self.expected_seconds(trial) for trial, count in cells)
+        # A trial finishes with the seconds that it was planned with, whichever graph it has drawn
+        self.cell_of = planned.cell_of if planned else lambda _: None
+        self.by_cell = {self.cell_of(it.trial): self.expected_seconds(it) for it, _ in cells}
         self.logs = self.expect_logs(planned) if planned else {}
         self.left += sum(self.logs.values())
 
@@ -122,7 +125,8 @@ class Estimate:
 
     def finish(self, planned: Planned) -> None:
         """Count a trial that is over."""
-        expected = self.expected_seconds(planned) + self.logs.get(planned.trial, 0)
+        expected = self.by_cell.get(self.cell_of(planned.trial), self.usual)
+        expected += self.logs.get(planned.trial, 0)
         self.done += expected
         self.left -= expected
 

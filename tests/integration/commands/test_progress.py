@@ -17,6 +17,7 @@ from bench._support.host.info import count_cores, cpu_name
 from bench.commands.progress import Progress, forecast, format_duration
 from bench.engines.processes.engine import CPU_SECONDS_PER_NODE
 from bench.runs.plan.duration_estimate import Estimate, read_pace
+from bench.runs.plan.time_budget import TimeBudget
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import make_settings
 from tests import ROOT
@@ -50,17 +51,51 @@ def test_what_is_left_is_corrected_by_what_trials_took() -> None:
     assert estimate.remaining_seconds(9) == pytest.approx(0, abs=1e-6)
 
 
-def test_progress_does_not_run_backwards_when_the_estimate_grows(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.fixture
+def clock(monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
     clock = SimpleNamespace(now=0, monotonic=lambda: clock.now)
     monkeypatch.setattr("bench.commands.progress.time", clock)
-    progress = Progress("run")
-    lines = []
-    for now, end in ((80, 100), (100, 150), (135, 150)):
-        clock.now = now
-        progress.left.until = end
-        lines.append(str(progress))
+    monkeypatch.setattr("bench.runs.plan.time_budget.time", clock)
+    return clock
+
+
+def begin(budget: TimeBudget | None = None, **options: str) -> tuple[Progress, Schedule]:
+    grid = {"algorithms": "bully", "nodes": "4", "faults": "none", "trials": "300"} | options
+    planned = Schedule(make_settings(grid, ""), {})
+    progress = Progress("run", budget)
+    progress.plan([planned])
+    progress.begin(planned)
     progress.close()
-    assert lines == ["80% done, about 20 s left", "80% done, about 50 s left", "90% done, about 15 s left"]
+    return progress, planned
+
+
+@pytest.mark.parametrize("span", ["", "10s"])
+def test_progress_is_the_finished_work_however_long_the_run_was_suspended(clock: SimpleNamespace, span: str) -> None:
+    progress, planned = begin(TimeBudget(span) if span else None)
+    clock.now = 10**6
+    assert str(progress) == "0% done"
+    for count, one in enumerate(planned, 1):
+        progress.finish(one)
+        assert str(progress).startswith(f"{count // 3}% done")
+
+
+def test_progress_ends_at_all_work_although_each_trial_draws_its_timeouts() -> None:
+    network = {"topology": "geometric:0.5", "latency": "1ms", "detector": "heartbeat"}
+    progress, planned = begin(None, nodes="6,12", trials="8", **network)
+    assert len({Estimate.cell_key(one) for one in planned}) > 2
+    fractions = []
+    for one in planned:
+        progress.finish(one)
+        fractions.append(progress.fraction)
+    assert fractions[7] == pytest.approx(8 * fractions[0]), "the trials of a cell count alike"
+    assert fractions[-1] == pytest.approx(1)
+
+
+def test_the_further_turns_of_a_time_budget_count_by_time(clock: SimpleNamespace) -> None:
+    progress, planned = begin(TimeBudget("100s", most=300))
+    clock.now = 40
+    progress.begin(planned[5:10])
+    assert str(progress) == "40% done, about 1 min 0 s left"
 
 
 def test_a_dry_run_says_what_the_run_says_and_writes_nothing(tmp_path: Path) -> None:
@@ -81,7 +116,7 @@ def test_in_a_pipe_it_is_plain_and_short(tmp_path: Path) -> None:
     assert "\x1b" not in done.stdout + done.stderr
     lines = done.stderr.splitlines()
     assert lines[1] == "24 trials, about 1 s"
-    assert all(re.fullmatch(r"after \d+ s: \d+% done, about .* left", line) for line in lines[2:-1])
+    assert all(re.fullmatch(r"after \d+ s: \d+% done(, about .* left)?", line) for line in lines[2:-1])
     assert re.fullmatch(r"24 trials after [\d.]+ s", lines[-1])
     assert re.search(SUMMARY, done.stdout)
 
