@@ -86,7 +86,7 @@ def drop_repeated(parts: Sequence[Part]) -> list[Part]:
         rows = []
         repeated = defaultdict[Path, list[Row]](list)  # by the run in which they count
         for key, row in zip(keys[part.folder], part.rows, strict=True):
-            # Within a run, the trials of a searched worst case may be one simulation on purpose
+            # Before schema 9, the trials of a searched worst case could be one simulation
             if key not in owners or (owners[key] == part.folder and is_simulated(row)):
                 owners[key] = part.folder
                 rows.append(row)

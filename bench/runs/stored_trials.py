@@ -5,6 +5,7 @@ from functools import cache
 from typing import Any
 
 from algorithms import ALGORITHMS
+from bench.engines.base.grid_scenario import choose_seed
 from bench.engines.base.interface import Settings
 from bench.runs.code_version import list_stored_files
 from bench.runs.old_network import may_differ
@@ -23,7 +24,7 @@ READ_COLUMNS = (
     *("stop", "wall_s", "requests", "no_quorum", "leader_changes", "failover_s"),
     *("detector_messages", "n", "verdict", "within_model", "option_initiators"),
     *("overlay", "disconnected", "delta_s", "in_flight", "messages", "timeouts"),
-    *("error", "log_lost"),
+    *("error", "log_lost", "seed"),
 )
 # Before schema 9. The guards also counted messages to crashed nodes, so `in_flight` may be lower
 OLD_GUARDS = {"in_flight": 10_000, "messages": 30_000, "timeouts": 100_000}
@@ -89,7 +90,16 @@ class TrialReader:
             is_blamed=bool(cells["within_model"]) and cells["verdict"] != TrialVerdict.ELECTED,
             no_quorum=bool(cells["no_quorum"]),
             lacks_failover=bool(cells["leader_changes"]) and cells["failover_s"] is None,
+            has_searched_seed=block is not None and self._has_searched_seed(cells, block),
         )
+
+    def _has_searched_seed(self, cells: Mapping[Any, Any], index: int) -> bool:
+        """Return whether a trial has searched ids, and not the seed of its repetition."""
+        _, grid, n, fault = self.schedule.blocks[index]
+        if cells["algorithm"] not in self.manifest.searched.get(grid.ids, ()):
+            return False
+        rep = self.schedule.repetition_of(cells["trial"])
+        return bool(cells["seed"] != choose_seed(grid, n, fault, rep))
 
     def _get_initiators(self, index: int | None) -> str:
         """Return the `--initiators` of a block, for rows that are older than that column."""

@@ -56,6 +56,7 @@ class StoredTrial(NamedTuple):
     is_blamed: bool = False  # whether it elected no leader, although it was within the model
     no_quorum: bool = False
     lacks_failover: bool = False  # whether its leader was replaced, but it has no failover time
+    has_searched_seed: bool = False  # whether the search for its ids also chose its seed
 
     @property
     def spec(self) -> FaultSpec:
@@ -246,6 +247,11 @@ CORRECTIONS = (
         9,
         "real processes that have settled while they were watched no longer run one more timeout",
         lambda it: it.has_nodes and it.has_own_heartbeats and _is_watched(it.spec),
+    ),
+    Correction(
+        9,
+        "each trial of --ids best or worst now draws its own random numbers",
+        lambda it: it.has_searched_seed,
     ),
     Correction(
         9,

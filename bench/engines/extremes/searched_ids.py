@@ -10,7 +10,7 @@ from algorithms.model import Id, ascending
 from bench.engines.base.extreme_ids import needs_search
 from bench.engines.base.grid_scenario import make_grid_scenario
 from bench.engines.base.interface import Settings
-from bench.engines.extremes.search import OTHER_SEEDS, Election, ExtremeSearch, count_messages
+from bench.engines.extremes.search import Election, ExtremeSearch
 from bench.trial.ids_initiators_seed import EXTREMES, choose_ids, declared_extreme
 from bench.trial.scenario import Scenario, find_algorithm
 
@@ -19,32 +19,22 @@ from bench.trial.scenario import Scenario, find_algorithm
 def make_searched_scenario(  # noqa: PLR0913
     grid: Settings, algorithm: str, n: int, fault: str, rep: int, delta: float
 ) -> Scenario:
-    """Build one trial with the best or worst election found.
-
-    If link delays or random numbers decide its count, all trials of the cell repeat them.
-    """
+    """Build one trial with the best or worst ids and initiators found, and its own seed."""
     plain = replace(grid, ids="ascending")
     first = make_grid_scenario(plain, algorithm, n, fault, 0, delta)
     # Like a declared case, a first election brings its own initiators unless they are given
     any_initiators = first.is_fault_free and grid.initiators == "all" and not grid.all_start
-    found, needs_seed = _search(
-        msgspec.json.encode(first), id(first.node_class), grid.ids, any_initiators
-    )
-    if needs_seed:
-        return found.apply_to(first)
+    found = _search(msgspec.json.encode(first), id(first.node_class), grid.ids, any_initiators)
     own = make_grid_scenario(plain, algorithm, n, fault, rep, delta)
     return replace(own, ids=found.ids, initiators=found.initiators)
 
 
 # All trials of a cell share one search. The class is in the key, as a notebook may redefine it
 @lru_cache(maxsize=4096)
-def _search(encoded: bytes, _: int, case: str, any_initiators: bool) -> tuple[Election, bool]:
-    """Return the election found for a scenario, and whether its count depends on its seed."""
+def _search(encoded: bytes, _: int, case: str, any_initiators: bool) -> Election:
+    """Return the election whose ids and initiators the trials of a scenario get."""
     scenario = msgspec.json.decode(encoded, type=Scenario)
-    search = ExtremeSearch(scenario, case == "best", any_initiators)
-    found = search.run()
-    others = (replace(found, seed=seed).apply_to(scenario) for seed in OTHER_SEEDS)
-    return found, any(count_messages(other).messages != search.messages for other in others)
+    return ExtremeSearch(scenario, case == "best", any_initiators).run()
 
 
 def list_searched(settings: Settings) -> dict[str, list[str]]:

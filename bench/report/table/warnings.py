@@ -8,7 +8,7 @@ import pandas as pd
 from algorithms import ALGORITHMS
 from bench._support.plural import pluralize
 from bench.report.data.classification import Outcome, mark_outcome
-from bench.report.data.grouping import mark_every_cut, mark_faults
+from bench.report.data.grouping import CELL_COLUMNS, mark_every_cut, mark_faults
 from bench.report.data.results import Results, keep_rows
 from bench.report.narrative.clocks import name_clocks
 from bench.report.narrative.run_metadata import format_busy_machine, format_unfinished
@@ -87,12 +87,19 @@ def describe_disconnection(results: Results) -> str | None:
 
 
 def describe_searches(results: Results) -> Iterator[str]:
-    """Name the algorithms whose best or worst case was searched, and is not a theorem."""
+    """Name the algorithms whose best or worst case was searched, or is left to chance."""
     variants = [results.variant(name) for name in results.algorithms]
     for case, searched in results.metadata.searched.items():
         labels = ", ".join(variant.label for variant in variants if variant.algorithm in searched)
         if labels:
-            yield f"{labels}: the {case} found by a search in simulation, not a proved {case} case."
+            yield f"{labels}: the {case} ids found in simulation, not a proved {case} case."
+    for case, beyond in (("best", "fewer"), ("worst", "more")):
+        trials = keep_rows(results.valid, results.valid["option_ids"] == case)
+        varies = trials.groupby(CELL_COLUMNS)["messages"].transform("nunique") > 1
+        names = trials.loc[varies, "algorithm"].unique()
+        if labels := ", ".join(results.variant(name).label for name in names):
+            outcome = f"this is no {case} case: a trial with other ids may send {beyond}"
+            yield f"{labels}: chance also decides the messages, so {outcome}."
 
 
 def describe_failures(results: Results) -> str | None:

@@ -39,7 +39,7 @@ def restore_seeds(rows: Sequence[AnyRow], manifest: Manifest) -> list[AnyRow]:
     for index, row in enumerate(rows):
         if not may_be_rounded(row.seed):
             continue
-        # The trials of a searched worst case may all repeat the first
+        # Before schema 9, the trials of a searched worst case could all repeat the first
         derived = {trial_seed(seed, row.n, rep) for seed in run_seeds for rep in (row.rep, 0)}
         fitting = [seed for seed in derived if rounds_to(seed, row.seed)]
         if len(fitting) == 1:

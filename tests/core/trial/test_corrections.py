@@ -46,23 +46,28 @@ EXAMPLES = [
     *trials("raft", parameters="behind=1", option_initiators="lowest"),
     *trials(n=3, link_delay="five-regions"),
     *trials("flood_max", topology="grid", dead="1"),
+    *trials("raft", option_ids="worst"),
     *system_trials(fault="pause:leader,for=1s"),
 ]
+SEARCHED = {"worst": ["raft"]}
 
 
 def make_settings(row, **old):
     latency = getattr(row, "link_delay", "")
-    return Settings(algorithms=(row.algorithm,), nodes=(row.n,), faults=(row.fault,), trials=1, latency=latency, **old)
+    ids = getattr(row, "option_ids", "") or "random"
+    return Settings(
+        algorithms=(row.algorithm,), nodes=(row.n,), faults=(row.fault,), trials=1, latency=latency, ids=ids, **old
+    )
 
 
 def store(folder, row, schema, **old):
     row = msgspec.structs.replace(row, schema=schema, seed=sum(folder.name.encode()))
-    return write_run(folder, [row], settings=msgspec.to_builtins(make_settings(row, **old)))
+    return write_run(folder, [row], settings=msgspec.to_builtins(make_settings(row, **old)), searched=SEARCHED)
 
 
 def find_example(correction):
     for row in EXAMPLES:
-        reader = TrialReader(Manifest(settings=make_settings(row, old_network=True)))
+        reader = TrialReader(Manifest(settings=make_settings(row, old_network=True), searched=SEARCHED))
         if correction.concerns(reader.read_row(row)):
             return row
     pytest.fail("add a trial that this correction concerns to EXAMPLES")

@@ -10,6 +10,8 @@ from bench import api
 from bench.regress.oracle.theorem_check import variants
 from bench.report.table.warnings import describe_searches
 from bench.report.text_blocks import Grid, list_blocks
+from bench.runs.storage.reader import read_manifest, read_rows
+from bench.runs.stored_trials import TrialReader
 from tests.helpers.extreme_ids import DECLARING, count, list_wrong, plan
 
 
@@ -20,7 +22,7 @@ from tests.helpers.extreme_ids import DECLARING, count, list_wrong, plan
         ("bully", "none", {"dead": "0"}),
         ("lamport", "leader-crash", {"param": "lamport.clock=random:9"}),
         ("raft", "leader-crash", {}),
-        ("afek_gafni", "none", {"initiators": "all"}),
+        ("afek_gafni", "none", {"initiators": "all", "latency": "1ms"}),
     ],
 )
 def test_an_undeclared_case_is_searched(algorithm: str, fault: str, options: dict[str, str]) -> None:
@@ -29,13 +31,20 @@ def test_an_undeclared_case_is_searched(algorithm: str, fault: str, options: dic
 
 
 def test_a_run_says_whose_worst_case_was_searched(tmp_path: Path) -> None:
-    options = {"nodes": 4, "faults": "none", "ids": "worst", "engine": "simulate", "trials": 3}
+    options = {"nodes": 4, "faults": "none", "ids": "worst", "engine": "simulate", "trials": 20}
     results = api.run(algorithms="chang_roberts,hirschberg_sinclair,raft", out=tmp_path / "run", **options)
-    (note,) = describe_searches(results)
-    assert note.startswith("Hirschberg–Sinclair, Raft: the worst found")
-    by_algorithm = results.trials.groupby("algorithm")
-    assert set(by_algorithm["messages"].nunique()) == {1}
-    assert dict(by_algorithm["seed"].nunique()) == {"chang_roberts": 3, "hirschberg_sinclair": 3, "raft": 1}
+    searched, chance = describe_searches(results)
+    assert searched.startswith("Hirschberg–Sinclair, Raft: the worst ids found")
+    assert chance.startswith("Raft: chance also decides the messages, so this is no worst case")
+
+
+@pytest.mark.parametrize("ids", ["best", "worst"])
+def test_searched_trials_share_their_ids_but_not_their_luck(tmp_path: Path, ids: str) -> None:
+    options = {"algorithms": "raft", "nodes": 4, "faults": "leader-crash", "engine": "simulate", "trials": 20}
+    results = api.run(ids=ids, out=tmp_path / "run", **options)
+    assert results.trials[["ids", "seed", "failover_s"]].nunique().tolist() == [1, 20, 20]
+    reader = TrialReader(read_manifest(results.folder))
+    assert not any(reader.read_row(row).has_searched_seed for row in read_rows(results.folder))
 
 
 def test_a_run_of_both_cases_tabulates_each_by_size(tmp_path: Path) -> None:
