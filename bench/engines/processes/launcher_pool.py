@@ -80,7 +80,8 @@ class LauncherPool(ExitStack):
             while waiting:
                 spare = min(SPARE_WORKERS, MAX_SPARE_NODES // n)
                 # A trial that loses its quorum does not complete, and so uses up its worker
-                used_up = min(spare, sum(bool(scenario.quorum) for _, scenario in waiting))
+                at_risk = [it for _, it in waiting if it.quorum and not it.virtual_clock]
+                used_up = min(spare, len(at_risk))
                 count = int(min(self.concurrency + spare, limit + used_up, len(waiting)))
                 self.ready = self.start_workers(count, [scenario for _, scenario in waiting])
                 yield from self.run_on_ready(waiting, limit, idle_percent)
@@ -159,7 +160,8 @@ class LauncherPool(ExitStack):
             index, scenario = self.running.pop(worker)
             seen = worker.finish()
             self.wall_s[scenario.algorithm, scenario.fault] = seen.wall
-            # The launcher has then killed all nodes, and would fork them for its next trial
-            if seen.stop not in COMPLETE:
+            # The launcher has then killed all nodes, and would fork them for its next trial. On
+            # the wall clock, that would slow the trials that are running
+            if seen.stop not in COMPLETE and not scenario.virtual_clock:
                 self.ready.remove(worker)
             yield index, seen

@@ -170,7 +170,8 @@ class TrialScheduler:
             return
         planned = sorted(trials, key=lambda it: -it.scenario.n)
         scenarios = [one.scenario for one in planned]
-        most = count_cores() + 1  # a worker is idle while its last trial is evaluated
+        # One cluster can use several cores. With a third on two cores, 286 trials took 9% longer
+        most = count_cores()
         fitting = {n: count_fitting_clusters(n, most) for n in {it.n for it in scenarios}}
         with LauncherPool(self.pool.algorithms, lambda it: fitting[it.n]) as workers:
             for index, seen in workers.run(scenarios, least=most, idle_percent=0):

@@ -24,6 +24,7 @@ from bench.report.data.winners import list_measures
 from bench.report.table.cells import Cell, list_cells
 from bench.report.table.outcomes import Ending, Outcome
 from bench.trial.faults.wording import PARTITION_NAMES
+from bench.trial.format_names_and_units import spell_number
 
 ROUNDING = 1e-6  # a relative difference below this is none
 # One such cell leaves its column without a ranking. CPU-bound times change their order from run to
@@ -121,10 +122,9 @@ class Section(NamedTuple):
 
 
 def _count_isolated(n: int) -> str:
-    """Say how many followers `partition:majority` isolates among `n` nodes."""
+    """Say how many followers `partition:majority` isolates together, among `n` nodes."""
     count = (n - 1) // 2
-    words = f"{count} of {n - 1} followers isolated"
-    return f"{words} together" if count > 1 else words
+    return f"{spell_number(count)} {'follower' if count == 1 else 'followers'} isolated"
 
 
 def list_rivals(column: Column) -> list[str]:

@@ -175,7 +175,7 @@ def test_of_equal_columns_uniqueness_names_the_longest(tmp_path):
             "cut:f1,for=1s",
             ["Leader crashes, detector probe=all", "Follower 1 isolated for 1 s, detector direct"],
         ),
-        ("default", "partition:majority,for=1s", ["Leader crashes", "2 of 4 followers isolated together for 1 s"]),
+        ("default", "partition:majority,for=1s", ["Leader crashes", "Two followers isolated for 1 s"]),
     ],
 )
 def test_headings_say_how_columns_differ(tmp_path, profile, fault, titles):

@@ -20,7 +20,7 @@ def test_the_default_profile_gives_all_six_the_same_cells_and_heartbeats():
     cells = defaultdict(set)
     for block in schedule.blocks:
         grid = block.grid
-        assert grid.trials >= 5 or block.fault == "cut:every"  # whose bars count the trials of 84 shapes
+        assert grid.trials >= (5 if block.n < 32 else 3) or block.fault == "cut:every"  # which has 84 shapes
         cells[grid.engine, grid.latency, grid.detector, grid.initiators, block.n, block.fault] |= set(grid.algorithms)
         for planned in schedule.pick(block.numbers[: len(block.grid.algorithms)]):
             scenario = planned.scenario

@@ -110,7 +110,7 @@ def test_that_check_finds_planted_lies(tmp_path):
     lies = {
         "all but Raft": "Bully and Ring",
         "but Raft": "four",
-        "had two": "sometimes had two",
+        "had split": "sometimes had split",
         "Leader isolated for 1 s": "Leader crashes",
         "200 ms": "100 ms",
     }
