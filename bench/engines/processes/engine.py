@@ -51,8 +51,8 @@ SECONDS_PER_TRIAL = 2e-3
 # Of a concurrent trial, mostly to start its worker's nodes; fitted to the default profile
 CPU_SECONDS_PER_NODE = 0.022
 # The same on the virtual clock, where a trial takes only CPU time
-VIRTUAL_SECONDS_PER_NODE = 0.0025
-VIRTUAL_SECONDS_PER_MESSAGE = 1.2e-4
+VIRTUAL_SECONDS_PER_NODE = 0.003
+VIRTUAL_SECONDS_PER_MESSAGE = 1.4e-4
 
 INTERACTIVE_HORIZON_S = 86400.0
 

@@ -93,6 +93,8 @@ def test_no_filter_reads_a_label(tmp_path, star):
     runs = [*map(load_results, [*stored, projected_run(tmp_path / "projected")]), star]
     runs.append(read(tmp_path / "loss", lossy()))
     runs.append(run_of(tmp_path / "delays", trials(fault=["none", "delay:1ms", "delay:5ms"])))
+    cascades = [f"cascade:{count}" for count in range(1, 8)]
+    runs.append(run_of(tmp_path / "sweep", trials(fault=cascades), trials(fault=cascades, n=9)))
     pairs = [(run, hide_labels(run)) for run in runs]
     for entry in render.FIGURES:
         for run, opaque in pairs:

@@ -20,7 +20,7 @@ from bench import api
 from bench._support.escaping import escape_latex
 from bench.report.all_cells import tabulate_everything
 from bench.report.data.load import load_results
-from bench.report.data.measures import DOWNTIME, FAILOVER, LEADERLESS, MESSAGES
+from bench.report.data.measures import FAILOVER, LEADERLESS
 from bench.report.diff.compare import compare_results
 from bench.report.diff.comparison import COMPARED
 from bench.report.diff.output import describe_changes
@@ -36,7 +36,7 @@ from bench.report.table.findings import Finding
 from bench.report.table.ideas import RERUN_MARK
 from bench.report.table.outcomes import Outcome
 from bench.report.table.pattern_cells import Property
-from bench.report.table.questions import count_successes, list_size_tables, list_sweep_tables
+from bench.report.table.questions import count_successes, list_size_rows, list_sweep_tables
 from bench.report.table.sheets import default_sheet, list_sheets
 from bench.report.table.system_cells import list_system_cells
 from bench.report.terminal_summary import summary_table
@@ -327,8 +327,8 @@ def check_latex(results, said):
 def check_latex_by_axis(results, said):
     main = results.textbook.main
     sweeps = list_sweep_tables(results)
-    by_size = [it for measure in (MESSAGES, DOWNTIME, FAILOVER) for it in list_size_tables(main, measure)]
-    tables = [it for table in [*(sweeps and count_successes(sweeps)), *by_size] for it in list_axis_tables(table, "")]
+    by_axis = [*(sweeps and count_successes(sweeps)), *list_size_rows(main)]
+    tables = [it for table in by_axis for it in list_axis_tables(table.with_mean_messages(), "")]
     for table in said.axis_tables:
         typeset = next(it for it in tables if it.caption.sentences[0] == f"{table.title}.")
         tables.remove(typeset)
@@ -363,7 +363,7 @@ def check_latex_by_size(results, said):
     for table in said.main_tables:
         for row, head, text in table.algorithm_cells:
             label = escape_latex(row)
-            if table.is_overview and not head.endswith("detector messages"):
+            if table.is_overview and not head.endswith("messages"):  # of which a paper has the median
                 overview.update((label, fact) for fact in list_facts([text]))
             elif head in ("downtime", "failover") and text != "not tested":
                 patterns.update((label, fact) for fact in list_facts([text]))

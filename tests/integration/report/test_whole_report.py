@@ -139,7 +139,8 @@ def test_the_page_stands_alone_and_holds_everything(built: Path) -> None:
     assert files == sorted(f"{stem}.{kind}" for stem in seen for kind in ("svg", "png"))
     assert not addresses(text)
     identical = {"bytes_by_n", "cost_by_n"}  # made-up rows have the same costs
-    assert set(re.findall('<figure id="(.*?)(?:-[0-9]+)?"', text)) == set(seen) - identical
+    replaced = {"latency_by_n", "messages_by_n"}
+    assert set(re.findall('<figure id="(.*?)(?:-[0-9]+)?"', text)) == set(seen) - identical - replaced
     for stem in seen:
         assert f'href="figures/{stem}.svg"' in text
         assert "http" not in (built / "figures" / f"{stem}.svg").read_text().split("<defs>", 1)[1]
@@ -244,12 +245,10 @@ def marks(svg: str) -> list[str]:
 
 def test_resting_on_a_mark_shows_its_values(built: Path) -> None:
     text = (built / "report.html").read_text()
-    # The page leaves out the second panel of messages, whose curves coincide
-    for stem, shown in (("latency_by_n", slice(None)), ("messages_by_n", slice(4))):
-        beside = marks((built / "figures" / f"{stem}.svg").read_text())
-        panels = re.findall(f'<figure id="{stem}(?:-[0-9]+)?".*?</figure>', text, re.S)
-        assert marks("".join(panels)) == beside[shown]
-        assert beside
+    beside = marks((built / "figures" / "patterns_by_n.svg").read_text())
+    (panels,) = re.findall('<figure id="patterns_by_n".*?</figure>', text, re.S)
+    assert marks(panels) == beside
+    assert beside
     assert "Bully, n = 8: 64 messages" in marks(text)
 
 
@@ -285,7 +284,9 @@ def test_every_function_that_plots_a_figure_has_an_entry() -> None:
     for path in files:
         module = import_module(f"bench.report.plots.{path.stem}")
         names += [name for name, it in vars(module).items() if getattr(it, "__module__", None) == module.__name__]
-    listed = {it.kind.__name__ for it in FIGURES if isinstance(it, FigureSpec) and callable(it.kind)}
+    listed = {
+        getattr(it.kind, "func", it.kind).__name__ for it in FIGURES if isinstance(it, FigureSpec) and callable(it.kind)
+    }
     assert {name for name in names if name.startswith("plot_")} - {"plot_timelines"} == listed, "add it to page.py"
 
 
@@ -445,7 +446,7 @@ def test_the_same_rows_give_the_same_bytes(small: Path) -> None:
 
 def test_a_run_with_faults_has_more_figures(tmp_path: Path) -> None:
     results = read(tmp_path / "r", with_faults())
-    stems = {*STEMS, *FAULT_STEMS, "failover_by_trial", "failure_patterns"}
+    stems = {*STEMS, *FAULT_STEMS, "patterns_by_n", "failover_by_trial", "failure_patterns"}
     stems.remove("downtime_by_pattern")  # which these rows lack
     assert {shown.stem for shown, _ in list_figures(results)} == stems
 

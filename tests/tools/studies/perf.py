@@ -10,9 +10,11 @@ import sys
 import time
 from collections.abc import Callable, Sequence
 from functools import partial
+from itertools import product
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from bench import api
 from bench._support.host.info import machine
 from bench._support.host.other_load import OtherLoad
 from bench._support.text_tables import as_markdown, make_table, print_rows
@@ -117,17 +119,17 @@ NAIVE = speed.SPEED_ROWS["naive"]
 # For a ratio near its goal. On a virtual machine single pairs differ fivefold, so a median of few is unreliable
 MANY_PAIRS = 63
 ROWS = speed.SPEED_ROWS | {
-    "naive": NAIVE._replace(repetitions=MANY_PAIRS, bound=1.5),
-    "trials": speed.SPEED_ROWS["trials"]._replace(bound=3),
+    "naive": NAIVE._replace(repetitions=MANY_PAIRS, bound=0.666, faster=False),
+    "trials": speed.SPEED_ROWS["trials"]._replace(bound=0.333, faster=False),
     "bare hop": SpeedRow(
-        "one hop of Python that only reads and writes", NAIVE.against, bare_and_naive_hop, 21, "µs", 2, faster=True
+        "one hop of Python that only reads and writes", NAIVE.against, bare_and_naive_hop, 21, "µs", 0.5
     ),
     "logging": SpeedRow(
         f"logging on, all ask all, n = {RING_SIZE}", "logging off", logging_on_and_off, MANY_PAIRS, "ms", 1.15
     ),
     "start 1000": SpeedRow(START_TITLE.format("1,000"), FORKS_TITLE, partial(start_and_forks, 1000), 5, "s", 1.6),
     "simulator": SpeedRow(
-        MESSAGE.format("10,000"), "SimPy", partial(simulations, 10_000, 10_000, "simulate_with_simpy"), 7, "µs", 8, True
+        MESSAGE.format("10,000"), "SimPy", partial(simulations, 10_000, 10_000, "simulate_with_simpy"), 7, "µs", 0.125
     ),
     "faults": SpeedRow(
         "simulator, a message, five Raft nodes with 2% loss",
@@ -135,8 +137,7 @@ ROWS = speed.SPEED_ROWS | {
         partial(simulations, 600, 600, "simulate_raft_with_simpy", "simulate_raft"),
         MANY_PAIRS,
         "µs",
-        1.5,
-        True,
+        0.666,
     ),
     "million": SpeedRow(
         MESSAGE.format("1,000,000"), "n = 100,000", partial(simulations, 1_000_000, 100_000), 5, "µs", 1.3
@@ -149,13 +150,14 @@ ROWS["verify and spin"] = SpeedRow(
     "CPU time of verify, Chang-Roberts, n = 7, 400,000 steps", "Spin", partial(verify_and_spin, 7), 3, "s", 12
 )
 ROWS["timelines"] = SpeedRow(
-    "verify, a timeline of Raft", "its trial in one process", partial(search_and_trials, "raft"), 5, "ms", 1.5, True
+    "verify, a timeline of Raft", "its trial in one process", partial(search_and_trials, "raft"), 5, "ms", 0.666
 )
 INTRODUCTION = """# Speed
 
 What the suite itself costs, against other programs and against limits of the machine.
 `make study NAME=perf` measures this table, and fails if a ratio misses its goal.
 Both sides of a row are measured in turn; the ratio is the median of these pairs, with their range in parentheses.
+Each ratio is ours divided by theirs, so less is better.
 "other load" is the mean number of cores that other programs used during a row.
 It has a dash if the row took less than a second."""
 # The load average would count the measured processes, also those of earlier rows
@@ -170,6 +172,33 @@ NOTES = {
 }
 WARMTH = """Warm C pipes pass on one message without a pause, so the processor's caches still hold what each process needs.
 Before a cold round every process works on memory of its own, as nodes do in an election, and must fetch its data again."""
+
+THROUGHPUT = """## Trials a second
+
+Valid trials of Bully on real processes, under the conditions of `make bench`: links of 20 ms, and a timeout of 250 ms.
+Each value is one run without a report, from the start of its processes until its rows are loaded.
+On the wall clock, a trial that overloads the machine is invalid."""
+THROUGHPUT_COLUMNS = ("nodes", "fault", "trials", "virtual clock", "wall clock")
+THROUGHPUT_TRIALS = {5: 200, 32: 40, 128: 8}  # by size
+
+
+def measure_throughput(n: int, fault: str, clock: str) -> str:
+    """Return the valid trials a second of one run, and how many were invalid."""
+    options = {"nodes": n, "faults": fault, "clock": clock, "trials": THROUGHPUT_TRIALS[n]}
+    with TemporaryDirectory() as folder:
+        began = time.monotonic()
+        run = api.run(profile="default", algorithms="bully", out=Path(folder, "run"), **options)
+        rate = len(run.valid) / (time.monotonic() - began)
+    invalid = len(run.trials) - len(run.valid)
+    return f"{rate:.3g} ({invalid} invalid)" if invalid else f"{rate:.3g}"
+
+
+def list_throughputs() -> list[list[str]]:
+    lines = []
+    for n, fault in product(THROUGHPUT_TRIALS, ("none", "leader-crash")):
+        rates = [measure_throughput(n, fault, clock) for clock in ("virtual", "wall")]
+        lines.append([str(n), fault, str(THROUGHPUT_TRIALS[n]), *rates])
+    return lines
 
 
 def measure(row: SpeedRow) -> dict[str, str]:
@@ -203,13 +232,13 @@ def main(names: list[str]) -> int:
     notes = [f"* {ROWS[name].what}: {NOTES[name]}" for name in names or ROWS if name in NOTES]
     print(*notes, sep="\n")
     if not names:
-        write_page(lines, notes)
+        write_page(lines, notes, list_throughputs())
     if lost:
         print(f"tests.tools.studies.perf: no longer as fast as it was: {', '.join(lost)}", file=sys.stderr)
     return int(bool(lost))
 
 
-def write_page(lines: Sequence[Sequence[str]], notes: Sequence[str]) -> None:
+def write_page(lines: Sequence[Sequence[str]], notes: Sequence[str], throughputs: Sequence[Sequence[str]]) -> None:
     """Write the table of all rows to `results/studies/perf.md`."""
     facts = {"day": time.strftime("%F")} | {name: it for name, it in machine().items() if name not in ("host", "marks")}
     about = ", ".join(f"{name}: {value}" for name, value in facts.items())
@@ -218,6 +247,8 @@ def write_page(lines: Sequence[Sequence[str]], notes: Sequence[str]) -> None:
         as_markdown(make_table(COLUMNS, lines)),
         "\n".join(notes),
         WARMTH,
+        THROUGHPUT,
+        as_markdown(make_table(THROUGHPUT_COLUMNS, throughputs)),
         f"Measured on: {about}",
     ]
     Path("results/studies/perf.md").write_text("\n\n".join(filter(None, parts)) + "\n")

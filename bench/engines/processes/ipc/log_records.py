@@ -8,6 +8,7 @@ their values at the same offsets. Packing dominates the cost of logging: 0.13 us
 import re
 import struct
 from collections.abc import Iterable, Iterator
+from itertools import repeat
 from typing import NamedTuple
 
 from bench.engines.processes.ipc import pipe_frames
@@ -82,7 +83,8 @@ class Record(NamedTuple):
 
 def read_records(log: bytes | memoryview) -> Iterator[Record]:
     """Iterate over the records of a log, oldest first."""
-    return map(Record._make, RECORD.iter_unpack(log))
+    # `Record._make` would take 0.57 instead of 0.39 µs a record [measured]
+    return map(tuple.__new__, repeat(Record), RECORD.iter_unpack(log))
 
 
 def select_records(log: bytes | memoryview, types: Iterable[int]) -> Iterator[Record]:

@@ -105,7 +105,7 @@ def test_the_short_summary_keeps_a_livelock():
 def test_the_summary_of_make_bench_has_the_main_columns_and_three_sentences():
     table = summary_table(load_results(ROOT / "results" / "reference"), width=100)
     rows = [*map(str, table.columns[0].cells)]
-    headline = r"Six algorithms on real processes · \w+ clock.* · links of 20 ms · timeouts from 250 ms · medians of"
+    headline = r"Six algorithms on real processes · \w+ clock.* · links of 20 ms · timeouts from 250 ms · mean"
     assert re.match(headline, " · ".join(rows[:2]))
     findings = rows[3 : rows.index("", 3)]
     assert [row[:17].strip() for row in findings if row[0] != " "] == ["Uniqueness", "Fault tolerance", "Termination"]

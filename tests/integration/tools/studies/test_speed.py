@@ -70,13 +70,20 @@ def test_a_row_is_judged_by_the_median_of_its_pairs(bound: float, faster: bool, 
 def test_the_table_of_all_rows_is_written(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "results" / "studies").mkdir(parents=True)
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(perf, "ROWS", {"trials": ROWS["trials"]._replace(repetitions=1, bound=0)})
+    monkeypatch.setattr(perf, "ROWS", {"trials": ROWS["trials"]._replace(repetitions=1, bound=1e9)})
+    monkeypatch.setattr(perf, "THROUGHPUT_TRIALS", {3: 1})
     assert perf.main([]) == 0
     *lines, about = (tmp_path / "results" / "studies" / "perf.md").read_text().splitlines()
-    head, _, row = (line for line in lines if line.startswith("|"))
+    head, _, row, clocks, _, _, crash = (line for line in lines if line.startswith("|"))
     assert head.startswith("| what | ours | against |")
     assert row.startswith("| a trial, n = 8, processes reused |")
+    assert clocks.endswith("| virtual clock | wall clock |")
+    assert crash.startswith("| 3 | leader-crash | 1 |")
     assert "cores: " in about
+
+
+def test_all_ratios_of_the_study_point_the_same_way() -> None:
+    assert not any(row.faster for row in ROWS.values())
 
 
 def test_a_goal_that_is_lost_fails_and_one_that_cannot_be_measured_does_not(
