@@ -14,6 +14,7 @@ from bench import api
 from bench.cli import cli
 from bench.errors import __version__
 from bench.report.data.load import load_results
+from bench.report.summary_csv import tabulate_summary
 from bench.trial.events import EVENT_TEMPLATES, Event
 from bench.trial.faults.catalogue import FAULTS
 from bench.trial.faults.parser import parse_faults
@@ -98,11 +99,12 @@ def documented_columns(text: str) -> list[str]:
 
 
 def test_every_column_is_documented_once(tmp_path: Path) -> None:
-    stored, kinds, derived = re.split(r"\n## kinds.csv|\n## Added in Python", (DOCS / "columns.md").read_text())
+    stored, summary, kinds, derived = re.split(r"\n## \w+.csv|\n## Added in Python", (DOCS / "columns.md").read_text())
     assert sorted(documented_columns(stored)) == sorted(COLUMNS)
     assert documented_columns(kinds) == [*KindCount.__struct_encode_fields__]
-    loaded = load_results(write_run(tmp_path / "run", [make_trial(0)])).trials
-    assert {*documented_columns(derived)} == {*loaded.columns} - {*COLUMNS}
+    loaded = load_results(write_run(tmp_path / "run", [make_trial(0)]))
+    assert documented_columns(summary) == [*tabulate_summary(loaded)]
+    assert {*documented_columns(derived)} == {*loaded.trials} - {*COLUMNS}
 
 
 def test_every_figure_is_documented() -> None:

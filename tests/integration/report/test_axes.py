@@ -82,7 +82,7 @@ def test_every_output_has_the_same_axis(results):
         re.sub("<[^>]+>", " ", build_report(results).read_text()),
         list_axis_tables(list_sweep_tables(results)[0], "t")[0].tabular,
     ]
-    ideas = "the highest id wins|collects all ids around a ring"
+    ideas = "the highest id wins, with a wait for dead nodes|collects all ids around a ring"
     for text in outputs:
         words = " ".join(re.findall(r"\w+", re.sub(rf"\(.*?\)|\\midrule|{ideas}", "", text)))
         assert re.search("0 10 30 .{,40}Bully 100 100 100 Ring 100 80 20", words)
