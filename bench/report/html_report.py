@@ -26,7 +26,7 @@ from bench.report.page_rendering import render_page
 from bench.report.page_views import format_run_styles, list_colours
 from bench.report.plots.placement import group_by_place
 from bench.report.plots.render import draw_in_background, list_figures
-from bench.report.summary_csv import format_csv, tabulate_summary
+from bench.report.summary_csv import write_summary
 from bench.report.systems.advice import answer_service
 from bench.report.systems.failover_matrix import MAX_WATCHED, Matrix, list_matrices
 from bench.report.systems.failover_race import BUTTONS
@@ -180,7 +180,7 @@ def build_report(
     folder = results.folder
     with draw_in_background(results, every) as wait:
         context = _make_context(results, advice)
-        replace_file(folder / "summary.csv", format_csv(tabulate_summary(results)).encode())
+        write_summary(results)
         context["figures"] = group_by_place(wait())
     if every:
         _write_race(folder, context["matrices"])

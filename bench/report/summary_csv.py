@@ -1,13 +1,17 @@
 """Tabulate the cells of the page for `summary.csv`, which `bench/docs/columns.md` describes."""
 
 import math
+import warnings
 from collections import Counter
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
 import pandas as pd
 
+from bench._support.atomic_write import replace_file
 from bench._support.escaping import escape_csv, pad_decimals
+from bench.errors import ElectionBenchWarning
 from bench.report.data.axes import Value, find_axes
 from bench.report.data.figure_subsets import name_settings
 from bench.report.data.grouping import CellKey
@@ -16,9 +20,29 @@ from bench.report.data.results import Results
 from bench.report.table.cells import Cell
 from bench.report.table.pattern_cells import Tally, list_tallies
 from bench.report.table.sections import Section, list_sections
+from bench.runs.storage.tolerant_csv_reader import read_file
 
 Record = dict[str, Any]
 KEY = ["pattern", "algorithm", "n"]  # no two rows have the same
+
+
+def write_summary(results: Results) -> None:
+    """Write `summary.csv` into the directory of a run, unless its user has a file of that name."""
+    path = results.folder / "summary.csv"
+    if _has_other_columns(path):
+        what = f"{path} has other columns than a report writes, and is left as it is"
+        hint = "rename it and repeat the report to get the page's values"
+        warnings.warn(f"{what}; {hint}", ElectionBenchWarning, 2)
+    else:
+        replace_file(path, format_csv(tabulate_summary(results)).encode())
+
+
+def _has_other_columns(path: Path) -> bool:
+    try:
+        content = read_file(path)
+    except OSError:
+        return False
+    return bool(content) and not content.startswith(",".join(KEY).encode())
 
 
 def tabulate_summary(results: Results) -> pd.DataFrame:
