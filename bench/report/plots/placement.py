@@ -4,9 +4,10 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
-from bench.report.plots.drawing.layout import ReportFigure
+from bench.report.plots.drawing.layout import PanelInfo, ReportFigure
 from bench.report.plots.drawing.svg_panels import FigurePanel
 from bench.report.plots.figure_spec import FigureSpec, Place
+from bench.report.table.captions import describe_caveats, describe_omissions
 
 MAX_TOP_PANELS = 4  # more would push the table far down
 INTERVAL_KEY = "A thin bar is a 95% confidence interval."
@@ -59,18 +60,27 @@ def split_figure(
     for place, title in sorted(groups, key=lambda group: list(Place).index(group[0])):
         numbers = groups[place, title]
         infos = [figure.panel_infos[number] for number in numbers if figure.panel_infos]
-        omissions = [text for info in infos for text in info.omissions]
+        omissions, remarks = _explain_panels(infos)
         caption = spec.caption or figure.caption
         if not spec.caption and any(info.table.panels[0].has_intervals for info in infos):
             caption = f"{caption} {INTERVAL_KEY}".strip()
         # What the values of a single panel leave out matters more than how to read them
         if len(infos) == 1 and omissions:
             caption = omissions.pop()
-        notes = [*omissions, *figure.notes, *(text for info in infos for text in info.notes)]
+        notes = [*omissions, *figure.notes, *remarks]
         stem = f"{spec.stem}-{len(parts) + 1}" if parts else spec.stem
         own = [panels[number] for number in numbers]
         parts.append(RenderedFigure(stem, caption, own, title, [*dict.fromkeys(notes)], place))
     return parts
+
+
+def _explain_panels(infos: Sequence[PanelInfo]) -> tuple[list[str], list[str]]:
+    """Say once for some panels what their values leave out, and what else explains them."""
+    if not infos:
+        return [], []
+    table = infos[0].table.keep(info.table.panels[0] for info in infos)
+    keys = [key for info in infos for key in info.keys]
+    return describe_omissions(table), [*keys, *describe_caveats(table, has_advice=False)]
 
 
 def group_by_place(figures: Iterable[RenderedFigure]) -> dict[Place, list[RenderedFigure]]:

@@ -106,6 +106,9 @@ def _describe_downtime(chart: PatternChart) -> Iterator[str]:
     cells = {name: pattern.get(Property.FAULT_TOLERANCE, name) for name in chart.labels}
     timed = {name: it for name, it in cells.items() if it.is_tested and it.length is not None}
     clauses = [_describe_range(chart, timed)] if timed else []
+    # Who is quickest depends on the size, and a title names only a size other than the table's
+    if timed and chart.has_other_sizes and pattern.section.n == chart.n:
+        clauses[0] += f" among {chart.n:,} nodes"
     clauses += _describe_marks(chart, pattern, Property.FAULT_TOLERANCE)
     if untested := [name for name, cell in cells.items() if not cell.is_tested]:
         clauses.append(_describe_untested(chart, untested))

@@ -69,6 +69,7 @@ class PatternChart(NamedTuple):
     labels: dict[str, str]  # of the algorithms, in the order of the overview
     patterns: list[Pattern]
     omits_cuts: bool  # whether the run also has `cut:every`, which has a chart of its own
+    has_other_sizes: bool  # whether the run also has sizes other than `n`
 
     @property
     def is_drawn(self) -> bool:
@@ -104,6 +105,7 @@ def make_pattern_chart(book: Results) -> PatternChart | None:
         labels={name: book.variant(name).label for name in names},
         patterns=shown,
         omits_cuts=any(read_fault(fault).is_every_cut for fault in faults),
+        has_other_sizes=any(pattern.section.n != overview.sheet.n for pattern in measured),
     )
 
 

@@ -112,6 +112,13 @@ def test_a_caption_explains_bars_only_if_there_are_some(tmp_path, count):
     assert part.caption == ("" if count == 3 else INTERVAL_KEY)
 
 
+def test_the_rows_share_one_note_of_each_kind(tmp_path):
+    run = simulate(tmp_path, algorithms="raft", nodes=SIZES, faults="none,loss:0.1,leader-crash", trials=5)
+    spec, figure = find_figure(run, "patterns_by_n")
+    (part,) = split_figure(spec, figure, list(figure.boxes))
+    assert sum("Raft first waits" in note for note in part.notes) == 1
+
+
 def test_the_page_has_mean_messages_and_a_table_keeps_the_median(tmp_path):
     run = run_of(tmp_path / "run", trials(messages=[18, 18, 39]))
     assert make_overview(run.textbook).grid.columns[0].entries[0].text == "25"

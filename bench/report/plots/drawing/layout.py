@@ -66,8 +66,7 @@ class PanelInfo(NamedTuple):
     """What the page needs to show a panel apart from its figure."""
 
     title: str  # of a figure with only this panel
-    omissions: list[str]  # what its values leave out
-    notes: list[str]  # what else explains its values and marks
+    keys: list[str]  # what its unusual marks mean
     table: AxisTable  # with only this panel
     compares: bool  # whether it has several values
     coincides: bool  # whether most of its curves are the same

@@ -46,8 +46,6 @@ from bench.report.plots.drawing.panel import (
 from bench.report.plots.drawing.style import distinct_styles
 from bench.report.table.by_axis import AxisTable, Curve, Panel
 from bench.report.table.captions import (
-    describe_caveats,
-    describe_omissions,
     format_subtitle,
     format_title,
 )
@@ -143,8 +141,7 @@ def _describe_panel(table: AxisTable, drawing: Drawing, title: str) -> PanelInfo
     alone = table.keep([panel])
     return PanelInfo(
         title=title or format_title(alone),
-        omissions=describe_omissions(alone),
-        notes=[*_explain_marks([panel]), *describe_caveats(alone, has_advice=False)],
+        keys=list(_explain_marks([panel])),
         table=alone,
         compares=_has_several_values(panel),
         coincides=_mostly_coincides(

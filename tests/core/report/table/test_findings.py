@@ -143,6 +143,11 @@ def test_a_stale_leader_does_not_stand_in_for_split_brain(tmp_path):
     assert said["Uniqueness"].endswith("\nLeader crashes: Raft had split brain.")
 
 
+def test_fault_tolerance_names_its_size_if_several_ran(tmp_path):
+    said = say(tmp_path, trials(**CRASH, n=4), trials(**CRASH, n=8))
+    assert said["Fault tolerance"] == "Leader crashes: 200 ms (Bully) of downtime among 8 nodes."
+
+
 def test_fault_tolerance_skips_a_fault_that_cost_no_leader(tmp_path):
     said = say(tmp_path, trials(fault="crash:f1", **served(0.0)), trials(**ISOLATED))
     assert said["Fault tolerance"] == "Leader isolated for 1 s: 200 ms (Bully) of downtime."

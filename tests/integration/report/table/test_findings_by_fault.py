@@ -121,7 +121,9 @@ def test_an_older_run_has_the_failover_time(tmp_path):
 def test_the_story_of_the_reference_run():
     said = dict(list_findings(load_results(ROOT / "results" / "reference").textbook))
     assert said["Uniqueness"] == "Leader isolated for 1 s: all but Raft had split brain."
-    assert re.fullmatch(r"Leader crashes: \d+ ms \(.+\) to \d+ ms \(.+\) of downtime\.", said["Fault tolerance"])
+    assert re.fullmatch(
+        r"Leader crashes: \d+ ms \(.+\) to \d+ ms \(.+\) of downtime among 5 nodes\.", said["Fault tolerance"]
+    )
     assert said["Termination"].splitlines() == [
         "Crash, 10% loss (simulated): all but Raft sometimes ended without agreement.",
         "Three of five crash: Raft waits for a majority.",
