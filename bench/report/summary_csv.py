@@ -15,9 +15,10 @@ from bench.errors import ElectionBenchWarning
 from bench.report.data.axes import Value, find_axes
 from bench.report.data.figure_subsets import name_settings
 from bench.report.data.grouping import CellKey
-from bench.report.data.measures import DOWNTIME, FAILOVER, LATENCY, MESSAGES
+from bench.report.data.measures import DOWNTIME, FAILOVER, LATENCY, MESSAGES, Caveat
 from bench.report.data.results import Results
 from bench.report.table.cells import Cell
+from bench.report.table.outcomes import MEANINGS, Outcome
 from bench.report.table.pattern_cells import Tally, list_tallies
 from bench.report.table.sections import Section, list_sections
 from bench.runs.storage.tolerant_csv_reader import read_file
@@ -72,11 +73,12 @@ def _list_records(part: Results) -> Iterator[Record]:
     for section in sorted(list_sections(part), key=lambda it: it.key[0] not in part.main.faults):
         for key in section.keys:
             names = [patterns[key.fault], part.variant(key.algorithm).label, section.n]
+            tally = list_tallies(part).get(key, Tally())
             yield {
                 **dict(zip(KEY, names, strict=True)),
                 **_read_measures(section, key.algorithm),
-                **_read_failures(list_tallies(part).get(key, Tally())),
-                "note": _explain(section, key.algorithm),
+                **_read_failures(tally),
+                "note": "; ".join(_explain(section, key.algorithm, tally)),
                 **_read_conditions(part, key),
             }
 
@@ -119,10 +121,19 @@ def _read_failures(tally: Tally) -> Record:
     }
 
 
-def _explain(section: Section, name: str) -> str:
+def _explain(section: Section, name: str, tally: Tally) -> Iterator[str]:
     """Say why values of a cell are missing, or cannot be compared."""
-    cells = [section.show(measure)[name] for measure in (MESSAGES, LATENCY, section.time)]
-    return "; ".join(f"{it.measure.name.lower()}: {it.caveat_text}" for it in cells if it.caveat)
+    messages, latency, time = (section.show(it)[name] for it in (MESSAGES, LATENCY, section.time))
+    if not tally.tested:
+        yield f"{Outcome.NOT_TESTED.value}: {MEANINGS[Outcome.NOT_TESTED]}"
+    if messages.has_failed:
+        yield messages.failures
+    # A table marks who differs from the fastest, but that changes with the size
+    if not section.is_comparable:
+        time = time._replace(caveat=time.caveat or Caveat.DETECTION)
+    for cell in (messages, latency, time):
+        if cell.caveat:
+            yield f"{cell.measure.name.lower()}: {cell.caveat_text}"
 
 
 def _read_conditions(part: Results, key: CellKey) -> Record:

@@ -4,6 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
+from bench._support.plural import pluralize
 from bench.report.plots.drawing.layout import PanelInfo, ReportFigure
 from bench.report.plots.drawing.svg_panels import FigurePanel
 from bench.report.plots.figure_spec import FigureSpec, Place
@@ -52,7 +53,8 @@ def split_figure(
 ) -> list[RenderedFigure]:
     """Return a part for each place. Of panels that were chosen, each measure has its own title."""
     groups = defaultdict[tuple[Place, str], list[int]](list)
-    for number, place in enumerate(list_places(spec, figure)):
+    places = list_places(spec, figure)
+    for number, place in enumerate(places):
         title = figure.panel_infos[number].title if spec.panels else figure.heading.title
         groups[place, title].append(number)
 
@@ -67,6 +69,9 @@ def split_figure(
         # What the values of a single panel leave out matters more than how to read them
         if len(infos) == 1 and omissions:
             caption = omissions.pop()
+        if place is Place.TOP and spec.otherwise in places:
+            more = pluralize(places.count(spec.otherwise), "more panel")
+            caption = f"{caption} A fold below has {more}.".strip()
         notes = [*omissions, *figure.notes, *remarks]
         stem = f"{spec.stem}-{len(parts) + 1}" if parts else spec.stem
         own = [panels[number] for number in numbers]

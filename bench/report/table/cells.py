@@ -162,10 +162,20 @@ class Cell(NamedTuple):
     @property
     def text(self) -> str:
         """Return the value without its unit, or a dash."""
-        if not self.is_leaderless:
-            return self.format_value(self.value)
+        return self.failures if self.is_leaderless else self.format_value(self.value)
+
+    @property
+    def has_failed(self) -> bool:
+        """Return whether it lacks a value because too many of its trials failed."""
+        most_failed = 2 * self.ending.elected < self.ending.trials
+        return self.is_leaderless or (most_failed and not self.has_value)
+
+    @property
+    def failures(self) -> str:
+        """Say how many of its trials failed, as in `no leader in 3 of 5`."""
         ending = self.ending
-        if not ending.leaderless:  # a guard stopped them while a leader served
+        is_the_cause = self.is_leaderless or 2 * ending.leaderless >= ending.trials
+        if not (ending.leaderless and is_the_cause):  # as when a guard stops a serving leader
             return f"unfinished in {ending.trials - ending.elected:,} of {ending.trials:,}"
         return f"no leader in {ending.leaderless:,} of {ending.trials:,}"
 

@@ -61,7 +61,7 @@ def list_values(section: Section, measure: Measure, baseline: Baseline) -> Entri
     entries = {}
     for name, cell in section.show(measure).items():
         before = _format_before(baseline.compare(section, name, cell))
-        tone = Tone.FAILURE if cell.is_leaderless else Tone.PLAIN
+        tone = Tone.FAILURE if _shows_failures(cell) else Tone.PLAIN
         below = "\n".join(filter(None, [_format_wait(cell), before]))
         entries[name] = Entry(_format_value(cell), tone, below, _format_tooltip(cell))
     return entries
@@ -98,7 +98,14 @@ def explain_outcomes(grids: Iterable[Grid], findings: Iterable[str] = ()) -> lis
     return [f"{outcome.value.capitalize()}: {MEANINGS[outcome]}." for outcome in seen]
 
 
+def _shows_failures(cell: Cell) -> bool:
+    """Return whether failed trials stand in for a time. The messages beside it get a dash."""
+    return cell.has_failed and cell.measure.is_time
+
+
 def _format_value(cell: Cell) -> str:
+    if _shows_failures(cell):
+        return cell.failures
     if not cell.quantity:
         return "—"
     return cell.quantity if cell.measure.is_time else cell.text

@@ -12,6 +12,7 @@ from bench.report.data.conditions import Stage
 from bench.report.data.figure_subsets import select_simulated_loss
 from bench.report.data.measures import MESSAGES, Measure
 from bench.report.data.results import Results, once
+from bench.report.table.outcomes import TO_THE_END
 from bench.report.table.overview import Overview, make_overview
 from bench.report.table.pattern_cells import (
     NO_FAULT,
@@ -186,11 +187,14 @@ def _drop_repetitions(simulated: list[Pattern], book: Results) -> Iterator[Patte
 
 
 def _choose_sizes(patterns: list[Pattern], n: int) -> list[Pattern]:
-    """Keep each pattern at the size `n`, and at any other that adds a mark or an algorithm."""
+    """Keep each pattern at the size `n`, and at any other that adds a failure or an algorithm."""
     shown = []
     seen = set[Hashable]()
     for pattern in sorted(patterns, key=lambda it: abs(it.section.n - n)):
         facts = [*pattern.list_marks(), *pattern.cells[Property.COST]]
+        # A brief split brain at one size must not hide one that never ends at another
+        overlaps = pattern.cells[Property.UNIQUENESS].items()
+        facts += [(name, TO_THE_END) for name, cell in overlaps if cell.text == TO_THE_END]
         own = {(pattern.section.conditions.name, fact) for fact in facts}
         if own - seen:
             shown.append(pattern)

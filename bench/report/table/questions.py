@@ -96,7 +96,13 @@ def tabulate_sweep(results: Results, x: Axis, time: Measure = SHOWN_TIME) -> lis
     costs = sorted([times, messages], key=lambda own: all(panel.is_flat for panel in own))
     if winners:
         costs = [messages, *winners, times]
-    return [table.keep(own) for own in (elected, split, *costs) if own]
+    # Split brain answers a sweep only if the axis changes it
+    ordered = [split, *costs] if any(map(_varies, split)) else [*costs, split]
+    return [table.keep(own) for own in (elected, *ordered) if own]
+
+
+def _varies(panel: Panel) -> bool:
+    return any(len({it.cell.text for it in curve.points}) > 1 for curve in panel.curves)
 
 
 def count_successes(tables: Sequence[AxisTable]) -> list[AxisTable]:

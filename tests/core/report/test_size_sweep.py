@@ -17,6 +17,7 @@ from bench.report.summary_csv import KEY, format_csv, tabulate_summary, write_su
 from bench.report.table.findings import list_findings
 from bench.report.table.grids import Grid
 from bench.report.table.overview import make_overview
+from bench.report.table.pattern_cells import Property
 from bench.report.table.patterns import make_pattern_chart
 from bench.report.text_blocks import list_blocks
 from tests.helpers.written_runs import FAILED, SIMULATED, run_of, served, system_trials, trials
@@ -165,6 +166,18 @@ def test_the_summary_counts_the_trials_that_failed(mostly_leaderless):
     bully = read_summary(mostly_leaderless).iloc[0]
     assert list(bully[["trials", "no_leader_trials", "unfinished_trials", "time_ms"]]) == [5, 3, 3, math.inf]
     assert math.isnan(bully["mean_messages"])
+    assert bully["note"] == "no leader in 3 of 5"
+
+
+def test_the_summary_says_that_a_fault_was_too_short(tmp_path):
+    notes = read_summary(simulate(tmp_path, faults=["pause:leader,for=10ms", "pause:leader,for=1s"]))["note"]
+    assert sorted("not tested" in str(it) for it in notes) == [False, True]
+
+
+def test_the_summary_names_every_detector_if_they_differ(tmp_path):
+    notes = read_summary(simulate(tmp_path, profile="", algorithms="bully,raft", faults="leader-crash"))["note"]
+    assert "a perfect detector" in notes[0]
+    assert "own heartbeats" in notes[1]
 
 
 # -- the words of the failure patterns -----------------------------------------------------------
@@ -173,6 +186,26 @@ def test_the_summary_counts_the_trials_that_failed(mostly_leaderless):
 def test_no_leader_has_a_count_unless_it_is_all(mostly_leaderless):
     texts = read_texts(plot_failure_patterns(mostly_leaderless.textbook))
     assert [it for it in texts if it.startswith("no leader")] == ["no leader 3/5", "no leader"]
+
+
+def test_a_first_election_without_a_leader_is_no_bare_dash(tmp_path):
+    run = run_of(tmp_path / "run", trials(), trials("ring", 5, **FAILED | {"serves_at_end": False}))
+    assert [it.entries[1].text for it in make_overview(run.textbook).grid.columns[:2]] == ["—", "no leader in 5 of 5"]
+
+
+def test_a_brief_split_brain_hides_no_lasting_one_at_another_size(tmp_path):
+    run = simulate(tmp_path, nodes=[4, 16], faults="leader-crash+loss:0.2", trials=8)
+    texts = [it.get(Property.UNIQUENESS, "bully").text for it in make_pattern_chart(run.textbook).patterns]
+    assert texts == ["40", "to the end"]
+
+
+def test_a_sweep_opens_with_what_its_axis_changes_and_counts_the_other_panels(tmp_path):
+    faults = ["leader-crash", "partition:leader-alone,for=1s"]  # Bully has split brain at any timeout of Raft
+    run = simulate(tmp_path, algorithms="bully,raft", nodes=[3, 4, 5], faults=faults, param="raft.timeout=3,8")
+    spec, figure = find_figure(run, "by_parameter")
+    top, _ = split_figure(spec, figure, list(figure.boxes))
+    assert top.title == "Downtime by timeout"
+    assert top.caption.endswith("A fold below has 2 more panels.")
 
 
 def test_the_legend_says_what_a_pause_does_not_count(sweep, mostly_leaderless):
