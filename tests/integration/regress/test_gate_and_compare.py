@@ -110,8 +110,10 @@ def test_compare_praises_nothing_that_a_slower_failover_has_bought(tmp_path, mon
         runs.append(run_mine([*FAULTS[1:], "loss:0.3"]))
     changes = compare_results(*runs).changes
     assert Difference.BETTER not in {it.verdict for it in changes}
-    (latency,) = (it for it in changes if it.what == "latency_s" and "partition" in it.cell.fault)
-    assert (latency.after < latency.before, latency.verdict) == (True, Difference.CHANGED)
+    # A later suspicion would shorten a latency that ends with the partition
+    verdicts = {it.what: it.verdict for it in changes if "partition" in it.cell.fault}
+    assert "latency_s" not in verdicts
+    assert verdicts["downtime_s"] is Difference.SLOWER
 
 
 def test_a_fail_for_traffic_names_the_split_brain_that_it_has_ended(tmp_path, monkeypatch):
