@@ -226,7 +226,7 @@ PLANTED: list[tuple[Check, str, str]] = [
     (check_folds, "#about", "it.append(document.createElement('details'))"),
     (check_panels, ".panel", "it.after(it.cloneNode(true))"),
     (check_length, "#findings dd", "it.append(' word'.repeat(150))"),
-    (check_captions, "figcaption", "it.append(' word'.repeat(20))"),
+    (check_captions, "figcaption", "it.append(' word'.repeat(60))"),
     (check_bars, "#overview td i", "it.style.setProperty('--length', 0.3)"),
     (check_colours, "#overview td", "it.className = 'failure'"),
     (check_colours, "#faults td.failure", "it.style.color = 'inherit'"),
