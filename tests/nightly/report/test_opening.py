@@ -43,7 +43,7 @@ def dots(axes):
 
 def test_a_run_opens_with_the_plots_that_its_trials_allow(results):
     by_size, of_faults = ["messages_by_n", "latency_by_n"], ["failure_patterns"]
-    assert list_open(results) == by_size + of_faults
+    assert list_open(results) == ["patterns_by_n", *of_faults]
     assert {"downtime_by_trial", "downtime_by_share", "leaders_by_time"} <= folded(results)
     trials = results.trials
     assert list_open(results.select(trials["fault_spec"] == "none")) == by_size
@@ -100,7 +100,7 @@ def test_simulated_loss_has_its_own_column_and_split_brain_is_no_success(tmp_pat
     assert succeeded.lines[0].get_xydata().tolist() == [[0.01, 100], [0.1, 50]]
     assert failures(run)[-2:] == ["200", "1 of 4"], "ms with two leaders, and trials without one"
     written = " ".join(text.get_text() for text in eb.draw(run, "failure_patterns").axes[0].texts)
-    assert re.findall(r"(\d+)% loss \(simulated", written) == ["10"]
+    assert re.findall(r"(\d+)% loss,\sheartbeats\s\(simulated", written) == ["10"]
     monkeypatch.setattr(render, "FIGURES", [])
     page = build_report(run).read_text()
     assert "split brain in 1 of 4" in page.partition('<details id="faults">')[2]
@@ -122,7 +122,7 @@ def test_the_conditions_stand_once_on_the_page_and_a_figure_has_one_subtitle(res
     assert "multiples of δ" not in captions
     assert re.search('id="conditions".*multiples of δ.*To repeat it', page, re.S)
     trials, links, marks = eb.draw(results, "messages_by_n").heading.subtitle.split(" · ")
-    assert (trials, links) == ("Medians of 5 trials in simulation", "links of 5 ms")
+    assert (trials, links) == ("Means of 5 trials in simulation", "links of 5 ms")
     assert marks.startswith("Hollow marker: ")
 
 
@@ -130,7 +130,7 @@ def test_a_leader_crash_is_plotted_by_size_beside_first_elections_without_heartb
     options = {"algorithms": "bully,raft", "nodes": [3, 5], "faults": "none,leader-crash", "trials": 1}
     run = eb.run(profile="default", engine="simulate", out=tmp_path / "run", **options)
     labels = [axis.get_ylabel() for axis in eb.draw(run, "failover_by_n").axes]
-    assert labels == ["messages, log scale", "failover (ms)"]
+    assert labels == ["mean messages, log scale", "failover (ms)"]
 
 
 @pytest.mark.parametrize(("factor", "is_shown"), [(1, False), (2, True)])
