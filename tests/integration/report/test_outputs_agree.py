@@ -30,6 +30,7 @@ from bench.report.markdown_summary import list_markdown_parts
 from bench.report.plots.failure_patterns import plot_failure_patterns
 from bench.report.plots.latex import Caption, add_warnings, list_algorithm_tables, list_axis_tables
 from bench.report.plots.paper import choose_systems
+from bench.report.summary_csv import tabulate_summary
 from bench.report.systems.failover_matrix import list_matrices
 from bench.report.systems.text_table import SYSTEM_COLUMNS, list_systems
 from bench.report.table.findings import Finding
@@ -215,7 +216,9 @@ class Markdown:
         self.alarms = " ".join(self.warnings.replace(self.tally, "").split())
         self.tables = [read_markdown_table(part) for part in parts if part.startswith("| ")]
         self.notes = parts[-1]
-        self.conditions = re.findall(r"(?:Medians|Cells) of [^;]*?trials?([^;]*)", self.notes)[-1]
+        self.conditions = re.findall(r"(?:Medians|Means|otherwise medians,|Cells) of [^;]*?trials?([^;]*)", self.notes)[
+            -1
+        ]
 
     @property
     def main_tables(self):
@@ -298,16 +301,28 @@ def check_page(results, said):
         assert tables == said.brief_tables[: len(tables)]
     folded = read_page_tables(folds)
     # In place of the other tables by size, the page has plots, and their numbers among all cells
-    plotted = r"(Downtime|Failover|Messages)" if list_sweep_tables(results) else r"(Downtime|Failover)"
+    plotted = r"(Downtime|Failover|Latency)" if list_sweep_tables(results) else r"(Downtime|Failover)"
     heads, *rows = ([*map(plain, row)] for row in read_html(folds.split('id="everything"')[1].split("</table>")[0]))
     lines = [dict(zip(heads, row, strict=True)) for row in rows]
     for table in (it for it in said.axis_tables if it not in folded):
+        if list_sweep_tables(results) and table.title.startswith("Mean messages"):
+            check_means(results, table)
+            continue
         measure = re.match(plotted, table.title)
         assert measure, table.title
-        column = "Messages" if measure[0] == "Messages" else f"{measure[0]}, ms"
+        column = f"{measure[0]}, ms"
         known = {(it["Algorithm"], f"n={it['Nodes'].replace(',', '')}", number(it.get(column, ""))) for it in lines}
         assert {(row, head, number(text)) for row, head, text in table.cells if number(text)} <= known
     assert said.tally in plain(folds)
+
+
+def check_means(results, table):
+    """Find the means of a table by size in summary.csv, since the list of all cells has medians."""
+    cells = list(tabulate_summary(results).itertuples())
+    for row, head, text in table.cells:
+        if number(text):
+            known = [it.mean_messages for it in cells if (it.algorithm, f"n={it.n}") == (row, head)]
+            assert pytest.approx(float(number(text).replace(",", "")), rel=0.005, abs=0.05) in known
 
 
 def list_facts(texts):
