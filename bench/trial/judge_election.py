@@ -59,6 +59,13 @@ def is_within_model(model: Model, execution: Execution, scenario: Scenario) -> b
     """Return whether the execution satisfied the assumptions of the model."""
     if execution.stop in (StopReason.ERROR, StopReason.KILLED):
         return False
+    if not meets_assumptions(model, execution, scenario):
+        return False
+    return bool(execution.monitor.violations) or not may_lack_leader(model, execution, scenario)
+
+
+def meets_assumptions(model: Model, execution: Execution, scenario: Scenario) -> bool:
+    """Return whether the faults and delays of an execution, as far as it ran, fit the model."""
     live = len(execution.live)
     if not live or live < scenario.n - model.spares(scenario.n):
         return False
@@ -71,21 +78,21 @@ def is_within_model(model: Model, execution: Execution, scenario: Scenario) -> b
     has_forgotten = has_recovery and model.failures == "none"
     if model.safety == "lease" and (scenario.plan.drift or has_forgotten):
         return False
-
-    is_punctual = execution.slowest_hop <= round(scenario.delta * 1e9)
-    timely = is_punctual and not execution.false_suspicions and not scenario.plan.drift
-    if model.timing == "synchronous" and not timely:
-        return False
-    if not execution.monitor.violations and may_lack_leader(model, execution, scenario, timely):
+    if model.timing == "synchronous" and not was_timely(execution, scenario):
         return False
     return is_covered(effective_faults(execution, scenario), model.timing, model.channels)
 
 
-def may_lack_leader(model: Model, execution: Execution, scenario: Scenario, timely: bool) -> bool:
+def was_timely(execution: Execution, scenario: Scenario) -> bool:
+    is_punctual = execution.slowest_hop <= round(scenario.delta * 1e9)
+    return is_punctual and not execution.false_suspicions and not scenario.plan.drift
+
+
+def may_lack_leader(model: Model, execution: Execution, scenario: Scenario) -> bool:
     """Return whether network or detector excuse an election that failed, though no violation."""
     if has_detector_failed(execution, scenario):
         return has_no_leader(model, execution, scenario)
-    if timely and not execution.dropped:
+    if was_timely(execution, scenario) and not execution.dropped:
         return False
     if ends_with_faulty_links(execution):
         return has_no_leader(model, execution, scenario)

@@ -45,15 +45,17 @@ def worker_main(
             batch = pipe.recv()
 
 
-def make_batches(tasks: Sequence[Task], workers: int) -> list[Sequence[Task]]:
+def make_batches(
+    tasks: Sequence[Task], workers: int, max_size: int = MAX_BATCH_SIZE
+) -> list[Sequence[Task]]:
     """Split tasks into batches, at least eight per worker if there are enough."""
     size = len(tasks) // (8 * workers)
-    size = max(1, min(MAX_BATCH_SIZE, size))
+    size = max(1, min(max_size, size))
     return [tasks[first : first + size] for first in range(0, len(tasks), size)]
 
 
 def map_in_order(
-    work: Callable[[Task], TaskResult], tasks: Sequence[Task]
+    work: Callable[[Task], TaskResult], tasks: Sequence[Task], max_batch_size: int = MAX_BATCH_SIZE
 ) -> Generator[TaskResult, None, None]:
     """Apply `work` to each task on all cores, and yield the results in order.
 
@@ -61,7 +63,7 @@ def map_in_order(
     `MAX_BATCH_ATTEMPTS` attempts.
     """
     cores = min(count_cores(), MAX_WINDOWS_WORKERS) if IS_WINDOWS else count_cores()
-    batches = make_batches(tasks, cores)
+    batches = make_batches(tasks, cores, max_batch_size)
     pool = WorkerPool(work, batches)
     try:
         for number in range(len(batches)):
