@@ -19,8 +19,8 @@ from bench._support.text_files import check_nesting, explain_json, explain_unrea
 from bench.errors import BadInputError
 from bench.regress.exact_cases import WorstFound
 from bench.regress.sampled.cases import parse_case_name
-from bench.regress.sampled.mean_comparison import CountSample, Mean, count_messages, is_message_type
 from bench.regress.sampled.payload import PAYLOAD
+from bench.regress.sampled.samples import CountSample, Mean, count_messages, is_message_type
 from bench.regress.worst_cases import WORST_FOUND
 from bench.trial.row import NEW_RULES_SCHEMA
 
@@ -33,6 +33,7 @@ class Identity(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_f
     messages: tuple[str, ...]  # in the order of their declaration
     file: str | None = None  # relative to the baseline's directory; None for a built-in algorithm
     schema: int = 0  # of the version that wrote its entries; 0 before schema 6
+    known_failures: tuple[str, ...] = ()  # `deadlock` or classes of exceptions, from `--because`
 
 
 # An exact message count, the means of a sampled case, a worst case, the identity of an algorithm,
@@ -79,15 +80,10 @@ class Baseline(msgspec.Struct):
 
     @property
     def outdated(self) -> set[str]:
-        """Return the algorithms whose cases an earlier version has chosen."""
+        """Return the algorithms whose trials an earlier version has run, and not stored."""
         samples = {case: it for case, it in self.entries.items() if isinstance(it, CountSample)}
-        current = {algorithm_label(case) for case, sample in samples.items() if sample.checked}
+        current = {algorithm_label(case) for case, it in samples.items() if it.totals is not None}
         return set(self.labels) - current
-
-    def identity_of(self, label: str) -> Identity:
-        """Return the identity of an algorithm, which is empty if an earlier version wrote it."""
-        entry = self.entries.get(label + IDENTITY_SUFFIX)
-        return entry if isinstance(entry, Identity) else Identity(messages=())
 
     def check_no_conflict(self, path: Path, labels: Mapping[str, str], update: bool) -> None:
         """Reject a file with merge conflicts, unless `update` rewrites all of them."""
@@ -105,15 +101,15 @@ class Baseline(msgspec.Struct):
             raise BadInputError(f"--update: {concern}; use: {command} --update")
 
 
-def schema_of(entries: Mapping[str, Entry], label: str) -> int:
-    """Return the schema of the version that wrote an algorithm's entries; 0 before schema 6."""
-    identity = entries.get(label + IDENTITY_SUFFIX)
-    return identity.schema if isinstance(identity, Identity) else 0
+def identity_of(entries: Mapping[str, Entry], label: str) -> Identity:
+    """Return the identity of an algorithm, which is empty if an earlier version wrote it."""
+    entry = entries.get(label + IDENTITY_SUFFIX)
+    return entry if isinstance(entry, Identity) else Identity(messages=())
 
 
 def has_old_rules(entries: Mapping[str, Entry], label: str) -> bool:
     """Return whether the entries of an algorithm were measured under `Scenario.old_rules`."""
-    return schema_of(entries, label) < NEW_RULES_SCHEMA
+    return identity_of(entries, label).schema < NEW_RULES_SCHEMA
 
 
 def is_table_line(key: str) -> bool:

@@ -9,7 +9,7 @@ from pathlib import Path, PurePath
 from typing import NamedTuple
 
 from algorithms import ALGORITHMS
-from bench.regress.baseline import Baseline, Identity
+from bench.regress.baseline import Baseline, Identity, identity_of
 from bench.regress.renamed_messages import rename_entries, renamed_messages
 from bench.trial.labels import pair, unique_labels
 from bench.trial.loader.infer_class_name import split_name
@@ -77,7 +77,7 @@ class Matcher:
     def __init__(self, stored: Baseline, path: Path, names: Sequence[str]) -> None:
         self.folder = path.resolve().parent
         self.ours = {name: identify(name, path) for name in names}
-        self.theirs = {label: stored.identity_of(label) for label in stored.labels}
+        self.theirs = {label: identity_of(stored.entries, label) for label in stored.labels}
         self.found = dict[str, str]()  # the label of each algorithm
         self.notes = list[str]()
 

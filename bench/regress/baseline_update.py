@@ -5,6 +5,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 
 import click
+from msgspec.structs import replace
 
 from bench._support.plural import pluralize
 from bench._support.text_files import escape_controls
@@ -21,9 +22,10 @@ from bench.regress.baseline import (
 from bench.regress.baseline_identity import identify
 from bench.regress.election_table import summarize_entries
 from bench.regress.exact_cases import CaseResult
-from bench.regress.gate import baseline_samples
 from bench.regress.sampled.mean_comparison import format_fraction
+from bench.regress.sampled.samples import sum_means
 from bench.regress.sampled.unreached_lines import list_unreached
+from bench.regress.sampled_gate import baseline_samples
 from bench.trial.scenario import find_algorithm
 
 
@@ -36,37 +38,61 @@ def update_baseline(
 ) -> Verdict:
     """Write the measured counts to the baseline, and return the verdict.
 
-    Nothing is written while a case is broken. Counts that got worse need a reason (`because`),
-    which is stored with them.
+    Nothing is written while a case fails. `because` accepts those that may be accepted, and is
+    stored with them.
     """
-    broken = sum(bool(result.wrong) for result in results)
-    if broken:
-        hint = "correct the algorithm or its claims first"
-        reason = f"{path}: not rewritten, because of {pluralize(broken, 'broken case')}; {hint}"
-        return Verdict(Decision.FAIL, reason)
-    worse = find_worse(results)
-    if worse and not because:
-        hint = "if that is right, say why: --update --because 'each node now ...'"
-        grown = pluralize(len(worse), "case")
-        reason = f"{path}: not rewritten, because {grown} got worse; {hint}"
-        return Verdict(Decision.FAIL, reason)
+    if refusal := explain_refusal([result for result in results if result.fails]):
+        return Verdict(Decision.FAIL, f"{path}: not rewritten, {refusal}")
 
     counts = collect_entries(results)
     entries = retained_entries(stored, labels) | counts
-    entries |= {label + IDENTITY_SUFFIX: identify(name, path) for name, label in labels.items()}
     for name, label in labels.items():
+        own = [result for result in results if result.algorithm == name]
+        defects = tuple(sorted({defect for result in own for defect in result.defects}))
+        entries[label + IDENTITY_SUFFIX] = replace(identify(name, path), known_failures=defects)
         entries |= summarize_entries(name, label, counts)
-    if because:
-        entries |= {labels[result.algorithm] + REASON_SUFFIX: because for result in worse}
+        if because and any(map(needs_reason, own)):
+            entries[label + REASON_SUFFIX] = because
     is_new = not path.exists()
     write_baseline(path, entries)
     notes = [f"gated with failed elections: {it}" for it in list_failures(labels, results)]
     notes += [f"not gated: {gap}" for gap in list_gaps(labels, entries, results)]
+    if kept := sum(map(keeps_other_trials, results)):
+        cases = f"{pluralize(kept, 'case')} that changed, but not clearly for the better"
+        notes.append(f"kept the stored trials of {cases}; --because stores today's")
     for note in notes:
         click.echo(escape_controls(note).replace("\n", " "))
     if is_new:
         return Verdict(Decision.PASS, f"{path}: written, {pluralize(len(counts), 'case')}")
     return Verdict(Decision.PASS, f"{path}: rewritten, {describe_update(stored, entries, counts)}")
+
+
+def explain_refusal(failing: Sequence[CaseResult]) -> str | None:
+    """Say why some cases keep the baseline from being written, and what to do."""
+    broken = [result for result in failing if result.wrong]
+    if broken:
+        hint = "correct the algorithm or its claims first"
+        if all(result.is_recordable for result in broken):
+            hint = "correct the algorithm, or record a known failure: --update --because '...'"
+        return f"because of {pluralize(len(broken), 'broken case')}; {hint}"
+    if failing:
+        hint = "if that is right, say why: --update --because 'each node now ...'"
+        return f"because {pluralize(len(failing), 'case')} got worse; {hint}"
+    return None
+
+
+def needs_reason(result: CaseResult) -> bool:
+    """Return whether an update accepts a case, or stores a higher mean that did not fail."""
+    if result.entry is None or result.sample_before is None:
+        return bool(result.because)
+    return bool(result.because) or sum_means(result.entry) > sum_means(result.sample_before)
+
+
+def keeps_other_trials(result: CaseResult) -> bool:
+    """Return whether a case keeps its stored trials, although today's differ."""
+    if result.sample is None or result.entry is None:
+        return False
+    return result.entry is result.sample_before and result.entry.totals != result.sample.totals
 
 
 def describe_update(stored: Baseline, entries: Mapping[str, Entry], cases: Collection[str]) -> str:
@@ -80,16 +106,20 @@ def describe_update(stored: Baseline, entries: Mapping[str, Entry], cases: Colle
     return f"{pluralize(len(cases), 'case')}: {', '.join(parts) or 'none changed'}"
 
 
+def can_update(results: Iterable[CaseResult], because: str | None) -> bool:
+    """Return whether no case fails, or `because` may accept all that do."""
+    failing = [result for result in results if result.fails]
+    if not because:
+        return not failing
+    return all(result.is_recordable for result in failing if result.wrong)
+
+
 def accept_growth(results: Sequence[CaseResult], because: str | None) -> None:
-    """Give each count that got worse the user's reason, unless a broken case prevents an update."""
-    if not any(result.wrong for result in results):
-        for result in find_worse(results):
-            result.because = because
-
-
-def find_worse(results: Iterable[CaseResult]) -> list[CaseResult]:
-    """Return the cases that send more than in the baseline."""
-    return [result for result in results if result.has_grown]
+    """Give each failing case the user's reason, unless one of them prevents an update."""
+    if can_update(results, because):
+        for result in results:
+            if result.fails:
+                result.because = because
 
 
 def list_failures(labels: Mapping[str, str], results: Sequence[CaseResult]) -> Iterator[str]:
@@ -128,7 +158,7 @@ def collect_entries(results: Iterable[CaseResult]) -> dict[str, Entry]:
     for result in results:
         if result.entry is not None:
             entries[result.name] = result.entry
-        elif result.messages is not None and not result.varies:
+        elif result.messages is not None and not (result.varies or result.sample or result.lapse):
             entries[result.name] = result.worst or int(result.messages)
     return entries
 

@@ -9,20 +9,21 @@ from bench._support.formula_finder import MIN_REGULAR_NODES, Spread, find_class,
 from bench._support.text_files import escape_controls
 from bench._support.text_tables import make_table
 from bench.regress.baseline import TABLE_MARK, Entry, algorithm_label, count_entry
-from bench.regress.exact_cases import CaseResult, Measure, WorstFound
+from bench.regress.exact_cases import CaseResult, WorstFound
 from bench.regress.exact_checks import COUNTED_PERIODS, HEARTBEATS_CASE
 from bench.regress.oracle.theorem_check import sends_only_heartbeats
 from bench.regress.sampled.cases import SAMPLED_DELTA
 from bench.regress.sampled.grid import SERIES_SIZES
-from bench.regress.sampled.mean_comparison import (
+from bench.regress.sampled.mean_comparison import format_apart, format_fraction
+from bench.regress.sampled.payload import PAYLOAD
+from bench.regress.sampled.samples import (
+    HEARTBEAT_MEASURES,
     CountSample,
     Mean,
-    format_apart,
-    format_fraction,
+    Measure,
     sum_means,
     sum_spreads,
 )
-from bench.regress.sampled.payload import PAYLOAD
 from bench.regress.sampled.traffic import count_shown, count_shown_payload, split_both
 from bench.regress.worst_cases import WORST_FOUND
 from bench.trial.scenario import find_algorithm
@@ -35,8 +36,6 @@ ELECTIONS = {  # by the name of their cases, without label and size
     HEARTBEATS_CASE: "each heartbeat period",
 }
 NO_LEADER = float("inf")  # in place of the count of an election without exactly one
-HEARTBEAT_MEASURES = (Measure.HEARTBEATS, Measure.HEARTBEAT_PAYLOAD)
-REPEATED_NOTE = 'Where the first trials repeat the baseline exactly, "now" is its stored mean.'
 Counts = dict[int, float]  # messages, by the number of nodes
 
 
@@ -70,16 +69,6 @@ def tabulate_elections(results: Sequence[CaseResult], algorithms: Iterable[str])
     columns = choose_columns(rows)
     cells = [[getattr(row, field) or "—" for field in columns] for row in rows]
     return make_table(list(columns.values()), cells)
-
-
-def list_table_notes(results: Sequence[CaseResult], algorithms: Iterable[str]) -> list[str]:
-    """List what must be said below the table of these algorithms."""
-    for name in algorithms:
-        repeated = [row.case for row in list_rows(name, results) if row.case.repeats_baseline]
-        # `--update` measures the cases of an older baseline again
-        if any(sample_now(case) is case.sample for case in repeated):
-            return [REPEATED_NOTE]
-    return []
 
 
 def choose_columns(rows: Sequence[Row]) -> dict[str, Column]:
@@ -163,7 +152,7 @@ def make_row(algorithm: str, election: str, cases: Sequence[CaseResult]) -> Row 
         return row
     sampled = cases if has_class else []
     formula_before = fit(before, {it.n: it.sample_before for it in sampled})
-    formula_now = fit(now, {it.n: sample_now(it) for it in sampled})
+    formula_now = fit(now, {it.n: it.sample for it in sampled})
     # The count of a stopped election is only a lower bound
     if any(case.is_stopped for case in cases):
         formula_now = ""
@@ -183,20 +172,13 @@ def make_case_row(case: CaseResult, election: str) -> Row:
     return Row(escape_controls(case.algorithm), election, case, case.measure, before, now)
 
 
-def sample_now(case: CaseResult) -> CountSample | None:
-    """Return what `--update` stores, unless that counts heartbeats for another time than before."""
-    if case.entry and case.sample and case.entry.window != case.sample.window:
-        return case.sample
-    return case.entry or case.sample
-
-
 def format_both(case: CaseResult) -> tuple[str, str]:
     """Format the measure of a case in the baseline and now; an empty string where it has none."""
     if case.measure == Measure.MESSAGES:
         before, now = count_both(case)
     else:
         before = read_measure(case, case.sample_before)
-        now = read_measure(case, sample_now(case))
+        now = read_measure(case, case.sample)
     if before is None or now is None:
         return format_mean(before), format_mean(now)
     if case.measure == Measure.FAILED:
@@ -233,7 +215,7 @@ def list_worst_rise(algorithm: str, results: Sequence[CaseResult]) -> list[Row]:
 def count_both(result: CaseResult) -> tuple[float | None, float | None]:
     """Return the messages of a case in the baseline, and now."""
     if result.sample is not None:
-        now = count_election(result, sample_now(result))
+        now = count_election(result, result.sample)
         before = count_election(result, result.sample_before)
         return before, result.messages if result.is_stopped else now
     periods = COUNTED_PERIODS if f"{HEARTBEATS_CASE} n=" in result.name else 1

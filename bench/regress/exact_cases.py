@@ -22,12 +22,9 @@ from bench.regress.oracle.theorem_check import (
     max_messages,
     variants,
 )
-from bench.regress.sampled.cases import format_case_parameters
-from bench.regress.sampled.mean_comparison import (
-    CountSample,
-    format_apart,
-    format_percent_change,
-)
+from bench.regress.sampled.cases import SampledCase, format_case_parameters
+from bench.regress.sampled.mean_comparison import format_apart, format_percent_change
+from bench.regress.sampled.samples import CountSample, Measure
 from bench.trial.execution_record import Execution, classify
 from bench.trial.faults.parser import Fault
 from bench.trial.ids_initiators_seed import choose_ids
@@ -76,23 +73,14 @@ class Status(StrEnum):
     BROKEN = auto()  # it violates a claim, a budget or a property
     WORSE = auto()
     INVALID = auto()  # the machine stalled in every attempt on real processes
-    ACCEPTED = auto()  # worse, for a reason that the user gave
+    ACCEPTED = auto()  # worse, or with a known failure, for a reason that the user gave
     BETTER = auto()
     UNCHANGED = auto()
+    NOT_COMPARED = "not compared"  # the baseline has it, but with counts that say nothing
     NEW = auto()  # the baseline lacks it
     GONE = auto()  # only the baseline has it
     LEFT_OUT = "left out"  # `--update` does not store it, because too many elections fail
     WITHIN_LIMITS = "within limits"  # no baseline holds it: only claims or a budget are checked
-
-
-class Measure(StrEnum):
-    """What the gate compares. If several rise, the first explains the others."""
-
-    FAILED = "failed elections"
-    MESSAGES = "messages"
-    PAYLOAD = "payload bytes"
-    HEARTBEATS = "heartbeats"
-    HEARTBEAT_PAYLOAD = "heartbeat bytes"
 
 
 class WorstFound(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -128,11 +116,17 @@ class CaseResult(msgspec.Struct):
     invalid: str | None = None  # why real processes could not confirm it
     worst: WorstFound | None = None  # its entry in the baseline, if it is a worst case
     rerun: str | None = None  # the `run` command that repeats its election
-    # If it is sampled: its trials now and in the baseline, and what `--update` stores or why not
+    is_recordable: bool = False  # whether `--because` may accept what is `wrong`
+    lapse: str | None = None  # why an exact case has no count, which is wrong if it had one
+    # If it is sampled: the case as today's code has it, its trials now and in the baseline, and
+    # what `--update` stores or why not
+    case: SampledCase | None = None
     sample: CountSample | None = None
     sample_before: CountSample | None = None
     entry: CountSample | None = None
     left_out: str | None = None
+    defects: set[str] = set()  # that its trials had, whether or not they are recorded
+    together: str | None = None  # how all cases have moved, if only that is decisive
     measure: Measure = Measure.MESSAGES  # that has risen, if the case is worse
     remark: str | None = None  # why a difference in `messages` decides nothing
     is_stopped: bool = False  # by a limit or an exception, so that `messages` is incomplete
@@ -140,18 +134,13 @@ class CaseResult(msgspec.Struct):
     has_declared_parameters: bool = True  # False if the gate has made up a value
     is_noise: bool = False  # whether a worst case differs from `before` only by chance
     counts_heartbeats: bool = False  # whether its sampled `messages` are heartbeats
-    correction: str | None = None  # of the suite, which keeps its means from being compared
+    not_compared: str | None = None  # why not, such as a correction of the suite
 
     @property
     def n(self) -> int:
         """Return the number of nodes, or 0 if the name has none."""
         found = re.search(r" n=(\d+)$", self.name)
         return int(found[1]) if found else 0
-
-    @property
-    def repeats_baseline(self) -> bool:
-        """Return whether its first trials were those of the baseline, so that no more were run."""
-        return self.sample is not None and self.sample is self.sample_before
 
     @property
     def rise(self) -> float:
@@ -166,10 +155,12 @@ class CaseResult(msgspec.Struct):
 
     @property
     def status(self) -> Status:
+        if self.because:
+            return Status.ACCEPTED
         if self.wrong:
             return Status.BROKEN
         if self.has_grown:
-            return Status.ACCEPTED if self.because else Status.WORSE
+            return Status.WORSE
         if self.invalid:
             return Status.INVALID
         if self.left_out:
@@ -178,6 +169,8 @@ class CaseResult(msgspec.Struct):
             return Status.GONE
         if self.better or (self.rise < 0 and not self.remark):
             return Status.BETTER
+        if self.not_compared:
+            return Status.NOT_COMPARED
         if self.before is not None or self.mean_before is not None:
             return Status.UNCHANGED
         return Status.WITHIN_LIMITS if self.varies else Status.NEW

@@ -26,7 +26,7 @@ from bench.regress.exact_cases import (
     make_case_scenario,
     make_cases,
 )
-from bench.regress.oracle.checked_simulation import RUNAWAY_EVENTS, CheckedSimulator
+from bench.regress.oracle.checked_simulation import RUNAWAY_EVENTS, CheckedSimulator, replay_command
 from bench.regress.oracle.property_values import Pattern, draw_properties
 from bench.regress.oracle.theorem_check import (
     arrangement_of,
@@ -39,7 +39,8 @@ from bench.regress.oracle.theorem_check import (
     variants,
 )
 from bench.regress.sampled.cases import format_case_parameters
-from bench.regress.sampled.mean_comparison import MAX_ENDLESS_TRIALS, format_apart
+from bench.regress.sampled.mean_comparison import format_apart
+from bench.regress.sampled.new_samples import MAX_ENDLESS_TRIALS
 from bench.trial.execution_record import COMPLETE, Execution, StopReason, TrialVerdict
 from bench.trial.faults.parser import Fault, parse_joined
 from bench.trial.judge_election import compute_outcome
@@ -138,25 +139,32 @@ def check_parity(
 ) -> Iterator[tuple[CaseResult, Scenario | None]]:
     """Yield a case in which real processes must send as many messages as simulated nodes.
 
-    There is none if the count depends on the schedule, or if no leader is elected.
+    It has a `lapse` if the count depends on the schedule, or if no leader is elected.
     """
     model = scenario.node_class.model
     if model.start == "all" or model.pulse is not None:
         return
     n = scenario.n
+    when = f"an election of {n} nodes in which {what}"
+    result = CaseResult(f"{name} n={n}", None, proven=False, when=when)
     seen = list[Counter[str]]()
     for rep in range(PARITY_SEEDS):
         seed = trial_seed(SEED, n, rep)
         other = msgspec.structs.replace(scenario, seed=seed, limit=RUNAWAY_EVENTS)
         execution = CheckedSimulator().run(other)
-        if compute_outcome(execution, other.ids).verdict != TrialVerdict.ELECTED:
+        if failure := describe_failure(execution, other):
+            result.lapse = f"some elections {failure}"
+            result.rerun = replay_command(other, "simulate")
+            yield result, None
             return
         seen.append(count_by_kind(execution))
-    counts = seen[0]
-    if any(other != counts for other in seen):
+    totals = [counts.total() for counts in seen]
+    result.messages = max(totals)
+    if any(counts != seen[0] for counts in seen):
+        result.lapse = f"its count now depends on the schedule, with up to {max(totals)} messages"
+        yield result, None
         return
-    when = f"an election of {n} nodes in which {what}"
-    result = CaseResult(f"{name} n={n}", counts.total(), proven=False, when=when, counts=counts)
+    result.counts = seen[0]
     yield result, scenario
 
 
@@ -178,8 +186,10 @@ def check_heartbeats(algorithm: str) -> Iterator[CaseResult]:
         expected = COUNTED_PERIODS * pulse.messages(arrangement_of(scenario))
         if pulse.claims_messages and found != expected:
             result.wrong = [f"{found} in ten periods, {expected} by the theorem"]
-        if found or result.wrong:
-            yield result
+        elif not found:
+            result.messages = None
+            result.lapse = f"no heartbeats flow after {SETTLING_PERIODS:.0f} periods"
+        yield result
         if not found:
             return  # no leader became stable within the limits, and more sizes would take as long
 

@@ -1,7 +1,7 @@
 """Run `regress`, the gate on message complexity. It compares counts and ignores times.
 
 A count that does not depend on the schedule must equal the closed form. Other counts are compared
-with the baseline: as means of many simulated elections (`sampled`), and in the worst case.
+with the baseline: seed by seed (`sampled`), and in the worst case.
 """
 
 import os
@@ -26,29 +26,35 @@ from bench.regress.baseline import (
     read_baseline,
 )
 from bench.regress.baseline_identity import match_algorithms
-from bench.regress.baseline_update import accept_growth, update_baseline
+from bench.regress.baseline_update import accept_growth, can_update, update_baseline
 from bench.regress.complexity_limits import Budget, list_unchecked_classes, parse_budget
-from bench.regress.exact_cases import CaseResult, WorstFound
+from bench.regress.exact_cases import CaseResult
+from bench.regress.exact_checks import HEARTBEATS_CASE
 from bench.regress.gate import run_gate, stored_worst_cases
 from bench.regress.oracle.theorem_check import sends_only_heartbeats
 from bench.regress.output import (
     FAILING,
     case_as_json,
+    describe_case,
     first_by_algorithm,
     format_slowdown,
     format_totals,
     judge_cases,
     print_baseline_gaps,
+    print_known_failures,
     print_source_changes,
+    print_way_to_accept,
     show_outcome,
     write_gate_junit,
     write_gate_summary,
     write_smaller_is_better,
 )
-from bench.regress.sampled.mean_comparison import CountSample
+from bench.regress.renewal import renew_entries
+from bench.regress.sampled.samples import CountSample
 from bench.regress.sampled.traffic import count_shown
 from bench.regress.show_side_by_side import format_side_by_side
 from bench.regress.verdict_output import conclude, note_missing_parity
+from bench.regress.worst_cases import WORST_FOUND
 from bench.runs.engine_registry import load_algorithms
 from bench.runs.parse_options import read_algorithms
 from bench.trial.scenario import find_algorithm
@@ -96,6 +102,8 @@ def run_and_judge(  # noqa: PLR0913
     results = collect_results(labels, stored.entries, budget, exit_first, update)
     if not (exit_first and results[-1].fails):
         results += find_missing_cases(stored, labels, results)
+    if update and can_update(results, because):
+        renew_entries(labels, stored.entries, results, renews_all=bool(because))
     accept_growth(results, because)
     # Before any output, because its reader may be gone
     write_gate_files(files, results)
@@ -191,12 +199,20 @@ def collect_results(
     exit_first: bool,
     search: bool = False,
 ) -> list[CaseResult]:
-    """Run the gate to its end, or to the first failure if `exit_first`."""
+    """Run the gate to its end, or to the first failure if `exit_first`.
+
+    The first failure of each algorithm is printed at once, as progress.
+    """
     results = list[CaseResult]()
+    failed = set[str]()
     for result in run_gate(labels, known, budget, search):
         results.append(result)
-        if exit_first and result.fails:
+        if not result.fails or result.algorithm in failed:
+            continue
+        if exit_first:
             break
+        failed.add(result.algorithm)
+        click.echo(f"so far: {describe_case(result, brief=True)}", err=True)
     return results
 
 
@@ -210,14 +226,14 @@ def find_missing_cases(
     # Earlier versions had cases that this version replaced
     old = stored.totals_only
     names = {label: name for name, label in labels.items() if label not in old}
-    # A series of worst cases ends with the first that is broken. The rest still exist
-    cut_short = {result.algorithm for result in results if result.worst and result.wrong}
+    # A series ends with its first case that is broken. The rest still exist
+    cut_short = {(it.algorithm, name_series(it.name)) for it in results if it.wrong}
     gone = list[CaseResult]()
     for case, entry in stored.entries.items():
         if case in ran or isinstance(entry, str | Identity):
             continue
         name = names.get(algorithm_label(case))
-        if name in cut_short and isinstance(entry, WorstFound):
+        if name_series(case) and (name, name_series(case)) in cut_short:
             continue
         if name is not None:
             count: float = count_entry(entry)
@@ -225,6 +241,13 @@ def find_missing_cases(
                 count = count_shown(name, entry)
             gone.append(CaseResult(case, None, before=count, algorithm=name))
     return gone
+
+
+def name_series(case: str) -> str | None:
+    """Return the series of a case, if that is one whose sizes depend on each other."""
+    if " under " in case:
+        return None
+    return next((it for it in (WORST_FOUND, HEARTBEATS_CASE) if f"{it} " in case), None)
 
 
 def print_notes(notes: Sequence[str], names: Sequence[str], budget: Budget | None) -> None:
@@ -246,12 +269,14 @@ def print_summary(
 ) -> Verdict:
     """Print how the results compare with the baseline, and return the verdict."""
     totals = format_totals(results) + format_slowdown(results)
+    print_known_failures(stored, labels, results)
     if path.exists():
         print_baseline_gaps(path, stored, labels, results)
     else:
         totals += f"; there is no baseline {path} to compare with, and --update writes one"
     for result in first_by_algorithm(results, *FAILING):
         print_source_changes(result.algorithm, path, result)
+    print_way_to_accept(path, results)
     return Verdict(judge_cases(results), totals)
 
 

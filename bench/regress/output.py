@@ -14,14 +14,13 @@ from bench._support.shell_commands import format_command
 from bench._support.text_files import escape_controls
 from bench._support.text_tables import as_markdown, make_table, print_table
 from bench._support.verdict import Decision
-from bench.regress.baseline import BASELINE, Baseline, algorithm_label
+from bench.regress.baseline import BASELINE, Baseline, algorithm_label, identity_of
 from bench.regress.election_table import (
     ELECTIONS,
-    list_table_notes,
     name_without_size,
     tabulate_elections,
 )
-from bench.regress.exact_cases import CaseResult, Measure, Status
+from bench.regress.exact_cases import CaseResult, Status
 from bench.regress.growth import fit_growth, show_growth
 from bench.regress.reported_counts import (
     baseline_count,
@@ -30,6 +29,7 @@ from bench.regress.reported_counts import (
     format_current_count,
 )
 from bench.regress.sampled.mean_comparison import format_count
+from bench.regress.sampled.samples import Measure
 from bench.regress.show_side_by_side import list_changes
 from bench.trial.undeclared_knowledge import add_knowledge_hint
 
@@ -68,7 +68,9 @@ def format_reason(result: CaseResult, brief: bool = False) -> str:
     if brief:
         reasons = [str(result.increase)] if result.increase else reasons[:1]
     why = "; ".join(reasons)
-    return f"{why}, in {result.when}" if why and result.when else why
+    if why and result.when:
+        why += f", in {result.when}"
+    return f"{why}; {result.together}" if why and result.together else why
 
 
 def format_agreement(result: CaseResult) -> str:
@@ -135,8 +137,6 @@ def show_outcome(results: Sequence[CaseResult], names: Iterable[str], verbose: b
     tabulated = dict.fromkeys([*names, *list_changed(results)])
     if table := tabulate_elections(results, tabulated):
         print_table(table)
-        for note in list_table_notes(results, tabulated):
-            click.echo(note)
     failing = first_by_algorithm(results, *FAILING)
     passing = [it for it in results if it.algorithm not in {case.algorithm for case in failing}]
     for result in failing:
@@ -147,6 +147,19 @@ def show_outcome(results: Sequence[CaseResult], names: Iterable[str], verbose: b
             click.echo(describe_case(result, brief=True))
     for result in list_slowest(results):
         click.echo(escape_controls(f"slower {result.name}: {result.slower}"))
+    for result in first_by_algorithm(filter(has_begun_to_hang, passing), Status.UNCHANGED):
+        assert result.sample is not None
+        trials = f"{result.sample.unfinished} of {result.sample.trials} trials"
+        hangs = f"{trials} do not end, and none before; that may be chance"
+        click.echo(escape_controls(f"unfinished {result.name}: {hangs}"))
+
+
+def has_begun_to_hang(result: CaseResult) -> bool:
+    """Return whether some trials of a case reach a limit, and none of the baseline's did."""
+    before, now = result.sample_before, result.sample
+    if before is None or now is None or result.defects:
+        return False
+    return now.unfinished > before.unfinished == 0
 
 
 def list_slowest(results: Sequence[CaseResult]) -> list[CaseResult]:
@@ -185,12 +198,12 @@ def print_baseline_gaps(
     risk = "that could hide a regression, and --update rewrites it"
     for line in list_uncompared(results, path):
         click.echo(line)
-    if old := ", ".join(sorted(stored.outdated.intersection(labels.values()))):
-        lacks = f"lacks many cases of {old}; --update adds them"
-        click.echo(f"{path} is from an earlier version, and {lacks}")
-    elif any(lacks_uptime(result) for result in results):
+    if any(lacks_uptime(result) for result in results):
         lacks = "cannot tell more heartbeats from a faster failover"
         click.echo(f"{path} is from an earlier version, and {lacks}; --update it on the old code")
+    elif old := ", ".join(sorted(stored.outdated.intersection(labels.values()))):
+        gain = "--update makes the gate quick again, and lets it find smaller rises"
+        click.echo(f"{path} is from an earlier version for {old}; {gain}")
     elif judge_cases(results) == Decision.FAIL:
         return
     elif outdated := select_cases(results, Status.BETTER, Status.NEW, Status.GONE):
@@ -201,11 +214,14 @@ def print_baseline_gaps(
 
 
 def list_uncompared(results: Sequence[CaseResult], path: Path) -> list[str]:
-    """Return a line for each fault that the suite has corrected since the baseline at `path`."""
+    """Return a line for each reason why cases were not compared with the baseline at `path`."""
     lines = []
-    for correction, count in Counter(it.correction for it in results if it.correction).items():
+    for why, count in Counter(it.not_compared for it in results if it.not_compared).items():
         skipped = f"messages were not compared in {pluralize(count, 'case')}"
-        lines.append(f"{skipped}, because {correction}; --update renews {path}")
+        lines.append(f"{skipped}, because {why}; --update renews {path}")
+    if left_out := select_cases(results, Status.LEFT_OUT):
+        cases = pluralize(len(left_out), "further case")
+        lines.append(f"not gated: {cases} in which too many elections fail; -v lists them")
     return lines
 
 
@@ -213,6 +229,29 @@ def lacks_uptime(result: CaseResult) -> bool:
     """Return whether more heartbeats fail a case whose baseline lacks the time with a leader."""
     before = result.sample_before
     return result.measure == Measure.HEARTBEATS and before is not None and before.uptime is None
+
+
+def print_known_failures(
+    stored: Baseline, labels: Mapping[str, str], results: Sequence[CaseResult]
+) -> None:
+    """Print the recorded defects, since a PASS would hide them."""
+    for name, label in labels.items():
+        own = [it for it in results if it.algorithm == name]
+        seen = Counter(defect for it in own if not it.wrong for defect in it.defects)
+        for defect, count in seen.items():
+            click.echo(f"known failure of {name}: {defect}, in {pluralize(count, 'case')}")
+        if not any(it.fails for it in own):
+            for defect in set(identity_of(stored.entries, label).known_failures) - seen.keys():
+                click.echo(f"known failure of {name}: {defect}, in no case; --update removes it")
+
+
+def print_way_to_accept(path: Path, results: Sequence[CaseResult]) -> None:
+    """Print the options that accept the failing cases, if they can."""
+    broken = select_cases(results, Status.BROKEN)
+    if broken and all(result.is_recordable for result in broken):
+        click.echo("to record a known failure, add: --update --because 'REASON'")
+    elif not broken and select_cases(results, Status.WORSE):
+        click.echo(f"to accept the higher counts in {path}, add: --update --because 'REASON'")
 
 
 def print_source_changes(name: str, path: Path, first: CaseResult) -> None:
@@ -263,9 +302,10 @@ def write_gate_junit(path: Path, results: Sequence[CaseResult]) -> None:
         is_skipped = result.status in (Status.GONE, Status.LEFT_OUT)
         if is_skipped or judge_cases([result]) != Decision.PASS:
             reasons = result.wrong or [format_reason(result)]
-        elif result.correction:
+        elif result.status in (Status.NOT_COMPARED, Status.NEW) and not result.proven:
             is_skipped = True
-            reasons = [f"messages were not compared, because {result.correction}"]
+            why = result.not_compared or "the baseline lacks the case"
+            reasons = [f"messages were not compared, because {why}"]
         escaped = [*map(escape_controls, reasons)]
         cases.append(JUnitCase(algorithm_label(name), name, escaped, is_skipped))
     write_junit(path, "election-bench regress", cases)
@@ -326,9 +366,8 @@ def format_headline(results: Sequence[CaseResult], baseline: Path) -> str:
             lines.append(f"Run it: {quote_markdown(first.rerun)}")
         elif first.when:
             lines.append(f"See it: {quote_markdown(format_show_command(first, baseline))}")
-    changed = list_changed(results)
-    if table := tabulate_elections(results, changed):
-        lines += [as_markdown(table), *list_table_notes(results, changed)]
+    if table := tabulate_elections(results, list_changed(results)):
+        lines.append(as_markdown(table))
     return "\n\n".join(lines)
 
 

@@ -10,15 +10,12 @@ from heapq import nsmallest
 
 from msgspec.structs import replace
 
-from bench.regress.baseline import Baseline, Entry, algorithm_label
-from bench.regress.gate import baseline_samples, run_phase
+from bench.regress.baseline import Baseline, Entry, algorithm_label, identity_of
+from bench.regress.gate import run_phase
 from bench.regress.sampled.cases import VARIATION_NODES
-from bench.regress.sampled.mean_comparison import (
-    ROUNDING,
-    CountSample,
-    make_sample,
-    simulate_trials,
-)
+from bench.regress.sampled.mean_comparison import ROUNDING
+from bench.regress.sampled.samples import CountSample, make_sample, simulate_trials
+from bench.regress.sampled_gate import baseline_samples
 from bench.trial.scenario import find_algorithm
 
 BEAM_WIDTH = 100  # partial pairings that the search keeps: all of them, for up to four types
@@ -29,7 +26,7 @@ Traffic = Mapping[tuple[str, ...], float]
 
 def renamed_messages(stored: Baseline, label: str, algorithm: str) -> Pairing:
     """Map former message types to their new names, if there are as many types as before."""
-    before = stored.identity_of(label).messages
+    before = identity_of(stored.entries, label).messages
     now = tuple(kind.__name__ for kind in find_algorithm(algorithm).messages)
     if len(before) != len(now) or before == now:
         return {}

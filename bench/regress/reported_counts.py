@@ -4,7 +4,8 @@ from bench._support.plural import pluralize
 from bench.regress.election_table import name_window
 from bench.regress.exact_cases import CaseResult
 from bench.regress.exact_checks import COUNTED_PERIODS, HEARTBEATS_CASE
-from bench.regress.sampled.mean_comparison import CountSample, format_count, format_fraction
+from bench.regress.sampled.mean_comparison import format_count, format_fraction
+from bench.regress.sampled.samples import CountSample
 
 
 def current_count(result: CaseResult) -> float | None:
@@ -50,10 +51,7 @@ def _describe_mean(result: CaseResult, sample: CountSample) -> list[str]:
     finished = sample.trials - sample.unfinished
     if not finished:
         return ["no election ended"]
-    if result.repeats_baseline:
-        notes = [f"stored mean, whose first {sample.first_trials} trials were repeated"]
-    else:
-        notes = [f"mean of {pluralize(finished, 'trial')}"]
+    notes = [f"mean of {pluralize(finished, 'trial')}"]
     if result.counts_heartbeats:
         notes += ["heartbeats", name_window(sample)]
     if sample.failed:

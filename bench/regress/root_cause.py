@@ -3,19 +3,24 @@
 from collections.abc import Mapping, Sequence
 
 from bench.regress.exact_cases import Increase
-from bench.regress.sampled.mean_comparison import CountSample, Mean, MeanChange, is_message_type
+from bench.regress.sampled.mean_comparison import MeanChange, compare_means
 from bench.regress.sampled.payload import PAYLOAD
+from bench.regress.sampled.samples import CountSample, Mean, Measure, is_message_type
 
 BASELINE_REFERENCE = "in the baseline"
 
 
 def find_increase(
-    worse: Sequence[MeanChange], before: CountSample, now: CountSample
+    measure: Measure, worse: Sequence[MeanChange], before: CountSample, now: CountSample
 ) -> Increase | None:
     """Return the increase that explains the `worse` means of two samples, if one can be named."""
-    kinds = [change for change in worse if change.kind != PAYLOAD]
-    if not kinds:
+    if measure in (Measure.PAYLOAD, Measure.HEARTBEAT_PAYLOAD):
         return find_larger_payload(before, now)
+    # If only the total is decisive, any type may explain it
+    kinds = [it for it in worse if it.kind in now.counts] or compare_means(before, now)
+    kinds = [it for it in kinds if it.kind not in (PAYLOAD, "failed")]
+    if not kinds:
+        return None
     largest = max(kinds, key=lambda change: (is_message_type(change.kind), change.rise))
     kind, cause = trace_to_root(largest.kind.partition(" after ")[0], before.counts, now.counts)
     old, new = (sample.counts.get(kind, Mean()).mean for sample in (before, now))

@@ -1,32 +1,34 @@
-"""Compare the samples of a case with the baseline, and check them for two leaders."""
+"""Compare the samples of a case with the baseline: by itself, and together with the other cases."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from itertools import product
+from typing import NamedTuple
 
-from msgspec.structs import replace
-
-from bench.regress.exact_cases import CaseResult, Measure, Status
+from bench.regress.exact_cases import CaseResult, Status
 from bench.regress.oracle.checked_simulation import replay_command
 from bench.regress.oracle.lease_trials import find_split_brain
 from bench.regress.oracle.theorem_check import sends_only_heartbeats
 from bench.regress.root_cause import find_increase
 from bench.regress.sampled.cases import SampledCase, list_periodic_kinds
-from bench.regress.sampled.mean_comparison import (
-    MAX_ENDLESS_TRIALS,
-    CountSample,
-    MeanChange,
-    compare_means,
-    mark_certain_failures,
-    select_decisive,
-    widen_threshold,
-)
-from bench.regress.sampled.message_attribution import CauseCountingSimulation
+from bench.regress.sampled.defects import describe_defect, find_rerun
+from bench.regress.sampled.mean_comparison import MeanChange
+from bench.regress.sampled.message_attribution import SPLIT_BRAIN
 from bench.regress.sampled.new_samples import LeftOut
-from bench.regress.sampled.payload import PAYLOAD
+from bench.regress.sampled.paired_comparison import (
+    Direction,
+    Pairs,
+    has_moved,
+    moves_both_ways,
+    select_moved,
+)
+from bench.regress.sampled.samples import HEARTBEAT_MEASURES, CountSample, Measure
 from bench.regress.sampled.traffic import (
-    Traffic,
+    Changes,
     count_shown,
     have_heartbeats_fallen,
-    judge_heartbeats,
+    judge_means,
+    list_pairs,
     read_quality,
     split_both,
 )
@@ -34,134 +36,191 @@ from bench.trial.scenario import find_algorithm
 from bench.trial.traffic_rule import find_setback
 
 LEASE_SIZES = (3, 7)  # among more nodes, the first successor stands sooner
+TRAFFIC = (Measure.MESSAGES, Measure.PAYLOAD, *HEARTBEAT_MEASURES)
 
 
-def compare_sampled_case(
-    label: str,
-    case: SampledCase,
-    before: CountSample,
-    now: CountSample,
-    limit: float,
-) -> CaseResult:
-    """Compare a sampled case with the baseline.
+class Comparison(NamedTuple):
+    """The two samples of a case, and what has decisively changed between them."""
 
-    A mean has changed if it moved by more than `limit` standard errors.
-    """
-    limit = widen_threshold(limit, before.trials + now.trials)
-    old, new = split_both(case.algorithm, before, now)
-    election = judge_election(case, old.election, new.election, limit)
-    heartbeats = judge_heartbeats(case, old.heartbeats, new.heartbeats, limit)
-    setback = find_setback(read_quality(before), read_quality(now))
-    remark = explain_difference(case, election, heartbeats, setback)
-    if setback:
-        election, heartbeats = select_rises(election), select_rises(heartbeats)
+    label: str
+    case: SampledCase
+    before: CountSample
+    now: CountSample
+    pairs: dict[Measure, Pairs]
+    changes: Changes
+    together: dict[tuple[Measure, Direction], str]  # how a group of cases has moved with it
+
+    @property
+    def setback(self) -> str | None:
+        """Return how its elections got worse, so that less traffic is no improvement."""
+        return find_setback(read_quality(self.before), read_quality(self.now))
+
+    def add_change(self, measure: Measure, direction: Direction) -> None:
+        """Count the move of a total as decisive, unless that of its types already is."""
+        if not any(it.rise * direction > 0 for it in self.changes[measure]):
+            self.changes[measure].append(self.pairs[measure].change)
+
+    def select(self, direction: Direction) -> dict[Measure, list[MeanChange]]:
+        """Return the changes that make the case worse or better, in the order of `Measure`."""
+        selected = dict[Measure, list[MeanChange]]()
+        for measure in (Measure.FAILED, *TRAFFIC):
+            if moved := [it for it in self.changes[measure] if it.rise * direction > 0]:
+                selected[measure] = moved
+        return selected
+
+
+# -- deciding ------------------------------------------------------------------------------------
+
+
+def compare_samples(
+    label: str, case: SampledCase, before: CountSample, now: CountSample, limit: float
+) -> Comparison:
+    """Test one case by itself: its means by `limit` standard errors, and its trials in pairs."""
+    changes = judge_means(case, before, now, limit)
+    pairs = list_pairs(case, before, now)
     if case.correction:
-        # The suite may have moved any mean. But a correct algorithm still elects a leader
-        has_bug = are_failures_new(case, before, now)
-        election = [change for change in election if change.kind == "failed" and has_bug]
-        heartbeats = []
-        remark = f"not compared: {case.correction}"
+        # The suite may have moved any count. But a correct algorithm still elects a leader
+        failed = [it for it in changes[Measure.FAILED] if it.rise > 0 and case.is_within_model]
+        changes = defaultdict(list, {Measure.FAILED: failed})
+        pairs = {}
+    compared = Comparison(label, case, before, now, pairs, changes, {})
+    for measure, direction in product(pairs, Direction):
+        if has_moved([pairs[measure]], direction):
+            compared.add_change(measure, direction)
+    return compared
 
-    result = CaseResult(
-        label + case.name,
-        count_shown(case.algorithm, now),
-        proven=False,
-        algorithm=case.algorithm,
-        when=str(case),
-        varies=True,
-        mean_before=count_shown(case.algorithm, before),
-        sample=now if now is before else replace(now, window=case.window),
-        sample_before=before,
-        remark=remark,
-        slower=None if case.correction else describe_slowdown(before, now, limit),
-        correction=case.correction,
-        has_declared_parameters=case.has_declared_parameters,
-        counts_heartbeats=sends_only_heartbeats(find_algorithm(case.algorithm)),
-    )
-    if not setback:
-        result.saves_heartbeats = have_heartbeats_fallen(old.heartbeats, new.heartbeats, limit)
-    describe_changes(result, election, heartbeats)
-    explain_rise(result, (old, new), select_rises(election), select_rises(heartbeats))
-    check_safety(result, case, now)
+
+def compare_together(comparisons: Collection[Comparison]) -> None:
+    """Test the cases of one algorithm together, and add the changes that only this shows.
+
+    Those that are better by themselves are left out, or one large saving could hide many rises.
+    """
+    undecided = [it for it in comparisons if it.setback or not it.select(Direction.FALL)]
+    by_fault = defaultdict[tuple[str, str], list[Comparison]](list)
+    for compared in undecided:
+        by_fault[compared.case.fault, compared.case.detector].append(compared)
+    for group, measure in product([undecided, *by_fault.values()], Measure):
+        compare_group([it for it in group if measure in it.pairs], measure)
+
+    # With other random numbers, a case that never varied may do so by chance
+    for measure in Measure:
+        if moves_both_ways([it.pairs[measure] for it in undecided if measure in it.pairs]):
+            return
+    for compared, measure, direction in product(undecided, TRAFFIC, Direction):
+        if measure in compared.pairs and compared.pairs[measure].departs_from_constant(direction):
+            compared.add_change(measure, direction)
+
+
+def compare_group(group: Sequence[Comparison], measure: Measure) -> None:
+    """If a measure has moved over some cases, add that to those which contribute most."""
+    cases = [compared.pairs[measure] for compared in group]
+    for direction in Direction:
+        if len(cases) > 1 and has_moved(cases, direction):
+            for place in select_moved(cases, direction):
+                group[place].add_change(measure, direction)
+                group[place].together.setdefault((measure, direction), describe_sum(cases))
+
+
+def describe_sum(cases: Sequence[Pairs]) -> str:
+    """Describe the move of one measure in some cases, as in `12 -> 14 messages, +16.7 %`."""
+    changes = [pairs.change for pairs in cases]
+    before = sum(change.before for change in changes) / len(changes)
+    now = sum(change.now for change in changes) / len(changes)
+    return f"over {len(cases)} cases together, {MeanChange(changes[0].kind, before, now)}"
+
+
+# -- results -------------------------------------------------------------------------------------
+
+
+def make_result(label: str, case: SampledCase, sample: CountSample | LeftOut) -> CaseResult:
+    """Return the result of a case, as if the baseline lacked it."""
+    result = CaseResult(label + case.name, None, proven=False, algorithm=case.algorithm)
+    result.when = str(case)
+    result.has_declared_parameters = case.has_declared_parameters
+    result.counts_heartbeats = sends_only_heartbeats(find_algorithm(case.algorithm))
+    if isinstance(sample, LeftOut):
+        result.left_out = sample.reason
+    else:
+        result.sample = sample
+        result.messages = count_shown(case.algorithm, sample)
     return result
 
 
-def describe_changes(
-    result: CaseResult, election: Sequence[MeanChange], heartbeats: Sequence[MeanChange]
-) -> None:
-    """Give a result its decisive changes in words, failed elections first."""
-    payload = name_heartbeat_payload(result)
-    named = [replace(it, kind=payload) if it.kind == PAYLOAD else it for it in heartbeats]
-    changes = sorted([*election, *named], key=lambda change: change.kind != "failed")
-    result.worse = [str(change) for change in changes if change.rise > 0]
-    result.better = [str(change) for change in changes if change.rise < 0]
+def report_comparison(compared: Comparison) -> CaseResult:
+    """Return the result of a case that the baseline has."""
+    label, case, before, now, _, changes, together = compared
+    result = make_result(label, case, now)
+    result.varies = True
+    result.sample_before = before
+    result.mean_before = count_shown(case.algorithm, before)
+    rises, falls = compared.select(Direction.RISE), compared.select(Direction.FALL)
+    setback = compared.setback
+    result.remark = explain_difference(result, rises, falls, setback)
+    result.worse = describe_changes(rises)
+    result.slower = next((str(it) for it in changes[Measure.DOWNTIME] if it.rise > 0), None)
+    if case.correction:
+        result.not_compared = case.correction
+        result.remark = f"not compared: {case.correction}"
+    elif not setback:
+        result.better = describe_changes(falls)
+        result.saves_heartbeats = have_heartbeats_fallen(case, before, now)
+    moves = product(rises, [Direction.RISE]) if rises else product(falls, [Direction.FALL])
+    result.together = next((together[move] for move in moves if move in together), None)
+    if now.storm:
+        mark_stopped(result, now.storm)
+    elif rises:
+        explain_rise(result, compared, *next(iter(rises.items())))
+    elif before.failed == 1 and not falls:
+        result.not_compared = "no election of the baseline succeeded"
+    return result
 
 
-def name_heartbeat_payload(result: CaseResult) -> Measure:
-    """Return what the payload beside the heartbeats is: in an older baseline, all of it."""
-    is_by_type = result.sample_before is not None and result.sample_before.sizes is not None
-    return Measure.HEARTBEAT_PAYLOAD if is_by_type else Measure.PAYLOAD
+def compare_sampled_case(
+    label: str, case: SampledCase, before: CountSample, now: CountSample, limit: float
+) -> CaseResult:
+    """Return the result of a case, as far as it decides by itself."""
+    return report_comparison(compare_samples(label, case, before, now, limit))
 
 
-def explain_rise(
-    result: CaseResult,
-    samples: tuple[Traffic, Traffic],
-    election: Sequence[MeanChange],
-    heartbeats: Sequence[MeanChange],
-) -> None:
-    """Name the first `Measure` that has risen, which explains the others, and its cause."""
-    old, new = samples
-    if any(change.kind == "failed" for change in election):
-        name_failure(result, new.election)
-    elif election:
-        result.measure = Measure.MESSAGES if has_messages(election) else Measure.PAYLOAD
-        result.increase = find_increase(election, old.election, new.election)
-    elif heartbeats:
-        are_more = has_messages(heartbeats)
-        result.measure = Measure.HEARTBEATS if are_more else name_heartbeat_payload(result)
-        result.increase = find_increase(heartbeats, old.heartbeats, new.heartbeats)
-
-
-def judge_election(
-    case: SampledCase, before: CountSample, now: CountSample, limit: float
-) -> list[MeanChange]:
-    """Return the decisive changes of the election's messages, and of how often it fails."""
-    changes = compare_means(before, now)
-    if are_failures_new(case, before, now):
-        changes = [mark_certain_failures(change, now.trials) for change in changes]
-    return select_decisive(changes, limit)
-
-
-def are_failures_new(case: SampledCase, before: CountSample, now: CountSample) -> bool:
-    """Return whether failed elections in this case show a new bug, and not bad luck."""
-    is_explicit = find_algorithm(case.algorithm).model.election == "explicit"
-    if not (before.checked and is_explicit and case.is_within_model):
-        return False
-    has_begun_to_hang = not before.unfinished and now.unfinished >= MAX_ENDLESS_TRIALS
-    return not before.failed or has_begun_to_hang
+def describe_changes(changes: Mapping[Measure, list[MeanChange]]) -> list[str]:
+    return [str(change) for own in changes.values() for change in own]
 
 
 def explain_difference(
-    case: SampledCase,
-    election: Sequence[MeanChange],
-    heartbeats: Sequence[MeanChange],
-    setback: str | None,
+    result: CaseResult, rises: Collection[Measure], falls: Collection[Measure], setback: str | None
 ) -> str | None:
     """Say why the messages that the table shows decide nothing, or return None if they do."""
-    has_only_heartbeats = sends_only_heartbeats(find_algorithm(case.algorithm))
-    shown = heartbeats if has_only_heartbeats else election
-    if not has_messages(shown):
-        return "counts as unchanged" if has_only_heartbeats else "within noise"
-    return f"but {setback}" if setback and not has_messages(select_rises(shown)) else None
-
-
-def describe_slowdown(before: CountSample, now: CountSample, limit: float) -> str | None:
-    """Describe how the downtime has grown, if by more than `limit` standard errors."""
-    if before.downtime is None or now.downtime is None:
+    shown = Measure.HEARTBEATS if result.counts_heartbeats else Measure.MESSAGES
+    if shown in rises:
         return None
-    old = replace(before, counts={"δ of downtime": before.downtime})
-    new = replace(now, counts={"δ of downtime": now.downtime})
-    return next((str(it) for it in compare_means(old, new) if it.z_score > limit), None)
+    if shown in falls:
+        return f"but {setback}" if setback else None
+    return "counts as unchanged" if result.counts_heartbeats else "within noise"
+
+
+def explain_rise(
+    result: CaseResult, compared: Comparison, measure: Measure, rises: Sequence[MeanChange]
+) -> None:
+    """Name the first measure that has risen, which explains the others, and its cause."""
+    if measure != Measure.FAILED:
+        result.measure = measure
+        old, new = split_both(result.algorithm, compared.before, compared.now)
+        is_heartbeat = measure in HEARTBEAT_MEASURES
+        parts = (old.heartbeats, new.heartbeats) if is_heartbeat else (old.election, new.election)
+        result.increase = find_increase(measure, rises, *parts)
+    elif compared.now.fails_only_at_limit:
+        mark_stopped(result, compared.now.stopped_after)
+    else:
+        result.measure = measure
+        result.remark = None  # it is about the messages, but would seem to excuse the failures
+
+
+def mark_stopped(result: CaseResult, messages: int) -> None:
+    """Make a case worse, because elections were stopped after so many messages."""
+    result.worse = [f"stopped after {messages:,} messages"]
+    result.is_stopped = True
+    result.messages = messages
+    result.remark = "with heartbeats" if list_periodic_kinds(result.algorithm) else None
 
 
 def withhold_praise(results: Iterable[CaseResult]) -> Iterator[CaseResult]:
@@ -185,45 +244,26 @@ def withhold_praise(results: Iterable[CaseResult]) -> Iterator[CaseResult]:
         yield result
 
 
-def select_rises(changes: Sequence[MeanChange]) -> list[MeanChange]:
-    return [change for change in changes if change.rise > 0]
+# -- defects -------------------------------------------------------------------------------------
 
 
-def has_messages(changes: Sequence[MeanChange]) -> bool:
-    """Return whether one of the changes is in a number of messages."""
-    return any(change.kind not in (PAYLOAD, "failed") for change in changes)
-
-
-def name_failure(result: CaseResult, now: CountSample) -> None:
-    """Say that more elections fail, or that they were stopped if that is the only cause."""
-    if now.fails_only_at_limit:
-        result.is_stopped = True
-        result.messages = now.stopped_after
-        result.remark = "with heartbeats" if list_periodic_kinds(result.algorithm) else None
-    else:
-        result.measure = Measure.FAILED
-        result.remark = None  # it is about the messages, but would seem to excuse the failures
-
-
-def check_safety(result: CaseResult, case: SampledCase, sample: CountSample) -> None:
-    """Mark a case as broken if a trial had two leaders within the model."""
-    if not sample.violations or not case.has_declared_parameters:
+def check_defects(
+    result: CaseResult, case: SampledCase, sample: CountSample, recorded: Collection[str]
+) -> None:
+    """Mark a case as broken if a trial had a defect that is not `recorded`."""
+    result.defects |= sample.defects.keys()
+    # A record excuses no new case in which every election fails
+    if result.sample_before is None and sample.failed == 1:
+        recorded = ()
+    defects = [it for it in sample.defects if it not in recorded or it == SPLIT_BRAIN]
+    if not defects:
         return
-    trials = f"{sample.violations} of {sample.trials} trials"
-    result.wrong = [f"split brain: two leaders in {trials}, which its model rules out"]
+    defects.sort(key=lambda defect: defect != SPLIT_BRAIN)
+    result.wrong = [describe_defect(case, sample, defect) for defect in defects]
+    result.is_recordable = SPLIT_BRAIN not in defects
     result.increase = None
-    result.when = str(case)
-    result.rerun = find_violating_run(case, sample.trials)
-
-
-def find_violating_run(case: SampledCase, trials: int) -> str | None:
-    """Return a `run` command with the violation. That keeps the order of sends, unlike the gate."""
-    for rep in range(trials):
-        simulation = CauseCountingSimulation(case.scenario(rep))
-        simulation.run()
-        if simulation.has_violation():
-            return replay_command(simulation.scenario, "simulate")
-    return None
+    result.together = None
+    result.rerun = find_rerun(case, defects[0], sample.defects[defects[0]])
 
 
 def check_lease(algorithm: str) -> Iterator[CaseResult]:
@@ -239,22 +279,3 @@ def check_lease(algorithm: str) -> Iterator[CaseResult]:
                 rerun=replay_command(found.scenario, "simulate"),
             )
             return
-
-
-def add_entry(
-    result: CaseResult, case: SampledCase, sample: CountSample | LeftOut, was_gated: bool
-) -> None:
-    """Give a result its entry in the new baseline. A case that loses its entry is worse."""
-    if isinstance(sample, LeftOut):
-        result.left_out = sample.reason
-        if was_gated and not result.worse:
-            result.worse = [f"it can no longer be measured: {sample.reason}"]
-            result.measure = Measure.FAILED
-        return
-    result.entry = sample
-    if result.sample is None:
-        result.sample = sample
-        result.counts_heartbeats = sends_only_heartbeats(find_algorithm(case.algorithm))
-        result.messages = count_shown(case.algorithm, sample)
-    if not result.wrong:
-        check_safety(result, case, sample)

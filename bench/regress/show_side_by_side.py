@@ -19,7 +19,8 @@ from bench.regress.exact_cases import WorstFound, count_by_kind, make_cases
 from bench.regress.exact_checks import check_detection, check_recovery
 from bench.regress.follow_renames import follow_back
 from bench.regress.sampled.cases import parse_case_name
-from bench.regress.sampled.mean_comparison import INITIAL_TRIALS
+from bench.regress.sampled.grid import add_seed
+from bench.regress.sampled.samples import MAX_TRIALS
 from bench.regress.worst_cases import WORST_FOUND, WorstCaseJob, worst_scenario
 from bench.trace.narration import describe_events
 from bench.trial.execution_record import EventKind
@@ -165,10 +166,10 @@ def format_excerpt(election: Election, start: int) -> Iterator[str]:
 
 
 def case_scenarios(algorithm: str, case: str) -> list[Scenario]:
-    """Return the one scenario of an exact case, or the initial trials of a sampled case."""
+    """Return the one scenario of an exact case, or the trials of a sampled case."""
     if " under " in case:
-        situation = parse_case_name(algorithm, case)
-        return [situation.scenario(rep) for rep in range(INITIAL_TRIALS)]
+        situation = add_seed(parse_case_name(algorithm, case))
+        return [situation.scenario(rep) for rep in range(MAX_TRIALS)]
     parity = chain(check_recovery(algorithm), check_detection(algorithm))
     for name, scenario in chain(make_cases(algorithm), ((it.name, its) for it, its in parity)):
         if name == case and scenario:

@@ -32,7 +32,7 @@ from bench.regress.exact_cases import CaseResult, WorstFound, make_case_scenario
 from bench.regress.exact_checks import compare_with_bounds
 from bench.regress.oracle.checked_simulation import replay_command
 from bench.regress.oracle.theorem_check import claims_of, measure_graph, sends_only_heartbeats
-from bench.regress.sampled.mean_comparison import choose_message_limit
+from bench.regress.sampled.stored_samples import choose_message_limit
 from bench.trial.scenario import Scenario, find_algorithm, is_program
 
 WORST_FOUND = " worst found"  # begins the name of each case
@@ -160,7 +160,12 @@ def differs_by_chance(search: ExtremeSearch, before: int) -> bool:
     """
     if search.messages == before or search.is_stopped:
         return False
-    others = [replace(search.found, seed=seed, latency="") for seed in OTHER_SEEDS]
+    # A rise may need the link delays with which it was found. A fall must hold with others, too
+    latencies = {search.found.latency} if search.messages > before else {search.found.latency, ""}
+    others = [
+        replace(search.found, seed=seed, latency=latency)
+        for seed, latency in product(OTHER_SEEDS, latencies)
+    ]
     counts = {count_messages(other.apply_to(search.scenario)).messages for other in others}
     is_certain = counts == {search.messages} or min(search.messages, *counts) > before
     return not is_certain

@@ -2,8 +2,8 @@
 
 from pathlib import Path
 
-from bench.regress import baseline_update, gate, main, worst_cases
-from bench.regress.sampled.cases import parse_case_name
+from bench.regress import baseline_update, gate, main, sampled_gate, worst_cases
+from bench.regress.sampled.cases import crashes_at_unknown_message, parse_case_name
 from bench.regress.sampled.grid import add_window
 from bench.trial import resolve
 from tests import ROOT
@@ -21,9 +21,10 @@ class SmallGate:
 
         def list_cases(name):
             named = (it if it.startswith("[") else f" {it}" for it in cases)
-            return [add_window(parse_case_name(name, it)) for it in named]
+            parsed = (parse_case_name(name, it) for it in named)
+            return [add_window(it) for it in parsed if not crashes_at_unknown_message(it)]
 
-        monkeypatch.setattr(gate, "list_cases", list_cases)
+        monkeypatch.setattr(sampled_gate, "list_cases", list_cases)
         monkeypatch.setattr(gate, "check_cases", lambda name: ())
         monkeypatch.setattr(worst_cases, "WORST_SIZES", worst_sizes)
         monkeypatch.setattr(gate, "map_parallel", map)
@@ -40,4 +41,5 @@ class SmallGate:
         code = main.run_and_judge(
             "mine.py", str(BASELINE), update, None, None, None, False, exit_first, because=because
         )
-        return code, self.capsys.readouterr().out
+        said, self.progress = self.capsys.readouterr()
+        return code, said

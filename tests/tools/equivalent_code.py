@@ -21,7 +21,7 @@ from zipfile import ZipFile
 from algorithms import ALGORITHMS
 from bench._support.git import call_git
 from bench.regress.baseline import algorithm_label, read_baseline
-from bench.regress.gate import baseline_samples
+from bench.regress.sampled_gate import baseline_samples
 from bench.runs.code_version import list_built_in_files
 from bench.runs.repeated_trials import RUN_SPECIFIC_COLUMNS
 from bench.runs.storage.reader import read_manifest, read_rows

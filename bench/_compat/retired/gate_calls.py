@@ -15,12 +15,8 @@ from bench.regress.baseline_update import retained_entries
 from bench.regress.exact_cases import CaseResult, count_by_kind
 from bench.regress.oracle.theorem_check import arrangement_of
 from bench.regress.reported_counts import baseline_count
-from bench.regress.sampled.mean_comparison import (
-    CountSample,
-    compare_means,
-    format_count,
-    z_threshold,
-)
+from bench.regress.sampled.mean_comparison import compare_means, format_count, z_threshold
+from bench.regress.sampled.samples import CountSample
 from bench.trial.execution_record import Execution
 from bench.trial.scenario import Scenario
 

@@ -20,9 +20,10 @@ from bench.regress.gate import simulate_cases
 from bench.regress.history.commits import Commit
 from bench.regress.main import find_missing_cases
 from bench.regress.renamed_messages import rename_entries, renamed_messages
+from bench.regress.renewal import renew_entries
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.grid import FAULT_NODES
-from bench.regress.sampled.mean_comparison import simulate_trials
+from bench.regress.sampled.samples import simulate_trials
 
 LABEL = "algorithm"  # in the baseline, whatever a commit calls it
 SHOWN_NODES = 16
@@ -125,7 +126,10 @@ def measure_version(algorithm: str, baseline: Baseline, max_messages: str | None
     cases += find_missing_cases(known, labels, cases)
     statuses = {case.status for case in cases}
     change = judge_version(statuses, has_baseline=bool(baseline.entries))
-    # The baseline stays while nothing moves, so that many small rises add up to a significant one
+    if change != Change.BROKEN:
+        # The trials stay while nothing moves, so that many small rises add up to a significant one
+        renew_entries(labels, known.entries, cases, renews_all=change != Change.UNCHANGED)
+        change = judge_version({it.status for it in cases}, has_baseline=bool(baseline.entries))
     has_moved = change != Change.UNCHANGED or not statuses.isdisjoint((Status.NEW, Status.GONE))
     if has_moved and change != Change.BROKEN:
         baseline = Baseline(collect_entries(cases))
@@ -146,7 +150,7 @@ def count_shown(algorithm: str, cases: Sequence[CaseResult]) -> dict[str, float]
     for column, fault in SHOWN_FAULTS.items():
         name = LABEL + SampledCase(algorithm, SHOWN_NODES, fault).name
         for case in cases:
-            count = count_election(case, case.entry) if case.name == name else None
+            count = count_election(case, case.sample) if case.name == name else None
             if count is not None and count != NO_LEADER:
                 messages[column] = count
     worst = [case for case in cases if case.worst and case.n == SHOWN_NODES]

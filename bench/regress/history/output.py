@@ -49,9 +49,9 @@ def describe_windows(steps: Sequence[Step]) -> Iterator[str]:
     last = None
     for step in steps:
         case = next((it for it in step.cases if it.name == f"under none n={SHOWN_NODES}"), None)
-        if case and case.entry and case.counts_heartbeats and case.entry.window != last:
-            last = case.entry.window
-            yield f"from {step.commit.short}, the counts are heartbeats {name_window(case.entry)}"
+        if case and case.sample and case.counts_heartbeats and case.sample.window != last:
+            last = case.sample.window
+            yield f"from {step.commit.short}, the counts are heartbeats {name_window(case.sample)}"
 
 
 def step_as_json(step: Step) -> dict[str, object]:

@@ -154,6 +154,7 @@ class CheckedSimulation(Simulation):
     def __init__(self, scenario: Scenario, budget: int = RUNAWAY_EVENTS) -> None:
         super().__init__(scenario, self.count_event)
         self.left = scenario.limit or budget
+        self.raised: BaseException | None = None  # by a handler, if that has ended the trial
         self.monitor = HistoryMonitor(scenario, self.node_class)
         self.execution.monitor = self.monitor
 
@@ -184,6 +185,7 @@ class CheckedSimulation(Simulation):
             else:
                 self.execution.stop = StopReason.ERROR
                 self.execution.error = name_error(error)
+                self.raised = error
             return self.conclude(self.execution)
 
     def handle_local_event(self, *event: Any, **named: Any) -> bool:

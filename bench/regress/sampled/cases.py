@@ -105,6 +105,13 @@ SAMPLED_FAULTS = {
     "churn": ("rate=60,for=50ms", "nodes crash and come back at random"),
     "winner-crash": ("", "the winner crashes before it announces itself"),
 }
+JOINED_FAULTS = {
+    "crash:f1+crash:leader,at=20ms": "a follower crashes, and later the leader",
+    "crash:leader+crash:f1,at=500us": "the leader crashes, and a follower just after it",
+    "partition:leader-alone,for=40ms+crash:leader,at=60ms": (
+        "the leader is isolated, the partition heals, and then the leader crashes"
+    ),
+}
 
 
 class SampledCase(msgspec.Struct, frozen=True):
@@ -125,6 +132,8 @@ class SampledCase(msgspec.Struct, frozen=True):
     # For how long the algorithm's own heartbeats are counted (s); None for the whole trial
     window: float | None = None
     max_messages: int | None = None  # after which a trial is stopped
+    forbids_storm: bool = False  # whether one such trial makes the case worse
+    seed: int = 0  # of its first trial, as `run -s` takes it; each further trial has the next
 
     @property
     def name(self) -> str:
@@ -169,9 +178,13 @@ class SampledCase(msgspec.Struct, frozen=True):
         # The likely leaders take the last positions, whose crash leaves a grid or a tree connected
         return move_extremes_last(ids)
 
+    def seed_of(self, rep: int) -> int:
+        """Return the seed of a trial's scenario."""
+        return trial_seed(self.seed + rep, self.n, 0)
+
     def scenario(self, rep: int) -> Scenario:
-        """Build the scenario of trial `rep`; `run -s` takes the same number as its seed."""
-        seed = trial_seed(rep, self.n, 0)
+        """Build the scenario of trial `rep`."""
+        seed = self.seed_of(rep)
         scenario = Scenario(
             algorithm=self.algorithm,
             ids=self.draw_ids(seed),
@@ -203,16 +216,22 @@ class SampledCase(msgspec.Struct, frozen=True):
 
     def __str__(self) -> str:
         """Describe the case, as a phrase that follows "in"."""
-        fault, _, given = self.fault.partition(":")
-        _, happens = SAMPLED_FAULTS[fault]
-        what, _, _ = given.partition(",")
-        words = f"an election of {self.n} nodes in which {happens.format(what)}"
+        words = f"an election of {self.n} nodes in which {describe_fault(self.fault)}"
         if self.variation:
             words += f", {VARIATIONS[self.variation].description}"
         if not self.parameters:
             return words
         chosen = ", ".join(f"{name}={text}" for name, text in self.parameters)
         return f"{words}, with {chosen}"
+
+
+def describe_fault(fault: str) -> str:
+    if fault in JOINED_FAULTS:
+        return JOINED_FAULTS[fault]
+    name, _, given = fault.partition(":")
+    _, happens = SAMPLED_FAULTS[name]
+    what, _, _ = given.partition(",")
+    return happens.format(what)
 
 
 def list_periodic_kinds(algorithm: str) -> tuple[str, ...]:

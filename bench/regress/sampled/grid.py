@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterator
 from contextlib import suppress
 from itertools import chain, product
+from zlib import crc32
 
 from msgspec.structs import replace
 
@@ -19,6 +20,7 @@ from bench.engines.base.validate_grid import (
 )
 from bench.regress.sampled.cases import (
     HEARTBEATS,
+    JOINED_FAULTS,
     PROPERTY_VARIATIONS,
     SAMPLED_FAULTS,
     SAMPLED_PARTITIONS,
@@ -37,10 +39,12 @@ LARGE_SIZES = (65, 257)  # of a first election
 # Heartbeats and external programs make a trial about ten times as expensive
 MAX_EXPENSIVE_NODES = 16
 FAULT_NODES = 6  # even, so that a partition into halves leaves no majority
+LOSS_SIZES = (5, 7)  # besides that
 PARAMETER_NODES = 5
 GRAPH_NODES = 16  # every graph exists at this size
 LARGE_HYPERCUBE_NODES = 64
 LARGE_VALUE = "100"  # of a parameter
+FIRST_SEEDS = 9_000  # the command that repeats a trial finds its seed among the first 10,000
 WINDOW_TIMEOUTS = 2  # for which heartbeats are counted, beyond the duration of the fault
 
 RECOVERY_FAULTS = {"crash-recover", "rolling", "churn"}
@@ -54,11 +58,12 @@ def list_cases(algorithm: str) -> list[SampledCase]:
         list_series(algorithm),
         list_fault_cases(algorithm),
         list_follower_crashes(algorithm),
+        list_joined_faults(algorithm),
         list_variations(algorithm),
         list_parameter_cases(algorithm),
         list_property_cases(algorithm),
     )
-    return [add_window(case) for case in cases if is_allowed(case, node_class)]
+    return [add_window(add_seed(case)) for case in cases if is_allowed(case, node_class)]
 
 
 def is_allowed(case: SampledCase, node_class: type[Node]) -> bool:
@@ -72,11 +77,11 @@ def is_allowed(case: SampledCase, node_class: type[Node]) -> bool:
         return False
     if case.detector == HEARTBEATS and needs_perfect_detector(model):
         return False
-    (fault,) = parse_joined(case.fault)
+    faults = {fault.name for fault in parse_joined(case.fault)}
     cannot_lose_node = not model.spares(case.n) or undetectable_crash_reason(node_class)
-    if cannot_lose_node and fault.name not in LINK_FAULT_NAMES:
+    if cannot_lose_node and not faults <= LINK_FAULT_NAMES:
         return False
-    return fault.name not in list_exempt_faults(node_class)
+    return faults.isdisjoint(list_exempt_faults(node_class))
 
 
 def list_exempt_faults(node_class: type[Node]) -> set[str]:
@@ -89,6 +94,14 @@ def list_exempt_faults(node_class: type[Node]) -> set[str]:
     if node_class.record is None:
         exempt.add("write")
     return exempt
+
+
+def add_seed(case: SampledCase) -> SampledCase:
+    """Give a case seeds of its own, so that its trials are independent of those of the others.
+
+    With the same seeds in every case, a rise of 10% in all of them had less than half the z.
+    """
+    return replace(case, seed=crc32(case.name.encode()) % FIRST_SEEDS)
 
 
 def add_window(case: SampledCase) -> SampledCase:
@@ -133,6 +146,9 @@ def list_fault_cases(algorithm: str) -> Iterator[SampledCase]:
             if name not in (*LINK_FAULT_NAMES, "cascade") and not model.is_on_graph:
                 # With drawn ids, a branch that needs a certain victim is too rare to be compared
                 yield replace(case, n=FAULT_NODES - 1, variation="ids=fixed")
+        if name == "loss" and model.channels == "lossy":
+            # No other case runs the code that repeats a message, and its counts vary widely
+            yield from (replace(case, n=n) for n in LOSS_SIZES)
         is_detected_late = name in ("leader-crash", *RECOVERY_FAULTS) and not detects_itself
         if needs_heartbeats or is_detected_late:
             yield replace(case, detector=HEARTBEATS)
@@ -151,6 +167,19 @@ def list_follower_crashes(algorithm: str) -> Iterator[SampledCase]:
     for kind in list_election_kinds(node_class):
         fault = f"crash-at:{kind},nth=1,node={VARIATION_NODES // 2}"
         yield SampledCase(algorithm, VARIATION_NODES, fault, variation="ids=ascending")
+
+
+def list_joined_faults(algorithm: str) -> Iterator[SampledCase]:
+    """Yield failovers among nodes that have seen another fault."""
+    model = find_algorithm(algorithm).model
+    if model.topology == "tree":
+        return
+    graph = "topology=complete" if model.is_on_graph else None  # any other might fall apart
+    for fault in JOINED_FAULTS:
+        case = SampledCase(algorithm, VARIATION_NODES, fault, variation=graph)
+        if fault.startswith("partition") and model.pulse is None:
+            case = replace(case, detector=HEARTBEATS)
+        yield case
 
 
 def list_election_kinds(node_class: type[Node]) -> list[str]:

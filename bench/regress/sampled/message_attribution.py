@@ -13,9 +13,11 @@ from bench.regress.sampled.payload import PAYLOAD, encode_payload
 from bench.trial.availability import ends_in_deadlock, measure_availability, measure_uptime
 from bench.trial.execution_record import COMPLETE, StopReason, TrialVerdict
 from bench.trial.failure_detector import Heartbeat, Suspicion
-from bench.trial.judge_election import compute_outcome, is_within_model
+from bench.trial.judge_election import compute_outcome, is_within_model, meets_assumptions
 from bench.trial.scenario import Scenario
 
+SPLIT_BRAIN = "split brain"
+DEADLOCK = "deadlock"
 EVENT_WORDS = {
     ON_START: "the start",
     ON_TIMEOUT: "a time-out",
@@ -92,18 +94,22 @@ class CauseCountingSimulation(CheckedSimulation):
 
     def count_sends(self, node: Node, event: str) -> None:
         """Count the messages that a node has just sent in response to `event`."""
+        sends = [effect for effect in node.effects if type(effect) is Send]
+        if not sends:
+            return
         if self.send_order is not None and len(node.effects) > 1:
-            node.effects[:] = shuffle_sends(node.effects, self.send_order)
-        for effect in node.effects:
-            if type(effect) is not Send:
-                continue
-            kind = type(effect.msg)
+            if len(sends) > 1:
+                node.effects[:] = shuffle_sends(node.effects, self.send_order)
+            else:  # the same draw, without the shuffle that took a tenth of a trial
+                self.send_order.random()
+        for send in sends:
+            kind = type(send.msg)
             if self.counts_heartbeats or kind not in self.periodic_kinds:
                 self.causes[kind.__name__, event] += 1
             else:
                 self.uncounted[kind.__name__] += 1
-                self.uncounted_bytes[kind.__name__] += len(encode_payload(effect.msg))
-        if self.max_messages and node.effects and self.causes.total() > self.max_messages:
+                self.uncounted_bytes[kind.__name__] += len(encode_payload(send.msg))
+        if self.max_messages and self.causes.total() > self.max_messages:
             self.left = 0  # the next event ends the trial
 
     def recover(self, position: Position) -> None:
@@ -164,11 +170,26 @@ class CauseCountingSimulation(CheckedSimulation):
         downtime = measure_availability(self.execution, self.scenario).downtime_s
         return (downtime or 0.0) / self.scenario.delta
 
-    def has_violation(self) -> bool:
-        """Return whether there were two leaders within the model, for which `run` exits with 1."""
-        if not self.monitor.violations:
-            return False
-        return is_within_model(self.node_class.model, self.execution, self.scenario)
+    def name_defect(self) -> str | None:
+        """Name what the model rules out and the trial had, or return None.
+
+        That is `SPLIT_BRAIN`, `DEADLOCK` or the class of an exception. To reach a limit is none.
+        """
+        execution = self.execution
+        model = self.node_class.model
+        if execution.stop == StopReason.ERROR:
+            name = type(self.raised).__name__ if self.raised else "exception"
+            return name if meets_assumptions(model, execution, self.scenario) else None
+        if self.monitor.violations:
+            defect = SPLIT_BRAIN
+        elif execution.stop == StopReason.QUIESCENT and model.election == "explicit":
+            is_elected = compute_outcome(execution, self.scenario.ids).leader is not None
+            if is_elected:
+                return None
+            defect = DEADLOCK
+        else:
+            return None
+        return defect if is_within_model(model, execution, self.scenario) else None
 
 
 def observe_trial(scenario: Scenario) -> tuple[dict[str, int], bool]:

@@ -16,7 +16,8 @@ SCALARS = frozenset({int, float, bool, str, bytes, type(None)})
 
 def encode_payload(msg: Message) -> bytes:
     """Encode a message as MessagePack, without any name from the source code."""
-    return encode(strip_names(astuple(msg)))
+    values = astuple(msg)
+    return encode(values if SCALARS.issuperset(map(type, values)) else strip_names(values))
 
 
 def strip_names(value: Any) -> Any:

@@ -1,6 +1,7 @@
 """Apply `traffic_rule` to two samples of a case: find the means that make it worse or better."""
 
 import math
+from collections import defaultdict
 from collections.abc import Collection, Sequence
 from typing import NamedTuple
 
@@ -10,16 +11,25 @@ from bench.regress.oracle.theorem_check import sends_only_heartbeats
 from bench.regress.sampled.cases import SAMPLED_DELTA, SampledCase, list_periodic_kinds
 from bench.regress.sampled.grid import add_window
 from bench.regress.sampled.mean_comparison import (
-    CountSample,
-    Mean,
     MeanChange,
     compare_means,
     select_decisive,
-    sum_means,
+    widen_threshold,
 )
+from bench.regress.sampled.paired_comparison import Z_THRESHOLD, Pairs, can_pair, pair_trials
 from bench.regress.sampled.payload import PAYLOAD
+from bench.regress.sampled.samples import HEARTBEAT_MEASURES, CountSample, Mean, Measure, sum_means
 from bench.trial.scenario import find_algorithm
-from bench.trial.traffic_rule import Exposure, MeanTime, Quality, allow_rate, measure_shift
+from bench.trial.traffic_rule import (
+    Allowance,
+    Exposure,
+    MeanTime,
+    Quality,
+    allow_rate,
+    measure_shift,
+)
+
+Changes = defaultdict[Measure, list[MeanChange]]  # that are decisive
 
 
 class Traffic(NamedTuple):
@@ -60,26 +70,82 @@ def split_both(algorithm: str, before: CountSample, now: CountSample) -> tuple[T
     return split_traffic(before, periodic), split_traffic(now, periodic)
 
 
-def judge_heartbeats(
+def judge_means(case: SampledCase, before: CountSample, now: CountSample, limit: float) -> Changes:
+    """Return the means that have moved by more than `limit` standard errors."""
+    limit = widen_threshold(limit, before.trials + now.trials)
+    old, new = split_both(case.algorithm, before, now)
+    changes: Changes = defaultdict(list)
+    measures = {"failed": Measure.FAILED, PAYLOAD: Measure.PAYLOAD}
+    for change in select_decisive(compare_means(old.election, new.election), limit):
+        changes[measures.get(change.kind, Measure.MESSAGES)].append(change)
+    for change in _judge_heartbeats(case, old.heartbeats, new.heartbeats, limit):
+        if change.kind == PAYLOAD:
+            changes[Measure.HEARTBEAT_PAYLOAD].append(replace(change, kind=_name_payload(before)))
+        else:
+            changes[Measure.HEARTBEATS].append(change)
+    if before.downtime is not None and now.downtime is not None:
+        times = (replace(it, counts={Measure.DOWNTIME: it.downtime}) for it in (before, now))
+        changes[Measure.DOWNTIME] = [it for it in compare_means(*times) if it.z_score > limit]
+    return changes
+
+
+def list_pairs(case: SampledCase, before: CountSample, now: CountSample) -> dict[Measure, Pairs]:
+    """Return the paired trials of each measure that has some."""
+    if not can_pair(before, now):
+        return {}
+    seeds = [case.seed_of(rep) for rep in range(now.trials)]
+    pairs = dict[Measure, Pairs]()
+    for measure in Measure:
+        if trials := pair_trials(measure, before, now, seeds):
+            pairs[measure] = Pairs(measure, trials)
+    # Pairs show even the part of a period by which a time differs, so no difference is noise here
+    allowed = _allow_heartbeats(case, _drop_spreads(before), _drop_spreads(now))
+    for measure in pairs.keys() & HEARTBEAT_MEASURES:
+        pairs[measure] = pairs[measure]._replace(allowed=allowed)
+    return pairs
+
+
+def have_heartbeats_fallen(case: SampledCase, before: CountSample, now: CountSample) -> bool:
+    """Return whether there are clearly fewer heartbeats or bytes, whatever explains that."""
+    old, new = split_both(case.algorithm, before, now)
+    limit = widen_threshold(Z_THRESHOLD, before.trials + now.trials)
+    changes = select_decisive(compare_means(old.heartbeats, new.heartbeats), limit)
+    return any(change.rise < 0 for change in changes)
+
+
+def _name_payload(before: CountSample) -> Measure:
+    """Return what the payload beside the heartbeats is: in an older baseline, all of it."""
+    return Measure.PAYLOAD if before.sizes is None else Measure.HEARTBEAT_PAYLOAD
+
+
+def _drop_spreads(sample: CountSample) -> CountSample:
+    if sample.uptime is None or sample.downtime is None:
+        return sample
+    return replace(sample, uptime=Mean(sample.uptime.mean), downtime=Mean(sample.downtime.mean))
+
+
+def _judge_heartbeats(
     case: SampledCase, before: CountSample, now: CountSample, limit: float
 ) -> list[MeanChange]:
     """Return the decisive changes of the heartbeats, by more than `limit` standard errors."""
     changes = compare_means(before, now)
-    timing = case.scenario(0).own_heartbeat if changes else None
-    if timing is None:
+    if not changes:
         return []
-    old, new = (_read_exposure(sample, case.window) for sample in (before, now))
-    has_fault = case.fault != "none"
-    low, high = allow_rate(old, new, timing.period, has_fault, _find_shift(case, before, now))
+    low, high = _allow_heartbeats(case, before, now)
     risen = _select_beyond(before, now, high, limit)
     fallen = _select_beyond(before, now, low, limit)
     kinds = {it.kind for it in risen if it.rise > 0} | {it.kind for it in fallen if it.rise < 0}
     return [change for change in changes if change.kind in kinds]
 
 
-def have_heartbeats_fallen(before: CountSample, now: CountSample, limit: float) -> bool:
-    """Return whether there are fewer heartbeats or bytes, by more than `limit` standard errors."""
-    return any(change.rise < 0 for change in select_decisive(compare_means(before, now), limit))
+def _allow_heartbeats(case: SampledCase, before: CountSample, now: CountSample) -> Allowance:
+    """Return by which factors the heartbeats of a case may change."""
+    timing = case.scenario(0).own_heartbeat
+    if timing is None:
+        return Allowance(0.0, math.inf)
+    old, new = (_read_exposure(sample, case.window) for sample in (before, now))
+    has_fault = case.fault != "none"
+    return allow_rate(old, new, timing.period, has_fault, _find_shift(case, before, now))
 
 
 def _find_shift(case: SampledCase, before: CountSample, now: CountSample) -> float:

@@ -13,7 +13,7 @@ from typing import Any
 
 from bench._support.text_files import read_text
 from bench.regress.sampled.cases import VARIATION_NODES, SampledCase
-from bench.regress.sampled.mean_comparison import simulate_trials
+from bench.regress.sampled.samples import simulate_trials
 from bench.trial.loader.origin import find_origin, is_built_in
 from bench.trial.scenario import find_algorithm, is_program
 

@@ -11,8 +11,8 @@ from algorithms.model import Message
 from bench.regress.baseline import Baseline, read_baseline
 from bench.regress.baseline_identity import identify, match_algorithms
 from bench.regress.sampled.cases import SampledCase
-from bench.regress.sampled.mean_comparison import make_sample, simulate_trials
 from bench.regress.sampled.payload import PAYLOAD, encode_payload
+from bench.regress.sampled.samples import make_sample, simulate_trials
 from bench.trial import resolve
 from tests import ROOT
 

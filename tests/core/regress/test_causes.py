@@ -9,7 +9,7 @@ from bench.regress.baseline import read_baseline
 from bench.regress.exact_checks import check_bounds
 from bench.regress.root_cause import trace_to_root
 from bench.regress.sampled.cases import SampledCase
-from bench.regress.sampled.mean_comparison import Mean, make_sample, simulate_trials
+from bench.regress.sampled.samples import Mean, make_sample, simulate_trials
 from tests import ROOT
 from tests.helpers.gate import BASELINE, LCR, SmallGate
 
@@ -64,12 +64,12 @@ def test_two_leaders_are_broken_without_a_baseline(make_gate):
     regress = make_gate(PARTITION, "under none n=3")
     BASELINE.write_text(json.dumps({"mine.py:Timid is": {"messages": ["Beat"]}}))
     code, said = regress(source=TIMID)
-    assert (code, said.splitlines()[-1]) == (1, "FAIL: 1 case: 1 broken")
+    assert (code, said.splitlines()[-1]) == (1, "FAIL: 2 cases: 1 broken, 1 new")
 
 
 def test_a_trial_that_is_stopped_keeps_the_fault_that_excuses_it():
     sample = make_sample(simulate_trials((SampledCase("higham_przytycka", 6, "duplicate:0.3"), range(3))))
-    assert (sample.unfinished, sample.violations) == (3, 0)
+    assert (sample.unfinished, sample.defects) == (3, {})
 
 
 @pytest.mark.parametrize(

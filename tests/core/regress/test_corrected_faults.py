@@ -1,26 +1,31 @@
 """A baseline from before a correction of the suite passes unchanged code, and still finds failed elections."""
 
+import math
+
 import pytest
 
 from bench.regress.baseline import Identity
 from bench.regress.exact_cases import Status
-from bench.regress.gate import baseline_samples, needs_old_setting
+from bench.regress.gate import needs_old_setting
 from bench.regress.output import write_gate_junit, write_gate_summary
-from bench.regress.sampled.mean_comparison import CountSample, Mean
+from bench.regress.sampled.samples import CountSample, Mean
 from bench.regress.sampled_checks import compare_sampled_case
+from bench.regress.sampled_gate import baseline_samples
 from bench.trial.row import SCHEMA
 
 
 def make_sample(messages=10, failed=0.0):
-    return CountSample(100, {"Election": Mean(messages), "failed": Mean(failed)}, same=0, checked=10)
+    return CountSample(
+        100, {"Election": Mean(messages), "failed": Mean(failed, math.sqrt(failed * (1 - failed)))}, checked=10
+    )
 
 
 @pytest.mark.parametrize(
     ("schema", "fault", "now", "status"),
     [
-        (7, "reorder:0.3", make_sample(20), Status.UNCHANGED),
-        (7, "reorder:0.3", make_sample(5), Status.UNCHANGED),
-        (7, "reorder:0.3", make_sample(failed=0.2), Status.WORSE),
+        (7, "reorder:0.3", make_sample(20), Status.NOT_COMPARED),
+        (7, "reorder:0.3", make_sample(5), Status.NOT_COMPARED),
+        (7, "reorder:0.3", make_sample(failed=0.4), Status.WORSE),
         (7, "delay:exp:1ms", make_sample(20), Status.WORSE),
         (8, "reorder:0.3", make_sample(20), Status.WORSE),
     ],
@@ -39,7 +44,7 @@ def test_the_outputs_for_ci_say_what_was_not_compared(tmp_path):
         assert "messages were not compared" in (tmp_path / write.__name__).read_text()
 
 
-@pytest.mark.parametrize(("schema", "status"), [(7, Status.UNCHANGED), (SCHEMA, Status.WORSE)])
+@pytest.mark.parametrize(("schema", "status"), [(7, Status.NOT_COMPARED), (SCHEMA, Status.WORSE)])
 def test_nor_do_those_of_a_corrected_algorithm(schema, status):
     name = "zookeeper_fle"
     known = {f"{name} is": Identity((), schema=schema), f"{name} under none n=6": make_sample()}

@@ -8,11 +8,11 @@ from algorithms.model import Model
 from bench._support.text_tables import list_rows
 from bench.errors import BadInputError
 from bench.regress.election_table import tabulate_elections
-from bench.regress.gate import compare_sampled_case
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.grid import add_window, list_cases
-from bench.regress.sampled.mean_comparison import INITIAL_TRIALS, count_messages, make_sample, simulate_trials
 from bench.regress.sampled.new_samples import LeftOut, sample_new_case
+from bench.regress.sampled.samples import MIN_TRIALS, count_messages, make_sample, make_simulation, simulate_trials
+from bench.regress.sampled_checks import compare_sampled_case
 from tests.helpers.literature import write_edited
 
 
@@ -22,7 +22,7 @@ def runs_stay_out_of_the_project(tmp_path, monkeypatch):
 
 
 def sample(case):
-    return make_sample(simulate_trials((case, range(INITIAL_TRIALS))))
+    return make_sample(simulate_trials((case, range(MIN_TRIALS))))
 
 
 def test_algorithms_with_the_same_model_get_the_same_cases():
@@ -75,12 +75,19 @@ def test_fewer_messages_are_not_better_without_a_leader():
     assert not compare_sampled_case("ring", SampledCase("ring", 6, "leader-crash"), before, now, 5).better
 
 
-@pytest.mark.parametrize(("fault", "status"), [("leader-crash", "worse"), ("loss:0.1", "unchanged")])
-def test_a_few_failed_elections_are_worse_within_the_model(fault, status):
-    elected, failed = [{"Ask": 9, "failed": 0}], [{"Ask": 9, "failed": 1}]
-    before = replace(make_sample(elected * 100), checked=10)
-    now = make_sample(elected * 97, failed * 3)
-    assert compare_sampled_case("ring", SampledCase("ring", 6, fault), before, now, 5).status == status
+def test_a_failover_follows_another_fault_too():
+    names = {case.name for case in list_cases("bully")}
+    assert " under crash:f1+crash:leader,at=20ms n=7" in names
+    assert " under partition:leader-alone,for=40ms+crash:leader,at=60ms heartbeats n=7" in names
+    for case in list_cases("raft"):
+        if "+" in case.fault:
+            simulation = make_simulation(case, 0)
+            assert {it.name for it in simulation.run().fired} == set(map(str, simulation.scenario.faults))
+
+
+def test_each_case_has_seeds_of_its_own():
+    seeds = [case.seed_of(rep) for case in list_cases("raft") for rep in range(MIN_TRIALS)]
+    assert len(set(seeds)) > 0.9 * len(seeds)
 
 
 def test_a_tree_gets_only_trees_and_keeps_connected(tmp_path):
@@ -116,8 +123,8 @@ def test_a_range_of_ids_is_a_number_or_n(max_id):
 
 
 def test_identical_trials_are_not_repeated_and_varying_ones_are():
-    assert sample_new_case(SampledCase("lelann", 5, "leader-crash")).trials == INITIAL_TRIALS
-    assert sample_new_case(SampledCase("chang_roberts", 5, "leader-crash")).trials > INITIAL_TRIALS
+    assert sample_new_case(SampledCase("lelann", 5, "leader-crash")).trials == MIN_TRIALS
+    assert sample_new_case(SampledCase("chang_roberts", 5, "leader-crash")).trials > MIN_TRIALS
 
 
 def test_a_run_gives_a_tree_its_own_graph(tmp_path):

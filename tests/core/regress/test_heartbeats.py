@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from bench.regress.baseline import read_baseline, write_baseline
 from bench.regress.exact_cases import CaseResult, Status
 from bench.regress.output import list_slowest
-from bench.regress.sampled.mean_comparison import CountSample
+from bench.regress.sampled.samples import CountSample
 from bench.regress.sampled_checks import withhold_praise
 from bench.trial.traffic_rule import Exposure, MeanTime, allow_rate
 from tests.helpers import raft_edits as edits
@@ -19,8 +19,7 @@ CRASH = "under leader-crash n=4"
 
 @pytest.fixture
 def make_gate(tmp_path, monkeypatch, capsys):
-    def make_gate(source, *cases, work=4000, worst_sizes=()):
-        monkeypatch.setattr("bench.regress.sampled.new_samples.SAMPLE_WORK", work)
+    def make_gate(source, *cases, worst_sizes=()):
         gate = SmallGate(tmp_path, monkeypatch, capsys, cases, worst_sizes)
         return lambda *edit, **options: gate(*edit, source=source, **options)
 
@@ -28,7 +27,7 @@ def make_gate(tmp_path, monkeypatch, capsys):
 
 
 def test_a_slow_failover_is_not_better_and_its_repair_is_not_worse(make_gate):
-    regress = make_gate(edits.RAFT, CRASH, "under partition:leader-alone,for=40ms n=4", work=8000)
+    regress = make_gate(edits.RAFT, CRASH, "under partition:leader-alone,for=40ms n=4")
     regress(update=True)
     code, said = regress(*edits.ABSTAINS)
     assert code == 0
@@ -38,7 +37,7 @@ def test_a_slow_failover_is_not_better_and_its_repair_is_not_worse(make_gate):
     assert "out of date" not in said
 
     before = read_baseline(BASELINE).entries[f"mine.py:Mine {CRASH}"].counts["Heartbeat"].mean
-    assert regress(*edits.ABSTAINS, update=True)[0] == 0
+    assert regress(*edits.ABSTAINS, update=True, because="it abstains")[0] == 0
     assert read_baseline(BASELINE).entries[f"mine.py:Mine {CRASH}"].counts["Heartbeat"].mean < 0.75 * before
     code, said = regress()
     assert (code, said.splitlines()[-1]) == (0, "PASS: 2 cases: 2 unchanged")
@@ -52,8 +51,8 @@ def test_a_slow_failover_is_not_better_and_its_repair_is_not_worse(make_gate):
 )
 def test_a_longer_timeout_is_no_storm_of_heartbeats(make_gate, monkeypatch, case, timeout):
     if timeout > 100:  # these trials are long, and too low a limit on events would stop each of them
-        monkeypatch.setattr("bench.regress.sampled.new_samples.INITIAL_TRIALS", 5)
-        monkeypatch.setattr("bench.regress.sampled.first_look.DECISIVE_TRIALS", 5)
+        monkeypatch.setattr("bench.regress.sampled.new_samples.MIN_TRIALS", 5)
+        monkeypatch.setattr("bench.regress.sampled.new_samples.MAX_TRIALS", 5)
     regress = make_gate(edits.OMEGA, case)
     regress(update=True)
     assert "PASS: 1 case: 1 unchanged; longer downtime" in regress(*edits.set_default(f"timeout = {timeout}"))[1]
@@ -81,10 +80,10 @@ def test_a_cheaper_worst_case_is_not_better_beside_a_slower_failover():
 
 
 def test_fewer_messages_under_loss_are_not_better_beside_a_slower_failover(make_gate):
-    regress = make_gate(edits.RAFT, "under loss:0.3 n=6", work=12_000)
+    regress = make_gate(edits.RAFT, "under loss:0.3 n=6")
     regress(update=True)
     assert regress(*edits.HESITATES)[1].endswith("PASS: 1 case: 1 better\n")
-    regress = make_gate(edits.RAFT, "under loss:0.3 n=6", CRASH, work=12_000)
+    regress = make_gate(edits.RAFT, "under loss:0.3 n=6", CRASH)
     regress(update=True)
     assert "PASS: 2 cases: 2 unchanged; longer downtime in 1 case" in regress(*edits.HESITATES)[1]
 
@@ -163,7 +162,7 @@ def test_an_older_baseline_passes_and_an_update_adds_what_it_lacks(make_gate):
     regress = make_gate(edits.RAFT, CRASH)
     regress(*edits.ABSTAINS, update=True)
     current = read_baseline(BASELINE).entries
-    newer = {"sizes": None, "periodic": (), "uptime": None, "downtime": None, "timeline": None}
+    newer = {"sizes": None, "periodic": (), "uptime": None, "downtime": None, "totals": None, "checked": 2}
     write_baseline(
         BASELINE, {k: replace(it, **newer) if isinstance(it, CountSample) else it for k, it in current.items()}
     )

@@ -10,7 +10,6 @@ import pytest
 from algorithms import ALGORITHMS
 from bench import BadInputError
 from bench.engines.processes.launcher_client import LauncherClient
-from bench.regress import gate as gates
 from bench.regress.baseline import Baseline, algorithm_label, read_baseline, write_baseline
 from bench.regress.exact_cases import CaseResult, make_case_scenario, make_cases
 from bench.regress.exact_checks import check_bounds, check_mean
@@ -27,16 +26,9 @@ from bench.regress.output import (
 )
 from bench.regress.sampled.cases import SAMPLED_FAULTS, SampledCase, parse_case_name
 from bench.regress.sampled.grid import list_cases
-from bench.regress.sampled.mean_comparison import (
-    INITIAL_TRIALS,
-    CountSample,
-    Mean,
-    compare_means,
-    make_sample,
-    select_decisive,
-    simulate_trials,
-    z_threshold,
-)
+from bench.regress.sampled.mean_comparison import compare_means, select_decisive, z_threshold
+from bench.regress.sampled.samples import MIN_TRIALS, CountSample, Mean, make_sample, simulate_trials
+from bench.regress.sampled_checks import compare_sampled_case
 from bench.regress.show_side_by_side import format_side_by_side
 from bench.trial.faults.catalogue import FAULTS
 
@@ -159,7 +151,9 @@ def test_every_fault_and_parameter_is_tried() -> None:
     for name, node_class in ALGORITHMS.items():
         candidates = list(list_cases(name))
         assert {key for it in candidates for key, _ in it.parameters} == set(node_class.parameters), name
-        assert all(parse_case_name(name, it.name) == msgspec.structs.replace(it, window=None) for it in candidates)
+        assert all(
+            parse_case_name(name, it.name) == msgspec.structs.replace(it, window=None, seed=0) for it in candidates
+        )
 
 
 def test_a_mean_that_moved_shows_and_one_that_did_not_stays_silent() -> None:
@@ -189,7 +183,7 @@ def test_a_mean_that_moved_shows_and_one_that_did_not_stays_silent() -> None:
 )
 def test_the_total_decides_and_causes_only_explain(counts: dict[str, int], status: str) -> None:
     before = make_sample([{"Ask": 30720, "Won": 64, "Won after a time-out": 64}])
-    result = gates.compare_sampled_case("mine", SampledCase("ring", 65, "none"), before, make_sample([counts]), 5)
+    result = compare_sampled_case("mine", SampledCase("ring", 65, "none"), before, make_sample([counts]), 5)
     assert result.status == status
     assert "e+" not in describe_case(result)
     if "Won after a time-out" in counts:
@@ -203,10 +197,10 @@ def test_a_renamed_type_is_not_worse_by_noise() -> None:
 
 def test_parts_of_a_sample_make_the_whole() -> None:
     situation = SampledCase("raft", 5, "leader-crash")
-    whole = simulate_trials((situation, range(INITIAL_TRIALS + 10)))
+    whole = simulate_trials((situation, range(MIN_TRIALS + 10)))
     first, rest = (
-        simulate_trials((situation, range(INITIAL_TRIALS))),
-        simulate_trials((situation, range(INITIAL_TRIALS, INITIAL_TRIALS + 10))),
+        simulate_trials((situation, range(MIN_TRIALS))),
+        simulate_trials((situation, range(MIN_TRIALS, MIN_TRIALS + 10))),
     )
     assert first + rest == whole
     assert make_sample(first, rest) == make_sample(whole)

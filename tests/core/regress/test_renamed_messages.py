@@ -21,7 +21,6 @@ def rename(source, **names):
 
 @pytest.fixture
 def regress(tmp_path, monkeypatch, capsys):
-    monkeypatch.setattr("bench.regress.sampled.new_samples.SAMPLE_WORK", 3000)
     regress = SmallGate(tmp_path, monkeypatch, capsys, CASES)
     regress(update=True)
     return regress

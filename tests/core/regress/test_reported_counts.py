@@ -19,10 +19,12 @@ from bench.regress.history.commits import Commit
 from bench.regress.history.measure import Change, Step, count_shown
 from bench.regress.history.output import list_notes
 from bench.regress.main import find_missing_cases
+from bench.regress.renewal import add_entry
 from bench.regress.sampled.cases import SampledCase
-from bench.regress.sampled.mean_comparison import SIZE, UNFINISHED, CountSample, MeanChange, make_sample
+from bench.regress.sampled.mean_comparison import MeanChange
 from bench.regress.sampled.payload import PAYLOAD
-from bench.regress.sampled_checks import add_entry, compare_sampled_case
+from bench.regress.sampled.samples import SIZE, UNFINISHED, CountSample, make_sample
+from bench.regress.sampled_checks import compare_sampled_case
 from bench.regress.show_side_by_side import truncate
 from bench.regress.worst_cases import WorstCaseJob, check_worst_case, check_worst_cases
 from tests import ROOT
@@ -59,15 +61,6 @@ def test_a_mean_that_has_moved_a_little_is_not_as_before():
     result = compare(sample_of(*[3] * 100), sample_of(*[3] * 98, 4, 4))
     assert output.describe_case(result).endswith("3.02 messages, 3 in the baseline (mean of 100 trials, within noise)")
     assert [(row.before, row.now) for row in list_rows("ring", [result])] == [("3", "3.02 (within noise)")]
-
-
-def test_a_stored_mean_is_marked(export, capsys):
-    stored = sample_of(3, 4, 5)
-    case, (entry,), _ = export(compare(stored, stored))
-    assert case["note"] == entry["extra"] == "stored mean, whose first 2 trials were repeated"
-    for now in (stored, sample_of(5, 4, 3)):
-        output.show_outcome([compare(stored, now)], ["ring"], verbose=False)
-        assert ("stored mean" in capsys.readouterr().out) == (now is stored)
 
 
 @pytest.mark.parametrize(
@@ -164,17 +157,17 @@ def test_a_case_that_is_gone_keeps_its_count_and_is_no_passed_test(tmp_path):
 
 
 def test_heartbeats_are_shown_with_the_time_in_which_they_were_counted():
-    result = compare(sample_of(80, window=0.008), sample_of(80), "omega")
-    add_entry(result, SampledCase("omega", 16, "none"), sample_of(160, window=0.016), was_gated=True)
+    result = compare(sample_of(80, window=0.008), sample_of(80, window=0.008), "omega")
+    add_entry(result, sample_of(160, window=0.016))
     (row,) = list_rows("omega", [result])
     assert (row.election, row.before, row.now) == ("first election, in 8 δ", "80", "80")
 
     step = Step(Commit("c0", "c0", "", ""), None, Change.FIRST, cases=[replace(result, name="under none n=16")])
-    assert list(list_notes([step, step], verbose=False)) == ["from c0, the counts are heartbeats in 16 δ"]
+    assert list(list_notes([step, step], verbose=False)) == ["from c0, the counts are heartbeats in 8 δ"]
 
 
 def test_a_history_has_no_count_of_failed_or_stopped_elections():
-    failed = CaseResult("algorithm under none n=16", 3, entry=make_sample([{"Ask": 3, "failed": 1}]))
+    failed = CaseResult("algorithm under none n=16", 3, sample=make_sample([{"Ask": 3, "failed": 1}]))
     stopped = CaseResult("algorithm worst found n=16", 900, worst=WorstFound(900, Election(())), is_stopped=True)
     assert count_shown("ring", [failed, stopped]) == {}
 

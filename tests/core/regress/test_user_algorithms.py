@@ -7,7 +7,7 @@ import pytest
 
 from bench.regress import gate
 from bench.regress.sampled.cases import SampledCase, parse_case_name
-from bench.regress.sampled.grid import list_cases
+from bench.regress.sampled.grid import add_seed, list_cases
 from bench.regress.sampled.unreached_lines import list_unreached
 from tests.helpers.commands import run_command
 from tests.helpers.user_algorithms import DIRECTORY, USER_ALGORITHMS
@@ -27,7 +27,7 @@ def test_no_schedule_of_real_processes_decides_a_verdict(monkeypatch):
 
 def test_the_cases_vary_all_that_a_run_can():
     cases = list_cases(ECHO)
-    assert [parse_case_name(ECHO, case.name) for case in cases] == cases
+    assert [add_seed(parse_case_name(ECHO, case.name)) for case in cases] == cases
     scenarios = [case.scenario(0) for case in cases]
     for option in ("n", "initiators", "dead", "latency", "topology"):
         assert len({getattr(scenario, option) for scenario in scenarios}) > 1

@@ -9,7 +9,7 @@ import pytest
 from algorithms import ALGORITHMS
 from algorithms.model import Arrangement, Bounds, Claims, Formula
 from bench.errors import BadInputError
-from bench.regress import gate, main
+from bench.regress import gate, main, sampled_gate
 from bench.regress.baseline import read_baseline
 from bench.regress.complexity_limits import check_budget, grows_faster, list_unchecked_classes, parse_budget
 from bench.regress.exact_cases import make_case_scenario
@@ -29,11 +29,10 @@ def test_a_baseline_alone_is_a_gate(
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("CI", "")
     monkeypatch.setattr("bench.regress.worst_cases.WORST_SIZES", (3, 4, 5, 6, 8))
-    monkeypatch.setattr("bench.regress.sampled.new_samples.SAMPLE_WORK", 3000)
     monkeypatch.setattr("bench.engines.extremes.search.MAX_EXHAUSTIVE_NODES", 3)
     monkeypatch.setattr("bench.engines.extremes.search.MAX_WORK", 1000)
     monkeypatch.setattr("bench.regress.exact_checks.BOUND_TRIALS", 2)
-    monkeypatch.setattr(gate, "list_cases", lambda name: [SampledCase(name, 5, "leader-crash")])
+    monkeypatch.setattr(sampled_gate, "list_cases", lambda name: [SampledCase(name, 5, "leader-crash")])
     monkeypatch.setattr(gate, "map_parallel", map)
 
     def regress(file: str, update: bool = False) -> tuple[int, str]:

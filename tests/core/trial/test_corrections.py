@@ -5,8 +5,8 @@ import pytest
 
 from algorithms import ALGORITHMS
 from bench.engines.base.interface import Settings
-from bench.regress.gate import as_stored_trial
 from bench.regress.sampled.cases import parse_case_name
+from bench.regress.sampled_gate import as_stored_trial
 from bench.report.data.load import load_results
 from bench.report.diff.compare import compare_runs
 from bench.runs.storage.manifest import Manifest

@@ -45,7 +45,9 @@ def run_mine(faults=FAULTS, trials=40):
 
 @pytest.mark.parametrize(("source", "older", "newer", "verdict"), CASES)
 def test_the_gate_and_compare_agree(tmp_path, monkeypatch, capsys, source, older, newer, verdict):
-    regress = SmallGate(tmp_path, monkeypatch, capsys, [f"under {fault} n=5" for fault in FAULTS])
+    # The gate finds a rise that varies widely only in several sizes together
+    cases = [*(f"under {fault} n=5" for fault in FAULTS), *(f"under leader-crash n={n}" for n in (4, 6))]
+    regress = SmallGate(tmp_path, monkeypatch, capsys, cases)
     regress(*older, source=source, update=True)
     before = run_mine()
     code, said = regress(*newer, source=source)

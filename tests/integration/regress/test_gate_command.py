@@ -11,8 +11,8 @@ from xml.etree import ElementTree
 
 import pytest
 
-from bench.regress import gate as gates
 from bench.regress import main as regress
+from bench.regress import sampled_gate
 from bench.regress.baseline import Baseline, read_baseline, write_baseline
 from bench.regress.exact_cases import CaseResult, make_cases
 from bench.regress.exact_checks import check_heartbeats
@@ -20,7 +20,7 @@ from bench.regress.oracle.checked_simulation import CheckedSimulator
 from bench.regress.oracle.theorem_check import check_trial
 from bench.regress.output import print_baseline_gaps
 from bench.regress.sampled.cases import SampledCase
-from bench.regress.sampled.mean_comparison import CountSample
+from bench.regress.sampled.samples import CountSample
 from bench.regress.show_side_by_side import format_side_by_side
 from tests import ROOT
 from tests.helpers.commands import bench, run_command
@@ -105,7 +105,7 @@ def test_what_got_worse_needs_a_word(
 ) -> None:
     path = tmp_path / "baseline.json"
     write_baseline(path, {"omega heartbeats n=5": 160, "omega odd n=7": 3, "ring all n=4": 8})
-    monkeypatch.setattr(gates, "list_cases", lambda name: [SampledCase(name, 5, "none")])
+    monkeypatch.setattr(sampled_gate, "list_cases", lambda name: [SampledCase(name, 5, "none")])
     words = ("omega", str(path), True, None, None, None, True, False)
     assert regress.run_and_judge(*words) == 1
     said = capsys.readouterr().out
@@ -120,14 +120,17 @@ def test_what_got_worse_needs_a_word(
     assert isinstance(entries["omega under none n=5"], CountSample)
 
 
-def test_a_baseline_of_an_earlier_version_still_fits(tmp_path: Path) -> None:
+def test_a_baseline_of_an_earlier_version_still_fits(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
     old = tmp_path / "old.json"
     old.write_text('{"omega heartbeats n=5": 160, "omega slow:node=0,factor=20 perfect all n=4": 9, "ring all n=4": 8}')
-    done = gate("-a", "omega", "--baseline", str(old), "-q")
-    assert done.returncode == 1
-    assert "WORSE omega heartbeats n=5: 160 -> 200, +25.0 %" in done.stdout
-    assert "slow:node" not in done.stdout
-    assert "lacks many cases of omega" in done.stdout
+    monkeypatch.setattr(sampled_gate, "list_cases", lambda name: [SampledCase(name, 5, "none")])
+    assert regress.run_and_judge("omega", str(old), False, None, None, None, True, False) == 1
+    said = capsys.readouterr().out
+    assert "WORSE omega heartbeats n=5: 160 -> 200, +25.0 %" in said
+    assert "slow:node" not in said
+    assert "is from an earlier version for omega; --update" in said
 
 
 DOUBLE_NEWS = """

@@ -6,8 +6,9 @@ import pytest
 
 from bench.regress import gate
 from bench.regress.baseline import read_baseline
-from bench.regress.sampled.first_look import add_message_limits
-from bench.regress.sampled.mean_comparison import MAX_STOP_MARGIN, STOP_FACTOR, UNFINISHED, simulate_trials
+from bench.regress.sampled.samples import UNFINISHED, simulate_trials
+from bench.regress.sampled.stored_samples import MAX_STOP_MARGIN, STOP_FACTOR, add_message_limits
+from bench.regress.sampled_gate import baseline_samples
 from bench.regress.worst_cases import WorstCaseJob, check_worst_cases
 from bench.trial.scenario import find_algorithm
 from tests import ROOT
@@ -52,7 +53,7 @@ def test_a_storm_is_stopped_at_a_multiple_of_the_baseline(tmp_path, monkeypatch,
 @pytest.mark.nightly
 @pytest.mark.parametrize("name", ["bully", "raft", "itai_rodeh", "zookeeper_fle"])
 def test_no_trial_of_the_baseline_reaches_its_limit(name):
-    samples = gate.baseline_samples({name: name}, read_baseline(ROOT / "results/baseline.json").entries)
+    samples = baseline_samples({name: name}, read_baseline(ROOT / "results/baseline.json").entries)
     for case, sample in add_message_limits(samples).items():
         trials = simulate_trials((case, range(sample.trials)))
         assert not case.max_messages or not any(UNFINISHED in counts for counts in trials), case.name

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from algorithms.model import Formula
-from bench.regress import gate, main
+from bench.regress import gate, main, sampled_gate
 from bench.regress.baseline import BASELINE, read_baseline
 from bench.regress.complexity_limits import check_class, check_scaling, measure_series
 from bench.regress.sampled.cases import SampledCase
@@ -25,7 +25,7 @@ MEAN_CLASSES = {
 def test_an_update_writes_nothing_while_a_case_is_broken(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr(gate, "list_cases", lambda name: [SampledCase(name, 5, "leader-crash")])
+    monkeypatch.setattr(sampled_gate, "list_cases", lambda name: [SampledCase(name, 5, "leader-crash")])
     name = write_roll_call(tmp_path / "mine.py", 'all=Bounds("≤ 3n")')
     path = tmp_path / "baseline.json"
     assert main.run_and_judge(name, str(path), True, None, None, None, True, False, because="so") == 1
@@ -77,11 +77,11 @@ def test_a_message_that_only_a_large_parameter_causes_fails(tmp_path: Path) -> N
     source = (ROOT / "algorithms/complete/lamport.py").read_text()
     send = "self.broadcast(Coordinator(stamp, self.id))"
     (tmp_path / "loud.py").write_text(source.replace(send, f"{send}; self.logical_clock > 50 and {send}"))
-    labels = {f"{tmp_path}/loud.py:Lamport": "lamport"}
+    name = f"{tmp_path}/loud.py:Lamport"
     known = read_baseline(ROOT / BASELINE).entries
-    samples = gate.baseline_samples(labels, {case: known[case] for case in known if "[clock=" in case})
-    looks = [gate.run_job((case, range(before.first_trials))) for case, before in samples.items()]
-    failed, *_ = (it for it in gate.compare_sampled_cases(labels, samples, looks) if it.fails)
+    sampled = sampled_gate.SampledGate(name, "lamport", known)
+    jobs = [job for job in sampled.jobs if job.case.parameters]
+    failed, *_ = (it for job in jobs for it in sampled.judge(job, job.run()) if it.fails)
     assert failed.name.startswith("lamport[clock=random:100]")
     assert failed.increase
     assert failed.increase.kind == "Coordinator"
@@ -89,7 +89,7 @@ def test_a_message_that_only_a_large_parameter_causes_fails(tmp_path: Path) -> N
 
 def test_an_accepted_update_passes_in_every_output(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(gate, "list_cases", lambda name: [SampledCase(name, 5, "leader-crash")])
+    monkeypatch.setattr(sampled_gate, "list_cases", lambda name: [SampledCase(name, 5, "leader-crash")])
     monkeypatch.setattr(gate, "map_parallel", map)
     (tmp_path / "changed").mkdir()
     before = write_roll_call(tmp_path / "mine.py", None)

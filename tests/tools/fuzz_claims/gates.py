@@ -14,9 +14,10 @@ from xml.etree import ElementTree
 from bench.regress import main as regress
 from bench.regress.baseline import Entry, write_baseline
 from bench.regress.exact_cases import CaseResult
-from bench.regress.gate import compare_case, compare_sampled_case
+from bench.regress.gate import compare_case
 from bench.regress.sampled.cases import SampledCase
-from bench.regress.sampled.mean_comparison import INITIAL_Z_THRESHOLD, CountSample, Mean
+from bench.regress.sampled.samples import CountSample, Mean
+from bench.regress.sampled_checks import compare_sampled_case
 from tests.tools.fuzz_claims.places import stands_for
 
 NAMES = ("bully", "ring", "raft")
@@ -106,7 +107,7 @@ def choose_gate(chance: Random) -> Gate:
 def make_sample(count: int) -> CountSample:
     """A sample of trials that all take as many messages."""
     counts = {"Election": Mean(count, 0.0), "Election after start": Mean(count, 0.0)}
-    return CountSample(100, counts, same=count)
+    return CountSample(100, counts)
 
 
 def run_cases(gate: Gate, known: dict[str, Entry]) -> Iterator[CaseResult]:
@@ -118,7 +119,7 @@ def run_cases(gate: Gate, known: dict[str, Entry]) -> Iterator[CaseResult]:
             before = known[case.name]
             assert isinstance(before, CountSample)
             situation = SampledCase(case.algorithm, case.n, "leader-crash")
-            yield compare_sampled_case(case.algorithm, situation, before, make_sample(case.now), INITIAL_Z_THRESHOLD)
+            yield compare_sampled_case(case.algorithm, situation, before, make_sample(case.now), limit=8)
             continue
         wrong = [ERROR] if case.is_wrong else []
         name = case.name.removeprefix(case.algorithm)

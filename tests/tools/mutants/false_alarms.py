@@ -1,83 +1,61 @@
-"""Alarms: how often the gate would fail although nothing has changed, measured.
+"""Measure how often the gate fails an edit that only shifts the random numbers.
 
-`python -m tests.tools.mutants.false_alarms` runs as many trials of each situation as the baseline has. From these it
-draws a baseline
-and a new version again and again, and lets the gate compare them. Names of algorithms choose among the situations.
+Each edit is gated against the baseline of the unedited algorithm. The trials of each two edits are also compared with
+each other, which gives many more gates without more trials. Names on the command line choose among the algorithms.
 """
 
 import sys
-import time
 from importlib import import_module
+from itertools import permutations
 
-import numpy as np
+from msgspec.structs import replace
 
-from algorithms import ALGORITHMS
 from bench._support.host.worker_pool import map_in_order
-from bench.regress.baseline import read_baseline
-from bench.regress.gate import baseline_samples
-from bench.regress.sampled.mean_comparison import (
-    FALSE_ALARM_RATE,
-    INITIAL_TRIALS,
-    INITIAL_Z_THRESHOLD,
-    simulate_trials,
-    widen_threshold,
-    z_threshold,
-)
-from bench.regress.sampled.new_samples import CHECKED_TRIALS
-from tests.tools.mutants.plants import BASELINE
+from bench.regress.output import describe_case
+from bench.regress.sampled_gate import SampledGate
+from tests.tools.mutants.edits import LABEL, Edit, record, run_edit
 
-GATES = 5000  # with 2 million comparisons of means, some 5 alarms are expected
+ALGORITHMS = ("elector", "raft", "paxos", "itai_rodeh", "randomized", "sublinear", "afek_gafni")
+EDITS = 15  # of each
+MAX_ALARM_RATE = 0.01
 
 
-def summarise(trials):
-    """Means and standard deviations, as `samples.summarise` makes them."""
-    return trials.mean(axis=1), trials.std(axis=1)
+def gate_edit(job):
+    """Return the failures of an edit, and its samples by the name of their case."""
+    results = run_edit(*job)
+    samples = {it.name: it.sample for it in results if it.sample_before}
+    return [describe_case(it) for it in results if it.fails], samples
 
 
-def exceeds(before, now, most, limit):
-    """In which gates a mean has grown by more than `limit` standard errors, as `samples.compare` counts them."""
-    (old, old_spread), (new, new_spread) = summarise(before), summarise(now)
-    widest = np.maximum(old_spread, new_spread)
-    sides = ((old_spread, most), (new_spread, now.shape[1]))
-    error = np.sqrt(sum((widest if trials <= INITIAL_TRIALS else spread) ** 2 / trials for spread, trials in sides))
-    limit = widen_threshold(limit, most + now.shape[1])
-    moved = new - old
-    return ((moved > 1e-3) & (moved > limit * error)).any(axis=1)
+def compare_edits(job):
+    """Return the failures if one edit is the baseline of another."""
+    algorithm, known, before, now = job
+    sampled = SampledGate(
+        Edit(algorithm).name, LABEL, known | {name: replace(it, storm=0) for name, it in before.items()}
+    )
+    stored = [it for it in sampled.jobs if it.before]
+    results = [result for it in stored for result in sampled.judge(it, now[LABEL + it.case.name])]
+    return [describe_case(it) for it in (*results, *sampled.judge_rest()) if it.fails]
 
 
-def count_alarms(given):
-    """In how many of `GATES` gates a situation raises a false alarm."""
-    situation, most, limit = given
-    seen = simulate_trials((situation, range(most)))
-    kinds = sorted({kind for one in seen for kind in one})
-    table = np.array([[one.get(kind, 0) for kind in kinds] for one in seen], float)
-    rng, alarms = np.random.default_rng(situation.n), 0
-    for _ in range(GATES // 50):  # 50 gates at a time fit into the cache
-        before, now = (table[rng.integers(most, size=(50, most))] for _ in range(2))
-        look = now[:, : max(CHECKED_TRIALS)]
-        alarms += np.sum(exceeds(before, look, most, INITIAL_Z_THRESHOLD) | exceeds(before, now, most, limit))
-    return int(alarms)
+def count_alarms(gates):
+    for failures in filter(None, gates):
+        print(f"  {failures[0]}")
+    return sum(map(bool, gates))
 
 
 def main():
-    """Print how many false alarms a gate raises; exit 1 if they are more than it promises."""
-    began, names = time.monotonic(), sys.argv[1:] or [*ALGORITHMS]
-    known, every = read_baseline(BASELINE).entries, {name: name for name in ALGORITHMS}
-    limit = z_threshold([*baseline_samples(every, known).values()])
-    samples = baseline_samples({name: name for name in names}, known)
-    things = [
-        (situation, before.trials, limit)
-        for situation, before in samples.items()
-        if any(it.spread for it in before.counts.values())
-    ]
+    """Print the false alarms, and exit with 1 if there are too many."""
+    names = sys.argv[1:] or ALGORITHMS
     alarms = 0
-    for (situation, *_), found in zip(things, map_in_order(count_alarms, things), strict=True):
-        alarms += found
-        if found:
-            print(f"{situation.algorithm}{situation.name}: {found} of {GATES}", flush=True)
-    rate, noise = alarms / GATES, 2 * alarms**0.5 / GATES
-    print(f"{rate:.5f} ± {noise:.5f} false alarms a gate, {len(things)} situations, {time.monotonic() - began:.0f} s")
-    sys.exit(rate - noise > FALSE_ALARM_RATE)
+    for algorithm, known in zip(names, list(map_in_order(record, names)), strict=True):
+        edits = [(Edit(algorithm, draws), known) for draws in range(1, EDITS + 1)]
+        failures, samples = zip(*map_in_order(gate_edit, edits), strict=True)
+        pairs = [(algorithm, known, *pair) for pair in permutations(samples, 2)]
+        direct, paired = count_alarms(failures), count_alarms(list(map_in_order(compare_edits, pairs)))
+        print(f"{algorithm}: {direct} of {EDITS} edits fail, and {paired} of {len(pairs)} pairs of edits", flush=True)
+        alarms += direct + paired
+    sys.exit(alarms > MAX_ALARM_RATE * len(names) * EDITS**2)
 
 
 if __name__ == "__main__":

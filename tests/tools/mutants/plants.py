@@ -12,7 +12,6 @@ from contextlib import contextmanager
 from importlib import import_module
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from unittest.mock import patch
 
 import msgspec
 
@@ -23,9 +22,8 @@ from bench._support.host.worker_pool import map_in_order
 from bench.regress import gate
 from bench.regress.baseline import algorithm_label, read_baseline
 from bench.regress.exact_checks import check_cases
-from bench.regress.gate import baseline_samples, compare_case, compare_sampled_cases
 from bench.regress.output import describe_case
-from bench.regress.sampled.first_look import FirstLook, add_message_limits
+from bench.regress.sampled_gate import SampledGate, SampleJob
 from bench.regress.worst_cases import WorstCaseJob, check_worst_cases
 from tests import ROOT
 
@@ -203,15 +201,14 @@ def judge(plant):
     known = {
         it: entry for it, entry in read_baseline(BASELINE).entries.items() if algorithm_label(it) == plant.algorithm
     }
-    # other processes would not have the change
-    with TemporaryDirectory() as folder, planted(plant, folder) as name, patch.object(gate, "map_parallel", map):
-        for result, _ in check_cases(name):
-            if (compared := compare_case(result, name, plant.algorithm, known)).fails:
-                return describe_case(compared)
-        labels = {name: plant.algorithm}
-        samples = add_message_limits(baseline_samples(labels, known))
-        looks = (FirstLook(case, before).run() for case, before in samples.items())
-        for result in compare_sampled_cases(labels, samples, looks):
+    # In this process, because others would not have the change
+    with TemporaryDirectory() as folder, planted(plant, folder) as name:
+        for result, _ in gate.compare_cases(check_cases(name), name, plant.algorithm, known):
+            if result.fails:
+                return describe_case(result)
+        sampled = SampledGate(name, plant.algorithm, known)
+        jobs = sorted(sampled.jobs, key=lambda job: job.rank)
+        for result in gate.judge_samples({name: sampled}, jobs, map(SampleJob.run, jobs)):
             if result.fails:
                 return describe_case(result)
         for result in check_worst_cases(WorstCaseJob(name, gate.stored_worst_cases(plant.algorithm, known), False)):
@@ -228,7 +225,7 @@ def main():
     """
     plants = [plant for plant in find_plants() if not sys.argv[1:] or plant.algorithm in sys.argv[1:]]
     began, planted, reported, wrong = time.monotonic(), Counter(), Counter(), []
-    for plant, said in zip(plants, map_in_order(try_plant, plants), strict=True):
+    for plant, said in zip(plants, map_in_order(try_plant, plants, max_batch_size=1), strict=True):
         print(f"{plant}\n    {said or 'passes'}", flush=True)
         planted[plant.harmful] += 1
         reported[plant.harmful] += bool(said)

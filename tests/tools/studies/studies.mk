@@ -71,6 +71,9 @@ study-known-bugs: setup # which check finds each known bug of an algorithm
 study-false-alarms: setup # how often the gate fails although nothing has changed
 	$(BIN)/python -m tests.tools.mutants.false_alarms $(ARGS)
 
+study-small-rises: setup # which small rises the gate catches in elections with random timers
+	$(BIN)/python -m tests.tools.mutants.small_rises
+
 ## Speed of the suite
 
 study-perf: setup # speed compared with other tools; needs an idle machine

@@ -9,7 +9,7 @@ import pytest
 from bench.regress.election_table import fit
 from bench.regress.exact_cases import CaseResult
 from bench.regress.growth import fit_growth
-from bench.regress.sampled.mean_comparison import CountSample, Mean
+from bench.regress.sampled.samples import CountSample, Mean
 from bench.report.data.conditions import Conditions
 from bench.report.data.grouping import Variant
 from bench.report.table.growth import describe_growth

@@ -1,0 +1,45 @@
+"""Describe what the model rules out and a trial had, and find a command that repeats it."""
+
+from collections.abc import Sequence
+from itertools import chain
+
+from bench._support.shell_commands import format_command
+from bench.regress.oracle.checked_simulation import replay_command
+from bench.regress.sampled.cases import SampledCase
+from bench.regress.sampled.message_attribution import (
+    DEADLOCK,
+    SPLIT_BRAIN,
+    CauseCountingSimulation,
+)
+from bench.regress.sampled.samples import CountSample, make_simulation
+from bench.trial.loader.tracebacks import find_user_line
+
+SEARCHED_TRIALS = 200  # for a `run` with the same defect
+
+
+def describe_defect(case: SampledCase, sample: CountSample, defect: str) -> str:
+    """Say in how many trials a defect occurred. An exception is that of the first."""
+    reps = sample.defects[defect]
+    trials = f"{len(reps)} of {sample.trials} trials"
+    if defect == SPLIT_BRAIN:
+        return f"split brain: two leaders in {trials}, which its model rules out"
+    if defect == DEADLOCK:
+        return f"deadlock: the nodes fall silent without an agreed leader in {trials}"
+    simulation = make_simulation(case, reps[0])
+    error = simulation.run().error
+    if simulation.raised and (line := find_user_line(simulation.raised)):
+        error += f" ({line})"
+    return f"{trials} raise {error}"
+
+
+def find_rerun(case: SampledCase, defect: str, reps: Sequence[int]) -> str:
+    """Return a command that repeats a defect which the trials `reps` had.
+
+    `run` keeps the order of sends, whereas the gate draws it, so it may need another seed.
+    """
+    for rep in chain(reps, range(SEARCHED_TRIALS)):
+        simulation = CauseCountingSimulation(case.scenario(rep))
+        simulation.run()
+        if simulation.name_defect() == defect:
+            return replay_command(simulation.scenario, "simulate")
+    return format_command("regress", "-a", case.algorithm, "--exitfirst")

@@ -1,0 +1,35 @@
+"""Plant small rises in two elections with random timers, and print as Markdown which of them the gate catches."""
+
+from importlib import import_module
+from itertools import product
+from statistics import fmean
+
+from bench._support.host.worker_pool import map_in_order
+from tests.tools.mutants.edits import PATHS, Edit, record, run_edit
+
+ALGORITHMS = ("elector", "raft")
+PERCENTS = (3, 10, 30)
+
+
+def gate_edit(job):
+    """Return whether an edit fails the gate, and by which fraction its cases send more on average."""
+    results = run_edit(*job)
+    means = [(it.mean_before, it.messages) for it in results if it.mean_before and not it.is_stopped]
+    return any(it.fails for it in results), fmean(now / before for before, now in means) - 1
+
+
+def main():
+    baselines = dict(zip(ALGORITHMS, map_in_order(record, ALGORITHMS), strict=True))
+    edits = [Edit(*fields) for fields in product(ALGORITHMS, (0, 1), PATHS, PERCENTS)]
+    jobs = [(edit, baselines[edit.algorithm]) for edit in edits]
+    found = dict(zip(edits, map_in_order(gate_edit, jobs, max_batch_size=1), strict=True))
+    print("| algorithm | path | sent twice | all messages | caught | with other random numbers |")
+    print("| --- | --- | ---: | ---: | --- | --- |")
+    for algorithm, path, percent in product(ALGORITHMS, PATHS, PERCENTS):
+        (is_caught, rise), (still_caught, _) = (found[Edit(algorithm, it, path, percent)] for it in (0, 1))
+        verdicts = " | ".join("yes" if it else "no" for it in (is_caught, still_caught))
+        print(f"| {algorithm} | {path} | {percent}% | {rise:+.1%} | {verdicts} |")
+
+
+if __name__ == "__main__":
+    import_module("tests.tools.mutants.small_rises").main()  # workers know its functions by this name alone
