@@ -26,7 +26,9 @@ from bench.errors import BadInputError
     metavar="FORMULA",
     help="Fail if a fault-free election sends more messages than this formula, such as '3n log n'.",
 )
-@one_option("--because", metavar="REASON", help="Let --update raise counts, and record why.")
+@one_option(
+    "--because", metavar="REASON", help="Let --update raise counts or record a known failure."
+)
 @one_option(
     "--show",
     metavar="CASE",

@@ -58,8 +58,8 @@ def update_baseline(
     notes = [f"gated with failed elections: {it}" for it in list_failures(labels, results)]
     notes += [f"not gated: {gap}" for gap in list_gaps(labels, entries, results)]
     if kept := sum(map(keeps_other_trials, results)):
-        cases = f"{pluralize(kept, 'case')} that changed, but not clearly for the better"
-        notes.append(f"kept the stored trials of {cases}; --because stores today's")
+        cases = f"{pluralize(kept, 'case')} whose new trials are not clearly better"
+        notes.append(f"kept the stored trials of {cases}; to replace them, add --because 'REASON'")
     for note in notes:
         click.echo(escape_controls(note).replace("\n", " "))
     if is_new:
@@ -143,13 +143,14 @@ def list_gaps(
     for name, label in labels.items():
         left_out = defaultdict[str, list[str]](list)  # by reason
         for result in results:
-            if result.left_out and result.algorithm == name:
-                left_out[result.left_out].append(result.name.removeprefix(label).strip())
+            reason = result.left_out or result.lapse
+            if reason and result.algorithm == name:
+                left_out[reason].append(result.name.removeprefix(label).strip())
         for reason, names in left_out.items():
             yield f"{label} {'; '.join(names)}: {reason}"
         cases = list(baseline_samples({name: label}, entries))
         for lines in list_unreached(name, cases):
-            yield f"{lines}, which no case reaches"
+            yield f"{lines}, which the first trials of no case reach"
 
 
 def collect_entries(results: Iterable[CaseResult]) -> dict[str, Entry]:

@@ -126,7 +126,8 @@ class CaseResult(msgspec.Struct):
     entry: CountSample | None = None
     left_out: str | None = None
     defects: set[str] = set()  # that its trials had, whether or not they are recorded
-    together: str | None = None  # how all cases have moved, if only that is decisive
+    together: str | None = None  # how a group of cases has moved with it
+    has_improved: bool = False  # by itself, or as one of such a group
     measure: Measure = Measure.MESSAGES  # that has risen, if the case is worse
     remark: str | None = None  # why a difference in `messages` decides nothing
     is_stopped: bool = False  # by a limit or an exception, so that `messages` is incomplete

@@ -155,16 +155,15 @@ def check_parity(
         if failure := describe_failure(execution, other):
             result.lapse = f"some elections {failure}"
             result.rerun = replay_command(other, "simulate")
-            yield result, None
+            yield result, other
             return
         seen.append(count_by_kind(execution))
     totals = [counts.total() for counts in seen]
     result.messages = max(totals)
     if any(counts != seen[0] for counts in seen):
         result.lapse = f"its count now depends on the schedule, with up to {max(totals)} messages"
-        yield result, None
-        return
-    result.counts = seen[0]
+    else:
+        result.counts = seen[0]
     yield result, scenario
 
 

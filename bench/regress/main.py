@@ -5,7 +5,7 @@ with the baseline: seed by seed (`sampled`), and in the worst case.
 """
 
 import os
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from pathlib import Path
 from typing import TextIO
@@ -19,7 +19,6 @@ from bench.errors import BadInputError
 from bench.regress.baseline import (
     BASELINE,
     Baseline,
-    Entry,
     Identity,
     algorithm_label,
     count_entry,
@@ -37,7 +36,7 @@ from bench.regress.output import (
     case_as_json,
     describe_case,
     first_by_algorithm,
-    format_slowdown,
+    format_reservations,
     format_totals,
     judge_cases,
     print_baseline_gaps,
@@ -99,7 +98,8 @@ def run_and_judge(  # noqa: PLR0913
     if not update:
         check_baseline(path, stored, labels, must_fit=bool(baseline) or in_ci())
 
-    results = collect_results(labels, stored.entries, budget, exit_first, update)
+    running = run_gate(labels, stored.entries, budget, update)
+    results = collect_results(running if because else print_first_failures(running), exit_first)
     if not (exit_first and results[-1].fails):
         results += find_missing_cases(stored, labels, results)
     if update and can_update(results, because):
@@ -192,27 +192,23 @@ def check_baseline(path: Path, stored: Baseline, labels: Mapping[str, str], must
 # -- running and judging -------------------------------------------------------------------------
 
 
-def collect_results(
-    labels: Mapping[str, str],
-    known: Mapping[str, Entry],
-    budget: Budget | None,
-    exit_first: bool,
-    search: bool = False,
-) -> list[CaseResult]:
-    """Run the gate to its end, or to the first failure if `exit_first`.
-
-    The first failure of each algorithm is printed at once, as progress.
-    """
-    results = list[CaseResult]()
+def print_first_failures(running: Iterable[CaseResult]) -> Iterator[CaseResult]:
+    """Yield the results, and print the first failure of each algorithm at once, as progress."""
     failed = set[str]()
-    for result in run_gate(labels, known, budget, search):
+    for result in running:
+        yield result
+        if result.fails and result.algorithm not in failed:
+            failed.add(result.algorithm)
+            click.echo(f"so far: {describe_case(result, brief=True)}", err=True)
+
+
+def collect_results(running: Iterable[CaseResult], exit_first: bool) -> list[CaseResult]:
+    """Run the gate to its end, or to the first failure if `exit_first`."""
+    results = list[CaseResult]()
+    for result in running:
         results.append(result)
-        if not result.fails or result.algorithm in failed:
-            continue
-        if exit_first:
+        if exit_first and result.fails:
             break
-        failed.add(result.algorithm)
-        click.echo(f"so far: {describe_case(result, brief=True)}", err=True)
     return results
 
 
@@ -268,7 +264,7 @@ def print_summary(
     results: Sequence[CaseResult],
 ) -> Verdict:
     """Print how the results compare with the baseline, and return the verdict."""
-    totals = format_totals(results) + format_slowdown(results)
+    totals = format_totals(results) + format_reservations(results)
     print_known_failures(stored, labels, results)
     if path.exists():
         print_baseline_gaps(path, stored, labels, results)

@@ -30,6 +30,7 @@ from bench.regress.reported_counts import (
 )
 from bench.regress.sampled.mean_comparison import format_count
 from bench.regress.sampled.samples import Measure
+from bench.regress.sampled_checks import NEVER_ELECTS
 from bench.regress.show_side_by_side import list_changes
 from bench.trial.undeclared_knowledge import add_knowledge_hint
 
@@ -175,12 +176,16 @@ def list_slowest(results: Sequence[CaseResult]) -> list[CaseResult]:
     return list(first.values())
 
 
-def format_slowdown(results: Sequence[CaseResult]) -> str:
-    """Format the end of a verdict that counts the slower cases; an empty string without any."""
-    slower = sum(result.slower is not None for result in results)
-    return (
-        f"; longer downtime in {pluralize(slower, 'case')}, which does not fail" if slower else ""
-    )
+def format_reservations(results: Sequence[CaseResult]) -> str:
+    """Format the end of a verdict, which counts what is bad and fails nothing; it may be empty."""
+    passing = [result for result in results if not result.fails]
+    counts = {
+        "a known failure": sum(bool(result.defects) for result in passing),
+        "new endless trials": sum(map(has_begun_to_hang, passing)),
+        "longer downtime": sum(result.slower is not None for result in results),
+    }
+    parts = [f"{what} in {pluralize(count, 'case')}" for what, count in counts.items() if count]
+    return f"; {' and '.join(parts)}, which does not fail" if parts else ""
 
 
 def list_changed(results: Sequence[CaseResult]) -> list[str]:
@@ -217,8 +222,8 @@ def list_uncompared(results: Sequence[CaseResult], path: Path) -> list[str]:
     """Return a line for each reason why cases were not compared with the baseline at `path`."""
     lines = []
     for why, count in Counter(it.not_compared for it in results if it.not_compared).items():
-        skipped = f"messages were not compared in {pluralize(count, 'case')}"
-        lines.append(f"{skipped}, because {why}; --update renews {path}")
+        line = f"messages were not compared in {pluralize(count, 'case')}, because {why}"
+        lines.append(line if why == NEVER_ELECTS else f"{line}; --update renews {path}")
     if left_out := select_cases(results, Status.LEFT_OUT):
         cases = pluralize(len(left_out), "further case")
         lines.append(f"not gated: {cases} in which too many elections fail; -v lists them")
@@ -242,16 +247,15 @@ def print_known_failures(
             click.echo(f"known failure of {name}: {defect}, in {pluralize(count, 'case')}")
         if not any(it.fails for it in own):
             for defect in set(identity_of(stored.entries, label).known_failures) - seen.keys():
-                click.echo(f"known failure of {name}: {defect}, in no case; --update removes it")
+                click.echo(f"the known {defect} of {name} no longer occurs; --update removes it")
 
 
 def print_way_to_accept(path: Path, results: Sequence[CaseResult]) -> None:
     """Print the options that accept the failing cases, if they can."""
     broken = select_cases(results, Status.BROKEN)
-    if broken and all(result.is_recordable for result in broken):
-        click.echo("to record a known failure, add: --update --because 'REASON'")
-    elif not broken and select_cases(results, Status.WORSE):
-        click.echo(f"to accept the higher counts in {path}, add: --update --because 'REASON'")
+    if judge_cases(results) == Decision.FAIL and all(it.is_recordable for it in broken):
+        aim = "record a known failure" if any(it.defects for it in broken) else "accept this"
+        click.echo(f"to {aim} in {path}, add: --update --because 'REASON'")
 
 
 def print_source_changes(name: str, path: Path, first: CaseResult) -> None:
@@ -356,7 +360,7 @@ def judge_cases(results: Sequence[CaseResult]) -> Decision:
 
 def format_headline(results: Sequence[CaseResult], baseline: Path) -> str:
     """Format the totals, and the smallest failing case with the command that shows it."""
-    totals = format_totals(results) + format_slowdown(results)
+    totals = format_totals(results) + format_reservations(results)
     lines = [f"{SIGNS[judge_cases(results)]} Message counts in {totals}"]
     lines += map(escape_markdown, list_uncompared(results, baseline))
     for first in select_cases(results, *FAILING)[:1]:

@@ -26,33 +26,48 @@ def renew_entries(
     Unless `renews_all`, a case keeps its stored trials if it is not clearly better. Otherwise each
     update could take in a rise that is too small to be seen.
     """
-    # To store only the trials that fell would make the others look like a rise
-    improved = {it.algorithm for it in results if it.together and it.status == Status.BETTER}
+    # Traffic that a longer downtime has saved is not better
+    slower = {result.algorithm for result in results if result.slower}
     again = list[tuple[CaseResult, SampledCase]]()
     for result in results:
         if result.case is None or result.sample is None:
             continue
-        if not renews_all and result.algorithm not in improved and keeps_trials(result):
+        # Of a group that has improved, all are stored: those that rose by chance would look worse
+        is_better = result.has_improved and result.algorithm not in slower
+        if not (renews_all or is_better) and can_keep_trials(result):
             result.entry = result.sample_before
         elif result.sample_before is None or is_storable(result.case, result.sample, result):
             result.entry = replace(result.sample, defects={})
         else:
             again.append((result, result.case))
+    measure_again(again, list_recorded(labels, known, results))
 
+
+def list_recorded(
+    labels: Mapping[str, str], known: Mapping[str, Entry], results: Sequence[CaseResult]
+) -> dict[str, set[str]]:
+    """Return the defects of each algorithm that are recorded, or about to be."""
     recorded = {name: set(identity_of(known, it).known_failures) for name, it in labels.items()}
     for result in results:
         if result.defects:
             recorded[result.algorithm] |= result.defects
-    cases = [case for _, case in again]
+    return recorded
+
+
+def measure_again(
+    jobs: Sequence[tuple[CaseResult, SampledCase]], recorded: Mapping[str, set[str]]
+) -> None:
+    """Give each result the entry of its case as today's code has it, which may show a defect."""
+    cases = [case for _, case in jobs]
     done = run_phase("cases measured for the new baseline", sample_gated_case, cases)
-    for (result, case), sample in zip(again, done, strict=True):
+    for (result, case), sample in zip(jobs, done, strict=True):
         add_entry(result, sample)
         if isinstance(sample, CountSample):
             check_defects(result, case, sample, recorded[case.algorithm])
 
 
-def keeps_trials(result: CaseResult) -> bool:
-    """Return whether the baseline's trials of a case still serve, and today's are no better."""
+def can_keep_trials(result: CaseResult) -> bool:
+    """Return whether the baseline's trials of a case still serve, and hide no saving."""
     before, now = result.sample_before, result.sample
     if before is None or now is None or not can_pair(before, now):
         return False

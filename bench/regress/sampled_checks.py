@@ -36,6 +36,7 @@ from bench.trial.scenario import find_algorithm
 from bench.trial.traffic_rule import find_setback
 
 LEASE_SIZES = (3, 7)  # among more nodes, the first successor stands sooner
+NEVER_ELECTS = "no election succeeds"
 TRAFFIC = (Measure.MESSAGES, Measure.PAYLOAD, *HEARTBEAT_MEASURES)
 
 
@@ -54,6 +55,12 @@ class Comparison(NamedTuple):
     def setback(self) -> str | None:
         """Return how its elections got worse, so that less traffic is no improvement."""
         return find_setback(read_quality(self.before), read_quality(self.now))
+
+    @property
+    def has_improved(self) -> bool:
+        """Return whether the case is clearly better, by itself or as one of a group."""
+        in_group = any((it, Direction.FALL) in self.together for it in (Measure.FAILED, *TRAFFIC))
+        return in_group or bool(self.select(Direction.FALL) and not self.setback)
 
     def add_change(self, measure: Measure, direction: Direction) -> None:
         """Count the move of a total as decisive, unless that of its types already is."""
@@ -93,22 +100,17 @@ def compare_samples(
 def compare_together(comparisons: Collection[Comparison]) -> None:
     """Test the cases of one algorithm together, and add the changes that only this shows.
 
-    Those that are better by themselves are left out, or one large saving could hide many rises.
+    Those that are better are then left out, or one large saving could hide many rises.
     """
-    undecided = [it for it in comparisons if it.setback or not it.select(Direction.FALL)]
+    undecided = [it for it in comparisons if not it.has_improved]
     by_fault = defaultdict[tuple[str, str], list[Comparison]](list)
     for compared in undecided:
         by_fault[compared.case.fault, compared.case.detector].append(compared)
     for group, measure in product([undecided, *by_fault.values()], Measure):
         compare_group([it for it in group if measure in it.pairs], measure)
-
-    # With other random numbers, a case that never varied may do so by chance
-    for measure in Measure:
-        if moves_both_ways([it.pairs[measure] for it in undecided if measure in it.pairs]):
-            return
-    for compared, measure, direction in product(undecided, TRAFFIC, Direction):
-        if measure in compared.pairs and compared.pairs[measure].departs_from_constant(direction):
-            compared.add_change(measure, direction)
+    compare_constants(undecided)
+    if any(it.has_improved for it in undecided):
+        compare_together(undecided)
 
 
 def compare_group(group: Sequence[Comparison], measure: Measure) -> None:
@@ -118,7 +120,19 @@ def compare_group(group: Sequence[Comparison], measure: Measure) -> None:
         if len(cases) > 1 and has_moved(cases, direction):
             for place in select_moved(cases, direction):
                 group[place].add_change(measure, direction)
-                group[place].together.setdefault((measure, direction), describe_sum(cases))
+            move = describe_sum(cases)
+            for compared in group:
+                compared.together.setdefault((measure, direction), move)
+
+
+def compare_constants(comparisons: Collection[Comparison]) -> None:
+    """Compare exactly what never varied, unless other random numbers may have made it vary."""
+    for measure in Measure:
+        if moves_both_ways([it.pairs[measure] for it in comparisons if measure in it.pairs]):
+            return
+    for compared, measure, direction in product(comparisons, TRAFFIC, Direction):
+        if measure in compared.pairs and compared.pairs[measure].departs_from_constant(direction):
+            compared.add_change(measure, direction)
 
 
 def describe_sum(cases: Sequence[Pairs]) -> str:
@@ -165,13 +179,14 @@ def report_comparison(compared: Comparison) -> CaseResult:
         result.better = describe_changes(falls)
         result.saves_heartbeats = have_heartbeats_fallen(case, before, now)
     moves = product(rises, [Direction.RISE]) if rises else product(falls, [Direction.FALL])
+    result.has_improved = compared.has_improved
     result.together = next((together[move] for move in moves if move in together), None)
     if now.storm:
         mark_stopped(result, now.storm)
     elif rises:
         explain_rise(result, compared, *next(iter(rises.items())))
-    elif before.failed == 1 and not falls:
-        result.not_compared = "no election of the baseline succeeded"
+    elif before.failed == 1:
+        result.not_compared = NEVER_ELECTS if now.failed == 1 else "the baseline has only failures"
     return result
 
 

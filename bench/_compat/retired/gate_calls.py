@@ -70,7 +70,7 @@ def run_gate(algorithms: tuple[str, ...], baseline: dict[str, int]) -> Iterator[
 def run_and_tell(
     labels: Mapping[str, str], known: Mapping[str, Entry], exit_first: bool, verbose: bool
 ) -> list[CaseResult]:
-    results = main.collect_results(labels, known, None, exit_first)
+    results = main.collect_results(gate.run_gate(labels, known), exit_first)
     for result in results:
         if result.wrong or verbose:
             click.echo(output.describe_case(result))

@@ -98,7 +98,9 @@ def test_a_recorded_failure_fails_only_if_it_rises(make_gate):
     assert "raise ZeroDivisionError" in regress(*RARELY_RAISES)[1], "another defect is not recorded"
 
     code, said = regress()
-    assert (code, "deadlock, in no case; --update removes it" in said) == (0, True), "the repair sends more"
+    assert (code, "deadlock of mine.py:LCR no longer occurs; --update removes it" in said) == (0, True), (
+        "the repair sends more"
+    )
     regress(update=True)
     assert regress(*RARELY_SILENT)[0] == 1
 
@@ -107,7 +109,10 @@ def test_a_failure_that_an_older_baseline_holds_is_recorded(make_gate):
     regress = make_gate("under none n=4", "under none n=5", "under none n=6")
     shutil.copy(ROOT / "tests/stored_runs/gate-0.8.0/baseline.json", BASELINE)
     code, said = regress(*RARELY_SILENT)
-    assert (code, said.splitlines()[-1]) == (0, "PASS: 3 cases: 2 unchanged, 1 new")
+    assert (code, said.splitlines()[-1]) == (
+        0,
+        "PASS: 3 cases: 2 unchanged, 1 new; a known failure in 3 cases, which does not fail",
+    )
     assert "--update makes the gate quick again" in said
     assert regress(*RARELY_SILENT, BID, f"{BID}; self.send(NEXT, Token(0))")[0] == 1
     assert regress(*RARELY_SILENT, update=True)[0] == 0
@@ -122,6 +127,7 @@ def test_a_trial_that_only_reaches_a_limit_is_named_and_not_broken(regress):
     waits = (ANNOUNCE, f"self.set_timer('tick', 1) if self.rng.random() < 0.1 else {ANNOUNCE}")
     code, said = regress(*ticks, *waits)
     assert (code, bool(re.search(f"unfinished {CASE}: . of 30 trials do not end", said))) == (0, True)
+    assert said.endswith("1 unchanged; new endless trials in 1 case, which does not fail\n")
     code, said = regress(*ticks, *waits, "< 0.1", "< 0.8")
     assert (code, said.splitlines()[-1]) == (1, "FAIL: 1 case: 1 worse")
 

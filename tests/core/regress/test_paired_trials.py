@@ -24,11 +24,11 @@ def pair(before, now, first_seed=0):
     )
 
 
-def judge(*cases):
+def judge(*cases, faults=()):
     """Return the status of each case, which is given as the messages of its trials before and now."""
     comparisons = []
     for number, sides in enumerate(cases):
-        case = SampledCase("ring", 6, "none", seed=100 * number)
+        case = SampledCase("ring", 6, faults[number] if faults else "none", seed=100 * number)
         before, now = (summarize(case, [{"Ask": it, "failed": 0} for it in side]) for side in sides)
         comparisons.append(compare_samples("ring", case, before, now, limit=5))
     compare_together(comparisons)
@@ -81,6 +81,13 @@ def test_a_large_saving_in_one_case_hides_no_rise_in_the_others():
     risen = before, [it + (place < 9) for place, it in enumerate(before)]
     saving = before, [it // 2 for it in before]
     assert judge(risen, risen, risen, saving) == [Status.WORSE] * 3 + [Status.BETTER]
+
+
+def test_a_saving_under_one_fault_hides_no_rise_under_the_others():
+    before = draw(Random(1))
+    risen, fallen = ((before, [it + step * (place < 9) for place, it in enumerate(before)]) for step in (1, -1))
+    faults = ["leader-crash"] * 3 + ["none", "winner-crash", "loss:0.1"]
+    assert judge(*[fallen] * 3, *[risen] * 3, faults=faults) == [Status.BETTER] * 3 + [Status.WORSE] * 3
 
 
 def test_a_case_that_never_varied_is_exact_unless_the_random_numbers_have_shifted():

@@ -130,6 +130,12 @@ def test_a_worst_case_shows_its_count_although_that_decides_nothing():
         assert [row.now for row in list_rows("itai_rodeh", [result])] == [f"{searched.messages} ({remark})"]
 
 
+def test_a_rise_that_needs_equal_link_delays_is_no_noise():
+    stored = WorstFound(600, Election(tuple(range(1, 12)), latency="1ms"))
+    result = check_worst_case(WorstCaseJob("zookeeper_fle", {" worst found n=11": stored}, False), "all", 11)
+    assert (result.messages, result.status) == (680, "worse")
+
+
 def test_a_stopped_worst_case_does_not_count_heartbeats():
     scenario = make_case_scenario("raft", 16)
     sent = count_messages(scenario).messages

@@ -247,5 +247,5 @@ def doubt_junit(gate: Gate, junit: ElementTree.Element) -> Iterator[tuple[str, s
     if failures != failing or junit.get("failures") != str(len(failing)):
         yield "other tests fail", str(failures)
     skipped = {element.get("name") for element in junit if element.find("skipped") is not None}
-    if skipped != {case.name for case in gate.cases if case.status == "gone"}:
+    if skipped != {case.name for case in gate.cases if case.status in ("gone", "new")}:
         yield "other tests are skipped", str(skipped)
