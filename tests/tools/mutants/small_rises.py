@@ -1,5 +1,6 @@
 """Plant small rises in two elections with random timers, and print as Markdown which of them the gate catches."""
 
+import sys
 from importlib import import_module
 from itertools import product
 from statistics import fmean
@@ -19,13 +20,15 @@ def gate_edit(job):
 
 
 def main():
-    baselines = dict(zip(ALGORITHMS, map_in_order(record, ALGORITHMS), strict=True))
-    edits = [Edit(*fields) for fields in product(ALGORITHMS, (0, 1), PATHS, PERCENTS)]
+    """Print the table, of the algorithms on the command line or of both."""
+    names = sys.argv[1:] or ALGORITHMS
+    baselines = dict(zip(names, map_in_order(record, names), strict=True))
+    edits = [Edit(*fields) for fields in product(names, (0, 1), PATHS, PERCENTS)]
     jobs = [(edit, baselines[edit.algorithm]) for edit in edits]
     found = dict(zip(edits, map_in_order(gate_edit, jobs, max_batch_size=1), strict=True))
     print("| algorithm | path | sent twice | all messages | caught | with other random numbers |")
     print("| --- | --- | ---: | ---: | --- | --- |")
-    for algorithm, path, percent in product(ALGORITHMS, PATHS, PERCENTS):
+    for algorithm, path, percent in product(names, PATHS, PERCENTS):
         (is_caught, rise), (still_caught, _) = (found[Edit(algorithm, it, path, percent)] for it in (0, 1))
         verdicts = " | ".join("yes" if it else "no" for it in (is_caught, still_caught))
         print(f"| {algorithm} | {path} | {percent}% | {rise:+.1%} | {verdicts} |")

@@ -72,7 +72,7 @@ study-false-alarms: setup # how often the gate fails although nothing has change
 	$(BIN)/python -m tests.tools.mutants.false_alarms $(ARGS)
 
 study-small-rises: setup # which small rises the gate catches in elections with random timers
-	$(BIN)/python -m tests.tools.mutants.small_rises
+	$(BIN)/python -m tests.tools.mutants.small_rises $(ARGS)
 
 ## Speed of the suite
 
