@@ -1,1 +1,1 @@
-"""Gate the message counts that no theorem fixes, by comparing sample means with the baseline."""
+"""Gate the message counts that no theorem fixes, by comparing their trials with the baseline."""

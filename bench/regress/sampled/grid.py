@@ -1,6 +1,6 @@
 """List the sampled cases of an algorithm. They follow from what it declares, not from its code.
 
-Which branches today's code takes says nothing about tomorrow's, so no case is dropped as redundant.
+Which branches today's code takes says nothing about tomorrow's, so coverage drops no case.
 """
 
 import re

@@ -17,7 +17,7 @@ from bench.regress.sampled.samples import CountSample, Measure
 from bench.trial.traffic_rule import Allowance
 
 Z_THRESHOLD = 4.2  # `make study NAME=false-alarms` measures how often chance exceeds it
-# If only all cases together decide, those above this z are named
+# If a group of cases has moved, those above this z are named
 NAMED_Z_SCORE = 2.0
 
 
