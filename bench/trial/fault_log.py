@@ -63,6 +63,11 @@ def list_targets(text: str, action: str) -> list[Position]:
     return [it.position for it in entries if it.position is not None]
 
 
+def has_ending(text: str) -> bool:
+    """Return whether a fault ended during the trial, according to its fault log."""
+    return any(entry.action in ENDINGS for entry in read_fault_log(text))
+
+
 def list_ending_times(text: str) -> list[float]:
     """List when faults ended, in s after the last crash or else the first fault.
 

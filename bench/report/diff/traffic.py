@@ -22,8 +22,7 @@ from bench.report.diff.comparison import (
     Difference,
 )
 from bench.report.diff.exact_counts import find_lacking_kinds
-from bench.trial.execution_record import EventKind
-from bench.trial.fault_log import read_fault_log
+from bench.trial.fault_log import has_ending
 from bench.trial.faults.spec import read_fault
 from bench.trial.traffic_rule import (
     Allowance,
@@ -37,7 +36,6 @@ from bench.trial.traffic_rule import (
 
 COUNTED = "counted_s"  # a column: for how long a trial's heartbeats were counted
 IDLE_RATE = "usual_idle_messages_s"  # a column: that of the same cluster without a fault
-ENDINGS = (EventKind.RECOVER, EventKind.RESUME, EventKind.HEAL)
 
 # -- the columns ---------------------------------------------------------------------------------
 
@@ -127,7 +125,7 @@ def allow_heartbeats(column: str, old: Sample, new: Sample) -> Allowance:
 
 def _find_shift(old: Sample, new: Sample) -> float:
     """Return the heartbeats of how many seconds another timeout may add to a trial, or remove."""
-    if not any(map(_has_ended, old.read("fault_log"))):
+    if not any(map(has_ending, old.read("fault_log"))):
         return 0.0
     # A timeout passes twice in a fault that ends: until it is noticed, and after its last step
     before, now = (_average(sample.read("max_timeout_s").astype(float)) for sample in (old, new))
@@ -143,10 +141,6 @@ def _find_shift(old: Sample, new: Sample) -> float:
     return min(shift, float(max(0, idle / rate - 1) * counted))
 
 
-def _has_ended(fault_log: str) -> bool:
-    return any(entry.action in ENDINGS for entry in read_fault_log(fault_log))
-
-
 def _read_exposure(sample: Sample) -> Exposure | None:
     counted = sample.read(COUNTED).astype(float)
     uptime = counted - sample.read("downtime_s").astype(float)
@@ -154,6 +148,9 @@ def _read_exposure(sample: Sample) -> Exposure | None:
 
 
 def _average(times: Values) -> MeanTime:
+    # The downtime of a trial that ends without a leader is infinite, and has no spread
+    if np.isinf(times).any():
+        return MeanTime(float(times.mean()))
     return MeanTime(float(times.mean()), float(times.std()) / math.sqrt(len(times)))
 
 

@@ -186,3 +186,14 @@ def test_a_shorter_timeout_that_notices_a_brief_partition_is_no_storm(tmp_path, 
         runs.append(run_mine(["none", "partition:halves,for=12ms"], trials=20))
     (rate,) = (it for it in compare_results(*runs).changes if it.what == "heartbeats" and "halves" in it.cell.fault)
     assert (rate.ratio > 1.3, rate.verdict) == (True, Difference.CHANGED)
+
+
+def test_a_quicker_failover_is_no_storm_under_any_fault_that_ends(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    faults = ["cut:leader", "loss:0.999,on=leader", "delay:12ms,on=leader", "leader-crash+duplicate:0.9"]
+    runs = []
+    for timeout in (15, 5):
+        Path("mine.py").write_text(edits.RAFT.replace(*edits.set_default(f"timeout = {timeout}; heartbeat = 1")))
+        runs.append(run_mine([f"{fault},for=60ms" for fault in faults], trials=15))
+    rates = [it.verdict for it in compare_results(*runs).changes if it.what == "heartbeats"]
+    assert rates == [Difference.CHANGED] * len(faults)
