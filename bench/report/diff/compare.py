@@ -36,6 +36,7 @@ from bench.report.diff.omissions import (
     describe_lacking_kinds,
     describe_other_clock,
     describe_other_parameters,
+    describe_risen_means,
     describe_uncounted,
     describe_unmeasured,
     describe_unpaired,
@@ -55,6 +56,7 @@ from bench.report.diff.paired_cells import (
 from bench.report.diff.samples import (
     compare_measures,
     count_needed_trials,
+    find_one_sided,
     find_other_clock,
     keep_shared_measures,
 )
@@ -112,11 +114,13 @@ def compare_results(before: Results, after: Results) -> Comparison:
         gaps += [f"{names[1]} skipped trials: {reason}" for reason in newly]
     unpaired = len(find_unpaired(before, after))
     edited = list_edited(before, after, aliases)
+    unaffected = [it for it in changes if it.cell not in affected]
     omissions = [
         *describe_changed_rules(changes, affected, edited),
         *describe_invalid(before, after, shared),
-        *describe_inconclusive([it for it in changes if it.cell not in affected], elections),
+        *describe_inconclusive(unaffected, elections),
         *describe_uncounted(before, after, changes, exact, affected),
+        *describe_risen_means(before, after, unaffected),
         *describe_lacking_kinds(before, after),
         *describe_unpaired(before, after, unpaired),
     ]
@@ -142,9 +146,10 @@ def compare_results(before: Results, after: Results) -> Comparison:
         missing=missing,
         other_parameters=describe_other_parameters(cells_before, cells_after),
         unpaired=unpaired,
-        noisy_rises=sum(_is_noisy_rise(it) for it in changes if it.cell not in affected),
+        noisy_rises=sum(map(_is_noisy_rise, unaffected)),
         caveats=caveats,
         other_networks=list_other_networks(before, after),
+        one_sided=find_one_sided(before, after, shared),
         outcomes=list(compare_outcomes(before, after)),
     )
 

@@ -71,6 +71,9 @@ class ComparedValue:
     seen_in: int | None = None  # of failures: a trial of the second run that fails
     pooled: int = 0  # the number of cells, if only their pooled test gives the verdict
     kind: str | None = None  # of a larger payload: the message type that has grown most
+    # Of traffic whose median hides a rise: the paired trials that send more, and all of them. Then
+    # `before`, `after` and `ratio` are those of the means
+    risen: tuple[int, int] | None = None
 
 
 class OutcomeChange(NamedTuple):
@@ -104,6 +107,7 @@ class Comparison:
     caveats: list[str] = field(default_factory=list)  # the traffic that was not compared
     noisy_rises: int = 0  # counts of a message type that rose, by no more than chance explains
     other_networks: list[str] = field(default_factory=list)  # files that differ under one name
+    one_sided: set[str] = field(default_factory=set)  # measures that a cell has in only one run
 
     @property
     def counted(self) -> list[ComparedValue]:

@@ -14,6 +14,7 @@ from bench.report.diff.comparison import (
     COMPARED,
     GATED,
     RATE,
+    RATES,
     TIME_COLUMNS,
     ComparedValue,
     Difference,
@@ -23,6 +24,7 @@ from bench.report.diff.paired_cells import describe_election, find_cells, list_u
 from bench.report.diff.paired_trials import pair_trials
 from bench.report.diff.samples import count_needed_trials, pair_samples
 from bench.runs.storage.rerun_commands import format_resume
+from bench.trial.format_names_and_units import format_count
 
 
 class Omission(NamedTuple):
@@ -78,6 +80,28 @@ def _name_cell(elections: NamedConditions, cell: CellKey) -> str:
     return f"{cell.algorithm}, n = {cell.n}, {describe_election(elections, cell)}"
 
 
+def describe_risen_means(
+    before: Results, after: Results, changes: list[ComparedValue]
+) -> Iterator[Omission]:
+    """Describe the traffic whose mean has risen, but in too few trials to rule out chance."""
+    unclear = [(it, it.risen) for it in changes if it.risen and it.verdict is Difference.UNCLEAR]
+    if not unclear:
+        return
+    first, (more, pairs) = unclear[0]
+    what = COMPARED[first.what].name.lower()
+    if first.what in RATES:
+        what += " per second"
+    means = f"from {format_count(first.before)} to {format_count(first.after)} on average"
+    where = _name_cell(dict(before.elections), first.cell)
+    if others := len({it.cell for it, _ in unclear}) - 1:
+        where += f" (and in {pluralize(others, 'more cell')})"
+    counts = f"{more} of {pairs} paired trials send more, and none less"
+    # Only pairs that differ count in the sign test. Doubled, since a few give only a rough rate
+    needed = 2 * count_needed_trials(before, after, first.what) * pairs // more
+    advice = f"to rule out chance, repeat both runs with --trials {needed}"
+    yield Omission(f"{what} rose {means} in {where}: {counts}; {advice}", is_gap=True)
+
+
 def describe_uncounted(
     before: Results,
     after: Results,
@@ -92,11 +116,13 @@ def describe_uncounted(
     counted = find_cells(before.trials.dropna(subset="messages")) & find_cells(after.trials)
     decided = {(it.cell, it.what) for it in changes if it.verdict is not Difference.UNCLEAR}
     decided |= {(cell, MESSAGES.column) for cell in exact}
+    # `describe_risen_means` has these
+    decided |= {(it.cell, it.what) for it in changes if it.risen}
     sampled = set[CellKey]()
     # By column. All other traffic counts here only if it looks worse
     lacking = defaultdict[str, set[CellKey]](set)
     for change in changes:
-        if change.what in GATED and change.verdict is Difference.UNCLEAR:
+        if change.what in GATED and (change.cell, change.what) not in decided:
             lacking[change.what].add(change.cell)
     electing = find_cells(before.trials[before.trials["messages"] > 0])
     for column in (MESSAGES.column, RATE):

@@ -84,7 +84,7 @@ def describe_changes(comparison: Comparison) -> list[str]:
     lines = []
     for name in (EXACT, *SAMPLED.values(), SAFETY):
         if changes := [change for change in comparison.counted if _name_group(change) == name]:
-            lines.append(f"{name}: {_sum_up(changes)}")
+            lines.append(f"{name}: {_sum_up(changes)}{_format_mean(comparison, changes)}")
     lines += _describe_outcomes(comparison)
     if any(not np.isnan(change.p) for change in comparison.shown):
         lines.append(f"{TEST}: p < {ALPHA}")
@@ -128,16 +128,27 @@ def _name_group(change: ComparedValue) -> str:
 
 
 def _sum_up(changes: list[ComparedValue]) -> str:
-    """Summarize how many values of one measure changed, and by how much overall."""
+    """Summarize how many values of one measure changed."""
     verdicts = Counter(change.verdict for change in changes)
     parts = [f"{verdicts[it]} {it}" for it in Difference if verdicts[it] and it != Difference.SAME]
-    text = f"{len(changes)} compared, {', '.join(parts) or 'none differs'}"
+    return f"{len(changes)} compared, {', '.join(parts) or 'none differs'}"
 
-    ratios = [change.ratio for change in changes if not np.isnan(change.ratio)]
-    if not ratios:
-        return text
-    measure = "long" if changes[0].what in TIME_COLUMNS else "much"
-    return f"{text}, {geometric_mean(ratios):.2f} times as {measure} (geometric mean)"
+
+def _format_mean(comparison: Comparison, changes: list[ComparedValue]) -> str:
+    """Format the mean ratio of one measure; an empty string if it would leave out a cell."""
+    what = changes[0].what
+    if what in comparison.one_sided or all(np.isnan(it.ratio) for it in changes):
+        return ""
+    ratios = [_get_ratio(change) for change in changes]
+    if np.isnan(ratios).any():
+        return ""
+    measure = "long" if what in TIME_COLUMNS else "much"
+    return f", {geometric_mean(ratios):.2f} times as {measure} (geometric mean)"
+
+
+def _get_ratio(change: ComparedValue) -> float:
+    stays_zero = change.verdict is Difference.SAME and change.before == change.after == 0
+    return 1.0 if stays_zero else change.ratio
 
 
 # -- the verdict ---------------------------------------------------------------------------------
@@ -282,7 +293,7 @@ def _format_time(seconds: float) -> str:
 
 def _format_ratio(change: ComparedValue) -> str:
     """Format the ratio by which a value changed, and its uncertainty."""
-    differ, size = change.pairs
+    differ, size = change.risen or change.pairs
     if size:
         trials = f"in {differ} of {size} trials"
         if not change.before:
@@ -371,7 +382,7 @@ def _format_growth(change: ComparedValue) -> str:
         return f"in {change.after:g} of {new} trials, before in {change.before:g} of {old}"
     write = _format_time if change.what in TIME_COLUMNS else format_count
     values = f"{write(change.after)} instead of {write(change.before)}"
-    if change.pairs[1]:
+    if change.risen or change.pairs[1]:
         return f"{values} on average, {_format_ratio(change)}"
     # Among counts with few values, most pairs of trials may be equal although the medians differ
     if np.isnan(change.ratio) or np.isclose(change.ratio, 1):

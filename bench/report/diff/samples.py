@@ -56,6 +56,9 @@ MIN_RATE_MARGIN = 1.01  # also in a simulation, a rate depends a little on where
 # `quick` on real processes, such a sum reached 1.36
 SUSPECT_INTERVAL = 1.25
 SUSPECT_SUM = 1.5
+# Traffic is suspect with any number of trials if no pair sends less, and its mean grew by this.
+# Real processes need `SUSPECT_SUM`: there, split votes took equal runs of Raft up to 1.42
+SUSPECT_MEAN = 1.25
 # A value of 0 or infinity enters a ratio as one of these, so only such a ratio exceeds `MAX_RATIO`
 NEARLY_ZERO = 1e-30
 NEARLY_INFINITE = 1e30
@@ -98,6 +101,17 @@ def find_other_clock(before: Results, after: Results) -> set[CellKey]:
     """Return the cells that only one of the runs has on the virtual clock."""
     old, new = (find_cells(run.trials[mark_virtual(run.trials)]) for run in (before, after))
     return (old ^ new) & find_cells(before.trials) & find_cells(after.trials)
+
+
+def find_one_sided(before: Results, after: Results, shared: set[CellKey]) -> set[str]:
+    """Return the measures that a `shared` cell has in only one run, as after losing its leader."""
+    columns = set()
+    for column, measure in COMPARED.items():
+        if _is_measured(column, before, after):
+            old, new = (set(run.tabulate(measure).index) for run in (before, after))
+            if (old ^ new) & shared:
+                columns.add(column)
+    return columns
 
 
 def _is_measured(column: str, *runs: Results) -> bool:
@@ -182,12 +196,18 @@ def compare_measure(  # noqa: PLR0913 (the first five are public)
     evidence = [_collect_evidence(it, it.cell in without, it.cell in unpooled) for it in cells]
     margin = slowdown_margin(before, after)
     needed = count_needed_trials(before, after, column)
+    sending_less = {it.cell.algorithm for it in cells if -1 in it.growth.values()}
 
     changes = []
     for both, found in zip(cells, weigh_evidence(evidence, measures), strict=True):
         if both.cell in without:
             continue
-        change = _judge_samples(both, column, found, margin, has_enough=both.size >= needed)
+        has_enough = both.size >= needed
+        change = _judge_samples(both, column, found, margin, has_enough)
+        # Among a few trials, it is often chance that none sends less, so the other cells count too.
+        # Without that, other random numbers made 25 of 160 cells of Raft with 5 trials suspect
+        if column in GATED and (has_enough or both.cell.algorithm not in sending_less):
+            change = _judge_means(change, both, found, margin)
         if both.is_equal or change.verdict is Difference.UNCLEAR or not np.isnan(found.p):
             changes.append(change)
     return changes
@@ -250,6 +270,37 @@ def _judge_samples(
         high=ratio.high,
         p=found.p,
         pooled=found.pooled,
+    )
+
+
+def _judge_means(
+    change: ComparedValue, samples: CellSamples, found: Finding, margin: float
+) -> ComparedValue:
+    """Return the change of a cell's mean traffic if only that shows a rise, and else `change`.
+
+    Ranks and medians do not see by how much a few trials have grown, as in a rare message storm.
+    """
+    if change.verdict in (Difference.WORSE, Difference.UNCLEAR) and change.after > change.before:
+        return change
+    signs = list(samples.growth.values())
+    if 1 not in signs or -1 in signs:
+        return change
+    old, new = np.mean(list(samples.pairs.values()), axis=0).tolist()
+    excused = _allow_change(samples, change.what, margin).high
+    if change.what in RATES:
+        excused *= allow_heartbeats(change.what, samples.old, samples.new).high
+    noise = SUSPECT_MEAN if samples.is_simulated else SUSPECT_SUM
+    if new <= max(old, NEARLY_ZERO) * noise * excused:
+        return change
+    return replace(
+        change,
+        before=old,
+        after=new,
+        verdict=Difference.WORSE if found.direction > 0 else Difference.UNCLEAR,
+        ratio=new / old if old else np.nan,
+        low=np.nan,
+        high=np.nan,
+        risen=(signs.count(1), len(signs)),
     )
 
 

@@ -211,3 +211,8 @@ def test_a_figure_of_small_changes_or_of_none() -> None:
 def test_a_trial_that_spanned_hosts_gets_no_command_to_replay_it() -> None:
     manifest = Manifest(settings=Settings(algorithms=("bully",), nodes=(8,), engine="hosts"))
     assert "- See it: `election-bench report new --against old`" in format_markdown(compared(BROKEN, manifest=manifest))
+
+
+def test_a_value_that_stays_0_enters_the_mean_as_unchanged() -> None:
+    silent = ComparedValue(BULLY, "messages", 0, 0, Difference.SAME)
+    assert "2 compared, 1 worse, 1.22 times as much" in describe_changes(compared(SAMPLED, silent))[0]
