@@ -221,6 +221,7 @@ def benchmark_election(benchmark: Any, algorithm: str | type, **options: object)
 
     Each trial is a benchmark round, timed from the start or the fault until all live nodes agree
     or, under a temporary fault, until a successor leads. Message counts go into `extra_info`.
+    A trial without an election gets no round, and under a temporary fault it fails the test.
 
     Parameters:
         benchmark: the fixture.
@@ -231,7 +232,7 @@ def benchmark_election(benchmark: Any, algorithm: str | type, **options: object)
 
     Raises:
         BadInputError: if an option is wrong.
-        AssertionError: if a trial elects no leader, or no new one, or violates a safety property.
+        AssertionError: if a trial elects no leader, or violates a safety property.
     """
     words = format_options({"trials": 20, **options, "algorithms": algorithm})
     with loading_anew(_list_classes(algorithm)):

@@ -1,20 +1,22 @@
 """Benchmark an election in a pytest suite, with the `benchmark` fixture of pytest-benchmark."""
 
+import warnings
 from statistics import median_low
 from typing import Any
 
 import msgspec
 
+from bench._support.plural import pluralize
 from bench.engines.base.interface import Job
 from bench.engines.simulate.undeclared_values import warn_of_changed_values
-from bench.errors import BadInputError
+from bench.errors import BadInputError, ElectionBenchWarning
 from bench.runs.engine_registry import get_engine
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.profiles import check_known
 from bench.runs.projection.find_costs import find_costs
 from bench.runs.single_trial import single_trial_settings
 from bench.trial.execution_record import EventKind
-from bench.trial.fault_log import read_fault_log
+from bench.trial.fault_log import has_ending, list_targets
 from bench.trial.row import Trial
 from bench.trial.undeclared_knowledge import add_knowledge_hint
 
@@ -31,10 +33,7 @@ def benchmark_trials(benchmark: Any, options: dict[str, Any]) -> list[Trial]:
         options = options | {"trials": "1"}
     rows = run_cell(options)
     for row in rows:
-        if row.is_broken or not row.is_elected:
-            reason = row.error or f"{row.verdict}, {row.violations} safety violations"
-            reason = add_knowledge_hint(reason, row.algorithm)
-            raise AssertionError(f"trial {row.trial} (seed {row.seed}) failed: {reason}")
+        check_trial(row)
 
     first = rows[0]
     info = benchmark.extra_info
@@ -44,8 +43,26 @@ def benchmark_trials(benchmark: Any, options: dict[str, Any]) -> list[Trial]:
         info[column] = median_low(getattr(row, column) for row in rows)
     info["messages_min"] = min(row.messages for row in rows)
     info["messages_max"] = max(row.messages for row in rows)
-    record_times(benchmark, [max(MIN_TIME, measure_election(row)) for row in rows])
+
+    times = [max(MIN_TIME, it) for it in map(measure_election, rows) if it is not None]
+    if untimed := len(rows) - len(times):
+        what = f"no time is recorded for {untimed} of {len(rows)} trials"
+        why = f"{first.fault} found no target, or no election followed it"
+        warnings.warn(f"{what}: {why}", ElectionBenchWarning, 3)
+    if times:
+        record_times(benchmark, times)
     return rows
+
+
+def check_trial(row: Trial) -> None:
+    """Raise AssertionError unless a trial elected a leader safely, within its model or not."""
+    if row.is_elected and not row.violations and not row.is_broken:
+        return
+    reason = f"{row.verdict}, {pluralize(row.violations, 'safety violation')}"
+    if row.violations and not row.within_model:
+        reason += ", outside the algorithm's model"
+    reason = add_knowledge_hint(row.error or reason, row.algorithm)
+    raise AssertionError(f"trial {row.trial} (seed {row.seed}) failed: {reason}")
 
 
 def run_cell(options: dict[str, Any]) -> list[Trial]:
@@ -67,24 +84,39 @@ def run_cell(options: dict[str, Any]) -> list[Trial]:
     return sorted(rows, key=lambda row: row.trial)
 
 
-def measure_election(row: Trial) -> float:
-    """Return the seconds that the election of a trial took.
+def measure_election(row: Trial) -> float | None:
+    """Return the seconds that the election of a trial took, or None if its fault led to none.
 
     After a fault that ends, such as a pause, the last node agrees only when it has ended. Then the
-    time is that until the successor took office.
+    time is that until the successor took office, and AssertionError says that there was none.
     """
-    endings = (EventKind.RESUME, EventKind.HEAL, EventKind.RESTORE, EventKind.RECOVER)
-    if not any(entry.action in endings for entry in read_fault_log(row.fault_log)):
-        return time_to_agreement(row)
-    if row.failover_s is None:
-        hint = "there is no election to time; aim the fault at the leader, or make it longer"
-        raise AssertionError(f"trial {row.trial} (seed {row.seed}) replaced no leader: {hint}")
-    return row.failover_s
+    if has_ending(row.fault_log):
+        return time_to_successor(row)
+    if not row.faults_fired and row.invalid_reason:
+        return None
+    won = time_to_winner(row)
+    if won is None:
+        # The phases begin at the last crash, which may be that of a follower after the failover
+        return row.failover_s
+    return won + (row.agree_s or 0.0)
 
 
-def time_to_agreement(row: Trial) -> float:
-    """Return the seconds from the start, or from the fault, until all live nodes agreed."""
-    return (row.detect_s or 0.0) + (row.elect_s or 0.0) + (row.agree_s or 0.0)
+def time_to_successor(row: Trial) -> float | None:
+    """Return the seconds from a fault that ends until a successor took office."""
+    if row.failover_s is not None:
+        return row.failover_s
+    # A false suspicion disables no leader, so its election is no failover
+    if list_targets(row.fault_log, EventKind.SUSPECT):
+        return time_to_winner(row)
+    hint = "there is no election to time; aim the fault at the leader, or make it longer"
+    raise AssertionError(f"trial {row.trial} (seed {row.seed}) replaced no leader: {hint}")
+
+
+def time_to_winner(row: Trial) -> float | None:
+    """Return the seconds from the start or the fault until a node won, or None if none did."""
+    if row.elect_s is None:
+        return None
+    return (row.detect_s or 0.0) + row.elect_s
 
 
 def record_times(benchmark: Any, times: list[float]) -> None:

@@ -49,8 +49,7 @@ def record(algorithm: str, **options: object) -> list[float]:
     """Return the times that the helper gives the fixture."""
     with patch("bench.commands.pytest_benchmark_helper.record_times") as record_times:
         benchmark_election(SimpleNamespace(disabled=False, extra_info={}), algorithm, engine="simulate", **options)
-    _, times = record_times.call_args.args
-    return times
+    return record_times.call_args.args[1] if record_times.called else []
 
 
 @pytest.mark.parametrize(
@@ -65,6 +64,34 @@ def test_a_fault_that_ends_gives_the_failover_and_not_its_own_length(fault: str)
 def test_a_fault_that_causes_no_election_fails_the_test() -> None:
     with pytest.raises(AssertionError, match="replaced no leader"):
         record("raft", faults="pause:leader,for=20ms", trials=1, param="raft.timeout=200ms")
+
+
+def test_a_violation_outside_the_model_fails_the_test() -> None:
+    lease = str(ROOT / "bench/docs/programs/majority_lease.py")
+    with pytest.raises(AssertionError, match=r"safety violation.*outside the algorithm's model"):
+        record(lease, faults="cut:leader,for=2s+drift:0.3", latency="20ms", delta="50ms", trials=5)
+
+
+@pytest.mark.parametrize("fault", ["crash:f1", "observe:for=20ms", "false-suspicion", "crash-at:any,nth=999"])
+def test_a_trial_without_an_election_under_its_fault_has_no_time(fault: str) -> None:
+    with pytest.warns(UserWarning, match="2 of 2 trials"):
+        assert record("raft", faults=fault, trials=2) == []
+
+
+def test_only_the_trials_whose_crash_hit_the_leader_are_timed() -> None:
+    with pytest.warns(UserWarning, match="of 20 trials"):
+        times = record("raft", faults="crash:0", param="raft.timeout=20ms")
+    assert min(times) > 0.01
+
+
+def test_a_later_crash_of_a_follower_does_not_hide_the_failover() -> None:
+    (took,) = record("raft", faults="leader-crash+crash:f1,at=200ms", trials=1, param="raft.timeout=20ms")
+    assert 0.01 < took < 0.1
+
+
+def test_a_false_suspicion_gives_the_election_and_not_its_own_length() -> None:
+    times = record("chang_roberts", faults="false-suspicion:for=2s", latency="20ms", trials=1)
+    assert times == pytest.approx([0.08]), "the token passes the four other nodes"
 
 
 def test_an_election_that_takes_no_time_is_recorded_as_one_nanosecond() -> None:
