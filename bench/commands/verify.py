@@ -56,7 +56,7 @@ budget_option = partial(one_option, default="0")
 @one_option(
     "--timelines",
     metavar="N",
-    help="Then simulate N random timelines of faults; 0 for none.  [default: 5000]",
+    help="Also simulate N random timelines of faults; 0 for none.  [default: 5000]",
 )
 @one_option("-s", "--seed", default="1", help="Seed of all randomness.")
 @one_option("--epochs", help="Search up to N terms.  [default: 2 with --late-timers]")

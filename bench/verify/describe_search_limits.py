@@ -156,9 +156,8 @@ def list_fixed_faults(system: StateSpace) -> dict[str, bool]:
     is_lossy = model.channels == "lossy"
     may_recover = rules.crashes > 0 and allows_recovery(system.node_class)
     untimely = "late messages" if rules.is_lease else "early timers"
-    early_timers = f"{untimely}, but for {SAMPLE_WALKS} random walks (--late-timers)"
     return {
-        early_timers: omits_early_timers(system),
+        f"any number of {untimely} (--late-timers)": omits_early_timers(system),
         "late heartbeats": omits_late_heartbeats(system),
         "crashes (--crashes)": model.spares(system.n) > 0 and not rules.crashes,
         "which node reacts to a crash (--initiators one)": may_recover and system.any_initiators,

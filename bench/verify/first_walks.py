@@ -70,7 +70,8 @@ def walk_first(
     n = len(arrangements[0])
     limit = options.limit
     shares = [(task, len(tasks)) for task in tasks]
-    if allows_isolation(find_algorithm(algorithm).model) and not options.isolations:
+    may_isolate = allows_isolation(find_algorithm(algorithm).model) and options.clamp("isolations")
+    if may_isolate and not options.isolations:
         asked, _, ids = tasks[0]
         isolated = msgspec.structs.replace(asked, **(NO_FAULTS | {"isolations": 1}))
         shares.append((WalkTask(asked, isolated, ids), ISOLATION_FACTOR))

@@ -31,25 +31,39 @@ from bench.verify.describe_search_limits import (
     omits_early_timers,
 )
 from bench.verify.explorer.enumerate_moves import StateSpace
-from bench.verify.explorer.growing_attributes import describe_growth, describe_lease_growth
+from bench.verify.explorer.growing_attributes import describe_growth
 from bench.verify.explorer.model.local_transitions import FAILURE_HANDLERS
 from bench.verify.explorer.model.states import MAX_ON_LINK
 from bench.verify.explorer.progress import format_heading
 from bench.verify.explorer.search import SearchResult
-from bench.verify.model_check import MAX_MEMORY, NEVER_ELECTS, SearchSummary, model_check
+from bench.verify.model_check import (
+    MAX_MEMORY,
+    NEVER_ELECTS,
+    SearchSummary,
+    check_without_search,
+    model_check,
+)
 from bench.verify.model_variations import Variation
-from bench.verify.options import VerifyOptions, choose_arrangements, command_for, make_system
+from bench.verify.options import (
+    VerifyOptions,
+    asks_impossible_crash,
+    choose_arrangements,
+    command_for,
+    make_system,
+)
 from bench.verify.output import INDENT, Write, draw_counterexample, fold
 from bench.verify.property_orders import describe_values, find_varied, list_value_choices
 from bench.verify.replay_walk_shrink import find_by_random_walks, follow_schedule
 from bench.verify.rerun import CANNOT_RERUN, list_crash_free
+from bench.verify.sample_command import format_sample_command
 from bench.verify.simulation_checks import FailedElection
 from bench.verify.size_result import SizeResult, summarize
 from bench.verify.small_graphs import list_graphs, searches_every_graph
-from bench.verify.timeline_step import search_timelines
+from bench.verify.timeline_step import TimelineFailedError, TimelineStep
 from bench.verify.violation import Violation
 
 SAFETY_ONLY = "liveness was not model-checked"
+NO_WALK_ELECTS = "the random walks found no violation, but none of them elected a leader"
 
 
 def run_verify(
@@ -68,31 +82,50 @@ def run_verify(
         n = found.timeline["n"] if found.timeline else size
         findings[f"{algorithm} n={n}"] = found
         systems.append({"algorithm": algorithm, "n": n, **found.as_json()})
-    return conclude(summarize(findings), as_json, systems=systems)
+    verdict = summarize(findings, is_sample=options.walks > 0)
+    sample = format_sample_command(options) if verdict.outcome == Decision.INCONCLUSIVE else None
+    if sample:
+        write(f"to check a random sample instead, as in CI: {sample}")
+    return conclude(verdict, as_json, systems=systems, sample=sample)
 
 
 def verify_size(options: VerifyOptions, algorithm: str, n: int, write: Write) -> SizeResult:
     """Examine `n` nodes, search timelines unless that fails, and print the results and limits."""
     covered = set(options.covered)
     main_lines = list[str]()
-    timeline_lines = list[str]()
+    timelines = TimelineStep(options, algorithm, next(arrange_nodes(options, algorithm, n)))
     try:
-        found = examine_size(options, algorithm, n, main_lines.append)
-        if found.outcome != Decision.FAIL:
-            ids = next(arrange_nodes(options, algorithm, n))
-            found = search_timelines(options, algorithm, ids, found, timeline_lines.append)
+        found = examine_with_timelines(timelines, main_lines.append)
         if found.timeline and options.schedule is None:
             # They would call an algorithm safe that has just failed
             main_lines.clear()
             options.covered.intersection_update(covered)
     finally:  # Ctrl-C must not cost a finished search
-        for line in (*main_lines, *timeline_lines):
+        for line in (*main_lines, *timelines.lines):
             write(line)
     for limit in found.limits:
         write(f"limit: {limit}")
     if found.outcome == Decision.FAIL:
         return found._replace(reason=add_knowledge_hint(found.reason, algorithm))
     return found
+
+
+def examine_with_timelines(timelines: TimelineStep, write: Write) -> SizeResult:
+    """Examine a system, and search its timelines once that grows long or finds no violation."""
+    options = msgspec.structs.replace(timelines.options, count_states=timelines.count_states)
+    try:
+        found = examine_size(options, timelines.algorithm, len(timelines.ids), write)
+    except TimelineFailedError:
+        return timelines.result._replace(states=timelines.states)
+    if found.outcome == Decision.FAIL:
+        timelines.lines.clear()  # that they found nothing is of no interest now
+        return found
+    if found.reason == NO_WALK_ELECTS and timelines.result.timelines:
+        # The walks were too short, but each of these timelines has elected a leader
+        found = SizeResult(
+            Decision.PASS, describe_walks(options), limits=(*found.limits, NO_WALK_ELECTS)
+        )
+    return timelines.add_to(found)
 
 
 def arrange_nodes(options: VerifyOptions, algorithm: str, n: int) -> Iterator[tuple[Id, ...]]:
@@ -121,11 +154,9 @@ def examine_size(options: VerifyOptions, algorithm: str, n: int, write: Write) -
     if finding.outcome != Decision.PASS or options.crashes <= spares:
         return finding
     why = f"with -n {n}, {algorithm} tolerates {pluralize(spares, 'crashed node')}"
-    # One crash is the default, which the user may not have asked for
-    if not spares and (options.recoveries or options.crashes > 1):
-        gap = SizeResult(
-            Decision.INCONCLUSIVE, "no node crashed or recovered", states=finding.states
-        )
+    if asks_impossible_crash(options, algorithm, n):
+        reason = "no node crashed or recovered in the model checker"
+        gap = SizeResult(Decision.INCONCLUSIVE, reason, states=finding.states)
         return gap.with_limits(f"{why}; use more nodes")
     return finding.with_limits(f"{why}, so the model checker took no more down")
 
@@ -153,14 +184,7 @@ def search_arrangements(
             return blame_large_ids(result, finding)
         if result.is_within_model:
             return finding
-        # That counterexample ended the search, and says nothing about the algorithm's own model
-        on_time = msgspec.structs.replace(options, late=False, epochs=0)
-        within = search_arrangements(on_time, algorithm, arrangements, write)
-        if within.outcome != Decision.PASS:
-            return within
-        return within._replace(
-            reason=f"{within.reason} within the model", replay=finding.replay
-        ).with_limits(*finding.limits)
+        return judge_on_time(options, algorithm, arrangements, finding, write)
     if isinstance(result, FailedElection):
         return report_failed_election(result, write)
     system = result.system
@@ -175,6 +199,23 @@ def search_arrangements(
     reason = f"no violation in all {states:,} states of {pluralize(system.n, 'node')}"
     limits = (*report_inputs(options, system, write), *list_limits(result))
     return SizeResult(Decision.PASS, reason, None, None, result.last_term, limits, states)
+
+
+def judge_on_time(
+    options: VerifyOptions,
+    algorithm: str,
+    arrangements: list[tuple[Id, ...]],
+    outside: SizeResult,
+    write: Write,
+) -> SizeResult:
+    """Examine an algorithm's own model, about which a counterexample `outside` it says nothing."""
+    on_time = msgspec.structs.replace(options, late=False, epochs=0)
+    examine = walk_randomly if options.walks else search_arrangements
+    within = examine(on_time, algorithm, arrangements, write)
+    if within.outcome != Decision.PASS:
+        return within
+    passed = within._replace(reason=f"{within.reason} within the model", replay=outside.replay)
+    return passed.with_limits(*outside.limits)
 
 
 def blame_large_ids(violation: Violation, finding: SizeResult) -> SizeResult:
@@ -283,8 +324,6 @@ def describe_search(
         kept, size = describe_finding(system, found, is_safe)
         write(fold(f"{head}: {kept} ({size})"))
         gap = describe_truncation(options, found, system.never_recurs)
-        if found.growing and system.rules.is_lease and not system.rules.timed:
-            gap = describe_lease_growth(found.growing)
         if not gap and has_no_property(system):
             gap = "nodes may disagree while timers are early, so there is no property to check"
         if gap:
@@ -310,12 +349,12 @@ def describe_truncation(
     if found.growing:
         return describe_growth(found.growing)
     if found.out_of_memory:
-        return f"stopped at {MAX_MEMORY / 1e9:g} GB of memory; use fewer nodes or --hunt"
+        return f"stopped at {MAX_MEMORY / 1e9:g} GB of memory; use fewer nodes"
     if not found.exhausted and never_recurs:
         why = "the program keeps its own state, so no state recurs"
         return f"{why}; put `state` in its answers"
     if not found.exhausted:
-        advice = "use fewer nodes or crashes, a higher --limit, or --hunt"
+        advice = "use fewer nodes or crashes, or a higher --limit"
         return f"stopped after {options.limit:,} states; {advice}"
     if found.truncated:
         return f"executions with more than {MAX_ON_LINK} messages on a link were left out"
@@ -429,30 +468,53 @@ def walk_randomly(
     write: Write,
 ) -> SizeResult:
     """Take random walks in the first arrangement, on each graph and with each choice of values."""
-    seed = options.seed
     ids = arrangements[0]
     graphs = list_graphs(find_algorithm(algorithm).model, len(ids), options.topology)
+    headings = list[str]()
     for graph, choice in product(graphs, list_value_choices(options, algorithm, len(ids))):
         system = make_system(msgspec.structs.replace(choice, topology=graph), algorithm, ids)
-        number, walk = find_by_random_walks(system, options.walks, seed)
+        number, walk = find_by_random_walks(system, options.walks, options.seed)
         if walk is not None:
-            break
-        reason = f"no violation in {pluralize(options.walks, 'random walk')} (seed {seed})"
-        write(fold(f"{format_heading(system)}: {reason}"))
-    else:
-        report_coverage(options, "covered: a sample of", system, write)
-        return judge_walks(reason, system).with_limits(*report_inputs(options, system, write))
-    found = f"seed {seed}, execution {number}, shrunk to {pluralize(len(walk.steps), 'step')}"
-    violation = Violation(Variation("", options), system, walk)
-    if violation.is_in_rerun:
-        return judge_without_crashes(options, violation, write)
-    return report_counterexample(violation, write, f" ({found})")
+            steps = pluralize(len(walk.steps), "step")
+            found = f" (seed {options.seed}, execution {number}, shrunk to {steps})"
+            violation = Violation(Variation("", options), system, walk)
+            return report_sampled_failure(options, violation, write, found)
+        headings.append(format_heading(system))
+
+    # With timelines, the walks stand in for a whole `verify`, which loses only its searches
+    if options.timelines and (failure := check_without_search(options, system)):
+        return report_sampled_failure(options, failure, write)
+    reason = describe_walks(options)
+    for heading in headings:
+        write(fold(f"{heading}: {reason}"))
+    report_coverage(options, "covered: a sample of", system, write)
+    return judge_walks(reason, system).with_limits(*report_inputs(options, system, write))
+
+
+def describe_walks(options: VerifyOptions) -> str:
+    walks = pluralize(options.walks, "random walk")
+    return f"no violation in a sample of {walks} (seed {options.seed})"
+
+
+def report_sampled_failure(
+    options: VerifyOptions, failure: Violation | FailedElection, write: Write, found: str = ""
+) -> SizeResult:
+    """Print what fails in a sample, with how it was `found`."""
+    if failure.is_in_rerun:
+        return judge_without_crashes(options, failure, write)
+    if isinstance(failure, FailedElection):
+        return report_failed_election(failure, write)
+    finding = report_counterexample(failure, write, found)
+    if failure.is_within_model:
+        return finding
+    system = failure.system
+    return judge_on_time(options, system.scenario.algorithm, [tuple(system.ids)], finding, write)
 
 
 def judge_walks(reason: str, system: StateSpace) -> SizeResult:
     """Return the result of walks that found no violation."""
     if "elect" not in system.nodes.reached:
-        return SizeResult(Decision.INCONCLUSIVE, f"{reason}, but none of them elected a leader")
+        return SizeResult(Decision.INCONCLUSIVE, NO_WALK_ELECTS)
     passed = SizeResult(Decision.PASS, reason)
     if describe_liveness_gap(system) == SAFETY_ONLY:
         return passed.with_limits(SAFETY_ONLY)

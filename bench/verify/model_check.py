@@ -4,7 +4,7 @@ Random walks come first. `verify` prints the outcome, and the conformance suite 
 find the same violations.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import cache
 from itertools import product
 
@@ -18,7 +18,7 @@ from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.explorer.growing_attributes import describe_growth
 from bench.verify.explorer.model.states import MAX_STEPS
 from bench.verify.explorer.progress import format_arrangement, format_heading
-from bench.verify.explorer.search import SearchResult, explore
+from bench.verify.explorer.search import PROGRESS_STATES, SearchResult, explore
 from bench.verify.first_walks import walk_first
 from bench.verify.model_variations import (
     Variation,
@@ -140,6 +140,18 @@ def model_check(
     return first
 
 
+def check_without_search(
+    options: VerifyOptions, system: StateSpace
+) -> Violation | FailedElection | None:
+    """Take the steps of a model check that need no search: mixed faults, and simulations."""
+    algorithm = system.scenario.algorithm
+    graphs = list_graphs(system.model, system.n, options.topology)
+    walked = walk_first(options, algorithm, graphs, [tuple(system.ids)])
+    if isinstance(walked, Violation):
+        return walked
+    return find_failed_election(options, system) if system.n <= MAX_SIMULATED_NODES else None
+
+
 def check_graph(
     options: VerifyOptions,
     algorithm: str,
@@ -182,18 +194,29 @@ def search_or_simulate(options: VerifyOptions, system: StateSpace) -> SearchResu
         is_due = states >= STATES_BEFORE_SIMULATION and system.n <= MAX_SIMULATED_NODES
         return simulate() if is_due else None
 
-    system.may_continue = lambda states: has_memory_left() and not find_failure(states)
-    found = explore(system, options.limit)
+    found = search_one(options, system, find_failure)
     if found.violation:
         return found
     # A term that rises forever is more often a bug than a reason to give up
     return find_failure(STATES_BEFORE_SIMULATION if found.growing else found.states) or found
 
 
-def search_one(options: VerifyOptions, system: StateSpace) -> SearchResult:
-    """Search one system, as far as the memory allows."""
-    system.may_continue = lambda _: has_memory_left()
-    return explore(system, options.limit)
+def search_one(
+    options: VerifyOptions,
+    system: StateSpace,
+    find_failure: Callable[[int], FailedElection | None] = lambda _: None,
+) -> SearchResult:
+    """Search one system, until the memory is full or `find_failure` has one for so many states."""
+
+    def may_continue(states: int) -> bool:
+        options.count_states(PROGRESS_STATES)
+        return has_memory_left() and not find_failure(states)
+
+    system.may_continue = may_continue
+    found = explore(system, options.limit)
+    if not found.violation:
+        options.count_states(found.states % PROGRESS_STATES)
+    return found
 
 
 def search_variations(options: VerifyOptions, summary: SearchSummary) -> ModelCheckResult:

@@ -7,7 +7,7 @@ An algorithm is called safe only if all of these hold as well:
   and random ones are sampled.
 - Other values of random draws, in the same way.
 - Early timers, lost or duplicated messages, an isolated node, and recoveries. Each is searched
-  alone, and together with the faults that the user asked for.
+  alone, and together with the faults that the user asked for. None exceeds a typed limit.
 """
 
 import random
@@ -32,7 +32,13 @@ from bench.verify.explorer.model.assumptions import HANDOVER_EPOCHS, late_epochs
 from bench.verify.explorer.model.random_choices import is_redirectable, tried_values
 from bench.verify.explorer.model.states import SEEDED_DELAY, SHORTEST_DELAY
 from bench.verify.explorer.symmetry import Bisimulation
-from bench.verify.options import LATE_SEARCH_LIMIT, SEARCH_LIMIT, VerifyOptions, make_system
+from bench.verify.options import (
+    FAULT_BUDGETS,
+    LATE_SEARCH_LIMIT,
+    SEARCH_LIMIT,
+    VerifyOptions,
+    make_system,
+)
 
 # Ids that do not follow one another. Four of them keep their order in a set of Python, as 1 to 4 do
 OTHER_IDS = (9, 10, 12, 15, 20, 27)
@@ -42,13 +48,14 @@ LARGE_IDS = tuple(1024 + identity for identity in OTHER_IDS)
 # texts they have another order
 SIMILAR_IDS = (5040, 10080, 15120, 20160, 25200, 30240)
 ID_RANGES = (30, 300, 10**6)  # of sampled ids: scores tie more often among small ones
-FAULT_BUDGETS = ("crashes", "recoveries", "losses", "duplicates", "isolations", "early_timers")
 NO_FAULTS = dict.fromkeys(FAULT_BUDGETS, 0)
 CRASH_SEARCH_LIMIT = 20_000  # states of an optional variation, as with the default crash
 WALK_EPOCHS = 3  # terms of the walks before a search, unless the user bounds them
 WALK_EARLY_TIMERS = 6  # in those of them that keep the heartbeats
 VALUES = 8  # how many values around each that was tried are compared with it
 ISOLATION = "an isolated node"
+RECOVERY = "a crash and a recovery"
+LINK_FAULTS = {"losses": "lost", "duplicates": "duplicated"}
 
 
 class Variation(NamedTuple):
@@ -99,42 +106,73 @@ def add_faults(variation: Variation, asked: Mapping[str, int]) -> Variation:
 
 
 def list_further_faults(options: VerifyOptions, system: StateSpace) -> Iterator[Variation]:
-    """Yield each fault that the algorithm's model allows and the main search left out."""
-    model = system.model
-    rules = system.rules
+    """Yield each fault that the model and the user allow, and that the main search left out."""
+    yield from list_early_timers(options, system)
+    yield from list_link_faults(options, system)
+    if options.clamp("isolations"):
+        yield from list_isolations(with_only(options, isolations=1), system)
+    if options.clamp("recoveries"):
+        yield from list_recoveries(options, system)
+
+
+def with_only(options: VerifyOptions, **changes: Any) -> VerifyOptions:
+    """Return the options of a further search, which has no faults but those in `changes`."""
     limit = LATE_SEARCH_LIMIT if options.limit == SEARCH_LIMIT else options.limit
+    return msgspec.structs.replace(options, limit=limit, **(NO_FAULTS | changes))
 
-    def change(**changes: Any) -> VerifyOptions:
-        return msgspec.structs.replace(options, limit=limit, **(NO_FAULTS | changes))
 
-    epochs = options.epochs or (HANDOVER_EPOCHS if rules.is_lease else 1)
-    early = {"late": True, "epochs": epochs}
+def choose_epochs(options: VerifyOptions, system: StateSpace) -> int:
+    """Return the terms of a further search with timers at any time."""
+    return options.epochs or (HANDOVER_EPOCHS if system.rules.is_lease else 1)
+
+
+def list_early_timers(options: VerifyOptions, system: StateSpace) -> Iterator[Variation]:
+    """Yield the variations with early timers that the main search left out."""
+    if not options.allows_late:
+        return  # it had as many as the user allows
+    model = system.model
+    one_early = Variation("an early timer", with_only(options, early_timers=1), "--early-timers")
     if omits_early_timers(system):
-        words = describe_lateness(model, epochs)
+        epochs = choose_epochs(options, system)
+        late = with_only(options, late=True, epochs=epochs)
         # Without terms, no limit on elections bounds the retransmissions. A fault budget does
-        has_budget = rules.forgets and model.timing == "partially synchronous"
-        yield Variation(words, change(**early), "--late-timers", not has_budget)
+        has_budget = system.rules.forgets and model.timing == "partially synchronous"
+        yield Variation(describe_lateness(model, epochs), late, "--late-timers", not has_budget)
         if has_budget:
-            yield Variation("an early timer", change(early_timers=1), "--early-timers")
+            yield one_early
         # Two nodes have few enough states for one more
         if system.n == 2 and epochs == 1 and not options.epochs:
-            both = change(late=True, epochs=2)
+            both = with_only(options, late=True, epochs=2)
             yield Variation(describe_lateness(model, 2), both, "--late-timers", False)
     if omits_false_suspicions(system):
-        yield Variation("an early timer", change(early_timers=1), "--early-timers")
-    if model.channels == "lossy" and not (rules.losses and rules.duplicates):
-        unreliable = change(losses=1, duplicates=1)
-        yield Variation("a lost or duplicated message", unreliable, "--losses --duplicates")
-    yield from list_isolations(change(isolations=1), system)
-    if rules.crashes and model.spares(system.n) and has_own_recovery(system):
-        # A node that forgets its vote does harm only while that election is still open
-        is_hasty = model.timing == "partially synchronous" and model.safety != "eventual"
-        if not rules.recoveries or (is_hasty and not options.late):
-            back = change(crashes=1, recoveries=1, **(early if is_hasty else {}))
-            if not is_hasty:
-                back.limit = min(back.limit, CRASH_SEARCH_LIMIT)
-            flags = "--recoveries --late-timers" if is_hasty else "--recoveries"
-            yield Variation("a crash and a recovery", back, flags, False)
+        yield one_early
+
+
+def list_link_faults(options: VerifyOptions, system: StateSpace) -> Iterator[Variation]:
+    """Yield the variation with a lost and a duplicated message, unless the main search had both."""
+    faults = list(filter(options.clamp, LINK_FAULTS))
+    if system.model.channels != "lossy" or all(getattr(options, it) for it in faults):
+        return
+    words = " or ".join(LINK_FAULTS[it] for it in faults)
+    flags = " ".join(f"--{it}" for it in faults)
+    yield Variation(f"a {words} message", with_only(options, **dict.fromkeys(faults, 1)), flags)
+
+
+def list_recoveries(options: VerifyOptions, system: StateSpace) -> Iterator[Variation]:
+    """Yield the variation with a crash and a recovery, unless the main search had it."""
+    model = system.model
+    if not (options.crashes and model.spares(system.n) and has_own_recovery(system)):
+        return
+    back = with_only(options, crashes=1, recoveries=1)
+    # A node that forgets its vote does harm only while that election is still open
+    is_hasty = model.timing == "partially synchronous" and model.safety != "eventual"
+    if is_hasty and options.allows_late:
+        if not (options.recoveries and options.late):
+            late = msgspec.structs.replace(back, late=True, epochs=choose_epochs(options, system))
+            yield Variation(RECOVERY, late, "--recoveries --late-timers", False)
+    elif not options.recoveries:
+        back.limit = min(back.limit, CRASH_SEARCH_LIMIT)
+        yield Variation(RECOVERY, back, "--recoveries", False)
 
 
 def list_isolations(options: VerifyOptions, system: StateSpace) -> Iterator[Variation]:
@@ -174,12 +212,12 @@ def list_mixed_faults(options: VerifyOptions, system: StateSpace) -> list[Verify
     """List options with all the faults at once that the variations add one at a time."""
     mixed = msgspec.structs.replace(options)
     if system.model.channels == "lossy":
-        mixed.losses = options.losses or 1
-        mixed.duplicates = options.duplicates or 1
+        mixed.losses = options.losses or options.clamp("losses")
+        mixed.duplicates = options.duplicates or options.clamp("duplicates")
     may_recover = has_own_recovery(system) and allows_recovery(system.node_class)
     if options.crashes and system.model.spares(system.n) and may_recover:
-        mixed.recoveries = options.recoveries or 1
-    if system.model.timing != "partially synchronous":
+        mixed.recoveries = options.recoveries or options.clamp("recoveries")
+    if system.model.timing != "partially synchronous" or not options.allows_late:
         return [mixed]
     return list_early_timings(mixed, system)
 
@@ -210,14 +248,14 @@ def describe_further_faults(options: VerifyOptions, asked: VerifyOptions, model:
         "a lost message": options.losses > asked.losses,
         "a duplicated message": options.duplicates > asked.duplicates,
         ISOLATION: options.isolations > asked.isolations,
-        "a crash and a recovery": options.recoveries > asked.recoveries,
+        RECOVERY: options.recoveries > asked.recoveries,
     }
     return ", ".join(words for words, is_further in further.items() if is_further)
 
 
 def list_samples(options: VerifyOptions, system: StateSpace) -> Iterator[Variation]:
     """Yield the variations that no search can exhaust, which random walks sample."""
-    if omits_early_timers(system):
+    if omits_early_timers(system) and options.allows_late:
         epochs = options.epochs or late_epochs(system.model)
         early = msgspec.structs.replace(options, late=True, early_timers=0, epochs=epochs)
         yield Variation("timers that fire before messages arrive", early)

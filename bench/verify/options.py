@@ -1,6 +1,6 @@
 """Parse the options of `verify`, and build its systems and replay commands."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import permutations
 from pathlib import Path
 from typing import Any
@@ -26,6 +26,7 @@ from bench.runs.parse_options import (
     read_topology,
     split_words,
 )
+from bench.runs.plan.trial_numbering import MAX_TRIALS
 from bench.trial.ids_initiators_seed import NAMED_INITIATORS, choose_ids
 from bench.trial.properties import Values, choose_values, format_properties
 from bench.trial.scenario import (
@@ -44,6 +45,11 @@ from bench.verify.small_graphs import DEFAULT_GRAPH, EVERY_GRAPH
 MAX_VERIFIED_NODES = 3_000  # to start more takes so many steps that it counts as endless
 SEARCH_LIMIT = 20_000_000  # states after which a search is given up
 LATE_SEARCH_LIMIT = 100_000  # the same with late timers
+FAULT_BUDGETS = ("crashes", "recoveries", "losses", "duplicates", "isolations", "early_timers")
+
+
+def ignore_states(_count: int) -> None:
+    """Let a search go on, however many states it has met."""
 
 
 class VerifyOptions(Scope, kw_only=True):
@@ -63,10 +69,33 @@ class VerifyOptions(Scope, kw_only=True):
     walks: int = 0  # how many random walks to take instead of a search; 0 means search
     schedule: str | None = None  # steps to replay instead
     timelines: int | None = 0  # how many to search afterwards; None leaves it to `choose_count`
-    typed: frozenset[str] = frozenset()  # the options that the user gave; they limit the timelines
+    typed: frozenset[str] = frozenset()  # the options that the user gave; see `get_limit`
     out: Path = Path("results/witness")  # directory of counterexamples
     written: set[str] = set()  # names of the counterexamples so far: each has its own files
     covered: set[str] = set()  # the coverage reports so far: each is printed once
+    # Gets the number of new states while a search runs, and may end it with an exception
+    count_states: Callable[[int], None] = ignore_states
+
+    def get_limit(self, fault: str) -> int | None:
+        """Return how many faults such as `losses` any step of `verify` may inject, or None.
+
+        A default bounds only the main search, but a number that the user typed bounds all steps.
+        """
+        if fault in self.typed:
+            return int(getattr(self, fault))
+        if fault == "isolations" and self.get_limit("losses") == 0:
+            return 0  # they lose messages, too
+        return None
+
+    def clamp(self, fault: str, wanted: int = 1) -> int:
+        """Return the `wanted` number of faults, or their limit if that is lower."""
+        limit = self.get_limit(fault)
+        return wanted if limit is None else min(wanted, limit)
+
+    @property
+    def allows_late(self) -> bool:
+        """Return whether a step may let any number of timers fire early."""
+        return self.late or self.get_limit("early_timers") is None
 
 
 # -- parsing -------------------------------------------------------------------------------------
@@ -93,7 +122,8 @@ def parse_verify_options(given: Mapping[str, Any]) -> VerifyOptions:
     if given["limit"]:
         limit = parse_int("limit", given["limit"], 1)
     ids = given["ids"]
-    typed = frozenset(given.get("typed", given))
+    # A caller without a command line passes the defaults, too, and those are no limits
+    typed = frozenset(given.get("typed", given.keys() - FAULT_BUDGETS))
     if ids == "all":
         typed -= {"ids"}  # it limits nothing
     walks = 0
@@ -156,10 +186,14 @@ def parse_sizes(value: Any) -> tuple[int, ...]:
 
 def parse_timelines(given: Mapping[str, Any]) -> int | None:
     """Parse `--timelines`. Without it, only a search is followed by timelines."""
-    if given.get("timelines") is not None:
-        return parse_int("timelines", given["timelines"], 0)
-    is_search = given["hunt"] is None and given["replay"] is None
-    return None if is_search else 0
+    if given.get("timelines") is None:
+        is_search = given["hunt"] is None and given["replay"] is None
+        return None if is_search else 0
+    count = parse_int("timelines", given["timelines"], 0)
+    if count > MAX_TRIALS:
+        room = f"verify has room for {MAX_TRIALS:,}, and each --seed draws others"
+        raise BadInputError(f"--timelines: {count:,} timelines are too many; {room}")
+    return count
 
 
 def refuse_contradictions(options: VerifyOptions, has_limit: bool) -> None:
@@ -235,6 +269,13 @@ def check_timing(node_classes: Mapping[str, type[Node]]) -> None:
 
 
 # -- systems and commands ------------------------------------------------------------------------
+
+
+def asks_impossible_crash(options: VerifyOptions, algorithm: str, n: int) -> bool:
+    """Return whether the user asked for crashes, and the model tolerates none among `n` nodes."""
+    # One crash is the default, which the user may not have asked for
+    has_asked = options.recoveries > 0 or options.crashes > 1
+    return has_asked and not find_algorithm(algorithm).model.spares(n)
 
 
 def choose_arrangements(  # noqa: PLR0913 (the last two are optional)

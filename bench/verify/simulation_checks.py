@@ -59,8 +59,12 @@ def find_failed_election(options: VerifyOptions, system: StateSpace) -> FailedEl
 
 def find_failed_lease(options: VerifyOptions, system: StateSpace) -> FailedElection | None:
     """Return a simulated election in which a lease has two holders, or None."""
+    if not options.clamp("isolations"):
+        return None
+    grantors = system.n - 1
+    restarts = options.clamp("crashes", options.clamp("recoveries", grantors))
     usual = msgspec.structs.replace(system.scenario, delta=SIMULATED_DELTA, limit=MAX_MESSAGES)
-    found = find_split_brain(usual, may_crash=options.crashes > 0)
+    found = find_split_brain(usual, may_crash=options.crashes > 0 and restarts == grantors)
     if found is None:
         return None
     what = f"split brain: two leaders at the same time when {found.when}"

@@ -53,14 +53,15 @@ def format_counts(states: int, timelines: int) -> str:
     return " and ".join(pluralize(count, noun) for noun, count in counts.items() if count)
 
 
-def summarize(findings: Mapping[str, SizeResult]) -> Verdict:
+def summarize(findings: Mapping[str, SizeResult], is_sample: bool = False) -> Verdict:
     """Return the verdict on all systems, with the reason of the first that is worst."""
     name = min(findings, key=lambda name: WORST_FIRST.index(findings[name].outcome))
     outcome, reason = findings[name].verdict
     if len(findings) == 1:
         return Verdict(outcome, reason)
     if outcome == Decision.PASS:
-        reason = f"no violation within the model in {len(findings)} systems"
+        sample = "a sample of the executions of " if is_sample else ""
+        reason = f"no violation within the model in {sample}{len(findings)} systems"
         states = sum(found.states for found in findings.values())
         timelines = sum(found.timelines for found in findings.values())
         if counts := format_counts(states, timelines):

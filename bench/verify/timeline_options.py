@@ -1,7 +1,7 @@
 """Set up the search of timelines from the options of `verify`."""
 
 from collections.abc import Iterator
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from random import Random
 
 from msgspec import UNSET
@@ -68,15 +68,26 @@ def make_search(options: VerifyOptions, algorithm: str, ids: tuple[Id, ...]) -> 
     return TimelineSearch(clusters, budgets, options.seed)
 
 
+@contextmanager
+def keep_program_mode(algorithm: str) -> Iterator[None]:
+    """Undo afterwards what `make_search` does to a program, so that a model check can go on."""
+    node_class = find_algorithm(algorithm)
+    if not issubclass(node_class, ProgramNode):
+        yield
+        return
+    recalls = node_class.program.recalls
+    yield
+    node_class.program.recalls = recalls
+
+
 def choose_budgets(options: VerifyOptions, algorithm: str, ids: tuple[Id, ...]) -> Budgets:
     budgets = dict[tuple[Kind, ...], int]()
     if not has_own_recovery(make_system(options, algorithm, ids)):
         budgets[LIMITED_KINDS["recoveries"]] = 0  # its model is crash-stop
-    if "losses" in options.typed and not options.losses:
-        budgets[CUTS] = 0  # they lose messages, too
     for option, kinds in LIMITED_KINDS.items():
-        if option in options.typed:
-            budgets[kinds] = getattr(options, option)
+        limit = options.get_limit(option)
+        if limit is not None:
+            budgets[kinds] = limit
     return budgets
 
 

@@ -1,7 +1,8 @@
-"""Run the last step of `verify`: search timelines of faults, and print what that found."""
+"""Search the timelines of `verify`, after a short model check or during a long one."""
 
 from collections import Counter
 from collections.abc import Iterator
+from functools import cached_property
 
 from msgspec.structs import replace
 
@@ -17,7 +18,7 @@ from bench.trial.scenario import find_variant
 from bench.verify.options import VerifyOptions
 from bench.verify.output import INDENT, Write, draw_counterexample, fold
 from bench.verify.size_result import SizeResult
-from bench.verify.timeline_options import choose_count, make_search
+from bench.verify.timeline_options import choose_count, keep_program_mode, make_search
 from bench.verify.timelines.coverage import list_kinds
 from bench.verify.timelines.search import TimelineSearch
 from bench.verify.timelines.shrink import shrink
@@ -27,12 +28,53 @@ from bench.verify.timelines.wording import describe_failure, describe_timeline
 
 ON_PROCESSES = "-e processes in place of -e simulate tries it on real processes"
 DRAWN_TIMEOUTS = 2  # after the last fault of an election that does not end
+# States after which the timelines run first. Until then the model checker has its turn, since its
+# counterexample shows every step
+LONG_SEARCH = 16_000
+
+
+class TimelineFailedError(Exception):
+    """A timeline has failed, so the model check need not go on."""
+
+
+class TimelineStep:
+    """Searches the timelines of one system, at most once.
+
+    Attributes:
+        lines: what to print about them.
+        states: how many the model checker has met so far.
+    """
+
+    def __init__(self, options: VerifyOptions, algorithm: str, ids: tuple[Id, ...]) -> None:
+        self.options = options
+        self.algorithm = algorithm
+        self.ids = ids
+        self.lines = list[str]()
+        self.states = 0
+
+    @cached_property
+    def result(self) -> SizeResult:
+        with keep_program_mode(self.algorithm):
+            return search_timelines(self.options, self.algorithm, self.ids, self.lines.append)
+
+    def count_states(self, count: int) -> None:
+        """Interrupt a model check that has grown long, and end it if a timeline fails."""
+        self.states += count
+        if self.states >= LONG_SEARCH and self.result.outcome == Decision.FAIL:
+            raise TimelineFailedError
+
+    def add_to(self, checked: SizeResult) -> SizeResult:
+        """Combine the timelines with a model check that found no violation."""
+        if self.result.outcome == Decision.FAIL:
+            return self.result._replace(states=checked.states)
+        return checked._replace(timelines=self.result.timelines).with_limits(*self.result.limits)
 
 
 def search_timelines(
-    options: VerifyOptions, algorithm: str, ids: tuple[Id, ...], found: SizeResult, write: Write
+    options: VerifyOptions, algorithm: str, ids: tuple[Id, ...], write: Write
 ) -> SizeResult:
-    """Search timelines, and add the result to what the main search has `found` with these ids."""
+    """Search timelines among these ids, and among more nodes if the options allow it."""
+    found = SizeResult(Decision.PASS, "no violation")
     if options.timelines == 0:
         return found
     if find_variant(algorithm, options.parameters.get(algorithm, {})).model.failures == "none":
@@ -51,11 +93,14 @@ def search_timelines(
     within = outcomes.total() - outcomes[Outcome.OUTSIDE_MODEL] - outcomes[Outcome.FLOODED]
     if failed:
         failure = report_timeline(options, shrink(search, failed), write)
-        return failure._replace(states=found.states, timelines=within)
+        return failure._replace(timelines=within)
     head = f"{algorithm}  n={','.join(map(str, search.sizes))}"
     timelines = pluralize(within, "random timeline")
     write(fold(f"{head}: no violation in {timelines} (seed {options.seed})"))
     write(fold(f"{INDENT}drawn from: {', '.join(search.kinds)}"))
+    is_limited = options.typed & {"crashes", "recoveries"}
+    if search.restarts_all and Kind.RESTART in search.kinds and not is_limited:
+        write(f"{INDENT}a majority, or all nodes, may restart at the same time")
     if others := [kind for kind in Kind if kind not in (*search.kinds, Kind.NONE)]:
         write(fold(f"{INDENT}excluded by the model or the options: {', '.join(others)}"))
     return found._replace(timelines=within).with_limits(*list_limits(options, search, outcomes))

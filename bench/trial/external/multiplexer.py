@@ -20,6 +20,7 @@ from bench.trial.external.replies import (
 )
 
 encode_event = msgspec.json.Encoder().encode
+RECALL_SLOTS = 16  # in which the copies of all nodes take turns
 MAX_CACHED_REPLIES = 500_000  # answers that are remembered, of about 500 bytes each
 
 
@@ -50,6 +51,7 @@ class LaterEvent(msgspec.Struct, omit_defaults=True):
 
 
 AnyEvent = FirstEvent | LaterEvent
+History = tuple[tuple[AnyEvent, int], ...]  # of a node: events, each with a checksum of the answer
 
 
 class DeclaredProgram:
@@ -57,7 +59,9 @@ class DeclaredProgram:
 
     Attributes:
         recalls: whether nodes are copied, to try several events in one state. If the program keeps
-            the state itself, every event is then preceded by those that lead to it.
+            the state itself, an event may then have to be preceded by those that lead to it.
+        histories: what each place has been told, if the program `recalls`; the least recently
+            used comes first.
         pure: whether the program keeps nothing, and its answers contain the state of the node,
             which comes back with the next event. Then it has to answer each question only once.
         known: those answers, by question. With one of them, an event takes a tenth of the time.
@@ -70,6 +74,7 @@ class DeclaredProgram:
     def __init__(self, path: str) -> None:
         self.path = path
         self.recalls = False
+        self.histories: dict[int, History] = {}
         self.pure = False
         self.known: dict[bytes, Any] = {}
         self.remembers = True
@@ -100,6 +105,7 @@ class DeclaredProgram:
             return process
         process = Process(self.path)
         self.process = process
+        self.histories = dict.fromkeys(range(RECALL_SLOTS), ())
         self.free = []
         self.most = 0
         line = process.read()
@@ -149,8 +155,7 @@ class NodeSlot:
 
     Attributes:
         told: events of the node with long numbers.
-        past: events, each with a checksum of the answer; after the first, only if the program
-            `recalls`.
+        past: its history; after the first event, only if the program `recalls`.
         state: equal for two nodes that were asked the same; only if the program `recalls`.
         number: of the node in the program.
     """
@@ -159,13 +164,13 @@ class NodeSlot:
         self.program = program
         self.process = program.run()
         self.told = b""
-        self.past: tuple[tuple[AnyEvent, int], ...] = ()
+        self.past: History = ()
         self.state = b""
         self.number = program.free.pop() if program.free else program.most
         program.most = max(program.most, self.number + 1)
 
     def __del__(self) -> None:
-        # If the program recalls, all nodes take turns at one place, and the number does not matter
+        # If the program recalls, all nodes share a few places, and the number does not matter
         if self.process is self.program.process and not self.program.recalls:
             self.program.free.append(self.number)
 
@@ -188,19 +193,31 @@ class NodeSlot:
         return self.program.interpret(answer)
 
     def recall(self, event: AnyEvent) -> bytes:
-        """Replay a node's history, and return the reply to the next event.
-
-        All nodes take turns in one slot of the program.
-        """
-        process = self.program.run()
-        self.process = process
-        for earlier, known in self.past:
-            earlier.node = 0
-            if hash(process.ask(encode_event(earlier) + b"\n")) != known:
-                process.fail("answered differently when the same events came again,")
-        event.node = 0
+        """Return the reply of a copied node to its next event."""
+        self.process = self.program.run()
+        event.node = 0  # equal histories are equal states, in whatever slot
         line = encode_event(event)
-        answer = process.ask(line + b"\n")
+        event.node = self.find_slot()
+        answer = self.process.ask(encode_event(event) + b"\n")
         self.past = (*self.past, (event, hash(answer)))
         self.state = str(hash((self.state, line, answer))).encode()
+        del self.program.histories[event.node]  # so that it comes last
+        self.program.histories[event.node] = self.past
         return answer
+
+    def find_slot(self) -> int:
+        """Return a slot of the program that is in this node's state; replay its history if none is.
+
+        Along a single execution one is. With a replay for each event, the time of a random walk
+        would grow with the square of its steps.
+        """
+        histories = self.program.histories
+        for slot, history in histories.items():
+            if history is self.past:
+                return slot
+        slot = next(iter(histories))
+        for earlier, known in self.past:
+            earlier.node = slot
+            if hash(self.process.ask(encode_event(earlier) + b"\n")) != known:
+                self.process.fail("answered differently when the same events came again,")
+        return slot

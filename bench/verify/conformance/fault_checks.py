@@ -13,6 +13,7 @@ from bench.trial.failure_detector import Detector
 from bench.trial.scenario import Scenario, find_algorithm
 from bench.verify.conformance.invariants import make_check_scenario, reruns_last, run_and_check
 from bench.verify.timelines.coverage import Budgets, list_detectors
+from bench.verify.timelines.failover_probe import get_heartbeat_timeout
 from bench.verify.timelines.generator import TimelineGenerator
 from bench.verify.timelines.timeline import (
     RATES,
@@ -22,7 +23,6 @@ from bench.verify.timelines.timeline import (
     measure_length,
     to_faults,
 )
-from bench.verify.timelines.timeouts import get_heartbeat_timeout
 
 CRASH_TRIALS = 400  # simulated trials with crashes at random times
 LOSSY_TRIALS = 400  # simulated trials with message loss, recoveries, pauses and partitions

@@ -135,8 +135,9 @@ class StateSpace:
         self.may_continue: Callable[[int], bool] = lambda states: True
         self.initial = self.make_initial_state()
         # A program that keeps its state is known by its past events, which heartbeats add to
-        keeps_state = is_program(scenario.algorithm) and not vars(self.node_class)["program"].pure
-        self.never_recurs = keeps_state and rules.has_heartbeats
+        is_external = is_program(scenario.algorithm)
+        self.keeps_state = is_external and not vars(self.node_class)["program"].pure
+        self.never_recurs = self.keeps_state and rules.has_heartbeats
         if rules.epochs:
             self.transitions.first_epoch = self.find_first_epoch()
 
@@ -239,7 +240,9 @@ class StateSpace:
 
     def choose(self, node_state: NodeState, event: int, link: int = NO_LINK) -> list[Move]:
         """Return the moves in which a node handles an event, one for each distinct draw."""
-        if self.is_lazy and not self.rules.delays_matter:
+        # A program's draws are no choices, and an event that is only tried would cost a replay
+        avoids_replay = self.keeps_state and not self.transitions.reduce
+        if avoids_replay or (self.is_lazy and not self.rules.delays_matter):
             return [Move(node_state.position, event, link)]
         local_input = node_state.local_input(event)
         if self.is_lazy:

@@ -61,12 +61,4 @@ def describe_growth(name: str) -> str:
     grows = f"self.{name} keeps growing, so no state recurs"
     if name == "term":
         return f"{grows}; limit the terms with --epochs 2"
-    wrap = f"self.{name} = (self.{name} + 1) % 4"
-    return f"{grows}; if it is the term, call it self.term, or else bound it, as in {wrap}"
-
-
-def describe_lease_growth(name: str) -> str:
-    """Say what to do about a growing attribute of a lease, which must not let it wrap around."""
-    grows = f"self.{name} keeps growing, so no state recurs"
-    why = "a lease needs that to tell a late reply from a new one"
-    return f"{grows}; {why}, so sample it with --hunt 100 and --isolations 1 or --late-timers"
+    return f"{grows}; if it is the election term, call it self.term"

@@ -252,6 +252,7 @@ class _Search:
         states = len(self.lengths)
         if states % PROGRESS_STATES == 0:
             self.found.out_of_memory = not self.system.may_continue(states)
+            note_states(self.system, "searching", self.lengths)  # that may have noted other work
             self.found.growing = self.growth.find_growing(ENDLESS_VALUES)
         if states > self.limit or self.found.out_of_memory or self.found.growing:
             self.found.growing = self.growth.find_growing(SUSPICIOUS_VALUES)
@@ -356,7 +357,7 @@ def fills_links(system: StateSpace, state: SystemState, rng: random.Random) -> b
     """Return whether a random execution fills a link, or does not end although it must."""
     system.network.flooded = False
     for _ in range(MAX_STEPS):
-        moves = [move for move in system.moves(state) if not move.is_fault]
+        moves = [move for move in system.moves(state, crashes=False) if not move.is_fault]
         if not moves:
             return False
         state = system.transitions.step(state, rng.choice(moves))

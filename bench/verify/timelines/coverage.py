@@ -11,7 +11,7 @@ from bench.engines.base.validate_grid import (
 from bench.trial.failure_detector import DIRECT, PROBE_ALL, Detector
 from bench.trial.faults.parser import Fault
 from bench.trial.faults.planner import is_covered
-from bench.trial.scenario import Scenario, allows_recovery
+from bench.trial.scenario import Scenario, allows_recovery, handles_recovery
 from bench.verify.timelines.timeline import (
     TAKES_DOWN,
     Kind,
@@ -40,12 +40,24 @@ def list_detectors(scenario: Scenario) -> tuple[str, ...]:
     return DETECTORS
 
 
-def list_kinds(scenario: Scenario, budgets: Budgets, is_timed: bool = True) -> list[Kind]:
+def may_restart_all(scenario: Scenario, saves: bool) -> bool:
+    """Return whether an algorithm must survive a restart of a majority, or of all nodes.
+
+    A node that `saves` a record, or waits out a lease, keeps its promises by itself. Any other may
+    rely on the memory of the nodes that stay up.
+    """
+    node_class = scenario.node_class
+    return handles_recovery(node_class) and (saves or node_class.model.safety == "lease")
+
+
+def list_kinds(
+    scenario: Scenario, budgets: Budgets, is_timed: bool = True, restarts_all: bool = False
+) -> list[Kind]:
     """List the kinds of fault that a trial may have, for a time or else throughout."""
     node_class = scenario.node_class
     excluded = {kind for kinds, most in budgets.items() if not most for kind in kinds}
     if not node_class.model.spares(scenario.n):
-        excluded.update(TAKES_DOWN)
+        excluded.update([Kind.CRASH] if restarts_all else TAKES_DOWN)
     if not allows_recovery(node_class):
         excluded.add(Kind.RESTART)
 

@@ -1,14 +1,14 @@
 """Draw random timelines from the faults that an algorithm's model covers.
 
 Faults at independent times seldom meet. So each begins at a telling moment of an earlier one, and
-a timeline has only a few kinds: swarm testing (Groce et al., ISSTA 2012).
+most timelines have only a few kinds: swarm testing (Groce et al., ISSTA 2012).
 """
 
 import math
 from collections.abc import Iterator, Sequence
 from random import Random
 
-from bench.trial.faults.whom import ALL, LEADER
+from bench.trial.faults.whom import ALL, LEADER, parse_whom
 from bench.trial.scenario import Scenario
 from bench.verify.timelines.coverage import Budgets, list_kinds
 from bench.verify.timelines.timeline import (
@@ -23,17 +23,19 @@ from bench.verify.timelines.timeline import (
 
 WEIGHTS = {Kind.RESTART: 5, Kind.ISOLATION: 6, Kind.PAUSE: 2, Kind.LINK: 2, Kind.ONE_WAY: 2}
 KINDS_PER_TIMELINE = 3
-SHAPE_WEIGHTS = (7, 2, 1)  # of a sequence, a burst and a rolling restart
 SEQUENCE_LENGTHS = (1, 2, 2, 2, 3, 3, 4, 6)
 BURST_LENGTHS = (5, 11)
+SERIES_LENGTH = 10
 MAX_TIMEOUTS = 5  # for which a fault lasts
 # Probabilities of a timeline
 STEADY = 0.1  # a link fault is in force throughout; alone, it hits the first election
 FURTHER_CRASH = 0.4  # so that a majority needs a node that the other faults have left stuck
 FIRST_OUTLASTS = 0.4  # the first fault lasts until all others have begun
+LOOP_ON_BRIDGE = 0.4  # a crash loop meets cut links, whose ends may hear only the restarting node
 # Probabilities of a fault
 SHORT = 0.15  # it ends before a timeout can notice it
 QUICK_RESTART = 0.5
+MASS_RESTART = 0.15  # of a majority at once, where that is allowed
 SEVERAL_NODES = 0.3
 FIRST_ON_LEADER = 0.7
 LATER_ON_LEADER = 0.3
@@ -42,15 +44,19 @@ LATER_ON_LEADER = 0.3
 class TimelineGenerator:
     """Draws timelines for one algorithm, size and detector.
 
-    The faults last from a hundredth of `timeout` (in δ) to several times as long.
+    The faults last from a hundredth of `timeout` (in δ) to several times as long. With
+    `restarts_all`, any number of nodes may be down at a time, if enough of them come back.
     """
 
-    def __init__(self, scenario: Scenario, timeout: float, budgets: Budgets) -> None:
+    def __init__(
+        self, scenario: Scenario, timeout: float, budgets: Budgets, restarts_all: bool = False
+    ) -> None:
+        self.restarts_all = restarts_all
         self.spares = scenario.node_class.model.spares(scenario.n)
         self.n = scenario.n
         self.timeout = timeout * TICKS_PER_DELTA
         self.budgets = budgets
-        self.kinds = list_kinds(scenario, budgets)
+        self.kinds = list_kinds(scenario, budgets, restarts_all=restarts_all)
         self.steady_kinds = list_kinds(scenario, budgets, is_timed=False)
 
     def draw(self, rng: Random) -> Timeline:
@@ -78,6 +84,8 @@ class TimelineGenerator:
         for kinds, most in self.budgets.items():
             if sum(len(it.targets) or 1 for it in timeline if it.kind in kinds) > most:
                 return False
+        if self.restarts_all:
+            timeline = tuple(it for it in timeline if it.kind != Kind.RESTART)
         return count_most_down(timeline) <= self.spares
 
     def draw_faults(self, rng: Random) -> Iterator[TimedFault]:
@@ -89,8 +97,14 @@ class TimelineGenerator:
             return
         weights = [WEIGHTS.get(kind, 1) for kind in self.kinds]
         kinds = rng.choices(self.kinds, weights, k=KINDS_PER_TIMELINE)
-        shapes = [self.draw_sequence, self.draw_burst, self.draw_rolling]
-        (draw,) = rng.choices(shapes, SHAPE_WEIGHTS)
+        shapes = {
+            self.draw_sequence: 7,
+            self.draw_burst: 2,
+            self.draw_rolling: 1,
+            self.draw_series: 2,
+            self.draw_crash_loop: 1,
+        }
+        (draw,) = rng.choices(list(shapes), list(shapes.values()))
         yield from draw(rng, kinds)
 
     # -- when --------------------------------------------------------------------------------------
@@ -140,6 +154,43 @@ class TimelineGenerator:
             at += 2 * down
         return faults
 
+    def draw_series(self, rng: Random, _kinds: Sequence[Kind]) -> list[TimedFault]:
+        """Draw one long fault, and short ones of any kind while it lasts.
+
+        The other shapes favour a few kinds, and begin with the leader. This one does neither, so
+        that every pair overlaps; `make study NAME=timeline-overlaps` counts how often.
+        """
+        kinds = rng.choices(self.kinds, k=1 + SERIES_LENGTH)
+        # All get the targets of a fault that begins later
+        first, *later = (self.draw_fault(rng, it, self.timeout, is_short=True) for it in kinds)
+        return self.spread_within(rng, first, later)
+
+    def draw_crash_loop(self, rng: Random, kinds: Sequence[Kind]) -> list[TimedFault]:
+        """Draw one long fault, and quick restarts of one other node while it lasts.
+
+        What a node forgets matters only until its next heartbeat, so one restart seldom shows it.
+        """
+        has_bridge = Kind.LINK in self.kinds and rng.random() < LOOP_ON_BRIDGE
+        kind = Kind.LINK if has_bridge else rng.choice(kinds)
+        first = self.draw_fault(rng, kind, 0, is_short=False)
+        named = parse_whom("/".join(first.targets)).positions
+        others = [node for node in range(self.n) if node not in named]
+        node = str(rng.choice(others or named))
+        restart = TimedFault(Kind.RESTART, (node,), length=self.draw_ticks(rng, 0.01, 0.1))
+        return self.spread_within(rng, first, [restart] * SERIES_LENGTH)
+
+    def spread_within(
+        self, rng: Random, first: TimedFault, later: Sequence[TimedFault]
+    ) -> list[TimedFault]:
+        """Let the later faults begin in turn once nodes notice the first, which outlasts them."""
+        at = self.timeout / 2
+        spread = []
+        for fault in later:
+            spread.append(fault._replace(at=round(at)))
+            at += rng.uniform(0, self.timeout)
+        length = None if first.kind == Kind.CRASH else math.ceil(at)
+        return [first._replace(at=0, length=length), *spread]
+
     def draw_ticks(self, rng: Random, shortest: float, longest: float) -> int:
         """Draw a time between two multiples of the timeout, evenly on a logarithmic scale."""
         return math.ceil(self.timeout * shortest * math.pow(longest / shortest, rng.random()))
@@ -181,6 +232,8 @@ class TimelineGenerator:
         node, peer, *_ = nodes
         one_way = [f"{node}-to-{peer}", f"{peer}-to-{node}", f"{node}-to-{ALL}", f"{ALL}-to-{node}"]
         match kind:
+            case Kind.RESTART if self.restarts_all and rng.random() < MASS_RESTART:
+                return self.draw_majority(rng)
             case Kind.CRASH | Kind.RESTART:
                 return draw_group(rng, nodes, self.spares)
             case Kind.PAUSE:
@@ -197,6 +250,11 @@ class TimelineGenerator:
             case Kind.DELAY:
                 return (rng.choice([node, *one_way]),)
         return ()
+
+    def draw_majority(self, rng: Random) -> tuple[str, ...]:
+        """Draw a majority of the nodes, or all of them."""
+        size = rng.randint(self.n // 2 + 1, self.n)
+        return tuple(map(str, sorted(rng.sample(range(self.n), size))))
 
 
 def draw_group(rng: Random, nodes: Sequence[str], most: int) -> tuple[str, ...]:

@@ -13,10 +13,10 @@ from bench._support.progress_clock import count_progress
 from bench.engines.base.validate_grid import target_problem
 from bench.regress.oracle.random_scenarios import SEEDS
 from bench.trial.scenario import Scenario
-from bench.verify.timelines.coverage import Budgets, list_detectors
+from bench.verify.timelines.coverage import Budgets, list_detectors, may_restart_all
+from bench.verify.timelines.failover_probe import MAX_TIMER, get_heartbeat_timeout, probe_failover
 from bench.verify.timelines.generator import TimelineGenerator
 from bench.verify.timelines.timeline import Kind
-from bench.verify.timelines.timeouts import MAX_TIMER, find_longest_timer, get_heartbeat_timeout
 from bench.verify.timelines.trial import Outcome, TimelineTrial
 
 # Real processes keep to these times, so they can repeat a finding
@@ -41,13 +41,16 @@ class TimelineSearch:
         self.sizes = list(clusters)
         self.smallest = clusters[self.sizes[0]][0]
         self.detectors = list_detectors(self.smallest)
-        self.longest_timer = find_longest_timer(clusters[self.sizes[-1]][0])
+        behaviour = probe_failover(clusters[self.sizes[-1]][0])
+        self.longest_timer = behaviour.longest_timer
+        self.restarts_all = may_restart_all(self.smallest, behaviour.saves)
         usual = get_heartbeat_timeout(self.smallest)
         self.timeouts = (usual, min(self.longest_timer, MAX_TIMER * usual))
         self.generators = dict[tuple[int, str, float], TimelineGenerator]()
         for n, detector, timeout in product(self.sizes, self.detectors, self.timeouts):
             cluster = replace(clusters[n][0], detector=detector)
-            self.generators[n, detector, timeout] = TimelineGenerator(cluster, timeout, budgets)
+            generator = TimelineGenerator(cluster, timeout, budgets, self.restarts_all)
+            self.generators[n, detector, timeout] = generator
 
     @property
     def kinds(self) -> list[Kind]:

@@ -8,7 +8,7 @@ import pytest
 
 from bench.verify.explorer.search import explore
 from bench.verify.main import examine_size
-from bench.verify.model_variations import list_samples, list_variations
+from bench.verify.model_variations import list_mixed_faults, list_samples, list_variations
 from bench.verify.options import VerifyOptions, make_system
 from tests import ROOT
 from tests.helpers.commands import bench
@@ -47,6 +47,18 @@ def test_early_timers_are_searched_with_what_was_asked_for(budget: str) -> None:
     explore(system, 100)
     needed = [it.options for it in list_variations(options, system) if it.is_needed]
     assert any(it.late and it.crashes == 1 and getattr(it, budget) == 2 for it in needed)
+
+
+@pytest.mark.parametrize("is_typed", [False, True])
+@pytest.mark.parametrize("budget", ["recoveries", "losses", "duplicates", "isolations", "early_timers"])
+def test_only_a_typed_limit_holds_in_the_further_steps(budget: str, is_typed: bool) -> None:
+    options = VerifyOptions(algorithms=("raft",), nodes=(3,), typed=frozenset([budget] if is_typed else []))
+    system = make_system(options, "raft", (1, 2, 3))
+    explore(system, 100)
+    steps = [it.options for it in (*list_variations(options, system), *list_samples(options, system))]
+    steps += list_mixed_faults(options, system)
+    assert any(getattr(it, budget) for it in steps) != is_typed
+    assert any(it.late for it in steps) != ("early_timers" in options.typed)
 
 
 def test_no_variation_has_options_that_its_replay_would_refuse() -> None:

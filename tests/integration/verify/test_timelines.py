@@ -23,6 +23,7 @@ from bench.trial.fault_log import count_most_down
 from bench.trial.faults.parser import parse_joined
 from bench.trial.loader.infer_class_name import add_class_name
 from bench.verify.explorer.search import explore
+from bench.verify.main import verify_size
 from bench.verify.options import VerifyOptions, make_system
 from bench.verify.timeline_options import choose_count, make_search
 from bench.verify.timelines.shrink import LATE_STARTS, Shrinker, shrink, substitute
@@ -90,7 +91,7 @@ def split_run(command):
         ("bully", {}, {*TAKES_DOWN}),
         ("invitation", {}, EVERY_KIND - {*CUTS, Kind.LOSS, Kind.DUPLICATION}),
         ("raft", {"crashes": 0}, EVERY_KIND - {*TAKES_DOWN}),
-        ("raft", {"nodes": (2,)}, EVERY_KIND - {*TAKES_DOWN}),
+        ("raft", {"nodes": (2,)}, EVERY_KIND - {Kind.CRASH}),
         ("raft", {"recoveries": 0, "duplicates": 0}, EVERY_KIND - {Kind.RESTART, Kind.DUPLICATION}),
         ("raft", {"losses": 0}, EVERY_KIND - {*CUTS, Kind.LOSS}),
         ("raft", {"losses": 0, "isolations": 1}, EVERY_KIND - {Kind.LOSS}),
@@ -107,12 +108,29 @@ def test_only_a_typed_number_of_crashes_is_a_limit():
     assert count_most(draw("raft", crashes=1)) == 1 < count_most(draw("raft"))
 
 
-def test_as_many_nodes_are_down_as_the_model_tolerates_and_no_more():
+@pytest.mark.parametrize(
+    ("algorithm", "typed", "down"),
+    [
+        ("raft", {}, {3: 3, 4: 4, 5: 5}),
+        (EXAMPLES[1], {}, {3: 3, 4: 4, 5: 5}),
+        ("raft", {"recoveries": 0}, {3: 1, 4: 1, 5: 2}),
+        (f"{KNOWN_BUGS}/lease.py:Correct", {}, {3: 1, 4: 1, 5: 2}),
+    ],
+    ids=["saves", "lease", "no restarts", "neither"],
+)
+def test_a_majority_is_down_only_if_it_restarts_with_its_promises(algorithm, typed, down):
     most = Counter()
-    for trial in draw("raft"):
+    for trial in draw(algorithm, **typed):
         row = make_row(trial.make_scenario())
+        assert not row.no_quorum
         most[row.n] = max(most[row.n], count_most_down(row.fault_log))
-    assert most == {3: 1, 4: 1, 5: 2}
+    assert most == down
+
+
+@pytest.mark.parametrize("bug", ["GrantsAfterRestart", "WaitsOnePeriod"])
+def test_a_quick_restart_meets_a_partial_cut(bug):
+    search = search_of(f"tests.faulty_algorithms.restart_bugs:{bug}")
+    assert Outcome.UNSAFE in map(search.judge, range(1000))
 
 
 def test_a_class_without_on_recover_restarts_only_on_request(tmp_path):
@@ -346,6 +364,18 @@ def test_an_inconclusive_search_counts_its_timelines_too():
 def test_when_timelines_are_searched(words, count):
     system, _ = verify(*words.split())
     assert system["timelines"] == count
+
+
+def test_too_many_timelines_are_refused():
+    assert "are too many" in bench("verify", "-a", "bully", "--timelines", "1000000000", code=2).stderr
+
+
+def test_timelines_end_a_long_search(monkeypatch, tmp_path):
+    monkeypatch.setattr("bench.verify.timeline_step.LONG_SEARCH", 1)
+    monkeypatch.setattr("bench.verify.model_check.search_variations", lambda *_: pytest.fail("the search went on"))
+    algorithm = f"{ELECTORS}:FailsAmongFive"
+    options = VerifyOptions(algorithms=(algorithm,), nodes=(3,), timelines=50, out=tmp_path)
+    assert verify_size(options, algorithm, 3, print).timeline["n"] == 5
 
 
 def test_all_ids_limit_no_size():

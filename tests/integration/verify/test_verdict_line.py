@@ -1,6 +1,7 @@
 """`verify` and `regress` end with a verdict, and `--json` gives the same as one object."""
 
 import json
+import shlex
 from pathlib import Path
 from typing import Any
 
@@ -33,6 +34,20 @@ def test_verify_gives_the_worst_verdict(options: str, code: int, verdict: str, e
     assert found["verdict"] == verdict
     assert [system["verdict"] for system in found["systems"]] == each
     assert all("--replay" in system["replay"] for system in found["systems"] if system["verdict"] == "FAIL")
+
+
+@pytest.mark.parametrize(
+    ("options", "kept"),
+    [
+        ("-a ring -n 2,3 --limit 50 -s 4", "-n 2,3 -s 4"),
+        ("-a omega --limit 10 --duplicates 0 --timelines 5", "--duplicates 0"),
+        ("-a raft -n 2 --recoveries 1 --hunt 1 --timelines 5", "-n 3 --recoveries 1"),
+    ],
+)
+def test_an_inconclusive_search_offers_a_sample_that_passes(options: str, kept: str) -> None:
+    _, _, sample = run_json("verify", *options.split(), code=3)["sample"].partition(" verify ")
+    assert kept in sample
+    assert "a sample of" in run_json("verify", *shlex.split(sample), code=0)["reason"]
 
 
 def test_conformance_lists_its_checks() -> None:

@@ -52,7 +52,7 @@ LIMITS = (
     ("links of such a graph", measurements.MAX_GRAPH_LINKS, REFUSED),
     ("nodes of `geometric` and `erdos-renyi`", MAX_PAIRWISE_NODES, REFUSED),
     ("nodes in `verify` and `play`", MAX_VERIFIED_NODES, REFUSED),
-    ("trials of a run", MAX_TRIALS, REFUSED),
+    ("trials of a run, and timelines of `verify`", MAX_TRIALS, REFUSED),
     ("combinations of values in one algorithm's `--param` lists", MAX_COMBINATIONS, REFUSED),
     ("crashes and recoveries of `cascade` or `churn`", MAX_INJECTIONS, REFUSED),
     ("pauses of one node in `random-pauses`, on average", MAX_PAUSES, REFUSED),

@@ -68,6 +68,9 @@ study-tune-stalls: setup $(BIN)/patroni # how long etcd stalls with the flags th
 study-known-bugs: setup # which check finds each known bug of an algorithm
 	$(BIN)/python -m tests.tools.known_bugs $(ARGS)
 
+study-timeline-overlaps: setup # how often each pair of faults overlaps in the timelines of verify
+	$(BIN)/python -m tests.tools.studies.timeline_overlaps $(ARGS)
+
 study-false-alarms: setup # how often the gate fails although nothing has changed
 	$(BIN)/python -m tests.tools.mutants.false_alarms $(ARGS)
 
