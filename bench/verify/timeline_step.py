@@ -11,6 +11,7 @@ from bench._support.plural import pluralize
 from bench._support.verdict import Decision
 from bench.engines.base.node_state_history import replay_states
 from bench.engines.simulate.engine import SimulateEngine
+from bench.errors import ElectionBenchError
 from bench.regress.oracle.checked_simulation import replay_command
 from bench.trial.execution_record import Execution, StopReason
 from bench.trial.limits import MAX_IN_FLIGHT
@@ -33,7 +34,7 @@ DRAWN_TIMEOUTS = 2  # after the last fault of an election that does not end
 LONG_SEARCH = 16_000
 
 
-class TimelineFailedError(Exception):
+class TimelineFailedError(ElectionBenchError):
     """A timeline has failed, so the model check need not go on."""
 
 
