@@ -31,6 +31,13 @@ from bench.trial.network.latency import seconds
 from tests.helpers.example_programs import PYTHON, TELL_TOKEN, serve, start
 
 FILE = Path("results/studies/endurance.md")
+PAGE = """# Endurance of the recipes
+
+`make study NAME=endurance` replaced each leader after a second, for {duration}. Fencing tokens must keep rising,
+and the backend must not accumulate the sessions of former leaders.
+
+{table}
+"""
 REPLICAS = 3
 KILLED = 10  # one leader in so many
 LEADERSHIP_TIME = 1.0  # seconds for which each leads
@@ -128,8 +135,7 @@ def main(programs: tuple[str, ...], length: str) -> None:
     heads = ["program", "leaders", "tokens that fell", "sessions after ten leaders", "at the end"]
     table = as_markdown(make_table(heads, [[*map(str, one)] for one in found]))
     duration = format_duration(seconds(length))
-    about = f"Leaders that were replaced after a second, for {duration} (`make study NAME=endurance`):"
-    text = f"{about}\n\n{table}\n"
+    text = PAGE.format(duration=duration, table=table)
     click.echo(text)
     if not programs and len(found) == len(names):
         FILE.write_text(text)

@@ -154,7 +154,7 @@ ROWS["timelines"] = SpeedRow(
 )
 INTRODUCTION = """# Speed
 
-What the suite itself costs, against other programs and against limits of the machine.
+This page compares the suite's own overhead with other programs and with the limits of the machine.
 `make study NAME=perf` measures this table, and fails if a ratio misses its goal.
 Both sides of a row are measured in turn; the ratio is the median of these pairs, with their range in parentheses.
 Each ratio is ours divided by theirs, so less is better.
@@ -170,8 +170,8 @@ NOTES = {
     "timelines": "the wall time of the 5,000 default timelines on all cores, with the start of the workers, divided by "
     "their number. The other side draws and simulates the same timelines, and makes a row of each.",
 }
-WARMTH = """Warm C pipes pass on one message without a pause, so the processor's caches still hold what each process needs.
-Before a cold round every process works on memory of its own, as nodes do in an election, and must fetch its data again."""
+WARMTH = """Warm C pipes forward one message continuously, so each process's data stays in the CPU caches.
+Before a cold round, each process works on other memory, as nodes do in an election, which evicts that data."""
 
 THROUGHPUT = """## Trials a second
 

@@ -1,11 +1,8 @@
-"""Raft's own evaluation beside ours: how long there is no leader after a crash, and how often votes are split.
+"""Compare a run of the profile `raft-paper` with the published leaderless times and split votes.
 
-python -m tests.tools.studies.raft_paper RUN     prints a run of the profile `raft-paper` beside the published numbers,
-and writes
-                                           the same to `results/studies/raft-paper.md`, and a figure beside it
+    python -m tests.tools.studies.raft_paper RUN
 
-Both experiments are from D. Ongaro, Consensus: Bridging Theory and Practice, Stanford, 2014, chapter 9; the first is also
-Figure 16 of the paper.
+It prints both tables, and writes `results/studies/raft-paper.md` and a figure beside it. `PAGE` names the source.
 """
 
 import math
@@ -33,6 +30,27 @@ PUBLISHED = {
     (50, 100): (37.1, 47.5, 66.7, 95.8, 168.9, 253.3, 71.4),
     (100, 200): (65.7, 85.1, 120.1, 165.5, 277.1, 335.2, 125.4),
 }
+PAGE = """# The evaluation in the Raft paper, repeated
+
+`make study NAME=raft-paper` simulates two experiments from chapter 9 of D. Ongaro,
+[Consensus: Bridging Theory and Practice](https://github.com/ongardie/dissertation), 2014.
+[Published results](../../bench/docs/studies/papers.md#raft-in-a-lan) discusses the agreement.
+
+## Leaderless time after a crash
+
+This is also Figure 16 of the Raft paper. The published values are read from the dissertation's vector graphics.
+Here two of five servers have an older log, a hop takes 2.5 ms, and a disk write 10 ms. Timeouts of 12 to 24 ms
+are left out: with this disk, one election would begin before the last has ended.
+
+{curves}
+
+## Split votes
+
+The table gives the fraction of leader crashes that took more than one term, with its 95% interval
+(normal approximation), beside the formula of section 9.2.
+
+{splits}
+"""
 
 
 def split_probability(n: int, survivors: int, share: float) -> float:
@@ -66,7 +84,7 @@ def write_tables(folder: Path) -> str:
         as_markdown(make_table(columns, rows))
         for columns, rows in (
             (("timeout, ms", "time without a leader, ms", *COLUMNS), curves),
-            (("servers", "left", "a hop, of the range of timeouts", "split votes", "by Ongaro's formula"), splits),
+            (("servers", "survivors", "hop / range of timeouts", "split votes", "by Ongaro's formula"), splits),
         )
     )
 
@@ -97,6 +115,7 @@ if __name__ == "__main__":
     except BadInputError as error:
         print(f"tests.tools.studies.raft_paper: {error}", file=sys.stderr)
         sys.exit(2)
-    Path("results/studies/raft-paper.md").write_text(tables + "\n")
+    curves, splits = tables.split("\n\n")
+    Path("results/studies/raft-paper.md").write_text(PAGE.format(curves=curves, splits=splits))
     save_figure(draw_curves(tables), Path("results/studies/raft-paper.svg"))
     print(tables)

@@ -1,11 +1,11 @@
-"""Check whether the three sentences of `make bench` survive other seeds, and its matrix other detectors and cuts.
+"""Check whether the findings of `make bench` hold with other seeds, detectors and partitions.
 
 The first table repeats the profile's cells of five nodes with five seeds. The exit code is 1 if the story differs:
 who had split brain in a partition, who always replaced a crashed leader, and who often failed under message loss.
 
-The second part simulates the fault matrix with each heartbeat detector and each placement of a cut, and names the cells
+The second part simulates the failure patterns with each heartbeat detector and each placement of a cut, and names the cells
 that change. The exit code is also 1 if a cell of the profile depends on the placement.
-Both go to results/studies/rankings.md. It takes about eight minutes, and needs an idle machine.
+Both go to results/studies/rankings.md.
 """
 
 import sys
@@ -50,13 +50,13 @@ PAGE = """# The findings of `make bench` under other settings
 
 [The method](../../bench/docs/studies/accuracy.md#other-seeds-detectors-and-partitions) says what counts as a change.
 
-## The three sentences, by seed
+## The findings, by seed
 
-Each row is a run of its own, of the cells with 5 nodes. So its counts and times differ from those of the reference run.
+Each row is a separate run of the cells with 5 nodes, so its counts and times can differ from those of the reference run.
 
 {seeds}
 
-## The failure matrix
+## The failure patterns
 
 A row is a fault among {n} nodes, or one placement of a partition.
 Its downtimes and outcomes are compared with those under the profile's settings.
@@ -119,7 +119,7 @@ def list_placements(fault: str) -> dict[str, str]:
 
 
 def simulate_failovers(fault: str, detector: str) -> dict[str, Cell]:
-    """Return a row of the fault matrix, by label. All rows have the same seeds."""
+    """Return the downtime cells of one failure pattern, by label. All patterns have the same seeds."""
     options = SIMULATED | {"faults": fault, "detector": detector, "trials": MATRIX_TRIALS}
     (sheet,) = list_sheets(measure(list_grids(options)))
     (section,) = sheet.sections
@@ -161,7 +161,7 @@ def vary_fault(fault: str, usual_detector: str) -> tuple[list[list[str]], bool]:
 
 
 def list_faults() -> list[str]:
-    """List the failure patterns of the fault matrix."""
+    """List the failure patterns of the default profile."""
     faults = dict.fromkeys(fault for grid in list_grids(SIMULATED) for fault in grid.faults)
     return [fault for fault in faults if read_fault(fault).node_faults]
 
@@ -180,7 +180,7 @@ def format_changes(rows: Sequence[Sequence[str]]) -> str:
 
 
 def vary_matrix() -> tuple[str, bool]:
-    """Vary each fault of the matrix. Return what changed, and whether all cells held."""
+    """Vary each failure pattern. Return what changed, and whether all cells held."""
     rows = []
     all_hold = True
     for fault in list_faults():

@@ -12,7 +12,7 @@ study-raft-paper: .venv/installed # the evaluation in the Raft paper
 	$(BIN)/election-bench run --profile raft-paper --no-report $(ARGS)
 	$(BIN)/python -m tests.tools.studies.raft_paper results/latest
 
-study-rankings: setup # whether the three sentences and the matrix of make bench survive other seeds, detectors and cuts
+study-rankings: setup # whether the findings of make bench hold with other seeds, detectors and cuts
 	$(BIN)/python -m tests.tools.studies.rankings $(ARGS)
 
 study-survivors: .venv/installed # re-election among the survivors of a crash
