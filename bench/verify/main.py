@@ -3,10 +3,9 @@
 A counterexample is printed step by step. If there is none, timelines of faults follow.
 """
 
-from collections.abc import Iterator, Sequence
-from contextlib import suppress
+from collections.abc import Iterator
 from itertools import product
-from typing import Any, TextIO
+from typing import TextIO
 
 import click
 import msgspec
@@ -16,28 +15,16 @@ from algorithms.parameter import declared_properties
 from bench._support.plural import pluralize
 from bench._support.verdict import Decision
 from bench.engines.extremes.searched_ids import arrange_ids
-from bench.errors import BadInputError, reading
+from bench.errors import reading
 from bench.regress.oracle.checked_simulation import DECLARE_IDS
 from bench.regress.verdict_output import conclude
 from bench.trial.ids_initiators_seed import EXTREMES
-from bench.trial.scenario import allows_recovery, find_algorithm
+from bench.trial.scenario import find_algorithm
 from bench.trial.undeclared_knowledge import add_knowledge_hint
 from bench.verify.counterexample import format_counterexample, make_counterexample_log
-from bench.verify.describe_search_limits import (
-    describe_fixed,
-    describe_varied,
-    find_reaching_options,
-    find_unreached,
-    omits_early_timers,
-)
 from bench.verify.explorer.enumerate_moves import StateSpace
-from bench.verify.explorer.growing_attributes import describe_growth
-from bench.verify.explorer.model.local_transitions import FAILURE_HANDLERS
-from bench.verify.explorer.model.states import MAX_ON_LINK
 from bench.verify.explorer.progress import format_heading
-from bench.verify.explorer.search import SearchResult
 from bench.verify.model_check import (
-    MAX_MEMORY,
     NEVER_ELECTS,
     SearchSummary,
     check_without_search,
@@ -52,17 +39,26 @@ from bench.verify.options import (
     make_system,
 )
 from bench.verify.output import INDENT, Write, draw_counterexample, fold
-from bench.verify.property_orders import describe_values, find_varied, list_value_choices
+from bench.verify.property_orders import find_varied, list_value_choices
 from bench.verify.replay_walk_shrink import find_by_random_walks, follow_schedule
 from bench.verify.rerun import CANNOT_RERUN, list_crash_free
 from bench.verify.sample_command import format_sample_command
+from bench.verify.search_report import (
+    SAFETY_ONLY,
+    describe_liveness_gap,
+    describe_search,
+    describe_typed_limits,
+    list_limits,
+    report_coverage,
+    report_inputs,
+    report_unreached,
+)
 from bench.verify.simulation_checks import FailedElection
 from bench.verify.size_result import SizeResult, summarize
-from bench.verify.small_graphs import list_graphs, searches_every_graph
+from bench.verify.small_graphs import list_graphs
 from bench.verify.timeline_step import TimelineFailedError, TimelineStep
 from bench.verify.violation import Violation
 
-SAFETY_ONLY = "liveness was not model-checked"
 NO_WALK_ELECTS = "the random walks found no violation, but none of them elected a leader"
 
 
@@ -103,6 +99,8 @@ def verify_size(options: VerifyOptions, algorithm: str, n: int, write: Write) ->
     finally:  # Ctrl-C must not cost a finished search
         for line in (*main_lines, *timelines.lines):
             write(line)
+    if found.outcome != Decision.FAIL and (typed := describe_typed_limits(options)):
+        found = found._replace(limits=(typed, *found.limits))
     for limit in found.limits:
         write(f"limit: {limit}")
     if found.outcome == Decision.FAIL:
@@ -230,22 +228,6 @@ def blame_large_ids(violation: Violation, finding: SizeResult) -> SizeResult:
     return finding._replace(outcome=outcome, reason=reason)
 
 
-def report_inputs(options: VerifyOptions, system: StateSpace, write: Write) -> list[str]:
-    """Report which inputs were all tried, and return the limits on the others."""
-    model = system.model
-    inputs = dict[str, bool]()  # whether each is complete
-    if searches_every_graph(model, system.n, options.topology):
-        inputs["every tree" if model.topology == "tree" else "every connected graph"] = True
-    elif model.is_on_graph:
-        inputs["only one graph"] = False
-    if model.identity == "unique" and (options.ids != "all" or options.walks):
-        inputs[f"the model checker had only the ids {','.join(map(str, system.ids))}"] = False
-    inputs |= describe_values(options, system.scenario.algorithm, system.n)
-    for words in filter(inputs.get, inputs):
-        write(fold(f"{INDENT}covered: {words}"))
-    return [words for words, is_complete in inputs.items() if not is_complete]
-
-
 def judge_without_crashes(
     options: VerifyOptions, failure: Violation | FailedElection, write: Write
 ) -> SizeResult:
@@ -282,182 +264,6 @@ def report_failed_election(failed: FailedElection, write: Write) -> SizeResult:
     return SizeResult(Decision.FAIL, reason, failed.again)
 
 
-def list_limits(summary: SearchSummary) -> Iterator[str]:
-    """Yield the combinations of faults, properties and terms that a PASS does not cover."""
-    if summary.further:
-        yield "the model checker added further faults one kind at a time"
-    if gap := describe_liveness_gap(summary.system):
-        yield gap
-    if summary.last_term is not None:
-        terms = f"exhaustive up to term {summary.last_term}"
-        if summary.walked_term > summary.last_term:
-            terms += f", random walks up to term {summary.walked_term}"
-        yield terms
-    for words in summary.sampled:
-        yield f"only sampled: {words}"
-
-
-def describe_liveness_gap(system: StateSpace) -> str | None:
-    """Say where a search has checked only safety, if it has."""
-    if system.rules.isolations:
-        return SAFETY_ONLY
-    if not system.rules.has_heartbeats:
-        return None
-    if not system.rules.settles:
-        return SAFETY_ONLY
-    if not omits_early_timers(system):
-        return None
-    untimely = "late messages" if system.rules.is_lease else "early timers"
-    return f"liveness was model-checked only without {untimely}"
-
-
-def describe_search(
-    options: VerifyOptions,
-    system: StateSpace,
-    summary: SearchSummary,
-    write: Write,
-) -> str | None:
-    """Report that no violation was found and what was covered; return the first gap, if any."""
-    is_safe = not summary.missing
-    gaps = list[str]()
-    for head, found in summary.results:
-        kept, size = describe_finding(system, found, is_safe)
-        write(fold(f"{head}: {kept} ({size})"))
-        gap = describe_truncation(options, found, system.never_recurs)
-        if not gap and has_no_property(system):
-            gap = "nodes may disagree while timers are early, so there is no property to check"
-        if gap:
-            write(fold(f"{INDENT}not exhausted: {gap}"))
-            gaps.append(gap)
-        elif is_safe:
-            report_coverage(options, "exhausted:", system, write, summary.further)
-    for gap in summary.missing:
-        write(fold(f"{INDENT}not exhausted: {gap}"))
-    return next(iter(gaps + summary.missing), None)
-
-
-def has_no_property(system: StateSpace) -> bool:
-    """Return whether no execution could be a violation, unless a node raises."""
-    may_never_agree = system.rules.has_heartbeats and not system.rules.settles
-    return may_never_agree and system.model.safety == "eventual"
-
-
-def describe_truncation(
-    options: VerifyOptions, found: SearchResult, never_recurs: bool = False
-) -> str | None:
-    """Describe why a search did not see every state; None if it did."""
-    if found.growing:
-        return describe_growth(found.growing)
-    if found.out_of_memory:
-        return f"stopped at {MAX_MEMORY / 1e9:g} GB of memory; use fewer nodes"
-    if not found.exhausted and never_recurs:
-        why = "the program keeps its own state, so no state recurs"
-        return f"{why}; put `state` in its answers"
-    if not found.exhausted:
-        advice = "use fewer nodes or crashes, or a higher --limit"
-        return f"stopped after {options.limit:,} states; {advice}"
-    if found.truncated:
-        return f"executions with more than {MAX_ON_LINK} messages on a link were left out"
-    return None
-
-
-def describe_finding(system: StateSpace, found: SearchResult, is_safe: bool) -> tuple[str, str]:
-    """Describe what a search without violations proves, and its size."""
-    size = f"{found.states:,} states, {found.steps:,} steps"
-    if not found.exhausted or not is_safe:
-        return "no violation so far", size
-    if system.rules.isolations:
-        return "safe", size
-    one = "at most one leader" if system.rules.implicit else "one leader"
-    if system.rules.retries:
-        return f"safe, and every execution that ends has {one}", f"{size}, {found.ends:,} ends"
-    if not system.rules.has_heartbeats:
-        size += f", {found.ends:,} ends"
-        if found.longest:
-            size += f", longest execution {found.longest}"
-        return f"safe, and every execution ends with {one}", size
-
-    shown = list[str]()
-    if system.model.safety != "eventual":
-        shown.append("safe")
-    if system.rules.settles:
-        shown.append("every execution returns to one leader infinitely often")
-    return ", and ".join(shown) or "no property to check", size
-
-
-def report_unreached(
-    options: VerifyOptions, system: StateSpace, reached: set[str], write: Write
-) -> str | None:
-    """Report what no execution reached; return what no option explains, if anything."""
-    head = f"{system.scenario.algorithm}  n={system.n}"
-    missing = find_unreached(system, reached)
-    if not missing:
-        return None
-    elsewhere = find_reaching_options(missing, list_neighbouring_systems(options, system))
-    for flags in dict.fromkeys(elsewhere.values()):
-        names = ", ".join(name for name, words in elsewhere.items() if words == flags)
-        write(fold(f"{INDENT}not reached here, but with {flags}: {names}"))
-    never = [name for name in missing if name not in elsewhere]
-    if not never:
-        return None
-    gap = f"this was never reached: {', '.join(never)}"
-    if system.model.failures == "none" and set(never) & set(FAILURE_HANDLERS):
-        gap += '; with failures="none" the suite handles crashes, so declare failures="crash"'
-    write(fold(f"{head}: {gap}"))
-    return gap
-
-
-def list_neighbouring_systems(
-    options: VerifyOptions, system: StateSpace
-) -> Iterator[tuple[str, StateSpace]]:
-    """Yield the system under each single other option that might reach more."""
-    name = system.scenario.algorithm
-    for n in (system.n + 1, system.n + 2):
-        with suppress(BadInputError):  # not every graph has a node more
-            yield f"-n {n}", make_system(options, name, tuple(range(1, n + 1)))
-
-    crashes = max(1, options.crashes)
-    others: dict[str, dict[str, Any]] = {
-        "--crashes 1": {"crashes": crashes},
-        "--late-timers": {"late": True, "epochs": 2},
-    }
-    if allows_recovery(system.node_class):
-        others["--recoveries 1"] = {"crashes": crashes, "recoveries": 1}
-    if system.model.channels == "lossy":
-        others["--losses 1"] = {"losses": 1}
-    given = options.parameters.get(name, {})
-    for option, parameter in system.node_class.parameters.items():
-        for text in parameter.variants:
-            parameters = {name: given | {option: text}}
-            others[f"--param {name}.{option}={text}"] = {"parameters": parameters}
-    for words, changes in others.items():
-        other = msgspec.structs.replace(options, **changes)
-        yield words, make_system(other, name, system.ids)
-
-
-def report_coverage(
-    options: VerifyOptions,
-    how: str,
-    system: StateSpace,
-    write: Write,
-    further: Sequence[Variation] = (),
-) -> None:
-    """Report what was varied and what was not, unless the same was already printed."""
-    covered = fold(f"{INDENT}{how} {describe_varied(system)}")
-    if further:
-        words = ", ".join(variation.words for variation in further)
-        covered += "\n" + fold(f"{INDENT}searched separately: {words}")
-    flags = " ".join(variation.flags for variation in further)
-    if searches_every_graph(system.model, system.n, options.topology):
-        flags += " --topology"
-    fixed = describe_fixed(system, options.ids, options.initiators, flags)
-    if fixed:
-        covered += "\n" + fold(f"{INDENT}not varied: {fixed}")
-    if covered not in options.covered:
-        options.covered.add(covered)
-        write(covered)
-
-
 # -- single executions ---------------------------------------------------------------------------
 
 
@@ -488,6 +294,8 @@ def walk_randomly(
     for heading in headings:
         write(fold(f"{heading}: {reason}"))
     report_coverage(options, "covered: a sample of", system, write)
+    if options.timelines:
+        write(f"{INDENT}also sampled: further walks that mix all faults that are allowed")
     return judge_walks(reason, system).with_limits(*report_inputs(options, system, write))
 
 

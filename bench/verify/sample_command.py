@@ -29,7 +29,8 @@ def choose_sample(options: VerifyOptions) -> VerifyOptions:
     if any(asks_impossible_crash(options, algorithm, n) for algorithm, n in systems):
         nodes = tuple(sorted({max(n, MIN_NODES_TO_CRASH) for n in options.nodes}))
         options = replace(options, nodes=nodes, ids="all")
-    if "timelines" not in options.typed:
+    # Without timelines, a hunt would inject hardly any fault
+    if "timelines" not in options.typed or not options.timelines:
         options = replace(options, timelines=None)
     counts = [choose_count(options, algorithm, n) for algorithm, n in systems]
     has_heartbeats = any(find_algorithm(it).model.pulse for it in options.algorithms)

@@ -1,6 +1,15 @@
-"""Bugs of a lease that show only if a quick restart meets a partial cut."""
+"""Bugs that show only if a restart meets a partial cut, or other restarts."""
 
 from bench.docs.programs.majority_lease import NOBODY, MajorityLease
+from bench.docs.programs.vote import MajorityVote
+
+
+class WaitsForAPeer(MajorityVote):
+    """Starts no timer after a restart until a peer writes, so all nodes may wait for each other."""
+
+    def on_recover(self, record):
+        super().on_recover(record)
+        self.cancel_timer("election")
 
 
 class GrantsAfterRestart(MajorityLease):

@@ -31,7 +31,7 @@ from bench.verify.explorer.progress import note_states
 
 MAX_EARLY_TIMER_STATES = 30_000  # states with timers at any time, which take some 3 s
 MAX_BFS_STATES = 10_000  # states among which a shortest counterexample is looked for
-# Where no state recurs, the search is one execution, and each step replays all before it
+# Where no state recurs, the search is one endless execution, and each branch replays it
 MAX_HIDDEN_STATES = 300
 PROGRESS_STATES = 4096  # states between two calls of `may_continue`
 NONTERMINATION = "it does not end"

@@ -20,6 +20,7 @@ from bench.verify.main import examine_size
 from bench.verify.model_variations import list_variations
 from bench.verify.options import VerifyOptions, make_system
 from bench.verify.replay_walk_shrink import follow_schedule
+from bench.verify.simulation_checks import find_failed_lease
 from bench.verify.size_result import SizeResult
 from tests.helpers.commands import bench
 from tests.helpers.process_trials import LEASE
@@ -161,10 +162,22 @@ def test_a_grant_that_arrives_as_the_lease_ends_makes_no_second_leader(
     assert (TWO_LEADERS not in said, said.count("; elects ")) == (is_safe, 2)
 
 
-def test_a_grantor_that_forgets_its_promise_fails_and_replays(tmp_path: Path) -> None:
+@pytest.fixture
+def forgetful(tmp_path: Path) -> str:
     source = Path(LEASE.removesuffix(":MajorityLease")).read_text()
     (tmp_path / "forgetful.py").write_text(source.replace("self.promise(FORGOTTEN)", "self.on_start()"))
-    found, _ = examine(f"{tmp_path}/forgetful.py:MajorityLease", tmp_path, crashes=1)
+    return f"{tmp_path}/forgetful.py:MajorityLease"
+
+
+@pytest.mark.parametrize("limit", ["crashes", "recoveries", "isolations", "losses"])
+def test_a_typed_limit_holds_in_the_simulations_of_a_lease(limit: str, forgetful: str) -> None:
+    system = make(forgetful, crashes=1)
+    assert find_failed_lease(make_options(forgetful, crashes=1), system)
+    assert not find_failed_lease(make_options(forgetful, crashes=1, typed=frozenset([limit])), system)
+
+
+def test_a_grantor_that_forgets_its_promise_fails_and_replays(forgetful: str, tmp_path: Path) -> None:
+    found, _ = examine(forgetful, tmp_path, crashes=1)
     assert (found.outcome, found.reason.endswith("its grantors restart")) == (Decision.FAIL, True)
     words = shlex.split(found.replay)
     again = bench(*words[words.index("run") :], "-o", str(tmp_path / "again"), code=1)

@@ -127,6 +127,15 @@ def test_a_majority_is_down_only_if_it_restarts_with_its_promises(algorithm, typ
     assert most == down
 
 
+def test_a_leader_must_follow_a_restart_of_all_nodes():
+    algorithm = "tests.faulty_algorithms.restart_bugs:WaitsForAPeer"
+    search = search_of(algorithm)
+    rows = (make_row(trial.make_scenario()) for trial in draw(algorithm))
+    outcomes = [search.judge(number) for number, row in enumerate(rows) if count_most_down(row.fault_log) == row.n]
+    assert any(outcome.is_failure for outcome in outcomes)
+    assert Outcome.OUTSIDE_MODEL not in outcomes
+
+
 @pytest.mark.parametrize("bug", ["GrantsAfterRestart", "WaitsOnePeriod"])
 def test_a_quick_restart_meets_a_partial_cut(bug):
     search = search_of(f"tests.faulty_algorithms.restart_bugs:{bug}")

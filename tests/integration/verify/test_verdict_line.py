@@ -40,6 +40,7 @@ def test_verify_gives_the_worst_verdict(options: str, code: int, verdict: str, e
     ("options", "kept"),
     [
         ("-a ring -n 2,3 --limit 50 -s 4", "-n 2,3 -s 4"),
+        ("-a ring -n 2 --limit 5 --timelines 0", "--timelines 5000"),
         ("-a omega --limit 10 --duplicates 0 --timelines 5", "--duplicates 0"),
         ("-a raft -n 2 --recoveries 1 --hunt 1 --timelines 5", "-n 3 --recoveries 1"),
     ],
@@ -48,6 +49,11 @@ def test_an_inconclusive_search_offers_a_sample_that_passes(options: str, kept: 
     _, _, sample = run_json("verify", *options.split(), code=3)["sample"].partition(" verify ")
     assert kept in sample
     assert "a sample of" in run_json("verify", *shlex.split(sample), code=0)["reason"]
+
+
+def test_an_option_that_asks_for_faults_is_named_as_a_limit() -> None:
+    (system,) = run_json("verify", "-a", "ring", "-n", "2", "--crashes", "1", code=0)["systems"]
+    assert system["limits"][0].startswith("no step went beyond --crashes 1;")
 
 
 def test_conformance_lists_its_checks() -> None:

@@ -10,9 +10,10 @@ from bench.verify.conformance.grade_submissions import HARNESS_FAILED
 from bench.verify.conformance.main import report_failures
 from bench.verify.conformance.schedule_checks import check_labels, check_order
 from bench.verify.explorer.search import explore
-from bench.verify.main import describe_truncation, examine_size
+from bench.verify.main import examine_size
 from bench.verify.model_variations import list_variations
 from bench.verify.options import VerifyOptions, make_system
+from bench.verify.search_report import describe_truncation
 from bench.verify.small_graphs import list_graphs
 from tests.helpers.commands import bench
 from tests.helpers.literature import write_edited

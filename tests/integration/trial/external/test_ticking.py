@@ -1,12 +1,18 @@
 """Programs that behave like Raft libraries: they count ticks, and retry until they are answered."""
 
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
 from bench.api import read
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
+from bench.trial.external.process import Process
+from bench.verify.explorer.search import explore
+from bench.verify.options import VerifyOptions, make_system
+from bench.verify.replay_walk_shrink import find_by_random_walks
+from bench.verify.timeline_step import LONG_SEARCH, TimelineStep
 from tests.helpers.commands import bench
 from tests.helpers.external_programs import make_program
 from tests.helpers.process_trials import scene, trial
@@ -48,6 +54,30 @@ def test_a_search_of_a_program_that_counts_ticks_ends_inconclusive(tmp_path: Pat
     done = bench("verify", "-a", path, "--recoveries", "1", "--timelines", "0", cwd=tmp_path, code=3)
     assert "the program keeps its own state" in done.stdout.splitlines()[-1]
     assert "put `state` in its answers" in " ".join(done.stdout.split())
+
+
+def test_a_random_walk_asks_a_program_about_once_for_each_step(tmp_path: Path) -> None:
+    path = make_program(tmp_path, "ticking")
+    system = make_system(VerifyOptions(algorithms=(path,), nodes=(3,)), path, (1, 2, 3))
+    with patch.object(Process, "ask", autospec=True, side_effect=Process.ask) as ask:
+        find_by_random_walks(system, 1, seed=1)
+    longest = max(map(len, system.node_class.program.histories.values()))
+    assert longest > 100
+    assert ask.call_count < 2 * system.n * longest
+
+
+def test_a_search_goes_on_as_before_after_its_timelines(tmp_path: Path) -> None:
+    path = make_program(tmp_path, "ticking")
+    options = VerifyOptions(algorithms=(path,), nodes=(3,), timelines=3)
+    step = TimelineStep(options, path, (1, 2, 3))
+    plain = explore(make_system(options, path, step.ids), 100)
+    system = make_system(options, path, step.ids)
+    explore(system, 30)
+    step.count_states(LONG_SEARCH)
+    assert "no violation in 3 random timelines" in " ".join(step.lines[0].split())
+    assert system.node_class.program.recalls
+    resumed = explore(system, 100)
+    assert (resumed.states, resumed.steps) == (plain.states, plain.steps)
 
 
 def test_a_trace_shows_only_the_ticks_that_start_an_election(tmp_path: Path) -> None:
