@@ -21,6 +21,14 @@ SURVIVES = {
     "minority": "crashes of a minority",
 }
 COPIED_KEYS = ("syntax", "install")  # users copy these cells, so they never wrap
+COMMON_FAULTS = {
+    "leader-crash": "the leader crashes",
+    "crash-recover:after=1s": "the leader crashes, and restarts after 1 s",
+    "pause:leader,for=1s": "the leader is paused for 1 s",
+    "partition:leader-alone,for=1s": "the leader is isolated for 1 s",
+    "loss:0.05": "5% of the messages are lost",
+    "delay:10ms": "each message takes 10 ms longer",
+}
 
 
 class Listing(Table):
@@ -68,7 +76,18 @@ def print_catalogue(what: str, markdown: bool = False, as_json: bool = False) ->
     elif markdown:
         print(as_markdown(table))
     else:
+        if what == "faults":
+            print_common_faults()
         print_table(table)
+
+
+def print_common_faults() -> None:
+    """Print examples that can be copied, before the syntax of all faults."""
+    width = max(map(len, COMMON_FAULTS))
+    print("Common faults of algorithms:")
+    for example, meaning in COMMON_FAULTS.items():
+        print(f"  -f {example:{width}}  {meaning}")
+    print("\nAll faults (those only for real systems come last):")
 
 
 def algorithms() -> Listing:
@@ -125,6 +144,8 @@ def format_bounds(bounds: Bounds) -> str:
 
 def faults() -> Listing:
     """Tabulate the faults, and what each can be injected into."""
+    forms = [(name, kind) for name in FAULTS for kind in list_forms(name)]
+    forms.sort(key=lambda it: "algorithms" not in it[1].applies_to)
     records = [
         {
             "name": f"{name} (timed)" if kind.is_second_form else name,
@@ -132,8 +153,7 @@ def faults() -> Listing:
             "description": kind.meaning,
             "applies_to": list(kind.applies_to),
         }
-        for name in FAULTS
-        for kind in list_forms(name)
+        for name, kind in forms
     ]
     return Listing(records, syntax="fault", description="what happens", applies_to="applies to")
 
