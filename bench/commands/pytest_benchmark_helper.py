@@ -17,7 +17,9 @@ from bench.runs.projection.find_costs import find_costs
 from bench.runs.single_trial import single_trial_settings
 from bench.trial.execution_record import EventKind
 from bench.trial.fault_log import has_ending, list_targets
+from bench.trial.format_names_and_units import format_time
 from bench.trial.row import Trial
+from bench.trial.scenario import find_algorithm
 from bench.trial.undeclared_knowledge import add_knowledge_hint
 
 # Columns whose medians go into `extra_info`
@@ -34,6 +36,7 @@ def benchmark_trials(benchmark: Any, options: dict[str, Any]) -> list[Trial]:
     rows = run_cell(options)
     for row in rows:
         check_trial(row)
+    warn_of_split_brain(rows)
 
     first = rows[0]
     info = benchmark.extra_info
@@ -58,11 +61,25 @@ def check_trial(row: Trial) -> None:
     """Raise AssertionError unless a trial elected a leader safely, within its model or not."""
     if row.is_elected and not row.violations and not row.is_broken:
         return
-    reason = f"{row.verdict}, {pluralize(row.violations, 'safety violation')}"
+    reason = f"its verdict is {row.verdict}"
+    if row.violations:
+        reason += f", with two leaders ({pluralize(row.violations, 'safety violation')})"
     if row.violations and not row.within_model:
         reason += ", outside the algorithm's model"
     reason = add_knowledge_hint(row.error or reason, row.algorithm)
     raise AssertionError(f"trial {row.trial} (seed {row.seed}) failed: {reason}")
+
+
+def warn_of_split_brain(rows: list[Trial]) -> None:
+    """Warn if the winners of different elections led at once, which is no violation."""
+    model = find_algorithm(rows[0].algorithm).model
+    # A stale leader cannot act without its quorum, and an eventual leader promises nothing
+    if model.failures == "minority" or model.safety == "eventual":
+        return
+    if overlaps := [row.overlap_s for row in rows if row.overlap_s]:
+        what = f"split brain in {len(overlaps)} of {len(rows)} trials"
+        longest = format_time(max(overlaps))
+        warnings.warn(f"{what}, for up to {longest}", ElectionBenchWarning, 4)
 
 
 def run_cell(options: dict[str, Any]) -> list[Trial]:

@@ -66,6 +66,11 @@ def test_a_fault_that_causes_no_election_fails_the_test() -> None:
         record("raft", faults="pause:leader,for=20ms", trials=1, param="raft.timeout=200ms")
 
 
+def test_split_brain_between_two_elections_gets_a_warning() -> None:
+    with pytest.warns(UserWarning, match="split brain in 2 of 2 trials"):
+        record("bully", faults="cut:leader,for=2s", delta="50ms", trials=2)
+
+
 def test_a_violation_outside_the_model_fails_the_test() -> None:
     lease = str(ROOT / "bench/docs/programs/majority_lease.py")
     with pytest.raises(AssertionError, match=r"safety violation.*outside the algorithm's model"):
@@ -90,7 +95,8 @@ def test_a_later_crash_of_a_follower_does_not_hide_the_failover() -> None:
 
 
 def test_a_false_suspicion_gives_the_election_and_not_its_own_length() -> None:
-    times = record("chang_roberts", faults="false-suspicion:for=2s", latency="20ms", trials=1)
+    with pytest.warns(UserWarning, match="split brain"):  # the suspected leader goes on
+        times = record("chang_roberts", faults="false-suspicion:for=2s", latency="20ms", trials=1)
     assert times == pytest.approx([0.08]), "the token passes the four other nodes"
 
 
