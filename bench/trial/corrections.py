@@ -235,6 +235,11 @@ CORRECTIONS = (
     ),
     Correction(
         9,
+        "a process that wins while it catches up with a pause now leads at once",
+        lambda it: it.has_nodes and _pauses(it.spec),
+    ),
+    Correction(
+        9,
         "on a graph, only followers with a path to the leader now count",
         lambda it: it.uses_graph_links and (it.is_disconnected or bool(_list_cuts(it.spec))),
     ),

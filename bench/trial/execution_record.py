@@ -419,6 +419,7 @@ class Execution(msgspec.Struct, kw_only=True):
     began: int = 0  # when the measured interval began: at the fault, or at the start
     # When counting began: the same, or at the start if a fault hits the first election
     counted_from: int = 0
+    counted_until: int = 0  # when the engine stopped the trial; 0 if unknown
     end: int = 0  # the last event
     stop: StopReason = StopReason.QUIESCENT
     error: str = ""  # the exception that a node raised

@@ -9,6 +9,7 @@ from bench.trial.cut_outcome import measure_cut_outcome
 from bench.trial.execution_record import (
     Execution,
     Monitor,
+    StopReason,
     classify,
     measure_leadership,
     name_kinds,
@@ -199,11 +200,19 @@ def make_row(  # noqa: PLR0913
         **measure_availability(execution, scenario)._asdict(),
         cut_outcome=measure_cut_outcome(execution, scenario) or "",
         guard=execution.guard,
+        counted_s=_measure_counting(execution, scenario),
         log_lost=execution.log_lost,
         leader_values=read_leader_values(scenario, outcome.leader),
         **execution.measured,
     )
     return row, kinds
+
+
+def _measure_counting(execution: Execution, scenario: Scenario) -> float | None:
+    """Return the seconds in which an algorithm's own heartbeats were counted, if it has settled."""
+    if scenario.own_heartbeat and execution.stop == StopReason.SETTLED and execution.counted_until:
+        return (execution.counted_until - execution.counted_from) / 1e9
+    return None
 
 
 def _join(values: Iterable[object]) -> str:

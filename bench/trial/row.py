@@ -17,7 +17,7 @@ Schema history
     7  a fault may name nodes, a start and a length; the rules that `corrections.py` names;
        cut_outcome and cut_shape
     8  further rules of `corrections.py`, mostly for link faults; failover_s under those
-    9  option_clock and guard; times of real processes may be those of the virtual clock
+    9  option_clock, guard and counted_s; times of real processes may be those of the virtual clock
 """
 
 from typing import Any
@@ -218,6 +218,7 @@ class Trial(Row, kw_only=True):
     leaders: int | None = None  # how many led at the end; a paused node does not
     option_clock: str = ""  # empty unless the engine is `processes`
     guard: str = ""  # that stopped the trial before its horizon, such as `31,250 messages`
+    counted_s: float | None = None  # for how long its own heartbeats were counted, if it settled
     # Not one column, but one for each node property: the leader's values by `leader_column`
     leader_values: dict[str, float] = {}
 

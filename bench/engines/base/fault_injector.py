@@ -128,6 +128,7 @@ class FaultInjector:
         fired: the faults that were injected, in order.
         began: when the measured interval began: at the first injection, or at the start.
         counted_from: the same, but at the start if faults hit the first election.
+        counted_until: when the trial stopped, once it has followed its plan.
         network: the faults on the links.
         holds: in a timeline, the nodes that each fault keeps down or paused, by what ends that.
         abandoned: nodes whose pause has no end.
@@ -143,6 +144,7 @@ class FaultInjector:
         self.fired: list[FiredFault] = []
         self.began = 0
         self.counted_from = 0
+        self.counted_until = 0
         self.targets = TargetResolver(scenario, plan, cluster)
         self.network: NetworkState = ()
         self.holds: dict[type[Action], dict[str, set[Position]]] = {Recover: {}, Resume: {}}
@@ -171,7 +173,9 @@ class FaultInjector:
             self.fired.append(FiredFault(name, EventKind.RATE, NO_NODE, cluster.clock))
         if user is not None:
             return self.follow_input(user)
-        return self.follow_plan()
+        stop = self.follow_plan()
+        self.counted_until = cluster.clock
+        return stop
 
     def follow_input(self, user: InteractiveInput) -> StopReason:
         """Inject what the user chooses until they end the trial; return the stop reason."""

@@ -34,6 +34,7 @@ from bench.report.diff.omissions import (
     describe_inconclusive,
     describe_invalid,
     describe_lacking_kinds,
+    describe_one_sided_elections,
     describe_other_clock,
     describe_other_parameters,
     describe_risen_means,
@@ -43,6 +44,7 @@ from bench.report.diff.omissions import (
     find_ambiguous,
     find_copy,
     find_interrupted,
+    find_one_sided_elections,
     find_unpaired,
     find_untimed,
 )
@@ -98,9 +100,12 @@ def compare_results(before: Results, after: Results) -> Comparison:
         changes += compare_measures(before, after, exact, unpooled=affected)
         caveats += describe_unmeasured(before, after, changes)
         missed = find_untimed(before, changes) | find_untimed(after, changes)
+        # More trials would not give such a cell the times of an election
+        no_election = shared & find_one_sided_elections(before, after)
+        caveats += describe_one_sided_elections(before, after, no_election)
         other_clock = find_other_clock(before, after)
         caveats += describe_other_clock(other_clock, shared)
-        if untimed := len((shared & missed) - other_clock):
+        if untimed := len((shared & missed) - other_clock - no_election):
             what = f"a time could not be compared in {untimed} of {len(shared)} cells"
             needed = count_needed_trials(before, after, LATENCY.column)
             notes.append(f"{what}: they have too few finished trials; {needed} would do")
@@ -130,9 +135,7 @@ def compare_results(before: Results, after: Results) -> Comparison:
     if exempt := len({cell for cell in affected & shared if cell.algorithm not in edited}):
         caveats.append(f"{exempt} of {len(shared)} cells are exempt, since the suite has changed")
 
-    labels = dict(before.metadata.labels)
-    for name, label in after.metadata.labels.items():
-        labels[aliases.get(name, name)] = label
+    noisy = list(filter(_is_noisy_rise, unaffected))
     return Comparison(
         *names,
         changes=[_excuse(it, edited) if it.cell in affected else it for it in changes],
@@ -141,17 +144,23 @@ def compare_results(before: Results, after: Results) -> Comparison:
         elections=elections,
         folders=(before.folder, after.folder),
         manifest=after.metadata,
-        labels=labels,
+        labels=_merge_labels(before, after, aliases),
         untimed=untimed,
         missing=missing,
         other_parameters=describe_other_parameters(cells_before, cells_after),
         unpaired=unpaired,
-        noisy_rises=sum(map(_is_noisy_rise, unaffected)),
+        noisy_rises=len(noisy),
+        largest_noisy_rise=max(noisy, key=lambda it: it.after - it.before, default=None),
         caveats=caveats,
         other_networks=list_other_networks(before, after),
         one_sided=find_one_sided(before, after, shared),
         outcomes=list(compare_outcomes(before, after)),
     )
+
+
+def _merge_labels(before: Results, after: Results, aliases: dict[str, str]) -> dict[str, str]:
+    renamed = {aliases.get(name, name): label for name, label in after.metadata.labels.items()}
+    return before.metadata.labels | renamed
 
 
 def _is_noisy_rise(change: ComparedValue) -> bool:

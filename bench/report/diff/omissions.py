@@ -237,6 +237,32 @@ def find_untimed(results: Results, changes: list[ComparedValue]) -> set[CellKey]
     return cells
 
 
+def find_one_sided_elections(before: Results, after: Results) -> set[CellKey]:
+    """Return the cells in which one run always kept its leader, and the other held elections."""
+    old, new = _find_kept_leaders(before), _find_kept_leaders(after)
+    return (old & _find_electing(after)) | (new & _find_electing(before))
+
+
+def _find_kept_leaders(run: Results) -> set[CellKey]:
+    trials = run.valid
+    is_kept = trials["elected"] & (trials["leader_changes"] == 0) & trials["elect_s"].isna()
+    return find_cells(trials) - find_cells(trials[~is_kept])
+
+
+def _find_electing(run: Results) -> set[CellKey]:
+    return find_cells(run.valid.dropna(subset="elect_s"))
+
+
+def describe_one_sided_elections(
+    before: Results, after: Results, cells: set[CellKey]
+) -> Iterator[str]:
+    """Say in how many of these cells the leader is no longer replaced, or only now."""
+    if kept := len(cells & _find_electing(before)):
+        yield f"the leader is no longer replaced in {pluralize(kept, 'cell')}"
+    if contested := len(cells & _find_electing(after)):
+        yield f"the fault now causes an election in {pluralize(contested, 'cell')}"
+
+
 def describe_other_parameters(before: set[CellKey], after: set[CellKey]) -> dict[str, str]:
     """Say by algorithm how the parameters differ, if no other condition keeps cells apart."""
     newer = defaultdict[CellKey, set[str]](set)

@@ -186,9 +186,11 @@ def _list_caveats(comparison: Comparison) -> Iterator[str]:
         yield f"{slower} slower, which does not fail"
     yield from _describe_noisy_failure(comparison)
     yield from comparison.caveats
-    if comparison.noisy_rises:
+    if largest := comparison.largest_noisy_rise:
         counts = pluralize(comparison.noisy_rises, "message count")
-        yield f"{counts} rose within noise, which more trials would test"
+        means = f"from {format_count(largest.before)} to {format_count(largest.after)}"
+        rise = f"the largest rise: {_name_measure(largest)}, {means} on average"
+        yield f"{counts} rose within noise, which more trials would test ({rise})"
     if comparison.outcomes:
         yield f"another outcome in {pluralize(len(comparison.outcomes), 'cell')}"
     if comparison.unpaired:

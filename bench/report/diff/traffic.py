@@ -43,17 +43,28 @@ IDLE_RATE = "usual_idle_messages_s"  # a column: that of the same cluster withou
 def add_traffic(before: Results, after: Results) -> tuple[Results, Results]:
     """Return both runs with the columns of all `GATED` measures."""
     are_timed = all(_count_seconds(run.trials).notna().any() for run in (before, after))
+    if any(run.trials[COUNTED].isna().all() for run in (before, after)):
+        before, after = map(_forget_counted, (before, after))
     renamed = _find_renamed_heartbeats(before, after)
     return _add_columns(before, are_timed, renamed), _add_columns(after, are_timed, renamed)
 
 
+def _forget_counted(run: Results) -> Results:
+    """Return a run whose lengths are estimated, and so have the same bias as an older run's."""
+    return replace(run, trials=run.trials.assign(**{COUNTED: np.nan}))
+
+
 def _count_seconds(trials: pd.DataFrame) -> "pd.Series[float]":
-    """Return how long trials with their own heartbeats last: one timeout beyond the agreement."""
+    """Return how long trials with their own heartbeats last.
+
+    If a row does not say, the estimate is one timeout beyond the agreement.
+    """
     observed, timeout = (trials[it].astype(float) for it in ("observed_s", "max_timeout_s"))
     # Under `none:for=1s`, that timeout has passed by the end of the observation
     is_watched = (trials["faults_fired"] == 0) & mark_faults(trials, lambda it: bool(it.duration))
     has_settled = observed > trials["downtime_s"].astype(float) + timeout
-    return observed + timeout.mask(is_watched & has_settled, 0.0)
+    estimated = observed + timeout.mask(is_watched & has_settled, 0.0)
+    return trials[COUNTED].astype(float).fillna(estimated)
 
 
 def _add_columns(run: Results, are_timed: bool, renamed: set[str]) -> Results:

@@ -214,6 +214,13 @@ def leaders_depose_each_other_until_a_node_raises() -> tuple[Columns, Columns]:
 
 
 @written
+def heartbeats_are_counted_until_the_trial_has_settled() -> tuple[Columns, Columns]:
+    history = History("raft")
+    history.elect(10, leader=0, voters=[0, 1, 2])
+    return asdict(history.row(stop=StopReason.SETTLED, counted_until=510_000_000)), {"counted_s": 0.510}
+
+
+@written
 def a_guard_stops_a_storm_while_a_leader_serves() -> tuple[Columns, Columns]:
     history = History("bully")
     history.elect(10, leader=0, voters=[0, 1, 2])

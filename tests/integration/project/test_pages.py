@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from tests.helpers.manual import CATALOGUES
-from tests.helpers.needs import need, need_linux
+from tests.helpers.needs import need
 from tests.tools.docs.pages import DOCS, PAGES, SHELL_BLOCK, Failed, carry_out_page, drawn_files
 
 # `tests/core` has the catalogues. The figure of choose.md takes seconds, and the nightly run of that page draws it
@@ -18,8 +18,6 @@ WITH_COMMANDS = [page for page in PAGES if SHELL_BLOCK.search(page.read_text())]
 def check_page(page: Path, home: Path, only_generated: bool) -> None:
     """Check that a page and its figures stay as they are when it is carried out in `home`."""
     text = page.read_text()
-    if "reference list engines" in text:
-        need_linux()  # elsewhere, two engines only say that they need Linux
     assert carry_out_page(text, home, only_generated) == text, "run `make docs`"
     for link, drawn in drawn_files(text, home).items():
         assert drawn.read_bytes() == (page.parent / link).read_bytes(), f"{link}: run `make docs`"

@@ -197,3 +197,18 @@ def test_a_quicker_failover_is_no_storm_under_any_fault_that_ends(tmp_path, monk
         runs.append(run_mine([f"{fault},for=60ms" for fault in faults], trials=15))
     rates = [it.verdict for it in compare_results(*runs).changes if it.what == "heartbeats"]
     assert rates == [Difference.CHANGED] * len(faults)
+
+
+def test_a_longer_timeout_that_keeps_a_slow_leader_has_the_idle_rate(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    faults = ["delay:12ms,on=leader", "delay:12ms,on=leader+observe:for=100ms"]
+    runs = []
+    for timeout in (5, 20):
+        Path("mine.py").write_text(edits.RAFT.replace(*edits.set_default(f"timeout = {timeout}; heartbeat = 1")))
+        runs.append(run_mine(["none", *faults], trials=15))
+    comparison = compare_results(*runs)
+    rates = [it.after for it in comparison.changes if it.what == "heartbeats" and "delay" in it.cell.fault]
+    # A little less, since no heartbeat is answered until the first delayed one arrives
+    assert rates == pytest.approx([runs[1].trials["idle_messages_s"].median()] * 2, rel=0.15)
+    assert not comparison.fails
+    assert (comparison.untimed, comparison.caveats) == (0, ["the leader is no longer replaced in 2 cells"])

@@ -17,6 +17,7 @@ from bench.engines.processes.collect.message_accounting import (
     records_of,
 )
 from bench.engines.processes.collect.missed_crashes import has_missed_crash, was_down
+from bench.engines.processes.collect.pause_ends import find_pause_end
 from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.ipc.launcher_protocol import NodeState, Observation
 from bench.engines.processes.ipc.log_records import (
@@ -104,12 +105,25 @@ def build_monitor(observation: Observation, scenario: Scenario) -> Monitor:
 
 
 def correct_intervals(monitor: Monitor, observation: Observation, scenario: Scenario) -> None:
-    """Remove from the leaderships the time that only the harness or the machine has added."""
+    """Remove from leaderships and pauses the time that only the harness or the machine adds."""
+    end_pauses_at_victories(monitor, observation)
     crash_point = scenario.plan.crash_point
     if crash_point and crash_point.is_at_victory:
         shorten_fatal_victory(monitor, observation, crash_point.fault)
     if monitor.model.safety == "lease":
         end_leases_when_due(monitor, observation)
+
+
+def end_pauses_at_victories(monitor: Monitor, observation: Observation) -> None:
+    """Shorten each pause whose node took office while it caught up."""
+    for fired in observation.fired:
+        if fired.what != EventKind.RESUME:
+            continue
+        log = observation.nodes[fired.position].log
+        end = find_pause_end(log, monitor.ids[fired.position], fired.time) or FOREVER
+        for pause in monitor.pauses:
+            if pause.position == fired.position and pause.begin < fired.time:
+                pause.end = min(pause.end, end)
 
 
 def shorten_fatal_victory(monitor: Monitor, observation: Observation, fault: str) -> None:
@@ -285,6 +299,7 @@ def make_execution(observation: Observation, scenario: Scenario) -> Execution:
         fired=[fired for fired in observation.fired if is_confirmed(fired, observation, scenario)],
         began=observation.began,
         counted_from=observation.counted_from,
+        counted_until=observation.counted_until,
         end=compute_end_time(observation, detector_kinds, detects),
         stop=observation.stop,
         error=observation.error,

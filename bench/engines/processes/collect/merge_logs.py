@@ -6,6 +6,7 @@ from operator import attrgetter
 
 from algorithms.model import Message, Position
 from bench.engines.processes.collect.message_accounting import records_of
+from bench.engines.processes.collect.pause_ends import find_pause_end
 from bench.engines.processes.ipc import log_records as records
 from bench.engines.processes.ipc.launcher_protocol import (
     LiveUpdate,
@@ -45,7 +46,9 @@ def merge_events(observation: Observation | LiveUpdate, scenario: Scenario) -> I
             event = Event.of_fault(fired)
             event.time = effective_time(fired, observation.nodes)
             if fired.what == EventKind.RESUME:
-                event.work = measure_catching_up(fired, observation.nodes)
+                log = observation.nodes[fired.position].log
+                end = find_pause_end(log, scenario.ids[fired.position], fired.time)
+                event.work = end - fired.time if end else 0
             injections.append(event)
     injections.sort(key=attrgetter("time"))
     nodes: Sequence[NodeState | NewRecords] = observation.nodes
@@ -65,14 +68,6 @@ def effective_time(fired: FiredFault, nodes: Sequence[NodeState | NewRecords]) -
             if record.time <= fired.confirmed:
                 time = max(time, record.time)
     return time
-
-
-def measure_catching_up(resume: FiredFault, nodes: Sequence[NodeState | NewRecords]) -> int:
-    """Return the ns that a node took to handle what had waited for it during a pause."""
-    for record in records_of(nodes[resume.position]):
-        if record.what == records.CAUGHT_UP and record.time >= resume.time:
-            return record.time + record.work - resume.time
-    return 0
 
 
 def read_node_events(

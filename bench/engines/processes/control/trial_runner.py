@@ -116,6 +116,7 @@ class TrialRunner:
             initiators=injector.initiators,
             began=injector.began,
             counted_from=injector.counted_from,
+            counted_until=injector.counted_until,
             wall=time.monotonic() - self.created,
             stop=stop,
             error=error,

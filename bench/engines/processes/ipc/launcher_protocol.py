@@ -117,6 +117,7 @@ class Observation(msgspec.Struct, tag=True):
     settled: int  # time of the last change before the trial settled (ns); later events are ignored
     columns: dict[str, str | float] = {}  # of the row, if the trial ran on several hosts
     guard: str = ""
+    counted_until: int = 0
 
 
 class Snapshot(msgspec.Struct, tag=True):

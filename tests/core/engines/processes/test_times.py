@@ -117,11 +117,21 @@ def test_heartbeats_and_timers_do_not_prolong_a_trial_that_has_settled():
     assert build_execution.compute_end_time(observation, detector_kinds={heartbeat.kind}) == vote.time
 
 
-def test_a_pause_ends_when_the_node_has_caught_up():
+@pytest.mark.parametrize(
+    ("records", "end"),
+    [
+        ([], 60),
+        ([Record(ELECT, value=1, time=5)], 60),
+        ([Record(ELECT, value=1, time=52)], 52),
+        ([Record(ELECT, value=1, time=52), Record(EPOCH, number=1, time=55)], 60),
+    ],
+    ids=["follows", "led before", "wins meanwhile", "wins and steps down"],
+)
+def test_a_pause_ends_when_the_node_has_caught_up_or_taken_office(records, end):
     fired = [FiredFault("pause", EventKind.PAUSE, 0, 10), FiredFault("pause", EventKind.RESUME, 0, 50)]
-    observation = observe(Record(CAUGHT_UP, time=60), fired=fired)
+    observation = observe(*records, Record(CAUGHT_UP, time=60), fired=fired)
     scenario = Scenario(algorithm="bully", ids=(1,), seed=1, delta=0.05, horizon=20)
-    assert build_execution.build_monitor(observation, scenario).pauses == [PauseInterval(0, 10, 60)]
+    assert build_execution.build_monitor(observation, scenario).pauses == [PauseInterval(0, 10, end)]
 
 
 @pytest.mark.parametrize(("algorithm", "fired", "end"), [(LEASE, 90, 60), (LEASE, 80, 90), ("raft", 90, 90)])

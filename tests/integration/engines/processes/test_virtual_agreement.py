@@ -120,6 +120,8 @@ def expect_columns(simulated, scenario):
         tolerance = INSTANT_NS / 1e9 if isinstance(value, float) else 0
         if column in HEARTBEAT_COUNTS and scenario.heartbeats:
             tolerance = 3 * scenario.n * (scenario.n - 1)  # three periods in which each node sends to all
+        elif column == "counted_s" and value:
+            tolerance = 3 * simulated.heartbeat_s  # as for the heartbeats that it counts
         elif column == "timeouts" and scenario.own_heartbeat:
             tolerance = 2 * scenario.n  # one period at each end
         elif column in LENGTH and simulated.lost:

@@ -251,3 +251,4 @@ def test_a_pass_counts_the_message_types_that_rose_within_noise(tmp_path) -> Non
     after = {"Rose": [6] * 3 + [5] * 10, "Fell": [4] * 3 + [5] * 10}
     comparison = compare_results(with_kinds(run, **dict.fromkeys(after, (5,) * 13)), with_kinds(run, **after))
     assert "; 1 message count rose within noise" in judge_comparison(comparison).reason
+    assert "(the largest rise: " in judge_comparison(comparison).reason
