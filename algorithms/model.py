@@ -1,7 +1,7 @@
 """The model of computation: what a node is, what it may know, and how it touches the world.
 
 An algorithm is a `Node`: a pure state machine that receives events and records effects. It has no
-clock, no I/O and no global randomness, so the same class runs on real processes, in virtual time
+clock, no I/O and no global randomness, so the same class runs on real processes, in simulated time
 and through every interleaving. Times are in units of delta, the bound on one hop.
 
 The module of an algorithm imports everything from here; `__all__` is what it needs, and the other

@@ -58,7 +58,7 @@ def test_dispatch(benchmark: Benchmark) -> None:
 
 @pytest.mark.parametrize("algorithm", SIX)
 def test_one_election_of_8_in_simulation(benchmark: Benchmark, algorithm: str) -> None:
-    """Time the simulator itself, not the election in virtual time."""
+    """Time the simulator itself, not the election in simulated time."""
     benchmark.group = "one election of 8, simulate"
     scenario = Scenario(algorithm=algorithm, ids=tuple(range(1, 9)), seed=1, delta=0.05, horizon=20)
     execution = benchmark.pedantic(Simulate().run, (scenario,), rounds=20, warmup_rounds=3)

@@ -1,1 +1,1 @@
-"""The discrete-event simulator: the same algorithms and faults in virtual time."""
+"""The discrete-event simulator: the same algorithms and faults in simulated time."""

@@ -39,7 +39,7 @@ MIN_DELTA_WITH_COSTS = 0.05  # seconds, as on real processes
 
 
 class SimulateEngine(AlgorithmEngine):
-    """The same algorithms in virtual time, seeded and repeatable."""
+    """The same algorithms in simulated time, seeded and repeatable."""
 
     name = "simulate"
     about = "all nodes in one process, in simulated time; the same seed gives the same result"

@@ -47,7 +47,7 @@ def run_simulation(scenario: Scenario, make: Callable[[Scenario], Simulation]) -
 
 
 class Simulate:
-    """Runs trials in virtual time."""
+    """Runs trials in simulated time."""
 
     name = "simulate"
     deterministic = True
